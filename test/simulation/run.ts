@@ -19,7 +19,7 @@ const { values, positionals } = parseArgs({
     seed: { type: 'string', default: '1' },
     seeds: { type: 'string', default: '1' },
     steps: { type: 'string' },
-    quorum: { type: 'string', default: 'local' },
+    quorum: { type: 'string' },
     log: { type: 'string' },
     trace: { type: 'boolean', default: false },
     shorten: { type: 'boolean', default: false },
@@ -28,9 +28,8 @@ const { values, positionals } = parseArgs({
 
 const QUORUMS: readonly QuorumKind[] = ['local', 'zookeeper', 'raft', 'migrating'];
 
-function quorumKind(name: string): QuorumKind {
-  return QUORUMS.find((each) => each === name) ?? 'local';
-}
+const chosenQuorum = QUORUMS.find((each) => each === values.quorum);
+if (values.quorum !== chosenQuorum) throw new Error(`--quorum ${values.quorum}: must be one of ${QUORUMS.join(', ')}`);
 
 const first = Number(values.seed);
 const last = first + Number(values.seeds) - 1;
@@ -52,11 +51,11 @@ function nextSeed(file: string): number {
   return Math.max(first, Number(/^seed (\d+)/.exec(last ?? '')?.[1] ?? -1) + 1);
 }
 
-/** Runs seeds with each kind of quorum in turn. */
+/** Without --quorum, the seeds use each kind of quorum in turn. */
 async function logClusters(file: string): Promise<string> {
   let failures = 0;
   for (let seed = nextSeed(file); seed <= last; seed++) {
-    const quorum = QUORUMS[seed % QUORUMS.length]!;
+    const quorum = chosenQuorum ?? QUORUMS[seed % QUORUMS.length]!;
     const before = process.cpuUsage();
     const { failure, faults, acknowledged, events } = await runClusterHistory(
       randomClusterHistory(seed, stepCount(seed), quorum),
@@ -67,6 +66,7 @@ async function logClusters(file: string): Promise<string> {
     const numbers = `${faults} faults, ${acknowledged} records, ${events} events, ${Math.round((user + system) / 1000)} ms`;
     appendFileSync(file, `seed ${seed} ${quorum}, ${numbers}: ${outcome}\n`);
   }
+  if (failures > 0) process.exitCode = 1;
   return `${failures} failures`;
 }
 
@@ -74,7 +74,7 @@ async function runClusters(steps: number | undefined): Promise<string> {
   const sum = { faults: 0, events: 0, elections: 0, acknowledged: 0, simulatedMs: 0 };
   let digest = '';
   for (let seed = first; seed <= last; seed++) {
-    const history = randomClusterHistory(seed, steps ?? stepCount(seed), quorumKind(values.quorum));
+    const history = randomClusterHistory(seed, steps ?? stepCount(seed), chosenQuorum);
     const outcome = await runClusterHistory(history, values.trace ? (line) => console.log(line) : undefined);
     for (const name of Object.keys(sum) as (keyof typeof sum)[]) sum[name] += outcome[name];
     digest = outcome.digest;
