@@ -21,6 +21,7 @@ import { isOwnHost } from './own-address.ts';
 import { createRaftQuorum } from './raft-quorum.ts';
 import {
   bootstrapRecords,
+  closeWithBroker,
   type QuorumContext,
   type QuorumDependencies,
   registrarThrough,
@@ -74,12 +75,9 @@ function createZooKeeperQuorum(
   );
 }
 
-async function startZooKeeper(
-  quorum: ZooKeeperQuorum,
-  { knownClusterId, claimLogs, onStop, onCancel }: QuorumContext,
-): Promise<StartedQuorum> {
-  onStop(() => quorum.close());
-  onCancel(() => void quorum.close());
+async function startZooKeeper(quorum: ZooKeeperQuorum, context: QuorumContext): Promise<StartedQuorum> {
+  const { knownClusterId, claimLogs } = context;
+  closeWithBroker(quorum, context);
   const { directoryId } = claimLogs(await quorum.clusterId(knownClusterId()));
   await quorum.start(directoryId);
   const registrar: Registrar = {
@@ -148,11 +146,10 @@ async function startRemote(
   context: QuorumContext,
   dependencies: QuorumDependencies,
 ): Promise<StartedQuorum> {
-  const { config, brokerId, brokerEpoch, claimLogs, onStop, onCancel } = context;
+  const { config, brokerId, brokerEpoch, claimLogs } = context;
   const maxWaitMs = config.get('initial.broker.registration.timeout.ms');
   const quorum = new RemoteQuorum({ brokerId, brokerEpoch, controller: { id, ...address }, maxWaitMs }, dependencies);
-  onStop(() => quorum.close());
-  onCancel(() => void quorum.close());
+  closeWithBroker(quorum, context);
   const clusterId = await quorum.clusterId();
   if (clusterId === undefined) {
     const [voters, servers] = id === undefined ? [[], [address]] : [[{ id, ...address }], []];

@@ -18,6 +18,7 @@ import { onlyVoter, startGrowing } from './quorum-growth.ts';
 import { endpointsOf } from './served-endpoints.ts';
 import {
   bootstrapRecords,
+  closeWithBroker,
   type QuorumContext,
   type QuorumDependencies,
   registrarThrough,
@@ -67,15 +68,13 @@ export function createRaftQuorum(
   context: QuorumContext,
   dependencies: QuorumDependencies,
 ): StartedQuorum {
-  const { onStop, onCancel } = context;
   const voters = votersOf(choice, listenerOf(context.config));
   const quorum = createRaftQuorumOf(choice, context, dependencies);
   let isCancelled = false;
-  onStop(() => quorum.close());
-  onCancel(() => {
+  context.onCancel(() => {
     isCancelled = true;
-    void quorum.close();
   });
+  closeWithBroker(quorum, context);
   const join = async (): Promise<void> => {
     const found = await clusterOf(choice, voters, { ...context, isCancelled: () => isCancelled }, dependencies);
     const claimed = context.claimLogs(found.clusterId);

@@ -110,3 +110,23 @@ function registerThrough(gateway: ControllerGateway, quorum: MetadataQuorum): Re
     });
   };
 }
+
+/**
+ * Closes the quorum when the broker stops, or earlier to cancel the start. In both cases the stop waits for the quorum before
+ * it unlocks the log directories, and reports if closing failed.
+ */
+export function closeWithBroker(
+  quorum: { close(): Promise<void> },
+  { onStop, onCancel }: Pick<QuorumContext, 'onStop' | 'onCancel'>,
+): void {
+  let cancelled: Promise<void> | undefined;
+  onCancel(() => {
+    cancelled = quorum.close();
+    // The stop awaits it later.
+    cancelled.catch(() => undefined);
+  });
+  onStop(async () => {
+    await cancelled;
+    await quorum.close();
+  });
+}

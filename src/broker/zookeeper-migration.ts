@@ -8,14 +8,20 @@ import { requireRestoring } from '../metadata/quorums/raft/raft-log.ts';
 import type { ZooKeeperQuorum } from '../metadata/quorums/zookeeper/zookeeper-quorum.ts';
 import type { Registrar } from './membership/cluster-membership.ts';
 import { createRaftQuorumOf, directoryIdOf, metadataDirectory } from './raft-quorum.ts';
-import { type QuorumContext, type QuorumDependencies, registrarThrough, type StartedQuorum } from './started-quorum.ts';
+import {
+  closeWithBroker,
+  type QuorumContext,
+  type QuorumDependencies,
+  registrarThrough,
+  type StartedQuorum,
+} from './started-quorum.ts';
 
 export function createMigratingQuorum(
   zooKeeper: ZooKeeperQuorum,
   context: QuorumContext,
   dependencies: QuorumDependencies,
 ): StartedQuorum {
-  const { config, brokerId, knownClusterId, claimLogs, onStop, onCancel, onFailure } = context;
+  const { config, brokerId, knownClusterId, claimLogs, onFailure } = context;
   const result = controllerChoice(config);
   if (!result.ok || result.choice.kind !== 'quorum')
     throw new SluiceError(
@@ -32,8 +38,7 @@ export function createMigratingQuorum(
       config.withDynamic(brokerConfigsOf(image, brokerId)).get('sluice.zookeeper.migration.confirm'),
     onFailure,
   });
-  onStop(() => quorum.close());
-  onCancel(() => void quorum.close());
+  closeWithBroker(quorum, context);
   return {
     quorum,
     listensAsController: choice.isController,
