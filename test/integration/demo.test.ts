@@ -6,7 +6,10 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { MAIN, SluiceCommand } from '../support/sluice-command.ts';
+import { projectRoot } from '../support/declared-schemas.ts';
+import { SluiceCommand } from '../support/sluice-command.ts';
+
+const INPUT = join(projectRoot, 'LICENSE');
 
 let home = '';
 let sluice: SluiceCommand;
@@ -21,7 +24,7 @@ after(() => {
 });
 
 it('shows a consumer group, independent groups, a killed worker and an offset reset, and exits', async () => {
-  const args = ['demo', MAIN, '--port', '0', '--data-dir', join(home, 'whole'), '--exit', '--speed', '12'];
+  const args = ['demo', INPUT, '--port', '0', '--data-dir', join(home, 'whole'), '--exit', '--speed', '12'];
   const { code, stdout, stderr } = await sluice.run(args);
   assert.equal(code, 0, `${stdout}\n${stderr}`);
   const expected = [
@@ -53,7 +56,7 @@ it('takes another port if 9092 is in use, and exits cleanly at SIGINT', async ()
   const otherServer = createServer().listen(9092, 'localhost');
   // An error means that another process uses the port already, which is as good.
   await new Promise((resolve) => otherServer.once('listening', resolve).once('error', resolve));
-  const demo = sluice.begin(['demo', MAIN, '--data-dir', join(home, 'interrupted')]);
+  const demo = sluice.begin(['demo', INPUT, '--data-dir', join(home, 'interrupted')]);
   for await (const line of createInterface({ input: demo.stdout })) {
     if (line.includes('producing 1,000 lines')) demo.signal('SIGINT');
   }

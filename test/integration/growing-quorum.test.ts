@@ -7,6 +7,7 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Client } from '../../src/index.ts';
 import { addRaftVoter } from '../../src/protocol/apis/add-raft-voter.ts';
 import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
+import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { unusedPorts } from '../compat/harness/broker-process.ts';
 import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
 
@@ -114,7 +115,8 @@ test('with controller.quorum.bootstrap.servers, new controllers vote when they a
       'process.roles': 'broker,controller',
       'controller.quorum.bootstrap.servers': servers,
       'controller.quorum.auto.join.enable': String(joins),
-      'controller.quorum.fetch.timeout.ms': '1000',
+      // The first node must stay the leader, also on a busy machine.
+      'controller.quorum.fetch.timeout.ms': '2000',
     }));
   const alone = await startTestBroker({ dataDirectory: optionsOf(1).dataDirectory });
   const first = new Client({ brokers: `127.0.0.1:${alone.port}` });
@@ -129,13 +131,16 @@ test('with controller.quorum.bootstrap.servers, new controllers vote when they a
   const { replicaDirectoryId } = (await quorumAt(leader)).observers.find(({ replicaId }) => replicaId === 3)!;
   const port = Number(optionsOf(3).config['listeners'].split(':').at(-1));
   const connection = leader.connect();
-  const added = await connection.request(addRaftVoter, 0, {
+  const request = {
     clusterId: null,
     timeoutMs: 5000,
     voterId: 3,
     voterDirectoryId: replicaDirectoryId,
     listeners: [{ name: 'CONTROLLER', host: '127.0.0.1', port }],
-  });
+  };
+  let added = await connection.request(addRaftVoter, 0, request);
+  // As in Kafka, the leader refuses a change until the previous one is committed and the new voter has caught up.
+  while (added['errorCode'] === ErrorCode.REQUEST_TIMED_OUT) added = await connection.request(addRaftVoter, 0, request);
   connection.close();
   assert.equal(added['errorCode'], 0, String(added['errorMessage']));
   await untilVoters(leader, NODES);

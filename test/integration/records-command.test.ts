@@ -403,7 +403,6 @@ describe('the command line', () => {
       assert.equal((await sluice.run(args)).code, 0, args.join(' '));
     }
     const { version } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8')) as { version: string };
-    const shipped = await sluice.runProcess(['--version']);
-    assert.deepEqual([shipped.code, shipped.stdout], [0, `${version}\n`]);
+    assert.equal(await sluice.output(['--version']), `${version}\n`);
   });
 });

@@ -1,6 +1,6 @@
 /** Runs `sluice` commands and returns their output and exit code. */
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { PassThrough, type Readable } from 'node:stream';
 import { JSON_OUTPUT, mismatch } from '../../src/cli/output/json-output.ts';
@@ -76,22 +76,6 @@ export class SluiceCommand {
       onOutput,
     });
     return { stdout, signal, ended: ended.finally(() => stdout.end()) };
-  }
-
-  /** Runs a command in a process of its own. */
-  runProcess(
-    args: readonly string[],
-    { cwd = this.#cwd, input = '', environment }: CommandOptions = {},
-  ): Promise<CommandResult> {
-    return new Promise((resolve) => {
-      const env = { ...this.#environment, ...environment };
-      const options = { cwd, env, maxBuffer: 2 ** 26 };
-      const child = execFile(process.execPath, [MAIN, ...args], options, (error, stdout, stderr) => {
-        resolve({ code: typeof error?.code === 'number' ? error.code : error === null ? 0 : -1, stdout, stderr });
-      });
-      child.stdin?.on('error', () => undefined);
-      child.stdin?.end(input);
-    });
   }
 
   /** Runs a command that must succeed. Returns its standard output. */
