@@ -1,26 +1,52 @@
 /**
- * Bundles the command line into a few files in dist/bundle/cli. Loading a module takes Node half a millisecond, which
- * would be most of the start time of a broker. The bundle has the same depth in the package as src/cli, so that
- * relative paths to other files stay valid. Dependencies are not bundled.
+ * Bundles the command line into dist/bundle/cli. Loading and compiling modules would be most of the start time of a broker,
+ * so all that it needs is in one CommonJS file with a code cache. Other commands load further files. The bundle has the same
+ * depth in the package as src/cli, so that relative paths to other files stay valid. Dependencies are not bundled.
  */
-import { chmodSync, rmSync } from 'node:fs';
+import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { rolldown } from 'rolldown';
+import { type Plugin, rolldown } from 'rolldown';
+import { IMPORT_FUNCTION, writeCodeCache } from '../src/base/code-cache.ts';
 
-const dist = join(import.meta.dirname, '..');
-const directory = join(dist, 'bundle', 'cli');
+const source = join(import.meta.dirname, '..', 'src');
+const directory = join(import.meta.dirname, '..', 'bundle', 'cli');
+
+/** Puts the broker into the first file, although `sluice start` imports it on demand. */
+const withBroker: Plugin = {
+  name: 'with-broker',
+  transform: {
+    filter: { id: /[\\/]cli[\\/]main\.js$/ },
+    handler: (code) => `export * from './commands/start/start-brokers.js';\n${code}`,
+  },
+  renderChunk: (code, { isEntry }) => (isEntry ? code.replaceAll('import("', `${IMPORT_FUNCTION}("`) : null),
+};
+
+/** With a single other character, V8 would decode the source slowly and keep it in twice the memory. */
+function toAscii(code: string): string {
+  return code.replaceAll(/[\u0080-\uffff]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+async function bundle(name: string, entry: string, plugins: Plugin[] = []): Promise<void> {
+  const build = await rolldown({
+    input: { [name]: entry },
+    platform: 'node',
+    external: (id) => !id.startsWith('.') && !id.startsWith('/'),
+    preserveEntrySignatures: 'allow-extension',
+    checks: { ineffectiveDynamicImport: false },
+    plugins,
+  });
+  await build.write({ dir: directory, format: 'cjs', strict: true, comments: false });
+  await build.close();
+}
 
 rmSync(directory, { recursive: true, force: true });
-const bundle = await rolldown({
-  input: {
-    main: join(dist, 'src', 'cli', 'main.js'),
-    // Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts.
-    'cleaning-worker': join(dist, 'src', 'storage', 'cleaner', 'cleaning-worker.js'),
-  },
-  platform: 'node',
-  external: (id) => !id.startsWith('.') && !id.startsWith('/'),
-});
-await bundle.write({ dir: directory, format: 'esm', entryFileNames: '[name].js', chunkFileNames: '[name]-[hash].js' });
-await bundle.close();
+await bundle('main', join(source, 'cli', 'launcher.js'));
+await bundle('program', join(source, 'cli', 'main.js'), [withBroker]);
+// Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts.
+await bundle('cleaning-worker', join(source, 'storage', 'cleaner', 'cleaning-worker.js'));
+writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
+const program = join(directory, 'program.js');
+writeFileSync(program, toAscii(readFileSync(program, 'utf8')));
+await writeCodeCache(program);
 // A global installation links to this file.
 chmodSync(join(directory, 'main.js'), 0o755);

@@ -1,10 +1,18 @@
-#!/usr/bin/env node
 import { ExitCode } from './exit-codes.ts';
-import { watchOutput } from './output/output.ts';
+import { printMessage, watchOutput } from './output/output.ts';
 import { runCommandLine } from './run-command-line.ts';
 import { endInterrupted } from './stop-signals.ts';
 
+/** Node exits if nothing can happen any more. That must not look like a success while the command still waits. */
+function reportUnfinished(): void {
+  printMessage('fatal: the command ended before it was complete');
+  process.exitCode = ExitCode.DEFECT;
+}
+
 watchOutput();
-await runCommandLine(process.argv.slice(2));
-// A pending read of standard input would keep the process alive.
-if (process.exitCode === ExitCode.INTERRUPTED) endInterrupted();
+process.once('beforeExit', reportUnfinished);
+void runCommandLine(process.argv.slice(2)).then(() => {
+  process.off('beforeExit', reportUnfinished);
+  // A pending read of standard input would keep the process alive.
+  if (process.exitCode === ExitCode.INTERRUPTED) endInterrupted();
+});

@@ -34,7 +34,6 @@ export async function runBroker(
   options: RunBrokerOptions,
   beforeStop: () => Promise<void> = () => Promise.resolve(),
 ): Promise<ForegroundBroker> {
-  letHeapGrow();
   const config = loadConfiguration(options);
   const onFailure = (): void => {
     process.exitCode = ExitCode.FAILED;
@@ -84,6 +83,7 @@ export async function runBroker(
     throw error;
   });
   http.onReady(broker);
+  letHeapGrow();
   const addresses = broker.advertised.map(formatEndpoint).join(',');
   const { dataDirectories } = broker;
   const readyMs = processAgeMs();
