@@ -147,7 +147,8 @@ export class ClusterInvariants {
     if (known !== undefined) {
       this.#fail(host, `${history.name} is ${decision} in partition epoch ${epoch}, which was ${known}`);
     }
-    if (!fromController) {
+    // An image that applies several decisions at once shows only the last one.
+    if (!fromController && epoch >= history.partitionEpoch) {
       this.#fail(host, `${history.name} is ${decision} in partition epoch ${epoch}, which no controller decided`);
     }
     history.decisions.set(epoch, decision);
@@ -226,6 +227,7 @@ export class ClusterInvariants {
       }
       const decision = describeState({ leader, leaderEpoch, isr: inSyncReplicas, replicas });
       this.#checkDecision(host, history, partitionEpoch, decision, false);
+      history.inSyncCounts.set(partitionEpoch, inSyncReplicas.length);
       replica.leaderEpoch = leaderEpoch;
       replica.partitionEpoch = partitionEpoch;
     }

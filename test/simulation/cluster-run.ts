@@ -17,6 +17,7 @@ import { ClusterWorkload } from './cluster-workload.ts';
 import { ClusterWorld, CONTROLLER_ID, type WorldOptions } from './cluster-world.ts';
 import { batchesBetween } from './committed-log.ts';
 import type { SimulatedHost } from './host.ts';
+import { ReturningDisks } from './returning-disks.ts';
 import { imageDigest } from './image-digest.ts';
 
 const START_TIMEOUT_MS = 30_000;
@@ -24,6 +25,7 @@ const START_TIMEOUT_MS = 30_000;
 const RECOVERY_TIMEOUT_MS = 60_000;
 /** The operator moves the metadata to the controllers within this time. */
 const MAX_CONFIRMATION_MS = 8000;
+const DISK_RETURN_CHECK_MS = 20;
 const UNLIMITED_BYTES = 2 ** 40;
 const DISK_ERROR = /ENOSPC|EIO/;
 /** The servers of the simulated ensemble, by number. */
@@ -43,6 +45,7 @@ export class ClusterRun {
   hostWithLostData: SimulatedHost | undefined;
   readonly #powerLosses = new Map<SimulatedHost, number>();
   readonly #supervision: Random;
+  readonly #returningDisks: ReturningDisks;
   /** Called after the next event that adds a follower to an ISR. */
   #onNextIsrExpansion: ((expansion: IsrExpansion) => void) | undefined;
   /** Called after the next event in which a coordinator decides how a transaction ends. */
@@ -61,6 +64,7 @@ export class ClusterRun {
     });
     this.workload = new ClusterWorkload(this.world);
     this.operator = this.world.client('op');
+    this.#returningDisks = new ReturningDisks(this.world);
     this.admin = new Admin(this.operator);
     this.#supervision = this.world.randomFor('supervision');
     this.world.onServices = (host, services) => this.invariants.watch(host, services);
@@ -89,6 +93,7 @@ export class ClusterRun {
       throw new InvariantViolation(`${bug.host}: ${bug.text}`);
     }
     for (const host of world.hosts) {
+      this.#returningDisks.observe(host);
       if (host.isUp) continue;
       if (host.powerLosses !== (this.#powerLosses.get(host) ?? 0)) this.hostWithLostData = host;
       this.#powerLosses.set(host, host.powerLosses);
@@ -165,6 +170,19 @@ export class ClusterRun {
       this.world.trace.note('--', `start ${host.name}`);
       host.start();
     });
+  }
+
+  /** Restarts a broker with its own disk instead of the current one, as soon as the quorum survives that. */
+  returnOwnDisk(host: SimulatedHost, downMs: number): void {
+    if (!host.hasReplacedDisk) return;
+    const { disk } = host;
+    if (!this.#returningDisks.mayReturn(host)) {
+      this.world.clock.after(DISK_RETURN_CHECK_MS, () => host.disk === disk && this.returnOwnDisk(host, downMs));
+      return;
+    }
+    this.world.trace.note('--', `${host.name} gets its own disk back`);
+    host.restoreOwnDisk();
+    this.restartLater(host, downMs);
   }
 
   pick(random: Random, condition: (host: SimulatedHost) => boolean): SimulatedHost | undefined {
@@ -310,7 +328,7 @@ export class ClusterRun {
       world.ensemble?.resumeServer(server);
     }
     for (const host of world.hosts) {
-      host.restoreOwnDisk();
+      this.returnOwnDisk(host, 0);
       host.disk.capacityBytes = UNLIMITED_BYTES;
       host.disk.crashAt = Number.POSITIVE_INFINITY;
       host.resume();
@@ -403,6 +421,7 @@ export class ClusterRun {
   /** Returns what has not recovered yet, or undefined. */
   #findUnrecovered(): string | undefined {
     for (const host of this.world.hosts) if (!host.hasStarted) return `${host.name} has not started`;
+    for (const host of this.world.hosts) if (host.hasReplacedDisk) return `${host.name} waits for its own disk`;
     const image = this.#controllerImage();
     if (image === undefined) return 'there is no controller';
     const digest = imageDigest(image);

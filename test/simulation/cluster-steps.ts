@@ -250,10 +250,7 @@ const ACTIONS = {
     run.restartLater(host, randomDownMs(random));
     run.runLater(MAX_DOWN_MS + randomFaultMs(random), () => {
       // Another step may have replaced the disk since then.
-      if (!host.hasReplacedDisk || host.disk !== emptyDisk) return;
-      run.world.trace.note('--', `${host.name} gets its own disk back`);
-      host.restoreOwnDisk();
-      run.restartLater(host, randomDownMs(random));
+      if (host.disk === emptyDisk) run.returnOwnDisk(host, randomDownMs(random));
     });
     return `${host.name} starts with an empty disk`;
   },

@@ -151,6 +151,7 @@ export class SimulatedHost {
             ? network.transportOf(process)
             : withEnsembleConnections(network.transportOf(process), ensemble, process, this.#ensembleSockets),
         logger: logger.with({ host: this.name }),
+        onFailure: (error) => process.clock.after(0, () => this.stop(error)),
         onServices: (services) => {
           this.#services = services;
           onServices(this, services);
@@ -167,14 +168,14 @@ export class SimulatedHost {
     );
   }
 
-  /** Simulates SIGTERM: the broker stops cleanly. */
-  stop(): void {
+  /** Simulates SIGTERM: the broker stops cleanly. With `failure`, it has decided to stop itself. */
+  stop(failure?: Error): void {
     const broker = this.#broker;
     const process = this.#process;
     if (broker === undefined) return;
     this.#broker = undefined;
     broker.close().then(
-      () => this.#process === process && this.#onExit(undefined),
+      () => this.#process === process && this.#onExit(failure),
       (error: unknown) =>
         this.#process === process && this.#onExit(error instanceof Error ? error : new Error(String(error))),
     );

@@ -44,7 +44,7 @@ function truncate(turn: Turn, leaderEnd: EpochEnd): boolean {
   const { log, highWatermark, history } = turn.state;
   const offset = truncationOffset(log, leaderEnd);
   if (offset < highWatermark) {
-    const reason = `the leader has no committed records from offset ${offset} on, but they end at ${highWatermark}`;
+    const reason = `the active controller lacks committed metadata from offset ${offset} to ${highWatermark}, which this node has; a controller may have started with an older copy of its directory`;
     turn.outputs.push({ kind: 'fail', reason });
     return false;
   }

@@ -17,6 +17,7 @@ import { describeQuorum } from './describe-quorum.ts';
 import type { FetchReply, Leader, PeerReply, PeerRequest } from './messages.ts';
 import { latestKraftVersion, latestVoters } from './quorum-history.ts';
 import type { RaftNode } from './raft-node.ts';
+import type { RaftState } from './raft-state.ts';
 import type { Endpoint, ReplicaKey } from './voters.ts';
 
 export interface PeerServerDependencies {
@@ -49,14 +50,18 @@ export class PeerServer {
     this.#dependencies = dependencies;
   }
 
+  get state(): RaftState {
+    return this.#dependencies.node.state;
+  }
+
   /** The finalized level of `kraft.version`. */
   get kraftVersion(): number {
-    return latestKraftVersion(this.#dependencies.node.state.history);
+    return latestKraftVersion(this.state.history);
   }
 
   /** The addresses of the voters. */
   get controllers(): readonly { readonly id: number; readonly host: string; readonly port: number }[] {
-    return latestVoters(this.#dependencies.node.state.history).flatMap(({ id, endpoints: [endpoint] }) =>
+    return latestVoters(this.state.history).flatMap(({ id, endpoints: [endpoint] }) =>
       endpoint === undefined ? [] : [{ id, host: endpoint.host, port: endpoint.port }],
     );
   }

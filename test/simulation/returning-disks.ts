@@ -1,0 +1,41 @@
+/**
+ * Decides when a voter that ran with an empty disk may get its former disk back. It then forgets its votes and the records that it
+ * has acknowledged meanwhile, and with `kraft.version` 0 no node can notice that. Raft survives it only if all other voters have
+ * these records, which docs/operations.md requires of the operator.
+ */
+import { latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
+import type { RaftState } from '../../src/metadata/quorums/raft/raft-state.ts';
+import type { ClusterWorld } from './cluster-world.ts';
+import type { SimulatedHost } from './host.ts';
+
+export class ReturningDisks {
+  readonly #world: ClusterWorld;
+  /** The last state of the node on each replacement disk. */
+  readonly #states = new WeakMap<object, RaftState>();
+
+  constructor(world: ClusterWorld) {
+    this.#world = world;
+  }
+
+  /** Call it after each event. */
+  observe(host: SimulatedHost): void {
+    const state = host.hasReplacedDisk ? raftStateOf(host) : undefined;
+    if (state !== undefined) this.#states.set(host.disk, state);
+  }
+
+  mayReturn(host: SimulatedHost): boolean {
+    const forgotten = host.hasReplacedDisk ? this.#states.get(host.disk) : undefined;
+    if (forgotten === undefined) return true;
+    const voters = latestVoters(forgotten.history).map(({ id }) => this.#world.host(id));
+    if (!voters.includes(host)) return true;
+    return voters.every((voter) => {
+      if (voter === host) return true;
+      const state = raftStateOf(voter);
+      return state?.leader !== undefined && state.epoch >= forgotten.epoch && state.highWatermark >= forgotten.log.endOffset;
+    });
+  }
+}
+
+function raftStateOf({ services }: SimulatedHost): RaftState | undefined {
+  return services?.quorum.peers?.()?.state;
+}
