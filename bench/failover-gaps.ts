@@ -13,28 +13,44 @@ import { startWorkload } from '../test/cluster/workload/workload.ts';
 
 const TOPIC = 'failover';
 const PARTITIONS = 6;
+const IN_SYNC_TIMEOUT_MS = 90_000;
 const FIRST_WRITES_MS = 60_000;
 /** The broker with the only copy of the metadata is never killed. */
 const PROTECTED: Partial<Record<SystemName, number>> = { 'sluice-local': 1 };
 
-/** Returns the time in milliseconds without an acknowledged write, for each kill. */
-export async function failoverGaps(system: SystemName, kills: number): Promise<number[]> {
+export interface FailoverOptions {
+  readonly kills: number;
+  /** Partitions with three replicas in the cluster. Clients write to six of them, which are created last. */
+  readonly partitions: number;
+}
+
+export interface FailoverGap {
+  /** The longest time without an acknowledged write in a partition that the broker led. */
+  readonly gapMs: number;
+  readonly wasController: boolean;
+}
+
+export async function failoverGaps(system: SystemName, { kills, partitions }: FailoverOptions): Promise<FailoverGap[]> {
   const directory = mkdtempSync(join(tmpdir(), 'failover-'));
   const cluster = await startCluster({ system });
   try {
+    const idle = { name: 'failover-idle', partitions: partitions - PARTITIONS, replicationFactor: 3 };
+    if (idle.partitions > 0) await cluster.createTopic(idle);
     await cluster.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
     const file = join(directory, 'history.jsonl');
     const workload = await startWorkload({ cluster, topic: TOPIC, partitions: PARTITIONS, file });
     try {
       await workload.waitForWrites(FIRST_WRITES_MS);
-      const gaps: number[] = [];
+      const gaps: FailoverGap[] = [];
       for (let turn = 0; gaps.length < kills; turn++) {
         const partition = turn % PARTITIONS;
         const view = await cluster.view(TOPIC);
         if (view?.partitions[partition]?.leader === PROTECTED[system]) continue;
-        const { gapMs } = await killLeader({ cluster, workload }, partition);
-        gaps.push(gapMs);
-        console.error(`  ${gaps.length}: ${gapMs.toFixed(0)} ms`);
+        const { gapMs, broker } = await killLeader({ cluster, workload }, partition);
+        const wasController = broker === view?.controller;
+        gaps.push({ gapMs, wasController });
+        console.error(`  ${gaps.length}: ${gapMs.toFixed(0)} ms${wasController ? ', active controller' : ''}`);
+        if (idle.partitions > 0) await cluster.waitUntilInSync(idle.name, IN_SYNC_TIMEOUT_MS);
       }
       const { check, problems } = await workload.finish();
       const faults = [describeAnomalies(check), ...problems].filter((text) => text !== '');

@@ -13,6 +13,7 @@ import { startSluice } from '../test/compat/harness/sluice.ts';
 import { findDrain } from './generators.ts';
 import { compileProgram, runForNumbers, startServer } from './native-program.ts';
 import { createTopic } from './new-topic.ts';
+import { touchFreeMemory } from './page-cache.ts';
 import { cpuSeconds } from './process-usage.ts';
 import { type Frames, replay, writeFrames } from './recorded-frames.ts';
 import { formatNumber, median, table, writeResults } from './results.ts';
@@ -30,6 +31,8 @@ const SHAPES: readonly Shape[] = [
 ];
 const PARTITIONS = 4;
 const WARM_UP_SHARE = 0.1;
+/** Memory for the values, their headers and the warm-up. */
+const TOUCHED_SHARE = 1.4;
 const BYTES_PER_MEGABYTE = 1e6;
 const BYTES_PER_GIGABYTE = 1e9;
 
@@ -61,6 +64,7 @@ async function measureReplay(
 ): Promise<LimitSample> {
   const { frames, measure, requests } = load;
   const warmUpRequests = Math.ceil(requests * WARM_UP_SHARE);
+  await touchFreeMemory(TOUCHED_SHARE * requests * frames.valueBytes);
   const cpuBefore = cpuSeconds(pid);
   const { bytesPerSecond, bytes, acknowledged } = await replay({ port, frames, requests, warmUpRequests });
   if (system === 'broker' && acknowledged !== requests + warmUpRequests)
@@ -189,7 +193,7 @@ function render(samples: readonly LimitSample[]): string {
     cell(measure, 'broker', rateOf),
     cell(measure, 'limit', rateOf),
     `${(share * 100).toFixed(0)} %`,
-    measure.startsWith('produce') ? '60 %' : '70 %',
+    measure.startsWith('produce') ? '90 %' : '100 %',
     cell(measure, 'broker', ({ cpuSecondsPerGigabyte }) => cpuSecondsPerGigabyte),
     cell(measure, 'limit', ({ cpuSecondsPerGigabyte }) => cpuSecondsPerGigabyte),
   ]);

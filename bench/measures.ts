@@ -10,11 +10,11 @@ import { produce, type Reader, type ReadLoad, type ReadResult, readWithKcat } fr
 import { measureCompression, measureLatency, measureShareOfLimit } from './load-measures.ts';
 import type { MeasurementContext, Setup, Size } from './measurement-context.ts';
 import { createTopic } from './new-topic.ts';
+import { flushPageCache } from './page-cache.ts';
 import { cpuSeconds, residentMebibytes } from './process-usage.ts';
 import type { Sample } from './report.ts';
 import { median } from './results.ts';
 import { measureTransactions } from './transaction-measures.ts';
-import { flushPageCache } from './write-back.ts';
 
 const SMALL_BYTES = 100;
 const LARGE_BYTES = 1000;

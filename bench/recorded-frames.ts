@@ -21,6 +21,8 @@ export interface FramesSpec {
   readonly topic: string;
   /** Each request is for one partition; all partitions take turns. */
   readonly partitions: number;
+  /** Leaves out the other partitions, for example because another broker leads them. */
+  readonly only?: readonly number[];
   readonly recordBytes: number;
   readonly recordsPerBatch: number;
   readonly acks?: 1 | -1;
@@ -52,7 +54,8 @@ export function writeFrames(path: string, spec: FramesSpec): Frames {
       timestamp,
     })),
   });
-  const frames = Array.from({ length: partitions }, (_, index) =>
+  const indexes = spec.only ?? Array.from({ length: partitions }, (_, index) => index);
+  const frames = indexes.map((index) =>
     encodeRequestFrame(
       produce,
       PRODUCE_VERSION,
@@ -82,6 +85,8 @@ function text(bytes: number, seed: number): Buffer {
 }
 
 export interface Replay {
+  /** An IPv4 address. Default: 127.0.0.1. */
+  readonly host?: string;
   readonly port: number;
   readonly frames: Frames;
   readonly requests: number;
@@ -111,7 +116,16 @@ export interface Replayed {
 export async function replay(load: Replay): Promise<Replayed> {
   const { port, frames, requests, warmUpRequests, connections = 1, inFlight = 5, pace = 0, perSend = 1 } = load;
   const program = await compileProgram('replay');
-  const parameters = [port, frames.path, warmUpRequests, requests, connections, inFlight, pace, perSend];
+  const parameters = [
+    `${load.host ?? '127.0.0.1'}:${port}`,
+    frames.path,
+    warmUpRequests,
+    requests,
+    connections,
+    inFlight,
+    pace,
+    perSend,
+  ];
   const [count, bytes, seconds, p50, p99, , acknowledged] = (await runForNumbers(program, parameters)) as [
     ...[number, number, number, number, number, number, number],
   ];

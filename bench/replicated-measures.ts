@@ -8,7 +8,9 @@ import type { Cluster } from '../test/cluster/harness/cluster.ts';
 import { startCluster } from '../test/cluster/harness/cluster.ts';
 import type { SystemName } from '../test/cluster/harness/system.ts';
 import { produce } from './generators.ts';
+import { touchFreeMemory } from './page-cache.ts';
 import { cpuSeconds, residentMebibytes } from './process-usage.ts';
+import { type RecordedLoad, replayToLeaders } from './replay-to-leaders.ts';
 import type { Sample } from './report.ts';
 
 export interface ReplicatedSize {
@@ -16,6 +18,7 @@ export interface ReplicatedSize {
   readonly largeRecords: number;
   readonly unbatchedRecords: number;
   readonly latencySeconds: number;
+  readonly recordedBytes: number;
   readonly catchUpBytes: number;
 }
 
@@ -24,6 +27,7 @@ export const FULL: ReplicatedSize = {
   largeRecords: 300_000,
   unbatchedRecords: 20_000,
   latencySeconds: 15,
+  recordedBytes: 4e8,
   catchUpBytes: 1e9,
 };
 export const SMOKE: ReplicatedSize = {
@@ -31,6 +35,7 @@ export const SMOKE: ReplicatedSize = {
   largeRecords: 40_000,
   unbatchedRecords: 2000,
   latencySeconds: 4,
+  recordedBytes: 2e7,
   catchUpBytes: 1e8,
 };
 
@@ -54,6 +59,7 @@ const PARTITIONS = 6;
 const WARM_UP_SHARE = 0.2;
 const SMALL_BYTES = 100;
 const LARGE_BYTES = 1000;
+const LARGE_BATCH_BYTES = 120_000;
 const RECORDS_PER_SECOND = 5000;
 const BYTES_PER_GIGABYTE = 1e9;
 const BYTES_PER_MEGABYTE = 1e6;
@@ -63,6 +69,7 @@ export const MEASURES: readonly { readonly name: string; readonly run: (context:
   { name: 'produce-100', run: (context) => measureProduce(context, '100 B', SMALL_BYTES, context.size.smallRecords) },
   { name: 'produce-1000', run: (context) => measureProduce(context, '1 KB', LARGE_BYTES, context.size.largeRecords) },
   { name: 'produce-unbatched', run: measureUnbatched },
+  { name: 'recorded', run: measureRecorded },
   { name: 'latency', run: measureLatency },
   { name: 'catch-up', run: measureCatchUp },
   { name: 'memory', run: measureMemory },
@@ -146,6 +153,32 @@ async function measureUnbatched(context: RoundContext): Promise<void> {
   context.record('produce 100 B, one per request', 'records/s', 'higher', rate);
 }
 
+/** Measures with recorded requests, so that the brokers are the limit and not their client. */
+async function measureRecorded(context: RoundContext): Promise<void> {
+  const { cluster, size, record } = context;
+  const topic = 'replicated-recorded';
+  await createTopic(context, topic);
+  const warmUp = (load: RecordedLoad) => replayToLeaders(cluster, { ...load, records: load.records * WARM_UP_SHARE });
+  const single = { topic, recordBytes: SMALL_BYTES, recordsPerBatch: 1, records: size.unbatchedRecords };
+  await warmUp(single);
+  const { recordsPerSecond } = await replayToLeaders(cluster, single);
+  record('produce 100 B, one per request, recorded requests', 'records/s', 'higher', recordsPerSecond);
+  for (const [label, recordBytes] of Object.entries({ '100 B': SMALL_BYTES, '1 KB': LARGE_BYTES })) {
+    const load = { topic, ...inLargeBatches(size.recordedBytes, recordBytes) };
+    await warmUp(load);
+    await touchFreeMemory((REPLICAS + 1) * size.recordedBytes);
+    const cpuBefore = brokersCpuSeconds(cluster);
+    const batched = await replayToLeaders(cluster, load);
+    const cpu = (brokersCpuSeconds(cluster) - cpuBefore) / (size.recordedBytes / BYTES_PER_GIGABYTE);
+    record(`produce ${label}, recorded requests`, 'records/s', 'higher', batched.recordsPerSecond);
+    record(`CPU of three brokers to produce ${label}, recorded requests`, 's/GB', 'lower', cpu);
+  }
+}
+
+function inLargeBatches(bytes: number, recordBytes: number): Omit<RecordedLoad, 'topic'> {
+  return { recordBytes, recordsPerBatch: LARGE_BATCH_BYTES / recordBytes, records: bytes / recordBytes };
+}
+
 async function measureLatency(context: RoundContext): Promise<void> {
   const { cluster, classPath, size, record } = context;
   const topic = 'replicated-paced';
@@ -182,11 +215,7 @@ async function measureCatchUp(context: RoundContext): Promise<void> {
   await createTopic(context, topic);
   const follower = cluster.broker(REPLICAS);
   await follower.stop();
-  await measureProducer(context, {
-    topic,
-    recordBytes: LARGE_BYTES,
-    records: Math.round(size.catchUpBytes / LARGE_BYTES),
-  });
+  await replayToLeaders(cluster, { topic, ...inLargeBatches(size.catchUpBytes, LARGE_BYTES) });
   const { dataDirectory } = follower.environment;
   const started = performance.now();
   await cluster.startBroker(follower);

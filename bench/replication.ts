@@ -4,16 +4,17 @@
  * (`kafka`). Rounds alternate on the same machine with the same load. Prints a table and all samples as JSON.
  *
  * usage: node dist/bench/replication.js [--systems sluice,sluice-local,kafka] [--rounds 3] [--only NAME,...] [--smoke]
- *                                       [--kills N]
+ *                                       [--kills N] [--partitions N]
  *
  * All replicas share one disk, which can limit all systems alike. TMPDIR=/dev/shm avoids that.
- * --kills N kills N leaders of each system instead, and measures how long writes are interrupted.
+ * --kills N kills N leaders of each system instead, and measures how long writes are interrupted. --partitions N
+ * adds partitions for that, whose leaders must change too.
  */
 import { cpus, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
 import { SYSTEM_NAMES, type SystemName } from '../test/cluster/harness/system.ts';
 import { KAFKA_VERSION, kafkaClassPath } from '../test/compat/harness/kafka-jars.ts';
-import { failoverGaps } from './failover-gaps.ts';
+import { type FailoverOptions, failoverGaps } from './failover-gaps.ts';
 import { FULL, MEASURES, measureRound, type ReplicatedSize, SMOKE } from './replicated-measures.ts';
 import { markdownTable, quantile, type Sample, summarize } from './report.ts';
 
@@ -25,12 +26,11 @@ const LABELS: Readonly<Record<SystemName, string>> = {
 };
 const GAP = 'kill -9 of a leader: longest gap in acknowledged writes';
 
-interface Options {
+interface Options extends FailoverOptions {
   readonly systems: readonly SystemName[];
   readonly rounds: number;
   readonly only: readonly string[];
   readonly size: ReplicatedSize;
-  readonly kills: number;
 }
 
 function parse(): Options {
@@ -40,6 +40,7 @@ function parse(): Options {
       rounds: { type: 'string' },
       only: { type: 'string', default: '' },
       smoke: { type: 'boolean', default: false },
+      partitions: { type: 'string', default: '6' },
       kills: { type: 'string', default: '0' },
     },
   });
@@ -53,16 +54,21 @@ function parse(): Options {
     throw new Error(`--rounds ${values.rounds}: must be a whole number of at least 1`);
   const kills = Number(values.kills);
   if (!Number.isInteger(kills) || kills < 0) throw new Error(`--kills ${values.kills}: must be a whole number`);
+  const partitions = Number(values.partitions);
+  if (!Number.isInteger(partitions)) throw new Error(`--partitions ${values.partitions}: must be a whole number`);
   const only = values.only === '' ? [] : values.only.split(',');
   const unknown = only.find((name) => !MEASURES.some((measure) => measure.name === name));
   if (unknown !== undefined)
     throw new Error(`--only ${unknown}: must be one of ${MEASURES.map(({ name }) => name).join(', ')}`);
-  return { systems, rounds, only, size: values.smoke ? SMOKE : FULL, kills };
+  return { systems, rounds, only, size: values.smoke ? SMOKE : FULL, kills, partitions };
 }
 
-async function killRound(system: SystemName, round: number, kills: number): Promise<Sample[]> {
-  const gaps = await failoverGaps(system, kills);
-  return gaps.map((value) => ({ system, round, measure: GAP, unit: 'ms', better: 'lower', value }));
+async function killRound(system: SystemName, round: number, options: FailoverOptions): Promise<Sample[]> {
+  const gaps = await failoverGaps(system, options);
+  return gaps.map(({ gapMs, wasController }) => {
+    const measure = wasController ? `${GAP}, if it is the active controller` : GAP;
+    return { system, round, measure, unit: 'ms', better: 'lower', value: gapMs };
+  });
 }
 
 /** Percentiles, which the table does not show. */
@@ -76,7 +82,7 @@ function describeGaps(samples: readonly Sample[], systems: readonly SystemName[]
 }
 
 async function main(): Promise<void> {
-  const { systems, rounds, only, size, kills } = parse();
+  const { systems, rounds, only, size, kills, partitions } = parse();
   const classPath = await kafkaClassPath();
   if (classPath.value === undefined) throw new Error(`the load generator needs Apache Kafka: ${classPath.reason}`);
   const samples: Sample[] = [];
@@ -86,7 +92,7 @@ async function main(): Promise<void> {
     for (const system of order) {
       console.error(`round ${round + 1} of ${rounds}: ${system}`);
       const share = Math.floor(kills / rounds) + (round < kills % rounds ? 1 : 0);
-      if (kills > 0) samples.push(...(await killRound(system, round, share)));
+      if (kills > 0) samples.push(...(await killRound(system, round, { kills: share, partitions })));
       else samples.push(...(await measureRound({ system, round, size, only, classPath: classPath.value })));
     }
   }

@@ -2,10 +2,10 @@
 import { join } from 'node:path';
 import { compileProgram, runForNumbers } from './native-program.ts';
 import { createTopic } from './new-topic.ts';
+import { flushPageCache } from './page-cache.ts';
 import { cpuSeconds } from './process-usage.ts';
 import { type Frames, type FramesSpec, replay, writeFrames } from './recorded-frames.ts';
 import { median } from './results.ts';
-import { flushPageCache } from './write-back.ts';
 
 export interface Scale {
   /** Minimum size of the data for a throughput measurement. */

@@ -3,7 +3,7 @@
  * their latency. The requests of the file are sent repeatedly, which is valid because the batches have no producer id.
  * Checks the error codes of all responses.
  *
- * usage: replay PORT FILE WARM COUNT CONNECTIONS IN_FLIGHT RATE [PER_SEND]
+ * usage: replay ADDRESS:PORT FILE WARM COUNT CONNECTIONS IN_FLIGHT RATE [PER_SEND]
  *   WARM       requests of the warm-up, which do not count
  *   IN_FLIGHT  requests in flight on each connection
  *   RATE       requests per second, or 0 for full speed. The latency of a request begins when it was due
@@ -160,12 +160,12 @@ static void receive(struct connection *c) {
   }
 }
 
-static void open_connections(int port) {
+static void open_connections(const char *host, int port) {
   epoll_fd = epoll_create1(0);
   connections = calloc(connections_count, sizeof *connections);
   for (int i = 0; i < connections_count; i++) {
     struct connection *c = &connections[i];
-    *c = (struct connection){.fd = connect_to(port), .in = malloc(BUFFER_BYTES), .in_capacity = BUFFER_BYTES};
+    *c = (struct connection){.fd = connect_to_host(host, port), .in = malloc(BUFFER_BYTES), .in_capacity = BUFFER_BYTES};
     c->began = malloc(max_in_flight * sizeof *c->began);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = c};
     if (epoll_ctl(epoll_fd, EPOLL_CTL_ADD, c->fd, &event) != 0) fail("epoll_ctl");
@@ -197,7 +197,7 @@ static void run(void) {
 
 int main(int argc, char **argv) {
   if (argc < 8 || argc > 9 || atoi(argv[5]) < 1 || atoi(argv[6]) < 1 || atol(argv[4]) < 1) {
-    fprintf(stderr, "usage: replay PORT FILE WARM COUNT CONNECTIONS IN_FLIGHT RATE [PER_SEND]\n");
+    fprintf(stderr, "usage: replay ADDRESS:PORT FILE WARM COUNT CONNECTIONS IN_FLIGHT RATE [PER_SEND]\n");
     return 2;
   }
   load(argv[2]);
@@ -208,7 +208,9 @@ int main(int argc, char **argv) {
   rate = atof(argv[7]);
   if (argc == 9) per_send = atoi(argv[8]);
   times = malloc(count * sizeof *times);
-  open_connections(atoi(argv[1]));
+  const char *host = strtok(argv[1], ":"), *port = strtok(NULL, ":");
+  if (port == NULL) fail("the address has no port");
+  open_connections(host, atoi(port));
   run();
   double seconds = now() - measured_from;
   sort_times(times, count);

@@ -1,0 +1,20 @@
+/** Puts the page cache into the same state before each measurement. */
+import { runSuccessfully } from '../test/compat/harness/program.ts';
+
+const TIMEOUT_MS = 180_000;
+
+/** Writes the page cache to disk, so that data of earlier measurements does not slow down the next one. */
+export async function flushPageCache(): Promise<void> {
+  await runSuccessfully('sync', [], { timeoutMs: TIMEOUT_MS });
+}
+
+/**
+ * Uses this much memory and frees it again, so that the page cache gets it next. A virtual machine returns unused memory to its
+ * host. Getting it back can cost more than all other work of a write, for every system alike.
+ */
+export async function touchFreeMemory(bytes: number): Promise<void> {
+  const block = `bs=${Math.ceil(bytes)}`;
+  await runSuccessfully('dd', ['if=/dev/zero', 'of=/dev/null', block, 'count=1', 'iflag=fullblock'], {
+    timeoutMs: TIMEOUT_MS,
+  });
+}
