@@ -131,10 +131,20 @@ class Plan {
     const bySize = [...partitions.keys()].sort((left, right) => partitions[left]!.bytes - partitions[right]!.bytes);
     const ranks = new Int32Array(partitions.length);
     for (const [rank, index] of bySize.entries()) ranks[index] = rank;
-    this.#drafts = partitions.map((partition, index) => {
-      const target = [...partition.replicas];
-      const topicIndex = topics.get(partition.topic)!;
-      return { ...partition, target, spread: this.#spreadOf(target), topicIndex, rank: ranks[index]! };
+    this.#drafts = partitions.map(({ topic, partition, replicas, bytes }, index) => {
+      const target = [...replicas];
+      const topicIndex = topics.get(topic)!;
+      // With object spread, V8 would give each draft a class of its own, and every access would be slow.
+      return {
+        topic,
+        partition,
+        replicas,
+        bytes,
+        target,
+        spread: this.#spreadOf(target),
+        topicIndex,
+        rank: ranks[index]!,
+      };
     });
     for (const draft of this.#drafts) {
       this.#index(draft);
@@ -362,7 +372,13 @@ class Plan {
   result(): RebalancePlan {
     const changed = this.#drafts.filter(({ replicas, target }) => target.some((id, at) => id !== replicas[at]));
     return {
-      moves: changed.map(({ target, ...draft }) => ({ ...partitionOf(draft), target })),
+      moves: changed.map(({ topic, partition, replicas, bytes, target }) => ({
+        topic,
+        partition,
+        replicas,
+        bytes,
+        target,
+      })),
       stuck: this.#drafts.filter(({ target }) => target.some((id) => !this.#locations.has(id))).map(partitionOf),
     };
   }
