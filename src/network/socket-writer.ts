@@ -18,6 +18,8 @@ export interface SocketWriterOptions extends Omit<RegionSenderOptions, 'onReady'
 const SMALL_REGION_BYTES = 16 * 1024;
 /** Maximum size of the regions that are read for one write. */
 const MAX_READ_BYTES = 256 * 1024;
+/** Up to this average size, copying buffers together is cheaper than passing each of them through the socket's queue. */
+const MAX_JOINED_PART_BYTES = 1024;
 
 export class SocketWriter {
   readonly #socket: TransportSocket;
@@ -150,6 +152,7 @@ export class SocketWriter {
    */
   #writeBuffers(end: number): void {
     const announced = end < this.#parts.length;
+    if (end - this.#head > 1) this.#joinSmall(end);
     const several = end - this.#head > 1;
     if (several) this.#socket.cork();
     for (let index = this.#head; index < end; index++) {
@@ -160,6 +163,15 @@ export class SocketWriter {
     this.#head = end;
     this.#compact();
     if (several) this.#socket.uncork();
+  }
+
+  /** Replaces the buffers up to `end` by a single one, if they are small. */
+  #joinSmall(end: number): void {
+    let bytes = 0;
+    for (let index = this.#head; index < end; index++) bytes += this.#parts[index]!.length;
+    if (bytes > MAX_JOINED_PART_BYTES * (end - this.#head)) return;
+    this.#parts[end - 1] = Buffer.concat(this.#parts.slice(this.#head, end) as Uint8Array[], bytes);
+    this.#head = end - 1;
   }
 
   #write(bytes: Uint8Array, announced: boolean): void {

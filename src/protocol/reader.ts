@@ -9,6 +9,7 @@
  */
 
 import { MalformedMessage } from './message-errors.ts';
+import { readName } from './name-cache.ts';
 import { INT64_MAX } from './schema.ts';
 import { readUuid } from './uuid-cache.ts';
 import { type Cursor, readUnsignedVarint, readVarint, readVarlong } from './varint.ts';
@@ -213,8 +214,7 @@ export class Reader implements Cursor {
   private text(length: number): string {
     if (length === 0) return '';
     if (length < 0 || length > MAX_STRING_BYTES) return this.malformed(`string of ${length} bytes`);
-    const at = this.take(length);
-    return this.bytes.toString('utf8', at, at + length);
+    return readName(this.bytes, this.take(length), length);
   }
 
   private view(length: number): Buffer {
