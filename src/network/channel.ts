@@ -11,6 +11,7 @@ import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
 import { decodeResponseFrame, encodeRequestFrame, responseCorrelationId } from '../protocol/frames.ts';
 import { UnsupportedField } from '../protocol/message-errors.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
+import { type FrameAllocator, freshMemory } from './frame-memory.ts';
 import { FRAME_PREFIX_BYTES, FrameReader } from './frame-reader.ts';
 import { MemoryBudget } from './memory-budget.ts';
 import { logIn, type SaslLogin } from './sasl-login.ts';
@@ -51,6 +52,8 @@ export interface ChannelRequestOptions {
   readonly timeoutMs?: number;
   readonly silenceMs?: number;
   readonly trace?: RequestTrace;
+  /** Provides the memory for the response, whose byte fields are views of it. Default: new memory. */
+  readonly memory?: FrameAllocator;
 }
 
 export interface Channel {
@@ -138,6 +141,7 @@ interface PendingRequest {
   readonly sentMs: number;
   readonly timeoutMs: number;
   readonly silenceMs: number;
+  readonly memory: FrameAllocator | undefined;
   /** Decodes the response and resolves the request. Throws if it is malformed. */
   accept(frame: Buffer): void;
   reject(error: SluiceError): void;
@@ -180,7 +184,9 @@ class BrokerChannel implements Channel {
     this.#clock = deps.clock;
     const maxBytes = options.maxResponseBytes ?? MAX_RESPONSE_BYTES;
     const limits = { minBytes: FRAME_PREFIX_BYTES, maxBytes: () => maxBytes, eagerBytes: EAGER_RESPONSE_BYTES };
-    this.#reader = new FrameReader(limits, this.#received);
+    // Responses arrive in the order of their requests.
+    const take = (bytes: number): Buffer => (this.#pending[0]?.memory ?? freshMemory).take(bytes);
+    this.#reader = new FrameReader(limits, this.#received, { take });
     this.#whenGone = new Promise((resolve) => {
       this.#gone = resolve;
     });
@@ -220,7 +226,7 @@ class BrokerChannel implements Channel {
     options: ChannelRequestOptions = {},
   ): Promise<DecodedFields<Res>> {
     if (!this.open) return Promise.reject(this.#refusal());
-    const { timeoutMs = this.#options.requestTimeoutMs, silenceMs = Number.POSITIVE_INFINITY, trace } = options;
+    const { timeoutMs = this.#options.requestTimeoutMs, silenceMs = Number.POSITIVE_INFINITY, trace, memory } = options;
     return new Promise((resolve, reject) => {
       const correlationId = this.#write(api, version, body);
       trace?.onSent(correlationId);
@@ -231,7 +237,7 @@ class BrokerChannel implements Channel {
         resolve(response);
         trace?.onResponse?.(frame.length);
       };
-      this.#pending.push({ correlationId, apiName: api.name, sentMs, timeoutMs, silenceMs, accept, reject });
+      this.#pending.push({ correlationId, apiName: api.name, sentMs, timeoutMs, silenceMs, memory, accept, reject });
       this.#armDeadline(sentMs + Math.min(timeoutMs, silenceMs));
     });
   }

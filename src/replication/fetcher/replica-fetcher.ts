@@ -12,6 +12,7 @@ import type { Partition } from '../partition.ts';
 import { FollowedPartition } from './followed-partition.ts';
 import { appendFetched, resetToLeader, truncateDiverged } from './follower-log.ts';
 import { type FollowerFetchLimits, FollowerSession } from './follower-session.ts';
+import { type ResponseLease, ResponseMemory } from './response-memory.ts';
 
 export interface FetcherSettings extends FollowerFetchLimits {
   /** replica.fetch.backoff.ms: the maximum pause after an error. The first pauses are shorter. */
@@ -38,6 +39,7 @@ type PartitionResponse = FetchResponse['responses'][number]['partitions'][number
 interface RequestInFlight {
   readonly number: number;
   readonly response: Promise<FetchResponse>;
+  readonly memory: ResponseLease;
 }
 
 const FETCH_VERSION = fetch.request.versions.to;
@@ -65,6 +67,7 @@ export class ReplicaFetcher {
   readonly #logger: Logger;
   readonly #partitions = new Map<Partition, FollowedPartition>();
   readonly #session: FollowerSession;
+  readonly #memory = new ResponseMemory();
   #channel: Channel | undefined;
   /** The oldest request comes first. */
   #inFlight: RequestInFlight[] = [];
@@ -156,6 +159,7 @@ export class ReplicaFetcher {
     }
     this.#failureCount = 0;
     const pending = this.#applyResponse(request, response, channel);
+    request.memory.release();
     if (pending.length > 0) {
       this.#isFlushing = true;
       await Promise.all(pending).finally(() => {
@@ -190,15 +194,16 @@ export class ReplicaFetcher {
       if (followed.isReady(nowMs)) wanted.add(followed);
       else if (followed.retryAtMs > nowMs) this.#updateAt(followed.retryAtMs);
     }
-    const { requestTimeoutMs: timeoutMs, silenceMs, ...limits } = this.#dependencies.settings();
+    const settings = this.#dependencies.settings();
+    const { requestTimeoutMs: timeoutMs, silenceMs } = settings;
     // The first response opens the session. Until then, partitions cannot be added to a waiting request.
-    const maxWaitMs = this.#mayWait ? limits.maxWaitMs : 0;
-    const request = this.#session.nextRequest(wanted, { ...limits, maxWaitMs });
+    const request = this.#session.nextRequest(wanted, this.#mayWait ? settings : { ...settings, maxWaitMs: 0 });
     if (request === undefined) return false;
-    const response = channel.request(fetch, FETCH_VERSION, request.body, { timeoutMs, silenceMs });
+    const memory = this.#memory.lease();
+    const response = channel.request(fetch, FETCH_VERSION, request.body, { timeoutMs, silenceMs, memory });
     // `#step` handles the rejection. If an earlier request fails first, nothing awaits this one.
     response.catch(() => undefined);
-    this.#inFlight.push({ number: request.number, response });
+    this.#inFlight.push({ number: request.number, response, memory });
     return true;
   }
 
