@@ -100,7 +100,7 @@ export class GroupConsumer {
       sessionTimeoutMs: SESSION_TIMEOUT_MS,
       heartbeatIntervalMs: 500,
       autoCommitIntervalMs: 1000,
-      offsetReset: 'latest',
+      offsetReset: 'none',
     });
     this.#consumer.subscribe(TOPIC);
     this.#ended = this.#run().catch((error: unknown) => {

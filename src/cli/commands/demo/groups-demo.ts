@@ -60,6 +60,7 @@ class GroupsDemo {
 
   async run(): Promise<void> {
     await deleteOldGroups(this.#monitor.admin);
+    await this.#commitStartOffsets();
     this.#monitor.start();
     const worker = this.#join(WORKERS, 'worker-1');
     this.#join(WORKERS, 'worker-2');
@@ -84,6 +85,15 @@ class GroupsDemo {
     await this.#pause(3);
     await this.#drain();
     await this.#resetOffsets();
+  }
+
+  /**
+   * The groups skip the lines of the demo's first part. With `offsetReset: 'latest'` instead, they would also skip new lines, if
+   * these arrive before a consumer has its position, or if it is killed before its first commit.
+   */
+  async #commitStartOffsets(): Promise<void> {
+    const ends = await this.#listOffsets('latest');
+    for (const group of this.#received.keys()) allOrThrow(await this.#monitor.admin.commitGroupOffsets(group, ends));
   }
 
   /** Stops the producer, waits until all groups have read everything, and checks that no line is missing. */
