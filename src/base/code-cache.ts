@@ -7,7 +7,7 @@ import { createRequire, Module } from 'node:module';
 import { dirname } from 'node:path';
 import { Script } from 'node:vm';
 
-/** Such a file calls this function instead of `import()`, which code from a cache cannot use. */
+/** A file that runs with a code cache calls this function instead of `import()`, which code from a cache cannot use. */
 export const IMPORT_FUNCTION = 'importModule';
 
 /** Returns whether the stored bytecode was used. Other files can `require` the file afterwards. */

@@ -175,7 +175,7 @@ function replaceFileAsync(path: string, content: Uint8Array): Promise<void> {
       if (--state.pending === 0) replacements.delete(path);
     }
   };
-  // A call that a later one replaced is complete when the later one is: only then is newer content durable.
+  // If a later call supersedes this one, wait for that call, because only then is the new content durable.
   const done = state.tail.then(run, run);
   state.tail = done;
   return done.then(() => (number === state.latest ? undefined : state.tail));

@@ -325,7 +325,7 @@ class SimulatedProcess implements FileSystem {
     const run = (): Promise<void> => this.#replaceInSteps(path, content, () => number === state.latest);
     const done = state.tail.then(run, run);
     state.tail = done;
-    // As in disk.ts, a call that a later one replaced is complete when the later one is.
+    // As in disk.ts, a superseded call waits for the call that supersedes it.
     return done.then(() => (number === state.latest ? undefined : state.tail));
   }
 

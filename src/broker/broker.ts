@@ -306,7 +306,7 @@ class BrokerProcess implements Broker {
           this.#clusterId = clusterId;
           this.#logs.claim();
           const close = (): Promise<void> => this.#logs.close({ brokerEpoch: this.#brokerEpoch });
-          // Controllers claim the logs after the services exist. These must still stop before the logs close.
+          // Controllers claim the logs after the services exist. The services must still stop before the logs close.
           if (this.#quorum === undefined) this.#stops.push(close);
           else this.#stops.splice(firstStop, 0, close);
           return { clusterId: this.#logs.clusterId, directoryId: this.#logs.directories()[0]?.id };
@@ -445,7 +445,8 @@ class BrokerProcess implements Broker {
     const { quorum, groups, transactions } = services;
     const directoryReporter = this.#createDirectoryReporter(services);
     this.#configure(quorum.image());
-    // Only now, because the image has the registration of this broker, so it is not that of a controller that was replaced.
+    // Strays can be identified only now: the image has this broker's registration, so it is not a stale image from a
+    // former controller.
     this.#logs.setAsideStrays();
     replication.hostAll(quorum.image());
     replication.start();

@@ -48,7 +48,7 @@ const PROBLEMS: Readonly<Record<string, Problem>> = {
   },
 };
 
-/** The error for a program, or the same one if no certificate is the reason. */
+/** Returns an error that explains the certificate problem, or `error` itself if there is no such problem. */
 export function withCertificateProblem(error: unknown, endpoint: Endpoint): unknown {
   if (!(error instanceof SluiceError) || !(error.cause instanceof Error)) return error;
   const problem = problemOf(error.cause, endpoint);

@@ -44,7 +44,7 @@ export function explainUnknownTopicOption(name: string): string {
   if (ignored !== undefined) return `not a topic config here, because ${ignored}; remove it`;
   const synonym = isBrokerOption(name) ? topicNameOf(name) : undefined;
   if (synonym !== undefined) return `an option of brokers; for a topic it is ${synonym}`;
-  const nearest = nearestWithEffect(name, topicOptionNames, topicOptions) ?? nearestThroughBroker(name);
+  const nearest = nearestWithEffect(name, topicOptionNames, topicOptions) ?? topicNameOfNearestBrokerOption(name);
   return nearest === undefined ? 'unknown topic config' : `unknown topic config; did you mean ${nearest}?`;
 }
 
@@ -58,7 +58,7 @@ function topicNameOf(name: BrokerOptionName): TopicOptionName | undefined {
   return main === undefined ? undefined : topicNameOf(main);
 }
 
-function nearestThroughBroker(name: string): TopicOptionName | undefined {
+function topicNameOfNearestBrokerOption(name: string): TopicOptionName | undefined {
   const nearest = nearestName(name, brokerOptionNames);
   return nearest === undefined ? undefined : topicNameOf(nearest as BrokerOptionName);
 }

@@ -7,7 +7,7 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts';
 import type { UsableBroker } from './placement.ts';
 
-/** A broker with its host, if no other broker of this host may have a replica of the same partition. */
+/** Describes a broker for placement. `host` is set only with `sluice.one.replica.per.host.enable`. */
 export function withHost(broker: BrokerImage, config: BrokerConfig): UsableBroker {
   const { id, rack, fenced } = broker;
   return { id, rack, fenced, host: exclusiveHost(broker, config) };

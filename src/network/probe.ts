@@ -11,7 +11,7 @@ const NO_NAME = { clientSoftwareName: '', clientSoftwareVersion: '' };
 
 /**
  * Only a response proves that the broker is alive, because the kernel also accepts connections for a process that hangs
- * or exits. `connect` rejects like that of channel.ts. Never rejects.
+ * or exits. `connect` must reject with the same errors as `connect` in channel.ts. The probe itself never rejects.
  */
 export async function probe(connect: () => Promise<Channel>): Promise<ProbeResult> {
   let channel: Channel | undefined;

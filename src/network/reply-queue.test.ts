@@ -8,7 +8,7 @@ test('responses are returned in the order of the requests', () => {
   const random = seededRandom(firstSeed);
   const queue = new ReplyQueue();
   const open: { number: number; slot: ReturnType<ReplyQueue['open']> }[] = [];
-  const left: string[] = [];
+  const taken: string[] = [];
   let opened = 0;
   for (let step = 0; step < 5000; step++) {
     if (random.fraction() < 0.5) open.push({ number: opened++, slot: queue.open(1) });
@@ -18,15 +18,15 @@ test('responses are returned in the order of the requests', () => {
     }
     assert.equal(queue.unanswered, open.length);
     for (let reply = queue.takeReady(); reply !== undefined; reply = queue.takeReady()) {
-      left.push(Buffer.from((reply as Buffer[])[0]!).toString());
+      taken.push(Buffer.from((reply as Buffer[])[0]!).toString());
     }
-    assert.equal(queue.length, opened - left.length);
+    assert.equal(queue.length, opened - taken.length);
   }
   for (const { number, slot } of open) queue.answer(slot, [Buffer.from(String(number))]);
   for (let reply = queue.takeReady(); reply !== undefined; reply = queue.takeReady())
-    left.push(String((reply as Buffer[])[0]));
+    taken.push(String((reply as Buffer[])[0]));
   assert.deepEqual(
-    left,
+    taken,
     Array.from({ length: opened }, (_, index) => String(index)),
     `SLUICE_SEED=${firstSeed}`,
   );
@@ -44,6 +44,6 @@ test('discarding the queue releases the regions of all responses', () => {
   queue.discard();
   assert.equal(released, 2);
   assert.deepEqual([queue.length, queue.unanswered, queue.readyBytes], [0, 0, 0]);
-  const words: Reply[] = ['none', 'close'];
-  for (const reply of words) releaseReply(reply);
+  const repliesWithoutBytes: Reply[] = ['none', 'close'];
+  for (const reply of repliesWithoutBytes) releaseReply(reply);
 });

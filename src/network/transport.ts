@@ -442,7 +442,7 @@ class OutgoingSocket implements TransportSocket {
   }
 }
 
-/** Passes the events of a socket that the program opened to `listener`, except the connection itself. */
+/** Passes the events of a socket that the program opened to `listener`, except the `connect` event. */
 export function useSocket(socket: Socket, listener: SocketListener): TransportSocket {
   attach(socket, listener, { data: true });
   return new NodeSocket(socket, true);

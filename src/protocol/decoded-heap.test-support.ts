@@ -46,7 +46,7 @@ async function measureAll({ step, first }: Selection): Promise<DecodedFrame[]> {
   const frames: DecodedFrame[] = [];
   for (const schema of messages.filter((_, index) => index % step === first)) {
     const version = schema.versions.to;
-    for (const value of greedyValues(schema.fields, version)) {
+    for (const value of worstCaseValues(schema.fields, version)) {
       const frame = encodeToBuffer(schema, version, value as never);
       const decode = (): unknown => decodeMessage(schema, version, frame);
       for (let round = 0; round < 3; round++) decode();
@@ -72,11 +72,11 @@ function heapOf(decode: () => unknown, collectGarbage: () => void): number {
  * Yields values in which one array is full of minimal elements, and its enclosing arrays have one element or are full
  * too.
  */
-function* greedyValues(fields: Fields, version: number): Generator<Record<string, unknown>> {
+function* worstCaseValues(fields: Fields, version: number): Generator<Record<string, unknown>> {
   for (const [name, field] of Object.entries(fields)) {
     if (!includesVersion(field.versions, version)) continue;
     if (field.kind === 'struct') {
-      for (const inner of greedyValues(field.fields!, version)) yield { [name]: inner };
+      for (const inner of worstCaseValues(field.fields!, version)) yield { [name]: inner };
     } else if (field.kind === 'array') {
       const element = field.element!;
       if (element.kind !== 'struct') {
@@ -85,7 +85,7 @@ function* greedyValues(fields: Fields, version: number): Generator<Record<string
       }
       yield { [name]: new Array(ELEMENTS).fill({}) };
       yield { [name]: new Array(ELEMENTS).fill(smallStruct(element.fields!, version)) };
-      for (const inner of greedyValues(element.fields!, version)) yield { [name]: [inner] };
+      for (const inner of worstCaseValues(element.fields!, version)) yield { [name]: [inner] };
     }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Encodes requests and decodes replies of ZooKeeper's protocol (zookeeper.jute). A request has a number of the client
+ * Encodes requests and decodes replies of ZooKeeper's protocol (zookeeper.jute). A request has a sequence number
  * (xid), the type of operation and its fields. A reply has the same xid, the transaction id of the server (zxid), an
  * error code and, without an error, the result. Paths include the root of the connect string.
  */

@@ -23,8 +23,9 @@ export interface BrokerLivenessDependencies {
 }
 
 /**
- * When a new controller probes brokers that have not fetched from it. The first time is at once, because the previous controller
- * may have died together with the partitions that it led. Later probes include brokers that the metadata did not contain yet.
+ * The delays after which a new controller probes brokers that have not fetched from it. The first is 0, because the
+ * previous controller may have died while it led partitions. Later probes include brokers that the metadata did not
+ * contain yet.
  */
 const FIRST_PROBES_MS = [0, 200, 1000];
 const MAX_CHECK_INTERVAL_MS = 1000;
@@ -34,7 +35,7 @@ const PROBE_RETRY_MS = 20;
 /** The share of the session timeout after which a silent broker is probed. */
 const PROBE_SHARE = 1 / 3;
 /** Brokers fetch metadata at least once a second. */
-const MIN_PROBE_MS = 2000;
+const MIN_SILENCE_BEFORE_PROBE_MS = 2000;
 
 /**
  * Detects stopped brokers on the active controller, sooner than their sessions expire. Brokers continuously fetch metadata
@@ -115,7 +116,7 @@ export class BrokerLiveness {
   }
 
   get #probeAfterMs(): number {
-    return Math.max(MIN_PROBE_MS, this.#sessionTimeoutMs * PROBE_SHARE);
+    return Math.max(MIN_SILENCE_BEFORE_PROBE_MS, this.#sessionTimeoutMs * PROBE_SHARE);
   }
 
   #silentFor(durationMs: number): BrokerImage[] {

@@ -119,7 +119,7 @@ function offsetOf(
     case 'before-end':
       return Math.max(start, end - spec.count);
     case 'time':
-      // All records are older: start with the next one.
+      // If all records are older than the time, use the end of the log.
       return found === undefined || found < 0 ? end : found;
   }
 }

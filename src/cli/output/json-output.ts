@@ -366,6 +366,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     clusterId: 'string',
     controllerId: 'number',
     'controllerProblem?': 'string',
+    // An alias of `controllerProblem`, for scripts that read this name.
     'obstacle?': 'string',
     quorum: { kind: 'string', 'controllers?': ['number'], 'connect?': 'string', 'ensemble?': [ZOOKEEPER_SERVER] },
     partitions: { total: 'number', underReplicated: 'number', underMinInSync: 'number', leaderless: 'number' },

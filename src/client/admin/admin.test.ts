@@ -205,7 +205,7 @@ test('sends requests to the leaders, and repeats only those for a leader that ha
     assert.deepEqual([brokers[0]!.count('DeleteRecords'), brokers[1]!.count('DeleteRecords')], [1, 1]);
   }));
 
-/** Serves requests for topics by the quota of a client, which allows one of them per request. */
+/** Simulates a quota: the first topic of a request succeeds, and the others get THROTTLING_QUOTA_EXCEEDED. */
 const oneAtATime = <T extends { readonly name: string | null }>(topics: readonly T[]) =>
   topics.map(({ name }, index) => ({ name, errorCode: index === 0 ? 0 : 89, errorMessage: null, configs: null }));
 

@@ -36,8 +36,8 @@ export interface RebalancePlan {
 }
 
 /**
- * `brokers` may hold replicas. Replicas on other brokers move to them. Partitions with fewer than `minReplicas` get more, as far
- * as there are brokers.
+ * Only `brokers` are allowed to hold replicas, so replicas on other brokers move to them. Partitions with fewer than
+ * `minReplicas` get more, if there are enough brokers.
  */
 export function planRebalance(
   brokers: readonly PlannedBroker[],
@@ -53,7 +53,7 @@ export function planRebalance(
   return plan.result();
 }
 
-/** `brokers` may hold replicas. Only replicas on other brokers move. */
+/** Moves the replicas of all other brokers to `brokers`, and nothing else. */
 export function planDrain(brokers: readonly PlannedBroker[], partitions: readonly PlannedPartition[]): RebalancePlan {
   const plan = new Plan(brokers, partitions);
   plan.clearOtherBrokers();
@@ -309,7 +309,7 @@ class Plan {
     return this.#groupsToMove(from, to).some((group) => group.some(({ target }) => !target.includes(to)));
   }
 
-  /** The best replica to move: the smallest one of a topic that the first broker has more of than any other topic. */
+  /** The best replica to move: the smallest one of the topic in which `from` has the largest surplus over `to`. */
   #bestCandidate(from: BrokerId, to: BrokerId): Draft | undefined {
     const fromCounts = this.#topicCounts.get(from)!;
     const toCounts = this.#topicCounts.get(to)!;
@@ -321,7 +321,7 @@ class Plan {
     let bestSurplus = Number.NEGATIVE_INFINITY;
     for (const group of this.#groupsToMove(from, to)) {
       for (const draft of group) {
-        // The rest of the group is larger.
+        // The group is sorted by size, so no later partition in it can be better.
         if (bestSurplus === maxSurplus && draft.rank > best!.rank) break;
         const surplus = fromCounts[draft.topicIndex]! - toCounts[draft.topicIndex]!;
         if (surplus < bestSurplus || (surplus === bestSurplus && draft.rank > best!.rank)) continue;

@@ -52,7 +52,7 @@ async function timeAt(connection: BrokerConnection, position: RecordPosition): P
   const found = response.responses[0]?.partitions[0];
   const records = found?.errorCode === ErrorCode.NONE ? found.records : null;
   if (records === null || records === undefined || records.length < batch.BATCH_HEADER_BYTES) return undefined;
-  // In a batch that the cleaner has written, the field has the time when its tombstones may go.
+  // If the cleaner has set a delete horizon, the base timestamp holds that instead of the time of a record.
   const isCompacted = batch.hasDeleteHorizon(batch.attributes(records, 0));
   return isCompacted ? batch.maxTimestamp(records, 0) : batch.baseTimestamp(records, 0);
 }

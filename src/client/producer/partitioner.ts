@@ -75,8 +75,10 @@ function hasLeader(topic: TopicInfo, partition: number): boolean {
   return (topic.partitions[partition]?.leader ?? -1) >= 0;
 }
 
-function otherPartition(topic: TopicInfo, than: number | undefined, random: Random): number {
-  const led = topic.partitions.filter(({ leader, partition }) => leader >= 0 && partition !== than);
+function otherPartition(topic: TopicInfo, previous: number | undefined, random: Random): number {
+  const led = topic.partitions.filter(({ leader, partition }) => leader >= 0 && partition !== previous);
   if (led.length > 0) return led[random.below(led.length)]!.partition;
-  return than !== undefined && than < topic.partitions.length ? than : random.below(topic.partitions.length);
+  return previous !== undefined && previous < topic.partitions.length
+    ? previous
+    : random.below(topic.partitions.length);
 }

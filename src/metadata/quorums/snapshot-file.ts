@@ -113,8 +113,8 @@ export function loadSnapshot(
 }
 
 /**
- * Loads the newest readable snapshot of `ids`, which are in the order of `listSnapshots`. An older one with more of the
- * log leads to the same image. Without any, the image is empty.
+ * Loads the newest readable snapshot of `ids`, which are in the order of `listSnapshots`. An older snapshot gives the
+ * same image after more of the log is replayed. If no snapshot is readable, the image is empty.
  */
 export function loadNewestSnapshot(
   options: { readonly directory: string; readonly ids: readonly SnapshotId[]; readonly clusterId: string },

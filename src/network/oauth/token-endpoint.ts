@@ -34,7 +34,7 @@ const TIMEOUT_MS = 10_000;
 const RETRY_BACKOFF_MS = 100;
 const RETRY_BACKOFF_MAX_MS = 10_000;
 /** A token is replaced after this part of its lifetime (`sasl.login.refresh.window.factor`). */
-const TOKEN_USE = 0.8;
+const REFRESH_WINDOW_FACTOR = 0.8;
 const ASSERTION_TYPE = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer';
 
 export class TokenEndpoint {
@@ -53,13 +53,13 @@ export class TokenEndpoint {
     if (this.#known !== undefined && this.#dependencies.clock.wallMs() < this.#known.useUntilMs) {
       return Promise.resolve(this.#known.token);
     }
-    this.#request ??= this.#retrying().finally(() => {
+    this.#request ??= this.#getWithRetries().finally(() => {
       this.#request = undefined;
     });
     return this.#request;
   }
 
-  async #retrying(): Promise<string> {
+  async #getWithRetries(): Promise<string> {
     const { clock } = this.#dependencies;
     const { retryBackoffMs = RETRY_BACKOFF_MS, retryBackoffMaxMs = RETRY_BACKOFF_MAX_MS } = this.#options;
     const deadlineMs = clock.monotonicMs() + retryBackoffMaxMs;
@@ -86,7 +86,7 @@ export class TokenEndpoint {
     });
     const { token, expiresInSeconds } = this.#parse(response);
     const lifetimeMs = expiresInSeconds === undefined ? (expiryOf(token) ?? 0) - startedMs : expiresInSeconds * 1000;
-    this.#known = { token, useUntilMs: startedMs + TOKEN_USE * lifetimeMs };
+    this.#known = { token, useUntilMs: startedMs + REFRESH_WINDOW_FACTOR * lifetimeMs };
     return token;
   }
 

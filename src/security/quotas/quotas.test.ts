@@ -39,7 +39,7 @@ describe('the quota of a client', () => {
     assert.equal(find(others.slice(0, 1), 'alice', 'app'), undefined);
   });
 
-  it('is shared by all clients that it names together, and each gets its own of a default', () => {
+  it('is shared by the clients of one user, but a default applies to each user or client id separately', () => {
     const key = (quotas: readonly Quota[], user: string, clientId: string) => find(quotas, user, clientId)?.key;
     const [ofUser, ofUsers, ofPairs] = [
       [quota(3, { user: 'alice' })],
@@ -87,7 +87,7 @@ describe('a rate over several windows', () => {
 });
 
 describe('a token bucket', () => {
-  it('lets the last change take more than it has, and then waits until nothing is missing', () => {
+  it('allows one overdraft, and throttles until the missing tokens are refilled', () => {
     const bucket = new TokenBucket(WINDOWS);
     assert.equal(bucket.throttleMs(10, 5000), 0);
     bucket.take(100, 10, 5000);

@@ -40,7 +40,7 @@ export interface CleaningResult {
 }
 
 const INITIAL_OUTPUT_BYTES = 1024 * 1024;
-const never = (): boolean => false;
+const noDeadline = (): boolean => false;
 let pass: CleaningPass | undefined;
 
 function run(call: CleaningCall): CleaningResult {
@@ -51,7 +51,7 @@ function run(call: CleaningCall): CleaningResult {
   assert(pass !== undefined, 'a compaction begins with the step begin');
   switch (call.step) {
     case 'index':
-      pass.index(Buffer.from(call.bytes), 0, call.length, never);
+      pass.index(Buffer.from(call.bytes), 0, call.length, noDeadline);
       return { bytes: call.bytes, full: pass.full, latest: pass.latest };
     case 'indexedUpTo':
       pass.indexedUpTo(call.offset);
@@ -65,7 +65,7 @@ function run(call: CleaningCall): CleaningResult {
     case 'filter': {
       const output = new BatchOutput(call.output === undefined ? INITIAL_OUTPUT_BYTES : 0);
       if (call.output !== undefined) output.bytes = Buffer.from(call.output);
-      pass.filter(Buffer.from(call.bytes), 0, call.length, output, never);
+      pass.filter(Buffer.from(call.bytes), 0, call.length, output, noDeadline);
       const kept = output.bytes.buffer as ArrayBuffer;
       return { bytes: call.bytes, kept, keptBytes: output.length, transactions: pass.takeKeptTransactions() };
     }

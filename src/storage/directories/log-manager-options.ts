@@ -35,7 +35,7 @@ export interface LogManagerOptions extends TaskTimes {
   readonly cordonedDirectories?: () => readonly string[];
   /** `producer.id.expiration.ms`. Read at each use, so it may be a getter. */
   readonly producerIdExpirationMs?: number;
-  /** How many logs of one directory are loaded in parallel (`num.recovery.threads.per.data.dir`). */
+  /** How many logs of one directory are loaded in parallel. */
   readonly loadsPerDirectory?: number;
   /** Settings of compaction. Called before each compaction. */
   readonly cleaner?: () => CleanerSettings;

@@ -94,7 +94,7 @@ function emptyRead(offset: Offset, { collectAborted }: ReadOptions, tooLarge = f
   return { ok: true, region: undefined, bytes: 0, startOffset: offset, tooLarge, aborted };
 }
 
-/** Reads from one segment. That is a later one if compaction removed the last batches of the segment of `offset`. */
+/** Reads from one segment: that of `offset`, or a later one if compaction removed the rest of that segment. */
 function readSegments(log: LogState, offset: Offset, limit: Offset, options: ReadOptions): ReadOutcome {
   const { segments } = log;
   const { all, active, tail } = segments;

@@ -329,7 +329,7 @@ function finish(log: LogState, options: RecoveryOptions): void {
   if (options.recoveryPoint > offsets.end) checkpoints.recoveryPointTooHigh();
   if (!options.cleanShutdown) {
     // What the last process wrote, renamed or truncated may be in the page cache only. The flush at the end of the
-    // opening makes it durable, and costs little if it is.
+    // opening makes it durable, and costs little if it is already on disk.
     durability.markTruncated();
     partitionDirectory.markUnsynced();
     snapshots.distrustLatest();

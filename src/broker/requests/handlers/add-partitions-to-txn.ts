@@ -80,11 +80,11 @@ function deniedResults(
   { topics: topicLookup }: Pick<BrokerServices, 'topics'>,
 ): TopicResult[] | undefined {
   const { v3AndBelowTransactionalId: id, v3AndBelowTopics: topics } = request;
-  const hasId = access.allows(Operation.write, ResourceType.transactionalId, id);
+  const canUseTransactionalId = access.allows(Operation.write, ResourceType.transactionalId, id);
   const canWrite = (topic: string): boolean => access.allows(Operation.write, ResourceType.topic, topic);
-  if (hasId && topics.every(({ name }) => canWrite(name))) return undefined;
+  if (canUseTransactionalId && topics.every(({ name }) => canWrite(name))) return undefined;
   const errorOf = (topic: string, partition: number): Code => {
-    if (!hasId) return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    if (!canUseTransactionalId) return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     if (!canWrite(topic)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     const exists = topicLookup.hasPartition(topic, partition);
     return exists ? ErrorCode.OPERATION_NOT_ATTEMPTED : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;

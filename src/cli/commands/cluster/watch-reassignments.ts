@@ -31,11 +31,11 @@ export async function watchReassignments(admin: Admin): Promise<string[]> {
     await new Promise<void>((resolve) => systemClock.after(POLL_INTERVAL_MS, resolve));
   }
   progress.end();
-  return await partitionsElsewhere(admin, targets);
+  return await cancelledPartitions(admin, targets);
 }
 
 /** A cancelled reassignment disappears from the list like a finished one, but its replicas are not on the target. */
-async function partitionsElsewhere(admin: Admin, targets: ReadonlyMap<string, readonly BrokerId[]>): Promise<string[]> {
+async function cancelledPartitions(admin: Admin, targets: ReadonlyMap<string, readonly BrokerId[]>): Promise<string[]> {
   if (targets.size === 0) return [];
   const names: string[] = [];
   for (const { name: topic, partitions } of await admin.listTopics()) {

@@ -21,7 +21,7 @@ import { createConsole } from './create-console.ts';
 export interface ConsoleOptions extends ClientOptions {
   readonly host: string;
   readonly port: string;
-  /** Users log in, although the command names a user. */
+  /** Requires a login even if the connection options name a user. */
   readonly login: boolean;
 }
 
@@ -44,8 +44,8 @@ export async function runConsole(options: ConsoleOptions): Promise<void> {
   if (options.json) printJsonLine({ url: server.url, login: access.needsLogin });
   else printLine(`The console is at ${server.url} (Ctrl-C stops it)`);
   await new Promise<void>((resolve) => {
-    const ignoreSignals = onStopSignal(() => {
-      ignoreSignals();
+    const removeSignalHandlers = onStopSignal(() => {
+      removeSignalHandlers();
       resolve();
     });
   });
@@ -54,13 +54,13 @@ export async function runConsole(options: ConsoleOptions): Promise<void> {
   await server.close();
 }
 
-interface Inspected {
+interface ClusterInspection {
   readonly access: Access;
   /** Undefined if users log in and the command names no user. Nobody could then take samples between their visits. */
   readonly clusterId: string | undefined;
 }
 
-async function inspectCluster(options: ConsoleOptions): Promise<Inspected> {
+async function inspectCluster(options: ConsoleOptions): Promise<ClusterInspection> {
   // Reports at once if no broker responds.
   await using cluster = await openCluster(options, 'sluice-console');
   const own = clusterOptionsOf(options, 'sluice-console');
@@ -87,7 +87,7 @@ function checkAccess({ needsLogin }: Access, { login, host }: ConsoleOptions): v
   });
 }
 
-/** Only one process has the port, and so the directory. */
+/** The name includes the port, so that two running consoles do not share a directory. */
 function historyDirectory(clusterId: string, port: number): string {
   const cache = process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache');
   return join(cache, 'sluice', 'console', `${clusterId.replace(/[^\w-]/g, '_')}-${port}`);

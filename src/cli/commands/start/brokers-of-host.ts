@@ -15,10 +15,10 @@ import { controllerChoice, usesZooKeeper } from '../../../config/controller-quor
 import { advertisedListeners, parseListeners } from '../../../config/listeners.ts';
 import { controllerAddress, httpListenerOptions, listenerOptions, portDistance } from './cluster-listeners.ts';
 
-/** Between the ids of two brokers on a host. The ids of hosts must be lower. */
+/** The difference between the ids of consecutive brokers on a host. The configured `node.id` must be lower. */
 const ID_DISTANCE = 1000;
 const PORT_STEP = 10;
-/** The ports of this many brokers are free, so that they do not change with the number of cores. */
+/** Ports are always laid out for this many brokers, so that they do not change with the number of cores. */
 const MAX_BROKERS = 64;
 
 export interface BrokerOfHost {

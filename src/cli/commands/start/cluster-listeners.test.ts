@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { loadBrokerConfig } from '../../../config/load-broker-config.ts';
 import { controllerAddress, listenerOptions, portDistance } from './cluster-listeners.ts';
 
-/** Of the last of three brokers. */
+/** The listener options of the last of three brokers. */
 const optionsOf = (overrides: Record<string, string>): string[] => {
   const config = loadBrokerConfig({ overrides });
   return listenerOptions(config, 2 * portDistance(config, 3));

@@ -51,7 +51,8 @@ export function controllerAddress(config: BrokerConfig, advertised: readonly End
   const name = interBrokerListener(config);
   const forBrokers = advertised.find(({ listener }) => listener === name) ?? advertised[0]!;
   const [forControllers] = endpointsIn(advertisedControllerListeners(config, forBrokers.host));
-  // The port of a listener that chose it itself is known only for clients. The controller responds there, too.
+  // If the controller listener has port 0, its actual port is unknown here. The controller also responds on the
+  // listener for brokers.
   return formatEndpoint(forControllers === undefined || forControllers.port === 0 ? forBrokers : forControllers);
 }
 

@@ -38,7 +38,7 @@ export function offeredProtocols(
   }));
 }
 
-interface Joined {
+interface JoinResult {
   readonly protocolName: string | null;
   readonly members: readonly {
     readonly memberId: string;
@@ -59,7 +59,7 @@ interface AssigningLeader {
  */
 export function assignGroup(
   { assignors, groupId }: GroupSettings,
-  { protocolName, members }: Joined,
+  { protocolName, members }: JoinResult,
   leaderTopics: readonly string[],
 ): AssigningLeader {
   const assignor = assignors.find(({ name }) => name === protocolName);
@@ -92,7 +92,7 @@ export function assignGroup(
   };
 }
 
-function readMember({ memberId, groupInstanceId, metadata }: Joined['members'][number]): JoinedMember {
+function readMember({ memberId, groupInstanceId, metadata }: JoinResult['members'][number]): JoinedMember {
   const subscription = readSubscription(metadata);
   if (subscription === undefined) {
     throw new SluiceError('UNREADABLE_SUBSCRIPTION', `the subscription of member ${memberId} cannot be decoded`, {

@@ -1,4 +1,4 @@
-/** Which ACLs exist, and how they read. */
+/** The resource types and operations of ACLs, and their text in the console. */
 import type { Acl } from '../../api/api-types.ts';
 
 interface ResourceType {

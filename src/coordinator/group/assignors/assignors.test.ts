@@ -65,7 +65,7 @@ function ownersOf(spec: GroupSpec, assignment: GroupAssignment): Map<string, str
   return owners;
 }
 
-function wanted({ counts, wants }: Shape): number {
+function subscribedPartitionCount({ counts, wants }: Shape): number {
   return counts.reduce((sum, count, index) => sum + (wants.some((topics) => topics.includes(index)) ? count : 0), 0);
 }
 
@@ -81,7 +81,7 @@ for (const assignor of [uniformAssignor, rangeAssignor] satisfies Assignor[]) {
     `${assignor.name} assigns every partition of a subscribed topic to one subscriber`,
     fc.property(shapes, (shape) => {
       const spec = specOf(shape);
-      assert.equal(ownersOf(spec, assignor.assign(spec)).size, wanted(shape));
+      assert.equal(ownersOf(spec, assignor.assign(spec)).size, subscribedPartitionCount(shape));
     }),
   );
 
@@ -128,7 +128,7 @@ check(
       if (wants.length === 0) continue;
       const spec = specOf({ ...shape, wants }, before);
       const owners = ownersOf(spec, uniformAssignor.assign(spec));
-      const least = Math.floor(wanted(shape) / wants.length);
+      const least = Math.floor(subscribedPartitionCount(shape) / wants.length);
       const kept = [...ownersOf(specOf(shape), before)].filter(([partition, owner]) => owners.get(partition) === owner);
       const keepable = shape.wants
         .map((_, index) => (index < wants.length ? Math.min(sizeOf(before, `m${index}`), least) : 0))

@@ -10,10 +10,10 @@ import type { Turn } from './turn.ts';
 import { isSameReplica, majorityOf, matchesVoter, type ReplicaKey } from './voters.ts';
 
 /**
- * If a leader is gone, the other voters try to succeed it one after another, in this distance. If they tried at the same
+ * If a leader is gone, the other voters try to succeed it one after another, this long apart. If they tried at the same
  * time, each would vote for itself.
  */
-const SUCCESSION_MS = 100;
+const SUCCESSION_INTERVAL_MS = 100;
 /** The first limit of the random time before an election is repeated. Each failure doubles it. */
 const MIN_ELECTION_BACKOFF_MS = 50;
 
@@ -200,7 +200,7 @@ export function leaderIsGone(turn: Turn): void {
 function succeedLeader(turn: Turn, position: number): void {
   const { role, failedElections } = turn.state;
   if (role.kind !== 'follower' || !turn.isVoter) return;
-  const delayMs = position * SUCCESSION_MS + (failedElections === 0 ? 0 : electionBackoffMs(turn));
+  const delayMs = position * SUCCESSION_INTERVAL_MS + (failedElections === 0 ? 0 : electionBackoffMs(turn));
   const electionAtMs = Math.min(role.electionAtMs, turn.now.ms + delayMs);
   turn.update({ role: { ...role, electionAtMs, hasFetched: false } });
 }
@@ -212,7 +212,7 @@ interface Hint {
   readonly leader: Leader | undefined;
 }
 
-/** Returns true if the response says nothing else. */
+/** Takes the epoch and leader from a response. Returns true if the caller must ignore the rest of the response. */
 export function learnEpoch(turn: Turn, { errorCode, epoch, leader }: Hint): boolean {
   const { state } = turn;
   if (epoch < state.epoch || errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH) return true;

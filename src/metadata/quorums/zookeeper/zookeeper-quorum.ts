@@ -231,7 +231,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
 
   /**
    * Ends the use of the znodes, and resolves with the final metadata, which the caller must store elsewhere. Can be repeated.
-   * Rejects with NOT_CONTROLLER if this broker must first become the controller, which it then tries.
+   * Rejects with NOT_CONTROLLER if this broker is not the controller. The broker then tries to take over.
    */
   async release(): Promise<MetadataImage> {
     if (this.#hasMoved) return this.#loadFinalImage();

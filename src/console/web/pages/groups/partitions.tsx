@@ -13,7 +13,7 @@ import { buildUrl } from '../../model/url.ts';
 /** With fewer partitions a filter helps nobody. */
 const MIN_ROWS_FOR_FILTER = 10;
 
-/** Offsets as numbers that people can compare. */
+/** Adds thousands separators, so that offsets are easy to compare. */
 export function formatOffset(offset: string | null): string {
   return offset === null ? UNKNOWN : BigInt(offset).toLocaleString('en');
 }
