@@ -23,17 +23,22 @@ await using orders = client.consumer({
   offsetReset: 'earliest',
   isolation: 'read_committed',
   autoCommit: false,
+  // A service leaves this out, and runs until it closes the consumer.
+  until: 'end',
 });
 
-let written = 0;
-for await (const batch of orders.batches()) {
-  await invoices.transaction(async (transaction) => {
-    for (const { value } of batch) {
-      transaction.write({ topic: 'paid-invoices', value: `${value?.count} × ${value?.item}` });
-      written++;
-    }
-    await transaction.commitOffsets(orders);
-  });
-  if (written >= 3) break;
-}
-console.log(`${written} invoices`);
+await invoices.process(orders, (batch, transaction) => {
+  for (const { value } of batch)
+    transaction.write({ topic: 'paid-invoices', value: `${value?.count} × ${value?.item}` });
+});
+
+await using reader = client.consumer({
+  groupId: 'printer',
+  topics: ['paid-invoices'],
+  value: string,
+  offsetReset: 'earliest',
+  isolation: 'read_committed',
+});
+const printed: unknown[] = [];
+for await (const { value } of reader) if (printed.push(value) === 3) break;
+console.log(`3 invoices: ${printed.sort().join(', ')}`);

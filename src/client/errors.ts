@@ -18,6 +18,7 @@ const REMEDIES: Partial<Record<ErrorName, string>> = {
   INVALID_RECORD: 'Send records with a key if the topic is compacted.',
   OFFSET_OUT_OF_RANGE: 'Start from the earliest or the latest offset; older records may have been deleted.',
   GROUP_ID_NOT_FOUND: 'Check the name of the group. A group without members and offsets does not exist.',
+  TRANSACTIONAL_ID_NOT_FOUND: 'Check the id with sluice transactions list. Unused ids expire, by default after a week.',
   NON_EMPTY_GROUP: 'Stop the consumers of the group first.',
   GROUP_SUBSCRIBED_TO_TOPIC: 'Stop the consumers that read the topic first.',
   INVALID_CONFIG: 'Check the name and the value of the config.',

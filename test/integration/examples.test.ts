@@ -20,7 +20,7 @@ const EXPECTED: Readonly<Record<string, RegExp>> = {
   admin: /^invoices: TOPIC_ALREADY_EXISTS\n4 partitions\naccounting continues at offset 0\n$/,
   errors:
     /^RECORD_TOO_LARGE, cannot be retried: .*\nassigned errors\n0: true\n1: DESERIALIZATION_FAILED: not json\n2: true\n$/,
-  transactions: /^3 invoices\n$/,
+  transactions: /^3 invoices: 1 × lamp, 2 × desk, 3 × chair\n$/,
   embedded: /^hello\n$/,
 };
 

@@ -6,6 +6,7 @@ import { SluiceError } from '../../src/base/errors.ts';
 import { Kafka, logLevel } from '../../src/client/kafkajs/index.ts';
 import { TransactionSession } from '../../src/client/producer/transaction-session.ts';
 import { Client } from '../../src/client/public/client.ts';
+import { leaveGroup } from '../../src/protocol/apis/leave-group.ts';
 import { SluiceCommand } from '../support/sluice-command.ts';
 import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
 
@@ -18,6 +19,8 @@ before(async () => {
     'offsets.topic.num.partitions': '2',
     'transaction.state.log.num.partitions': '2',
     'group.initial.rebalance.delay.ms': '0',
+    'group.consumer.min.heartbeat.interval.ms': '100',
+    'group.consumer.heartbeat.interval.ms': '100',
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': '50',
   };
   brokers.push(await startTestBroker({ config: { ...config, 'node.id': '1' } }));
@@ -91,6 +94,51 @@ it('copies every record of a topic exactly once, although every other attempt fa
   while ((await lags()).some((lag) => lag !== 0)) await pause(20);
   assert.deepEqual(await lags(), [0, 0]);
 });
+
+for (const groupProtocol of ['classic', 'consumer'] as const) {
+  it(`processes every record once despite a failed handler, a lost membership and a lost response (${groupProtocol})`, async (context) => {
+    const [input, output] = [`in-${groupProtocol}`, `out-${groupProtocol}`];
+    await client.admin().createTopics([input, output].map((name) => ({ name, partitions: 1 })));
+    const values = ['fails', 'is removed', 'gets no response', 'last'];
+    const writer = client.producer({ lingerMs: 0 });
+    for (const value of values) await writer.send({ topic: input, value });
+    const producer = client.producer({ transactionalId: input });
+    const group = { groupId: input, groupProtocol, ...(groupProtocol === 'classic' && { heartbeatIntervalMs: 100 }) };
+    await using consumer = client.consumer({
+      ...group,
+      topics: [input],
+      offsetReset: 'earliest',
+      autoCommit: false,
+      until: 'end',
+    });
+    const seen: string[] = [];
+    const copy = () =>
+      producer.process(consumer, async ([record], { send }) => {
+        const value = String(record!.value);
+        const isRepeated = seen.includes(value);
+        seen.push(value);
+        await send({ topic: output, value });
+        if (isRepeated) return;
+        if (value === 'fails') throw new Error('the handler failed');
+        if (value === 'is removed') await removeMember(input, consumer.memberId);
+        if (value === 'gets no response') loseResponse(context, { isExecuted: true });
+      });
+    await assert.rejects(copy(), /the handler failed/);
+    await copy();
+    assert.deepEqual(seen.slice(0, 4), ['fails', 'fails', 'is removed', 'is removed']);
+    assert.deepEqual(await committedIn(output, 'last'), values.slice(0, -1));
+  });
+}
+
+/** Has the same effect as the end of the member's session. */
+async function removeMember(groupId: string, memberId: string): Promise<void> {
+  // Only one of the brokers is the coordinator.
+  for (const broker of brokers) {
+    const connection = broker.connect();
+    await connection.request(leaveGroup, 3, { groupId, members: [{ memberId, groupInstanceId: null }] });
+    connection.close();
+  }
+}
 
 /** Lets the next request to end a transaction fail as if no response arrived. */
 function loseResponse(context: TestContext, { isExecuted }: { readonly isExecuted: boolean }): void {
@@ -230,6 +278,7 @@ it('lists, describes and ends transactions on the command line', async () => {
   });
   const missing = await command.run(['transactions', 'describe', 'comanded']);
   assert.match(missing.stderr, /transactional id comanded: The transactional id does not exist/);
+  assert.match(missing.stderr, /sluice transactions list/);
 });
 
 it('sends a file in one transaction on the command line, so that consumers see all lines or none', async () => {

@@ -190,6 +190,17 @@ export class Transactions {
     if (consumed.offsets.length > 0) await this.#session.commitOffsets(consumed);
   }
 
+  /** Like `commitOffsets`, but after a failure the transaction can only abort, because its input would be processed again. */
+  async commitOffsetsOrFail(consumer: TransactionalConsumer): Promise<void> {
+    this.onRecord();
+    try {
+      await this.commitOffsets(consumer);
+    } catch (error) {
+      if (error instanceof SluiceError) this.onFailure(error);
+      throw error;
+    }
+  }
+
   #aborted(cause: SluiceError): SluiceError {
     if (cause.code === 'PRODUCER_FENCED') return cause;
     const isOver = this.#clock.monotonicMs() - this.#beganMs >= this.#timeoutMs;

@@ -22,7 +22,9 @@ import {
   type ProducerCloseOptions,
   type ProducerMetrics,
 } from '../producer/producer.ts';
+import { readProcessWrite } from '../producer/read-process-write.ts';
 import { type ClientConsumer, transactionalConsumer } from './client-consumer.ts';
+import type { ReceivedBatch } from './received-batch.ts';
 import { type Serializer, serialized, serializer } from './serializers.ts';
 
 export interface ClientProducerOptions<K, V> extends ProducerOptions {
@@ -71,7 +73,8 @@ export interface Transaction<K, V> {
   write(record: OutgoingRecord<K, V>, callback?: DeliveryCallback): boolean;
   /**
    * Commits the offsets of everything that the consumer has delivered, including the record or batch that the program is
-   * processing. The consumer needs `autoCommit: false`. If the transaction is aborted, it reads these records again.
+   * processing. The consumer needs `autoCommit: false`. If the transaction is aborted after this call, the consumer reads
+   * these records again.
    */
   commitOffsets(consumer: ClientConsumer<unknown, unknown>): Promise<void>;
 }
@@ -79,6 +82,7 @@ export interface Transaction<K, V> {
 type InnerRecord = Parameters<Producer['write']>[0];
 
 export class ClientProducer<K, V> implements AsyncDisposable {
+  readonly #cluster: Cluster;
   readonly #producer: Producer;
   readonly #key: Serializer<K>;
   readonly #value: Serializer<V>;
@@ -87,6 +91,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
   constructor(cluster: Cluster, { key, value, ...options }: ClientProducerOptions<K, V>, onClosed: () => void) {
     checkOptions({ key, value }, { key: serializer, value: serializer });
     this.#producer = new Producer(cluster, options);
+    this.#cluster = cluster;
     this.#key = key;
     this.#value = value;
     this.#onClosed = onClosed;
@@ -160,15 +165,38 @@ export class ClientProducer<K, V> implements AsyncDisposable {
    */
   async transaction<T>(run: (transaction: Transaction<K, V>) => Promise<T> | T): Promise<T> {
     checked('run', run, aFunction);
-    const { transactions } = this.#producer;
-    return transactions.run(() =>
-      run({
-        send: (record, settings) => this.send(record, settings),
-        sendAll: (records, settings) => this.sendAll(records, settings),
-        write: (record, callback) => this.write(record, callback),
-        commitOffsets: (consumer) => transactions.commitOffsets(transactionalConsumer(consumer)),
-      }),
-    );
+    return this.#producer.transactions.run(() => run(this.#transactionMethods()));
+  }
+
+  /**
+   * Processes every record of the consumer exactly once, until the consumer is closed. Calls `handle` for each batch in a
+   * transaction, which also commits the offsets of the batch. If a rebalance, a timeout or a failed broker aborts the
+   * transaction, the batch is read again, possibly by another member. The consumer needs `autoCommit: false`.
+   *
+   * Rejects with the error of `handle`, with PRODUCER_FENCED, or if transactions keep failing. Another call then continues
+   * with the batch that failed.
+   */
+  async process<InputKey, InputValue>(
+    consumer: ClientConsumer<InputKey, InputValue>,
+    handle: (batch: ReceivedBatch<InputKey, InputValue>, transaction: Transaction<K, V>) => unknown,
+  ): Promise<void> {
+    checked('handle', handle, aFunction);
+    const transaction = this.#transactionMethods();
+    await readProcessWrite(this.#cluster, {
+      transactions: this.#producer.transactions,
+      consumer: transactionalConsumer(consumer),
+      batches: consumer.batches(),
+      handle: (batch) => handle(batch, transaction),
+    });
+  }
+
+  #transactionMethods(): Transaction<K, V> {
+    return {
+      send: (record, settings) => this.send(record, settings),
+      sendAll: (records, settings) => this.sendAll(records, settings),
+      write: (record, callback) => this.write(record, callback),
+      commitOffsets: (consumer) => this.#producer.transactions.commitOffsetsOrFail(transactionalConsumer(consumer)),
+    };
   }
 
   /** Resolves when the buffer has space. Rejects with BUFFER_FULL or CLIENT_CLOSED. */

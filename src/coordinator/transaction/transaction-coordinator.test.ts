@@ -161,7 +161,7 @@ describe('the transaction coordinator', () => {
 
   it('sends the markers of transactions that end together in few requests', async () => {
     const broker = await SimulatedTransactionBroker.create();
-    const ids = Array.from({ length: 300 }, (_, index) => `t${index}`);
+    const ids = Array.from({ length: 3000 }, (_, index) => `t${index}`);
     const producers = await Promise.all(ids.map((id) => broker.begin(id, 0)));
     const ended = ids.map((id, index) => broker.coordinator.endTransaction(id, producers[index]!, COMMIT));
     const results = await broker.immediately(Promise.all(ended));
