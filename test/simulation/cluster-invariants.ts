@@ -46,6 +46,7 @@ class PartitionHistory {
   readonly inSyncCounts = new Map<number, number>();
   /** The partition epoch of the latest decision. */
   partitionEpoch = -1;
+  isDeleted = false;
   leader = -1;
   inSync: readonly number[] = [];
 
@@ -102,7 +103,15 @@ export class ClusterInvariants {
     // The offsets begin again when the metadata moves to another quorum.
     const source = (): string => (quorum instanceof MigratingQuorum && !quorum.hasMoved ? 'ZooKeeper' : 'log');
     this.#checkImage(host, quorum.image(), source());
-    quorum.subscribe((_delta, image) => this.#checkImage(host, image, source()));
+    let previous = quorum.image();
+    quorum.subscribe((_delta, image) => {
+      this.#checkImage(host, image, source());
+      for (const { id, name, partitions } of previous.topics.byName.values()) {
+        if (image.topics.byId.has(id)) continue;
+        for (const index of partitions.keys()) this.#historyOf(id, name, index).isDeleted = true;
+      }
+      previous = image;
+    });
   }
 
   #checkImage(host: SimulatedHost, image: MetadataImage, source: string): void {
@@ -147,8 +156,8 @@ export class ClusterInvariants {
     if (known !== undefined) {
       this.#fail(host, `${history.name} is ${decision} in partition epoch ${epoch}, which was ${known}`);
     }
-    // An image that applies several decisions at once shows only the last one.
-    if (!fromController && epoch >= history.partitionEpoch) {
+    // An image that applies several decisions at once shows only the last one, or none if it also deletes the topic.
+    if (!fromController && !history.isDeleted && epoch >= history.partitionEpoch) {
       this.#fail(host, `${history.name} is ${decision} in partition epoch ${epoch}, which no controller decided`);
     }
     history.decisions.set(epoch, decision);
