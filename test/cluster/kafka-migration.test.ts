@@ -1,6 +1,6 @@
 /**
  * Turns a cluster of Apache Kafka into one of Sluice and back, node by node, with the same data directories and the same
- * configuration files, while idempotent producers and consumer groups of Java and librdkafka work.
+ * configuration files, while idempotent producers and consumer groups of Java and librdkafka work, and transactions of franz-go.
  *
  * SLUICE_MIGRATED_NODES is the number of nodes that move, the active controller first (1).
  */
@@ -26,13 +26,14 @@ const NODES = Number(process.env['SLUICE_MIGRATED_NODES'] ?? 1);
 /** Values per second for each producer. */
 const RATE = 100;
 const CLIENTS: readonly WorkloadClient[] = ['confluent-kafka', 'java'];
+const TRANSACTIONAL_CLIENT: WorkloadClient = 'franz-go';
 const TIMEOUT_MS = 90_000;
 /** The default of broker.session.timeout.ms. Only a leader that left without handing over is missing for this long. */
 const SESSION_TIMEOUT_MS = 9000;
 
 test(`${NODES} of 3 nodes move from Apache Kafka to Sluice and back while clients write and read`, async (context) => {
   const clients = new Map<string, Invocation>();
-  for (const name of CLIENTS) {
+  for (const name of [...CLIENTS, TRANSACTIONAL_CLIENT]) {
     const found = requireToolchain(context, await findWorkloadClient(name));
     if (found === undefined) return;
     clients.set(name, found);
@@ -49,7 +50,10 @@ test(`${NODES} of 3 nodes move from Apache Kafka to Sluice and back while client
   workload.startClient('java', 'member', { group: 'java' });
   for (let member = 0; member < 2; member++)
     workload.startClient('confluent-kafka', 'member', { group: 'librdkafka', protocol: 'consumer' });
+  workload.startClient(TRANSACTIONAL_CLIENT, 'transact', { rate: 20 });
+  workload.startClient(TRANSACTIONAL_CLIENT, 'process', { group: 'processors' });
   workload.watchLeaders();
+  await workload.waitForTransactions(TIMEOUT_MS);
   await workload.waitForProducers(TIMEOUT_MS);
   await workload.waitForReaders(TIMEOUT_MS);
 
@@ -62,8 +66,9 @@ test(`${NODES} of 3 nodes move from Apache Kafka to Sluice and back while client
     assert.ok(!wasKilled, `broker ${broker.id} did not exit after SIGTERM:\n${broker.outputTail()}`);
     broker.command = command;
     await cluster.startBroker(broker);
-    for (const topic of [TOPIC, OFFSETS_TOPIC]) await cluster.waitUntilInSync(topic, TIMEOUT_MS);
+    for (const topic of [TOPIC, OFFSETS_TOPIC, '__transaction_state']) await cluster.waitUntilInSync(topic, TIMEOUT_MS);
     await workload.waitForWrites(TIMEOUT_MS);
+    await workload.waitForTransactions(TIMEOUT_MS);
     const readMs = await workload.waitForReaders(TIMEOUT_MS);
     const to = monotonicMicroseconds();
     const gapMs = workload.progress.longestGapMs(from, to);

@@ -60,6 +60,14 @@ test('the metadata moves from ZooKeeper to controllers while clients write and r
   await restartAll({ 'zookeeper.metadata.migration.enable': 'true' });
   const client = new Client({ brokers: cluster.bootstrap });
   context.after(() => client.close());
+  // Until the confirmation, the cluster can return to ZooKeeper alone.
+  for (const broker of cluster.brokers) {
+    await broker.stop();
+    await cluster.startBroker(broker, {});
+    await cluster.waitUntilInSync(TOPIC, TIMEOUT_MS);
+  }
+  await client.admin().createTopic({ name: 'after-return', partitions: 1, replicationFactor: 3 });
+  await restartAll({ 'zookeeper.metadata.migration.enable': 'true' });
   const from = monotonicMicroseconds();
   await client
     .admin()
@@ -75,6 +83,7 @@ test('the metadata moves from ZooKeeper to controllers while clients write and r
   await restartAll({ 'zookeeper.connect': undefined });
   await cluster.system.close();
   await client.admin().createTopic({ name: 'new', partitions: 1, replicationFactor: 3 });
+  await cluster.waitUntilInSync('after-return', TIMEOUT_MS);
   const { check, problems } = await workload.finish();
   assert.equal(describeAnomalies(check), '', `history ${file}`);
   assert.deepEqual(problems, []);

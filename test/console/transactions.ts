@@ -1,9 +1,7 @@
 /** Transactions: the list, one transaction, and its end. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { Cluster } from '../../src/client/cluster.ts';
-import { produce } from '../../src/protocol/apis/produce.ts';
-import { buildBatch } from '../../src/records/builder.ts';
+import { leaveTransactionOpen } from '../support/hanging-transaction.ts';
 import type { Context } from './browser.ts';
 
 /** Shows that the id is text everywhere, also in the URL and in the command. */
@@ -32,22 +30,6 @@ export function testTransactions(context: Context): void {
     const open = partition?.producers.filter(({ transactionStart }) => transactionStart !== -1n);
     assert.deepEqual(open, []);
   });
-}
-
-/** Before version 12, a broker that does not verify transactions accepts those that no coordinator has begun. */
-const VERSION_WITHOUT_COORDINATOR = 11;
-
-async function leaveTransactionOpen(bootstrapServers: string, topic: string): Promise<void> {
-  const timestamp = Date.now() - 3_600_000;
-  const producer = { producerId: 4000, producerEpoch: 0, baseSequence: 0, transactional: true };
-  const records = buildBatch({ ...producer, records: [{ key: null, value: Buffer.from('x'), timestamp }] });
-  await using cluster = new Cluster({ bootstrapServers });
-  const { leader } = await cluster.leader(topic, 0);
-  const connection = await cluster.connection(leader);
-  const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }];
-  const request = { transactionalId: 'gone', acks: -1, timeoutMs: 10_000, topicData };
-  const { responses } = await connection.request(produce, request, { atMostVersion: VERSION_WITHOUT_COORDINATOR });
-  assert.equal(responses[0]!.partitionResponses[0]!.errorCode, 0);
 }
 
 export function testHangingTransactions(context: Context): void {
