@@ -5,9 +5,9 @@
  * tenth of the maximum throughput, that of reads at full speed.
  *
  * usage: node dist/bench/scaling.js [--only message,batch,partitions,connections,consumers,stored] [--rounds 1] [--megabytes 400]
- *          [--seconds 3] [--most-partitions 10000] [--most-connections 5000] [--most-gigabytes 2] [--smoke] [--out DIRECTORY]
+ *          [--seconds 3] [--max-partitions 10000] [--max-connections 5000] [--max-gigabytes 2] [--smoke] [--out DIRECTORY]
  *
- * --most-gigabytes 20 measures the whole curve of stored data and needs 25 GB of disk. 5,000 connections need `ulimit -n 12000`.
+ * --max-gigabytes 20 measures the whole curve of stored data and needs 25 GB of disk. 5,000 connections need `ulimit -n 12000`.
  */
 import { rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -104,9 +104,9 @@ function parse() {
       rounds: { type: 'string', default: '1' },
       megabytes: { type: 'string' },
       seconds: { type: 'string' },
-      'most-partitions': { type: 'string' },
-      'most-connections': { type: 'string' },
-      'most-gigabytes': { type: 'string' },
+      'max-partitions': { type: 'string' },
+      'max-connections': { type: 'string' },
+      'max-gigabytes': { type: 'string' },
       smoke: { type: 'boolean', default: false },
       out: { type: 'string' },
     },
@@ -121,10 +121,10 @@ function parse() {
   const scale: Scale = {
     megabytes: Number(values.megabytes ?? base.megabytes),
     seconds: Number(values.seconds ?? base.seconds),
-    maxPartitions: Number(values['most-partitions'] ?? base.maxPartitions),
-    maxConnections: Number(values['most-connections'] ?? base.maxConnections),
+    maxPartitions: Number(values['max-partitions'] ?? base.maxPartitions),
+    maxConnections: Number(values['max-connections'] ?? base.maxConnections),
     maxConsumers: base.maxConsumers,
-    maxGigabytes: Number(values['most-gigabytes'] ?? base.maxGigabytes),
+    maxGigabytes: Number(values['max-gigabytes'] ?? base.maxGigabytes),
   };
   return { curves, scale, rounds: Number(values.rounds), out: values.out };
 }
