@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { test } from 'node:test';
 import { availableCores, coresOfLimit } from './cores.ts';
 
-test('a limit of processor time counts as the cores that it pays for, rounded up', () => {
+test('a CPU quota is converted to a number of cores, rounded up', () => {
   assert.equal(coresOfLimit('200000 100000\n'), 2);
   assert.equal(coresOfLimit('150000 100000'), 2);
   assert.equal(coresOfLimit('5000 100000'), 1);

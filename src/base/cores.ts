@@ -10,7 +10,7 @@ export function availableCores(): number {
   return Math.min(availableParallelism(), coresOfLimit(cpuLimit()));
 }
 
-/** The content of `cpu.max`: a time per period, or `max`. */
+/** Converts the content of `cpu.max` (`QUOTA PERIOD`) to cores, rounded up. Infinity if there is no quota. */
 export function coresOfLimit(text: string | undefined): number {
   const [quota, period] = (text ?? '').trim().split(' ').map(Number);
   const cores = Math.ceil(quota! / period!);

@@ -11,7 +11,7 @@ test('addresses are converted to bytes and back', () => {
   assert.equal(addressBytes('fe80::1%eth0').toString('hex'), 'fe800000000000000000000000000001');
 });
 
-test('other texts and lengths have no address', () => {
+test('invalid text and a wrong number of bytes give an empty result', () => {
   assert.equal(addressBytes('unknown').length, 0);
   assert.equal(addressText(Buffer.alloc(5)), '');
 });

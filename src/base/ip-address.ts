@@ -1,4 +1,4 @@
-/** IP addresses as bytes, as Envelope requests have them. */
+/** Converts IP addresses between text and the bytes that Envelope requests contain. */
 import { isIP, SocketAddress } from 'node:net';
 
 /** Returns 4 or 16 bytes, or none if the text is not an address. */

@@ -1,4 +1,7 @@
-/** Accepts numbers and strings of digits, which programs that convert tables to JSON write. Returns undefined for others. */
+/**
+ * Returns a non-negative integer, or undefined. Also accepts a string of digits, because programs that convert tables
+ * to JSON write numbers that way.
+ */
 export function wholeNumberFromJson(value: unknown): number | undefined {
   const number = typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value;
   return typeof number === 'number' && Number.isSafeInteger(number) && number >= 0 ? number : undefined;

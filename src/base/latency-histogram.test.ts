@@ -14,7 +14,7 @@ test('quantiles are at most a fifth too high', () => {
   assert.equal(histogram.count, 1000);
 });
 
-test('latencies count for one to two minutes', () => {
+test('quantiles cover the last one to two minutes', () => {
   const histogram = new LatencyHistogram();
   histogram.record(100, 0);
   histogram.record(1, 70_000);

@@ -1,6 +1,6 @@
 /**
- * Recent latencies in buckets whose width grows with the latency. Two buckets differ by a fifth. Memory and the time to
- * record a latency are constant.
+ * Recent latencies in buckets whose width grows with the latency. Adjacent buckets differ by a fifth. Memory and the
+ * time to record a latency are constant.
  */
 const BUCKETS_PER_DOUBLING = 4;
 const MIN_MS = 0.001;
@@ -11,7 +11,7 @@ const BUCKETS = DOUBLINGS * BUCKETS_PER_DOUBLING;
 const WINDOW_MS = 60_000;
 
 export class LatencyHistogram {
-  /** All latencies since the start. */
+  /** The number of latencies recorded since the start. */
   count = 0;
   #current = new Uint32Array(BUCKETS);
   #previous = new Uint32Array(BUCKETS);
@@ -32,7 +32,7 @@ export class LatencyHistogram {
     this.#windowStartMs = nowMs;
   }
 
-  /** Recent latencies that are not exceeded by the given shares of all requests, in milliseconds. 0 if there are none. */
+  /** The quantiles of recent latencies in milliseconds, for `shares` such as 0.99. 0 if there are no latencies. */
   quantiles(shares: readonly number[], nowMs: number): number[] {
     if (nowMs - this.#windowStartMs >= WINDOW_MS) this.#startWindow(nowMs);
     let total = 0;

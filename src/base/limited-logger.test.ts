@@ -13,7 +13,7 @@ function recording(): { logger: Logger; lines: string[] } {
   return { logger, lines };
 }
 
-test('lines with the same text are limited, and the first of the next period has the number left out', () => {
+test('lines with the same text are limited, and the next period reports how many were left out', () => {
   const { logger, lines } = recording();
   let nowMs = 0;
   const limited = limitLines(logger, { ...systemClock, monotonicMs: () => nowMs }, { burst: 2, periodMs: 100 });

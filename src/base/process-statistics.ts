@@ -5,7 +5,7 @@ export interface ProcessStatistics {
   readonly cpuSeconds: number;
   readonly residentBytes: number;
   readonly startSeconds: number;
-  /** The next ones are undefined on systems without /proc. */
+  /** This field and the following ones are undefined on systems without /proc. */
   readonly openFiles: number | undefined;
   readonly diskReadBytes: number | undefined;
   readonly diskWrittenBytes: number | undefined;

@@ -10,7 +10,7 @@ const configuredSeed = process.env['SLUICE_SEED'];
 /** True if random tests run many seeds. `scripts/run-tests.ts` sets this for all suites except those of `npm test`. */
 export const isThorough = process.env['SLUICE_TEST_DEPTH'] === 'thorough';
 export const firstSeed = Number(configuredSeed ?? 1);
-/** Like `firstSeed`, but another one in each thorough run. */
+/** Like `firstSeed`, but random in a thorough run without SLUICE_SEED. */
 export const freshSeed = configuredSeed !== undefined || !isThorough ? firstSeed : systemRandom.below(2 ** 30);
 
 /** The number of runs or steps of a random test in `npm test` and in `npm run test:simulation`. */
@@ -19,7 +19,7 @@ export interface Depth {
   readonly thorough: number;
 }
 
-/** CI has little time, but other seeds in each run. */
+/** CI has little time, so it does only this share of a thorough run. It uses different seeds each time. */
 const CI_SHARE = process.env['CI'] === 'true' ? 0.3 : 1;
 
 export function atDepth({ quick, thorough }: Depth): number {

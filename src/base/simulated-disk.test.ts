@@ -179,7 +179,7 @@ test('a power loss keeps the order of changes to one name', () => {
   }
 });
 
-test('writes of a killed process stay visible, but a power loss may still take them', () => {
+test('writes of a killed process stay visible, but a power loss may still drop them', () => {
   const lost = new Set<boolean>();
   for (let seed = 0; seed < SEEDS; seed++) {
     const { disk, files } = newDisk(seed);

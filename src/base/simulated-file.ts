@@ -68,7 +68,7 @@ export class SimulatedFile {
   readonly #durable: Content;
   #pending: Change[] = [];
   #pendingBytes = 0;
-  /** The number of changes that have left `#pending`; the marks of `settle` count from the first change ever. */
+  /** The number of changes that have left `#pending`; the `upTo` of `settle` counts from the first change ever. */
   #settled = 0;
 
   constructor(modifiedMs: number, content: Buffer = EMPTY) {
