@@ -76,7 +76,7 @@ export interface Broker {
   connections(): ReadonlyMap<string, number>;
   /** Moves leaderships to other brokers, finishes requests in flight, and writes everything to disk. */
   close(): Promise<void>;
-  /** Makes `close` keep the leaderships. Call it if the controller will not come back. */
+  /** Makes `close` skip the controlled shutdown. Call it if the controller will not come back. */
   skipHandOver(): void;
 }
 
@@ -136,7 +136,7 @@ class BrokerProcess implements Broker {
   #membership: ClusterMembership | undefined;
   #directoryReporter: DirectoryReporter | undefined;
   #listeners: OpenListeners | undefined;
-  /** The quotas that the listeners know. */
+  /** The client quotas that were last applied to the listeners. */
   #listenerQuotas: MetadataImage['security']['clientQuotas'] | undefined;
   /** Changes of the listeners are made one after the other. */
   #configuring: Promise<void> = Promise.resolve();
@@ -259,7 +259,7 @@ class BrokerProcess implements Broker {
     this.#logger.info('Controller started', { nodeId: this.brokerId, clusterId: this.clusterId });
   }
 
-  /** Kafka's controllers raise no feature level before all controllers have reported theirs. */
+  /** Kafka's controllers do not raise a feature level until all controllers have registered their features. */
   #registerController({ quorum, controllerGateway }: BrokerServices): void {
     const { random, clock } = this.#dependencies;
     const listeners = endpointsOf(advertisedControllerListeners(this.#config, hostname()));

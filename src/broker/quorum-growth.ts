@@ -1,7 +1,7 @@
 /**
- * Makes the only controller of a cluster the first of several. It stays the only voter at first, and writes that to its log
- * (`kraft.version` 1). Then the others join one after the other (KIP-853). So no majority exists without the node that has the
- * metadata.
+ * Grows a quorum from one controller to several. That controller stays the only voter at first, and writes that to its
+ * log (`kraft.version` 1). Then the others join one after the other (KIP-853). So no majority exists without the node
+ * that has the metadata.
  */
 import { SluiceError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
@@ -14,8 +14,8 @@ import type { Voter, VoterSet } from '../metadata/quorums/raft/voters.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 
 /**
- * The only voter of a cluster, if the configuration has others. `known` are the voters that `quorum-state` or another
- * controller names.
+ * Returns the cluster's only voter, if there is just one and the configured voters differ. `known` are the voters that
+ * `quorum-state` or another controller names.
  */
 export function onlyVoter(known: readonly BrokerId[] | undefined, configured: VoterSet, own: Voter): Voter | undefined {
   const [id, ...others] = known ?? [];
@@ -31,14 +31,14 @@ export async function startGrowing(
   { logger, askOthers }: { readonly logger: Logger; readonly askOthers: () => Promise<readonly NodeAnswer[]> },
 ): Promise<void> {
   const check = async (): Promise<void> => checkOthers(identity, await askOthers());
-  let isFirst = false;
+  let logHadNoVoters = false;
   const onLogWithoutVoters = (): Promise<void> => {
-    isFirst = true;
+    logHadNoVoters = true;
     return check();
   };
   await quorum.start({ ...identity, onLogWithoutVoters });
-  if (!isFirst) return;
-  // Another one may have started at the same time. Now, at least one of the two sees the other.
+  if (!logHadNoVoters) return;
+  // Another controller may have started at the same time. By now, at least one of the two sees the other.
   await check();
   const upgraded = await quorum.peers()?.upgrade(OWN_KRAFT_VERSIONS.max, { validateOnly: false });
   if (upgraded === undefined) return;

@@ -170,7 +170,7 @@ export function metadataDirectory(config: BrokerConfig): string {
   return config.get('metadata.log.dir') ?? logDirectories(config)[0]!;
 }
 
-/** The directories of a node that has run before, or was formatted, have its cluster. Others must ask for it. */
+/** A node that has run before or was formatted reads the cluster id from disk. A new node asks the controllers. */
 async function clusterOf(
   choice: QuorumChoice,
   voters: VoterSet,

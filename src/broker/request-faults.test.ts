@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { RequestFaults } from './request-faults.ts';
 
-test('a fault delays requests before it handles or rejects them, as often as it says', async () => {
+test('a fault delays the given number of requests before they are handled or rejected', async () => {
   const delays: number[] = [];
   const faults = new RequestFaults(['Produce', 'Fetch', 'ApiVersions'], async (ms) => void delays.push(ms));
   faults.add({ requests: 'Produce', delayMs: 300, times: 1 });

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { closeWithBroker } from './started-quorum.ts';
 
-test('the stop of a broker reports that a cancelled start could not close the quorum', async () => {
+test('the shutdown of a broker reports that a cancelled start could not close the quorum', async () => {
   const failures = [new Error('ENOSPC')];
   const close = async () => {
     if (failures.length > 0) throw failures.pop();

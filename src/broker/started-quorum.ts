@@ -112,8 +112,8 @@ function registerThrough(gateway: ControllerGateway, quorum: MetadataQuorum): Re
 }
 
 /**
- * Closes the quorum when the broker stops, or earlier to cancel the start. In both cases the stop waits for the quorum before
- * it unlocks the log directories, and reports if closing failed.
+ * Closes the quorum when the broker stops, or earlier to cancel the start. In both cases the shutdown waits for the
+ * quorum before it unlocks the log directories, and reports if closing failed.
  */
 export function closeWithBroker(
   quorum: { close(): Promise<void> },
@@ -122,7 +122,7 @@ export function closeWithBroker(
   let cancelled: Promise<void> | undefined;
   onCancel(() => {
     cancelled = quorum.close();
-    // The stop awaits it later.
+    // The shutdown step below awaits it and reports the error.
     cancelled.catch(() => undefined);
   });
   onStop(async () => {

@@ -66,7 +66,8 @@ export function createMigratingQuorum(
 
 /**
  * Prepares a controller that has lost its disk. It may have voted in an election that is not over, or for a leader that does not know
- * of its successor. So it first waits until all of these have ended, and then follows the present leader before it votes.
+ * of its successor. So it first waits until such elections and leaderships have timed out, and then follows the present
+ * leader before it votes.
  */
 async function forgetVotes(
   { config }: QuorumContext,

@@ -29,7 +29,7 @@ const TIMEOUT_MS = 5000;
 /** A file costs little to read, and an operator may replace it at any time. */
 const FILE_REFRESH_MS = 10_000;
 /** Clients can send any key id, so an unknown one leads to a request at most this often. */
-const UNKNOWN_KEY_MS = 10_000;
+const UNKNOWN_KEY_RELOAD_MS = 10_000;
 
 export class ProviderKeys implements KeySource {
   readonly #options: ProviderKeysOptions;
@@ -60,7 +60,7 @@ export class ProviderKeys implements KeySource {
   async newerKeys(): Promise<JSONWebKeySet | undefined> {
     const nowMs = this.#dependencies.clock.monotonicMs();
     if (this.#loading === undefined) {
-      if (nowMs - this.#unknownKeyMs < UNKNOWN_KEY_MS) return undefined;
+      if (nowMs - this.#unknownKeyMs < UNKNOWN_KEY_RELOAD_MS) return undefined;
       this.#unknownKeyMs = nowMs;
     }
     return this.#load().catch(() => undefined);

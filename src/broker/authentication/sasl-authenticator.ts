@@ -47,9 +47,9 @@ interface Session {
   /** Undefined after the authentication. */
   exchange: ServerExchange | undefined;
   readonly hasRequestHeaders: boolean;
-  /** Why the credentials were refused, once the log has a line about that. */
+  /** The authentication failure that is already logged, so that it is not logged twice. */
   refusal?: SaslFailure;
-  /** In monotonic time. The client must authenticate again before. */
+  /** The monotonic time by which the client must re-authenticate. */
   expiresMs: number;
 }
 
@@ -114,8 +114,8 @@ export class SaslAuthenticator {
     const settings = saslSettings(this.#options.config(), listener);
     const { mechanisms } = settings;
     const previous = connection.state.get(SESSION);
-    const isOther = previous !== undefined && connection.authenticated && previous.mechanism !== mechanism;
-    if (!mechanisms.includes(mechanism) || isOther) {
+    const changesMechanism = previous !== undefined && connection.authenticated && previous.mechanism !== mechanism;
+    if (!mechanisms.includes(mechanism) || changesMechanism) {
       connection.close();
       return { errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms };
     }
@@ -153,7 +153,7 @@ export class SaslAuthenticator {
     return new ScramServer({ mechanism, findCredential, secret: this.#secret }, this.#dependencies);
   }
 
-  /** Derives the keys even for an unknown token, so that the time does not show whether it exists. */
+  /** Derives the keys even for an unknown token, so that the response time does not show whether it exists. */
   async #findToken(id: string, mechanism: ScramMechanism): Promise<ScramCredential | undefined> {
     const secretKey = this.#options.config().get('delegation.token.secret.key');
     if (!secretKey) return undefined;

@@ -32,7 +32,7 @@ export function listenerTls(config: BrokerConfig, listener: string, files: Files
   });
 }
 
-/** For connections of this broker to that listener of another one. */
+/** For connections of this broker to `listener` on another broker. */
 export function interBrokerTls(config: BrokerConfig, listener: string, files: Files): ConnectionOptions {
   return checked(`listener ${listener}`, clientTlsOptions(listenerSettings(config, listener, files)));
 }
@@ -67,7 +67,7 @@ export function zooKeeperTls(config: BrokerConfig, files: Files): ConnectionOpti
   return checked('ZooKeeper connections', clientTlsOptions(settings));
 }
 
-/** Fails now and not with the first connection, for example after a wrong password. */
+/** Validates the options now, so that an error such as a wrong password shows before the first connection. */
 function checked<T extends SecureContextOptions>(what: string, options: T): T {
   try {
     createSecureContext(options);

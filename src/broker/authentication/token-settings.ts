@@ -51,8 +51,8 @@ function tokenRules(config: BrokerConfig, listener: string): TokenRules {
   const acceptsAny = (what: 'audience' | 'issuer'): boolean =>
     config.getForListener(listener, `sasl.oauthbearer.allow.unverified.${what}`, OAUTHBEARER);
   if (!acceptsAny('audience') && audiences.length === 0)
-    throw notExpected(listener, 'audience', 'meant for other services');
-  if (!acceptsAny('issuer') && issuer === null) throw notExpected(listener, 'issuer', 'of any issuer');
+    throw missingExpectedClaimError(listener, 'audience', 'meant for other services');
+  if (!acceptsAny('issuer') && issuer === null) throw missingExpectedClaimError(listener, 'issuer', 'of any issuer');
   return {
     audiences,
     issuer,
@@ -62,7 +62,7 @@ function tokenRules(config: BrokerConfig, listener: string): TokenRules {
   };
 }
 
-function notExpected(listener: string, what: 'audience' | 'issuer', accepted: string): SluiceError {
+function missingExpectedClaimError(listener: string, what: 'audience' | 'issuer', accepted: string): SluiceError {
   const message = `listener ${listener} would accept tokens ${accepted}: sasl.oauthbearer.expected.${what} is missing`;
   const remedy = `Set it, or sasl.oauthbearer.allow.unverified.${what}=true.`;
   return new SluiceError('INVALID_CONFIG', message, { remedy });
@@ -85,7 +85,7 @@ export function jaasOptions(config: BrokerConfig, listener: string): JaasOptions
   return typeof entry === 'string' || entry.module !== MODULE ? undefined : entry.options;
 }
 
-/** For connections of this broker to that listener of another one. */
+/** For connections of this broker to `listener` on another broker. */
 export function loginSettings(config: BrokerConfig, listener: string): TokenSettings {
   const option = (name: TokenOption): string | undefined => {
     const value = config.getForListener(listener, name, OAUTHBEARER);

@@ -47,7 +47,7 @@ interface Instance {
   client: MeasuredClient;
   connectionId: number;
   subscription: ClientSubscription;
-  /** Of the subscriptions from which `subscription` was derived. */
+  /** The version of the configured subscriptions from which `subscription` was derived. */
   version: number;
   lastGetMs: number;
   lastPushMs: number;
@@ -78,7 +78,7 @@ const ALL_METRICS = '*';
 /** Kafka's order. Clients choose the first one that they support. */
 const ACCEPTED_CODECS = [CODECS.zstd, CODECS.lz4, CODECS.gzip, CODECS.snappy];
 const MAX_METRICS_PER_CLIENT = 100;
-/** Of all clients. Further ones keep none. */
+/** The limit for all clients together. Metrics above it are dropped. */
 const MAX_METRICS = 200_000;
 const PREFIX = 'org.apache.kafka.';
 /** The only attribute of a value that is about the whole client, and not about a broker, topic or partition. */
@@ -88,7 +88,7 @@ export class ClientMetrics {
   readonly #dependencies: ClientMetricsDependencies;
   /** In the order of their last requests. */
   readonly #instances = new Map<Uuid, Instance>();
-  #metrics = 0;
+  #metricCount = 0;
   #configs: MetadataImage['configs'] | undefined;
   #subscriptionText = '';
   #subscriptions: readonly MetricsSubscription[] = [];
@@ -125,7 +125,7 @@ export class ClientMetrics {
       acceptedCompressionTypes: ACCEPTED_CODECS,
       pushIntervalMs: intervalMs,
       telemetryMaxBytes: this.#maxBytes,
-      // Only the last values are kept, so totals have to be complete.
+      // Only the last values are kept, so clients must send cumulative sums, not deltas.
       deltaTemporality: false,
       requestedMetrics: [...metrics],
     };
@@ -167,14 +167,14 @@ export class ClientMetrics {
       if (error instanceof CorruptRecords || error instanceof MalformedMetrics) return ErrorCode.INVALID_RECORD;
       throw error;
     }
-    const room = Math.min(MAX_METRICS_PER_CLIENT, MAX_METRICS - this.#metrics + instance.client.metrics.size);
+    const room = Math.min(MAX_METRICS_PER_CLIENT, MAX_METRICS - this.#metricCount + instance.client.metrics.size);
     const metrics = new Map(
       points
-        .filter(isOfClient)
+        .filter(isClientLevelMetric)
         .slice(0, room)
         .map(({ name, value }) => [name, value]),
     );
-    this.#metrics += metrics.size - instance.client.metrics.size;
+    this.#metricCount += metrics.size - instance.client.metrics.size;
     instance.client = { ...instance.client, metrics, measuredAt: this.#dependencies.clock.wallMs() };
     return ErrorCode.NONE;
   }
@@ -264,7 +264,7 @@ export class ClientMetrics {
   }
 
   #forget(id: Uuid): void {
-    this.#metrics -= this.#instances.get(id)?.client.metrics.size ?? 0;
+    this.#metricCount -= this.#instances.get(id)?.client.metrics.size ?? 0;
     this.#instances.delete(id);
   }
 }
@@ -282,7 +282,7 @@ function refusal(errorCode: ErrorCode): GetTelemetrySubscriptionsResponse {
   };
 }
 
-function isOfClient({ name, value, attributes }: MetricPoint): boolean {
+function isClientLevelMetric({ name, value, attributes }: MetricPoint): boolean {
   if (!name.startsWith(PREFIX) || !Number.isFinite(value)) return false;
   return attributes.size === 0 || (attributes.size === 1 && attributes.has(CLIENT_ID_ATTRIBUTE));
 }

@@ -3,7 +3,7 @@ import type { BrokerId } from '../../base/units.ts';
 import type { Channel } from '../../network/channel.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../../protocol/schema.ts';
 
-/** Sends requests to other brokers over one channel for each, which is opened when it is needed first. */
+/** Sends requests to other brokers. Opens one channel per broker, on first use. */
 export class BrokerChannels {
   readonly #open: (brokerId: BrokerId) => Promise<Channel>;
   readonly #channels = new Map<BrokerId, Promise<Channel>>();

@@ -14,7 +14,10 @@ import type { ControllerGateway } from './controller-gateway.ts';
 export interface Registrar {
   /** Every new registration has a higher epoch. */
   register(registration: BrokerRegistration): Promise<{ readonly brokerEpoch: number }>;
-  /** Calls `listener` when an expired session was replaced, which changes the epoch. Returns a function that ends this. */
+  /**
+   * Calls `listener` when an expired session was replaced, which changes the epoch. Returns a function that
+   * unsubscribes.
+   */
   onEpoch?(listener: (brokerEpoch: number) => void): () => void;
   /** Whether the broker must send heartbeats. If not, it registers again when it is fenced. */
   readonly needsHeartbeats: boolean;
@@ -240,7 +243,7 @@ export class ClusterMembership {
     if (!hasOthers || maxHandOverMs === 0 || this.#brokerEpoch === NOT_REGISTERED) return;
     const deadlineMs = clock.monotonicMs() + maxHandOverMs;
     this.#heartbeatTimer?.cancel();
-    // With an obstacle, the controller cannot elect other leaders.
+    // While `quorum.obstacle` is set, the metadata cannot change, so the controller cannot elect other leaders.
     while (!this.#mayShutDown && quorum.obstacle === undefined && clock.monotonicMs() < deadlineMs) {
       await this.#sendHeartbeat(true).catch((error: unknown) => {
         logger.debug('Request for a controlled shutdown failed', { reason: messageOf(error) });

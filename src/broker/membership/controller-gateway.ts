@@ -35,7 +35,7 @@ export interface ControllerGatewayDependencies {
   readonly handle: (frame: Buffer) => Promise<Buffer | undefined>;
 }
 
-/** The controller decides by the user and the address of the client what it may do. */
+/** The controller authorizes a forwarded request by the principal and the address of the client. */
 export type ForwardedClient = Pick<Connection, 'state' | 'remoteAddress'>;
 
 const RETRY_MS = 50;

@@ -30,7 +30,7 @@ export interface DirectoryReporterDependencies {
   ) => Promise<Pick<AssignReplicasToDirsResponse, 'errorCode'>>;
 }
 
-/** Collects changes for one request. */
+/** A report waits this long, so that several changes share one request. */
 const REPORT_DELAY_MS = 200;
 const RETRY_MS = 1000;
 const MAX_CLOSE_MS = 500;

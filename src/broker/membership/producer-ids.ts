@@ -15,7 +15,7 @@ export interface ProducerIdsDependencies {
   readonly allocate: () => Promise<ProducerIdBlock>;
 }
 
-/** The share of a block after whose use the next block is allocated. */
+/** The next block is allocated once this share of the current one is used. */
 const PREFETCH_SHARE = 0.5;
 const RETRY_MS = 5000;
 

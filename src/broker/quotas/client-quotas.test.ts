@@ -33,7 +33,7 @@ function usageOf(user: string): RequestUsage {
 }
 
 describe('client quotas', () => {
-  it('measure nothing unless a client has one', () => {
+  it('measure nothing unless a client has a quota', () => {
     assert.equal(quotas.isActive, false);
     setQuota('alice', 'producer_byte_rate', 1000);
     assert.equal(quotas.isActive, true);
@@ -41,7 +41,7 @@ describe('client quotas', () => {
     assert.equal(quotas.isActive, false);
   });
 
-  it('hold a producer to its rate, and no other one', () => {
+  it('throttle a producer to its rate, and do not affect other producers', () => {
     setQuota('alice', 'producer_byte_rate', 1000);
     let sent = 0;
     while (clock.monotonicMs() < 100_000) {
@@ -54,7 +54,7 @@ describe('client quotas', () => {
     assert.ok(sent >= 100_000 && sent <= 111_000, `${sent} bytes in 100 seconds`);
   });
 
-  it('do not count a fetch whose response is empty because the client must pause', () => {
+  it('do not count a fetch whose response is empty because the client is throttled', () => {
     setQuota('alice', 'consumer_byte_rate', 1000);
     assert.equal(usageOf('alice').maxFetchBytes, 10_000);
     assert.equal(usageOf('bob').maxFetchBytes, Number.POSITIVE_INFINITY);
@@ -66,7 +66,7 @@ describe('client quotas', () => {
     assert.equal(usageOf('alice').countFetched(1000), 0);
   });
 
-  it('limit the time that requests use, without their waits', () => {
+  it('limit the processing time of requests, and do not count waiting time', () => {
     setQuota('alice', 'request_percentage', 1);
     const run = (workMs: number): number => {
       const usage = usageOf('alice');
@@ -84,7 +84,7 @@ describe('client quotas', () => {
     assert.equal(ofBroker.countTime(), 0);
   });
 
-  it('refuse changes of the cluster above the quota, or let an old client pause', () => {
+  it('refuse partition mutations above the quota, but only throttle an old client', () => {
     setQuota('alice', 'controller_mutation_rate', 1);
     const strict = usageOf('alice').mutationQuota(true);
     assert.deepEqual([strict.admit(20), strict.throttleMs], [true, 0]);

@@ -1,6 +1,6 @@
 /**
- * Measures what clients use of their quotas, and how long those above a quota must pause. As in Kafka, each broker measures only
- * what its own clients use there. The quotas are in the metadata.
+ * Measures what clients use of their quotas, and how long to throttle those above a quota. As in Kafka, each broker
+ * measures only what its own clients use there. The quotas are in the metadata.
  */
 import type { Clock } from '../../base/clock.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -94,7 +94,7 @@ class MeasuredQuota<Meter> {
   }
 }
 
-/** What one request uses of the quotas of its client. The methods return for how many milliseconds the client must pause. */
+/** What one request uses of the quotas of its client. The methods return the throttle time in milliseconds. */
 export class RequestUsage {
   readonly #client: QuotaClient;
   readonly #quotas: ClientQuotas;
@@ -108,7 +108,7 @@ export class RequestUsage {
     this.#startedMs = quotas.clock.monotonicMs();
   }
 
-  /** From now on, the request only waits. */
+  /** Stops measuring processing time. Later waits do not count against the request quota. */
   endWork(): void {
     this.#workMs ??= this.#quotas.clock.monotonicMs() - this.#startedMs;
   }
@@ -131,7 +131,7 @@ export class RequestUsage {
     return this.#count(this.#quotas.produce, bytes);
   }
 
-  /** Counts nothing if the client must pause, because it then gets an empty response. */
+  /** Counts nothing if the client is throttled, because it then gets an empty response. */
   countFetched(bytes: number): number {
     const throttleMs = Math.max(this.#count(this.#quotas.fetch, bytes), this.countTime());
     if (throttleMs > 0) this.#count(this.#quotas.fetch, -bytes);
@@ -146,7 +146,7 @@ export class RequestUsage {
       : Math.floor(found.perSecond * burstSeconds(this.#quotas.windows));
   }
 
-  /** With `isStrict`, changes above the quota are refused. Otherwise they only make the client pause. */
+  /** With `isStrict`, changes above the quota are refused. Otherwise the client is only throttled. */
   mutationQuota(isStrict: boolean): MutationQuota {
     const { mutations, clock } = this.#quotas;
     return new MutationQuota({ isStrict, measured: mutations.find(this.#client, clock.monotonicMs()) }, { clock });
@@ -186,7 +186,7 @@ export class MutationQuota implements PartitionQuota {
     return isAdmitted;
   }
 
-  /** How long the client must pause from now on. */
+  /** The remaining throttle time. */
   get throttleMs(): number {
     return Math.max(0, Math.round(this.#throttledUntilMs - this.#clock.monotonicMs()));
   }

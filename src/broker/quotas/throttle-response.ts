@@ -1,4 +1,4 @@
-/** Lets the client of a handled request pause if it is above a quota. */
+/** Throttles the client of a handled request if it is above a quota. */
 import type { Connection } from '../../network/connection.ts';
 import { produce } from '../../protocol/apis/produce.ts';
 import type { Api } from '../../protocol/schema.ts';

@@ -136,7 +136,7 @@ export class TestCluster {
     return logger as typeof silentLogger;
   }
 
-  /** Kills the process. After a power loss, the disk has only flushed data. */
+  /** Kills the process. After a power loss, data that was not flushed may be missing. */
   kill(id: BrokerId, { losesPower = false } = {}): void {
     const node = this.nodes.get(id)!;
     this.nodes.delete(id);

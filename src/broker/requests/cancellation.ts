@@ -29,7 +29,7 @@ export function cancellationOf(connection: Connection): Cancellation {
   };
   connection.onClose(set('cancelled'));
   connection.onStop(set('stopping'));
-  // The client only waits for the connection to close.
+  // The client has closed its sending side and only waits for the connection to close, so stop waiting too.
   connection.onPeerEnd(set('stopping'));
   return cancellation;
 }

@@ -9,7 +9,7 @@ import { checkRights } from './check-rights.ts';
 import type { Handler } from './handler.ts';
 import { createHandlers } from './handlers.ts';
 
-/** The factories only store their services. */
+/** Creating the handlers does not call the services, so stubs are enough. */
 const services = { quorum: {}, accessControl: {} } as unknown as BrokerServices;
 const handlers = createHandlers(services);
 const named = (name: string): Handler => handlers.find(({ api }) => api.name === name)!;
@@ -18,7 +18,7 @@ const context = (access: Access) => ({
   topicName: (id: string) => (id === `${'A'.repeat(21)}Q` ? 'known' : undefined),
 });
 
-/** Allows everything but the given operations on names. */
+/** Allows everything but the given pairs of operation and resource name. */
 function except(...denied: [Operation, string][]): Access {
   const allows = (operation: Operation, _: number, name: string): boolean =>
     !denied.some(([each, from]) => each === operation && from === name);
@@ -89,7 +89,7 @@ describe('a request of a client', () => {
     assert.equal(errorOf('ConsumerGroupHeartbeat', 0, heartbeat, except([Operation.describe, 'b'])), 29);
   });
 
-  it('needs no right on topics if one on the cluster replaces it, nor on unknown topic ids', () => {
+  it('needs no right on a topic if a right on the cluster replaces it, or if the topic id is unknown', () => {
     const topics = [{ name: 'new' }];
     const create = named('CreateTopics');
     assert.ok(checkRights(create, { topics }, 7, context(except([Operation.create, 'new']))).denied === undefined);

@@ -226,8 +226,8 @@ class Dispatch {
     try {
       const outcome = await handling;
       if (outcome === CLOSE || expectsNoResponse(request)) return 'close';
-      const isPart = checked.request !== undefined && outcome !== NO_REPLY;
-      return this.#encode(request, isPart ? merge(outcome as Values, checked.denied) : checked.denied);
+      const isPartlyHandled = checked.request !== undefined && outcome !== NO_REPLY;
+      return this.#encode(request, isPartlyHandled ? merge(outcome as Values, checked.denied) : checked.denied);
     } catch (error) {
       return this.#fail(request, error);
     }

@@ -48,11 +48,11 @@ function twoOfEach(fields: Fields, version: number): Values {
   return Object.fromEntries(entries);
 }
 
-/** The errors for two items of each kind, if their response has fewer. */
+/** The expected number of errors for APIs whose response has fewer items than the request. */
 const FEWER_ERRORS = new Map([
   // Its items are directories, which the request does not name.
   ['DescribeLogDirs', 0],
-  // It has one item for each user, and both items of the request name the same.
+  // It has one item for each user, and both items of the request name the same user.
   ['AlterUserScramCredentials', 1],
 ]);
 

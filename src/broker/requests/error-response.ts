@@ -28,15 +28,15 @@ const IDENTITY: ReadonlySet<string> = new Set([
     'entity',
   ],
 ]);
-/** The schemas have no default for these positions, which are unknown after an error. */
-const UNKNOWN_POSITIONS: ReadonlySet<string> = new Set(['baseOffset', 'lowWatermark']);
+/** The schemas have no default for these offsets, which are unknown after an error. */
+const UNKNOWN_OFFSETS: ReadonlySet<string> = new Set(['baseOffset', 'lowWatermark']);
 
 const ELECT_LEADERS = 43;
 const ALTER_PARTITION_REASSIGNMENTS = 45;
 /** Their responses repeat the top-level error in each partition. */
 const REPEATING: ReadonlySet<number> = new Set([ELECT_LEADERS, ALTER_PARTITION_REASSIGNMENTS]);
 
-/** The items of requests that are grouped in another way than their responses, in the form of the response. */
+/** For APIs whose request and response group items differently: converts the request to the response's shape. */
 const REGROUPED = new Map<number, (request: Values) => Values>([
   // AlterReplicaLogDirs: the request is grouped by directory, the response by topic.
   [
@@ -149,7 +149,7 @@ class ErrorResponseBuilder {
   #valueOf(name: string, field: Field, hasErrorCode: boolean): unknown {
     if (isErrorCode(name)) return this.#isPresent(field) ? this.#code : 0;
     if (name === ERROR_MESSAGE && hasErrorCode && this.#isPresent(field)) return this.#message;
-    return UNKNOWN_POSITIONS.has(name) ? -1 : defaultOf(field);
+    return UNKNOWN_OFFSETS.has(name) ? -1 : defaultOf(field);
   }
 
   /** A list or text that can be null is null after an error. */

@@ -28,7 +28,7 @@ export interface ForgottenPartitions {
   readonly partitions: readonly number[];
 }
 
-/** One fetch of a session, or without one. */
+/** The state of one fetch request, with or without a session. */
 export interface FetchContext {
   readonly errorCode: ErrorCode;
   /** All partitions to read, including those that the session remembers. */
@@ -90,7 +90,7 @@ const INITIAL_EPOCH = 0;
 /** Closes the session, if there is one, and fetches without a session. */
 const FINAL_EPOCH = -1;
 const MAX_EPOCH = 2 ** 31 - 1;
-/** Only sessions that were unused for this time can be evicted. */
+/** A session can be evicted once it was unused for this time. A follower can evict a consumer's session earlier. */
 const MIN_EVICTION_MS = 120_000;
 const MAX_PARTITIONS_PER_SESSION = 100_000;
 

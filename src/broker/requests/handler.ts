@@ -43,11 +43,14 @@ export interface Handler {
 export interface HandlerTraits {
   /** Only the active controller can handle the request. Other brokers forward it. */
   readonly forController?: boolean;
-  /** Only brokers send this request. ApiVersions does not list it, and the broker handles it even before it serves clients. */
+  /**
+   * Only brokers send this request. ApiVersions lists it only on KRaft controller listeners, and the broker handles it
+   * even before it serves clients.
+   */
   readonly interBroker?: boolean;
   /** Only clusters with a KRaft quorum of several controllers have this API. */
   readonly onlyWithRaft?: boolean;
-  /** Clients may send the request before they are authenticated. For any other, the broker closes the connection then. */
+  /** Clients may send the request before they authenticate. Any other request at that point closes the connection. */
   readonly beforeAuthentication?: boolean;
   /** The handler itself waits for the serving gate, because it must handle some requests earlier. */
   readonly skipsServingGate?: boolean;

@@ -1,4 +1,4 @@
-/** All request handlers. ApiVersions lists these APIs, except those between brokers. */
+/** All request handlers. ApiVersions lists these APIs, but inter-broker ones only on KRaft controller listeners. */
 
 import type { Api } from '../../protocol/schema.ts';
 import type { BrokerServices } from '../services.ts';

@@ -12,9 +12,12 @@ export interface Right {
    * handled. Without `items`, the right is for the whole request.
    */
   readonly items?: string;
-  /** The field with the name of the resource. Null needs no right. If there is no such field, the item itself is the name. */
+  /**
+   * The field with the name of the resource; default `name`. A null value is not checked. If the item is a string, it
+   * is the name itself.
+   */
   readonly name?: string;
-  /** The request fails as a whole if one item has no right. */
+  /** The request fails as a whole if the client lacks the right for any item. */
   readonly all?: boolean;
   /** An operation on the cluster that replaces the right. */
   readonly orOnCluster?: Operation;

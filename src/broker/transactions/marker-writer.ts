@@ -15,7 +15,10 @@ export interface MarkerWriterDependencies {
   readonly groups: GroupCoordinator;
 }
 
-/** The transaction coordinator expects none of these errors from a partition, and retries after this one. */
+/**
+ * The transaction coordinator does not expect these errors from a partition. It gets NOT_LEADER_OR_FOLLOWER instead,
+ * and retries.
+ */
 const NOT_READY: ReadonlySet<Code> = new Set([
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,

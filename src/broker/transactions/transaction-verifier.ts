@@ -49,7 +49,7 @@ export interface TransactionVerifierDependencies {
 
 const ADD_PARTITIONS_VERSION = 5;
 
-/** The client cannot know these errors of the coordinator. It retries after the one that it gets instead. */
+/** A producer does not expect these coordinator errors. It gets NOT_ENOUGH_REPLICAS instead, and retries. */
 const UNAVAILABLE: ReadonlySet<Code> = new Set([
   ErrorCode.NETWORK_EXCEPTION,
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,

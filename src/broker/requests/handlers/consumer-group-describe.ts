@@ -35,7 +35,7 @@ export const handleConsumerGroupDescribe = (services: BrokerServices) =>
 
 type DescribedGroup = ConsumerGroupDescribeResponse['groups'][number];
 
-/** A client that may not describe one topic of the group does not see its members. */
+/** A client sees the members only if it may describe all topics that are assigned to them. */
 function withoutDeniedTopics(group: DescribedGroup, access: Access): DescribedGroup {
   const topics = group.members.flatMap(({ assignment, targetAssignment }) =>
     [assignment, targetAssignment].flatMap(({ topicPartitions }) => topicPartitions.map(({ topicName }) => topicName)),

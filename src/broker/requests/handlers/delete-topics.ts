@@ -19,7 +19,7 @@ type TopicResult = DeleteTopicsResponse['responses'][number];
 
 const MIN_QUOTA_ERROR_VERSION = 5;
 
-export const handleDeleteTopics = ({ controller, topics: directory }: BrokerServices) =>
+export const handleDeleteTopics = ({ controller, topics: topicLookup }: BrokerServices) =>
   handler(
     deleteTopics,
     'checked by the handler',
@@ -30,10 +30,10 @@ export const handleDeleteTopics = ({ controller, topics: directory }: BrokerServ
           return controller.deleteTopics(request, quota);
         const denied: TopicResult[] = [];
         const mayDelete = ({ name, topicId }: TopicState): boolean => {
-          const topic = name ?? directory.topicName(topicId);
-          const denial = topic === undefined ? undefined : denialFor(topic, access, directory);
+          const topic = name ?? topicLookup.topicName(topicId);
+          const denial = topic === undefined ? undefined : denialFor(topic, access, topicLookup);
           if (denial === undefined) return true;
-          // The id does not reveal the name of a hidden topic.
+          // A request by id must not reveal the name of a topic that the client may not describe.
           const shownName = denial === 'hidden' ? name : topic!;
           const errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED;
           denied.push({ errorCode, errorMessage: errorMessage(errorCode), name: shownName, topicId });

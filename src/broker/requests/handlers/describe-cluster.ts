@@ -19,8 +19,8 @@ export const handleDescribeCluster = (services: BrokerServices) =>
     describeCluster,
     'none',
     async (request, context): Promise<Outcome<DescribeClusterResponse>> => {
-      // Other controllers ask before any of them can serve clients.
-      if (request.endpointType === CONTROLLER_ENDPOINTS && isForNodes(services, context))
+      // Controllers send this request while they start, so it must not wait for the serving gate.
+      if (request.endpointType === CONTROLLER_ENDPOINTS && isOnControllerListener(services, context))
         return controllersOf(services);
       if (!services.servingGate.isOpen && !(await services.servingGate.pass())) return CLOSE;
       return describe(services, request, context);
@@ -28,7 +28,7 @@ export const handleDescribeCluster = (services: BrokerServices) =>
     { skipsServingGate: true },
   );
 
-function isForNodes({ quorum, config }: BrokerServices, { connection }: RequestContext): boolean {
+function isOnControllerListener({ quorum, config }: BrokerServices, { connection }: RequestContext): boolean {
   const names = config().get('controller.listener.names');
   return quorum.peers !== undefined && names.some((name) => name.toUpperCase() === connection.listenerName);
 }

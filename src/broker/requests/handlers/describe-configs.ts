@@ -29,7 +29,7 @@ export const handleDescribeConfigs = (services: BrokerServices) =>
     const described = new Set<string>();
     return {
       results: request.resources.map((resource): Result => {
-        // Otherwise a small request could cause a response of any size.
+        // Reject duplicates. Otherwise a small request could cause a response of any size.
         const key = `${resource.resourceType}/${resource.resourceName}`;
         if (described.has(key))
           return failure(resource, ErrorCode.INVALID_REQUEST, 'the request contains this resource twice');

@@ -6,7 +6,7 @@ import type { BrokerServices } from '../../services.ts';
 import type { RequestContext } from '../handler.ts';
 import { handleDescribeLogDirs } from './describe-log-dirs.ts';
 
-it('another broker gets the sample of the console, or null if this broker takes none', async () => {
+it('another broker gets the latest metrics for the web console, or null if this broker collects none', async () => {
   const services = { consoleSample: undefined } as unknown as BrokerServices;
   const { request, response } = describeLogDirs;
   const ask = async () => {

@@ -30,7 +30,7 @@ export const handleDescribeTransactions = ({ transactions }: BrokerServices) =>
           transactionStartTimeMs: found.startMs,
           producerId: found.producerId,
           producerEpoch: found.producerEpoch,
-          // Others stay hidden.
+          // Leave out topics that the client may not describe.
           topics: Array.from(found.partitions, ([topic, partitions]) => ({
             topic,
             partitions: [...partitions],

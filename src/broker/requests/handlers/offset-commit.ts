@@ -1,4 +1,4 @@
-/** OffsetCommit (8), versions 2-10. Topics have names, from version 10 on ids. */
+/** OffsetCommit (8), versions 2-10. Topics are identified by name, and from version 10 on by id. */
 
 import { type OffsetCommitResponse, offsetCommit } from '../../../protocol/apis/offset-commit.ts';
 import { Operation } from '../../../security/operations.ts';

@@ -176,7 +176,7 @@ function appendAll(
       if (!outcome.ok || partition === undefined) {
         const failed = outcome.ok ? appendFailure(ErrorCode.UNKNOWN_SERVER_ERROR) : outcome;
         failure = failed.errorCode;
-        // If the transaction was refused, the log was not asked.
+        // If the transaction was refused, no append was attempted, so the response has no log start offset.
         return failureResponse(index, failed, failed === verification ? undefined : partition, records);
       }
       const response = successResponse(index, outcome);
@@ -328,7 +328,7 @@ const LOG_ERRORS: ReadonlySet<Code> = new Set([
   ErrorCode.NOT_ENOUGH_REPLICAS,
 ]);
 
-/** Kafka rejects other records before it looks at the log. */
+/** Kafka rejects anything but a single v2 batch before it looks at the log. */
 function isSingleBatch(records: Buffer | null): boolean {
   if (records === null || records.length < batch.BATCH_HEADER_BYTES) return false;
   return batch.magic(records, 0) === batch.MAGIC_V2 && batch.batchBytes(records, 0) === records.length;

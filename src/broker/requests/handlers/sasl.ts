@@ -4,7 +4,7 @@ import { saslHandshake } from '../../../protocol/apis/sasl-handshake.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 
-/** Brokers authenticate before they serve clients. */
+/** These requests skip the serving gate, because brokers authenticate to each other before they serve clients. */
 const TRAITS = { beforeAuthentication: true, skipsServingGate: true } as const;
 
 export const handleSaslHandshake = ({ saslAuthenticator }: BrokerServices) =>

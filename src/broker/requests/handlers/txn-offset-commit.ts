@@ -60,12 +60,12 @@ export const handleTxnOffsetCommit = (services: BrokerServices) =>
     },
   );
 
-/** The errors for Produce that clients of a coordinator do not expect. */
+/** Verification returns Produce errors. Replaces the one that clients do not expect from a coordinator. */
 function coordinatorError(errorCode: Code): Code {
   return errorCode === ErrorCode.NOT_ENOUGH_REPLICAS ? ErrorCode.COORDINATOR_NOT_AVAILABLE : errorCode;
 }
 
-/** Old producers fail for good after COORDINATOR_LOAD_IN_PROGRESS. */
+/** Old producers treat COORDINATOR_LOAD_IN_PROGRESS as fatal. */
 function withoutLoadingError({ topics }: TxnOffsetCommitResponse): TxnOffsetCommitResponse {
   const replace = (errorCode: number | undefined) =>
     errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.COORDINATOR_NOT_AVAILABLE : errorCode;
