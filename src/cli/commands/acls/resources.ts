@@ -47,7 +47,7 @@ export function requiredResource(options: ResourceOptions): Resource {
   );
 }
 
-/** A name without a type is that of a user. Throws INVALID_ARGUMENT if there is none. */
+/** Adds `User:` to a name without a principal type. Throws INVALID_ARGUMENT if --user is missing. */
 export function principalOf({ user }: ResourceOptions): string {
   if (user === undefined) throw new SluiceError('INVALID_ARGUMENT', 'give --user');
   return principalNamed(user);

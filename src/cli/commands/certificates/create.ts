@@ -30,7 +30,7 @@ type Properties = Readonly<Record<string, string>>;
 const AUTHORITY = { certificate: 'ca.pem', key: 'ca.key' };
 const BROKER = 'broker';
 const DAY_MS = 86_400_000;
-/** The dates in certificates have two digits for the year, which ends in 2049. */
+/** Dates in these certificates have two-digit years, which reach only up to 2049. */
 const MAX_DAYS = 7300;
 const HOST = /^(\*\.)?[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?$|^[0-9a-fA-F:.]+$/;
 const USER = /^[A-Za-z0-9_][A-Za-z0-9_.@-]*$/;
@@ -73,7 +73,7 @@ function validityOf({ days }: CreateCertificatesOptions): Validity {
   const count = wholeNumber('--days', days, 1);
   if (count > MAX_DAYS) throw invalidArgument('--days', days, `give at most ${MAX_DAYS}`);
   const nowMs = systemClock.wallMs();
-  // Machines whose clock is behind accept the certificates, too.
+  // Start a day early, so that machines whose clock is behind accept the certificates, too.
   return { fromMs: nowMs - DAY_MS, untilMs: nowMs + count * DAY_MS };
 }
 
@@ -139,7 +139,7 @@ function brokerOptionsFor(directory: string): Properties {
   };
 }
 
-/** Java needs the types. */
+/** Java clients need the store types to read PEM files. */
 function clientPropertiesFor(directory: string, user: string): Properties {
   return {
     'security.protocol': 'SSL',

@@ -29,7 +29,7 @@ const SERVER_COLUMNS = ['zookeeper', 'state', 'mode', 'version', 'latencyMs'];
 interface Quorum {
   /**
    * `local`: the broker stores the metadata itself. `followed`: it reads the metadata of another node. `raft`: several
-   * controllers store them.
+   * controllers store it.
    */
   readonly kind: 'local' | 'followed' | 'raft' | 'zookeeper' | 'unknown';
   readonly controllers?: readonly BrokerId[];
@@ -55,7 +55,7 @@ export async function describeCluster(options: ClientOptions): Promise<void> {
     printJson({
       clusterId,
       controllerId,
-      // `obstacle` is the name in the first release.
+      // `obstacle` repeats `controllerProblem` under the name that it had in the first release.
       ...(obstacle === undefined ? {} : { controllerProblem: obstacle, obstacle }),
       quorum,
       partitions,
@@ -114,7 +114,7 @@ async function readQuorum(admin: Admin, state: ClusterState): Promise<Quorum> {
   const configValue = (name: string): string => configs.find((entry) => entry.name === name)?.value ?? '';
   const connect = configValue('zookeeper.connect');
   if (connect !== '') {
-    // Only brokers have the certificate with which ZooKeeper answers.
+    // With TLS, skip the probe: only the brokers have a client certificate that ZooKeeper accepts.
     if (configValue('zookeeper.ssl.client.enable') === 'true') return { kind: 'zookeeper', connect };
     const ensemble = await probeEnsemble(connect, { transport: nodeTransport, clock: systemClock });
     return { kind: 'zookeeper', connect, ensemble };

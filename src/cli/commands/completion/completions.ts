@@ -23,7 +23,7 @@ export interface Completion {
   readonly connection: ConnectionOptions;
 }
 
-/** These tables have the placeholders of arguments and options in the help, such as `<topic>`, as keys. */
+/** The keys of these tables are the placeholders that the help shows, such as `topic` for `<topic>`. */
 const NAMES: Readonly<Record<string, NameKind>> = {
   ...{ topic: 'topics', topics: 'topics', 'name[:partitions]': 'topics' },
   ...{ group: 'groups', groups: 'groups', broker: 'brokers', profile: 'profiles', profiles: 'profiles' },

@@ -56,7 +56,10 @@ export async function runConsole(options: ConsoleOptions): Promise<void> {
 
 interface ClusterInspection {
   readonly access: Access;
-  /** Undefined if users log in and the command names no user. Nobody could then take samples between their visits. */
+  /**
+   * Undefined if users log in and the command names no user. The console then has no credentials to collect metrics in
+   * the background.
+   */
   readonly clusterId: string | undefined;
 }
 

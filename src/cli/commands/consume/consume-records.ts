@@ -274,11 +274,11 @@ class IdleTimer {
 
 /** Calls `end` on Ctrl-C, and when the reader of standard output closes it. */
 function onInterrupted(end: () => void): Disposable {
-  const ignoreSignals = onStopSignal(end);
+  const removeSignalHandlers = onStopSignal(end);
   onOutputClosed(end);
   return {
     [Symbol.dispose]: () => {
-      ignoreSignals();
+      removeSignalHandlers();
       onOutputClosed(undefined);
     },
   };

@@ -24,7 +24,7 @@ interface Digest {
   readonly hashes: readonly string[];
 }
 
-/** Deletes the topic of an earlier demo. */
+/** Deletes the topic of an earlier demo, if there is one, and creates it again. */
 export async function recreateTopic(cluster: Cluster, signal: AbortSignal): Promise<void> {
   const admin = new Admin(cluster);
   const known = await admin.listTopics({ signal });

@@ -193,7 +193,7 @@ class GroupsDemo {
     await this.#until('the pause is over', () => systemClock.monotonicMs() >= endMs);
   }
 
-  /** Rejects on a failure of a consumer, on Ctrl-C, and on a timeout, which begins again when `progress` returns more. */
+  /** Rejects if a consumer fails, on Ctrl-C, and on a timeout. The timeout restarts whenever `progress` increases. */
   async #until(condition: string, isMet: () => boolean, progress: () => number = () => 0): Promise<void> {
     let deadlineMs = systemClock.monotonicMs() + STEP_TIMEOUT_MS;
     let reached = progress();

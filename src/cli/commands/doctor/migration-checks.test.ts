@@ -27,7 +27,7 @@ test('feature levels above those of Sluice, and brokers of earlier versions, are
   assert.deepEqual(severities([7, 33], { name: 'share.version', level: 1, supported }), ['ok']);
 });
 
-test('a configuration is checked as at a start', () => {
+test('a configuration is checked in the same way as when a broker starts', () => {
   const check = (text: string): string[] => {
     const findings = new Findings();
     checkConfigFile({ path: 'server.properties', text }, findings);

@@ -17,7 +17,7 @@ import { OWN_FEATURES } from '../../../controller/registration.ts';
 import { METADATA_VERSION_FEATURE } from '../../../metadata/records.ts';
 import { formatCounted } from '../../output/progress.ts';
 
-/** Brokers before 4.0 support lower levels of metadata.version, and brokers before 4.4 do not support this high one. */
+/** Levels of metadata.version. Brokers before 4.0 have a lower minimum, and brokers before 4.4 a lower maximum. */
 const KAFKA_4_0_MIN_LEVEL = 7;
 const KAFKA_4_4_MAX_LEVEL = 33;
 const UNSUPPORTED_GROUPS: readonly string[] = ['share', 'streams'];

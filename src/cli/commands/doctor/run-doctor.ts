@@ -28,9 +28,9 @@ import { checkWrites } from './write-check.ts';
 export interface DoctorOptions extends ClientOptions, UsedResources {
   readonly write: boolean;
   readonly verbose: boolean;
-  /** Whether to look for what Sluice does not have. */
+  /** Whether to look for Kafka features that the cluster uses and Sluice does not support. */
   readonly migration: boolean;
-  /** Configurations of brokers of Apache Kafka. */
+  /** Paths of `server.properties` files of Apache Kafka brokers. */
   readonly config: readonly string[];
 }
 

@@ -160,7 +160,7 @@ function recordEntry(record: RecordView, bytes: Buffer, at: number, metadata: bo
   return { type: 'record', ...position, key: textOf(record.key), value: textOf(record.value), headers };
 }
 
-/** The content of a metadata record without passwords, and without the keys that replace them. */
+/** The content of a metadata record without passwords, SCRAM salts and SCRAM keys. */
 function withoutSecrets(record: MetadataRecord): object {
   if (record.kind === 'userScramCredential') {
     return { ...record.value, salt: HIDDEN, storedKey: HIDDEN, serverKey: HIDDEN };

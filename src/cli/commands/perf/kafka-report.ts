@@ -73,7 +73,7 @@ export function latencyLines({ avg, p50, p99, p999 }: LatencySummary): readonly 
   ];
 }
 
-/** More percentiles, and with fractions, than Kafka's format has. */
+/** Shows more percentiles than Kafka's format, and fractions of milliseconds. */
 export function percentilesLine({ p50, p90, p95, p99, p999, p9999, max }: LatencySummary): string {
   const ms = (value: number): string => value.toFixed(value < 10 ? 3 : value < 100 ? 2 : 1);
   return `latency ms: 50th ${ms(p50)}, 90th ${ms(p90)}, 95th ${ms(p95)}, 99th ${ms(p99)}, 99.9th ${ms(p999)}, 99.99th ${ms(p9999)}, max ${ms(max)}`;

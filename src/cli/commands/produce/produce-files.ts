@@ -73,7 +73,7 @@ export async function produceFiles(topic: string, files: readonly string[], opti
   });
   const stopReportingRetries = reportRetries(systemClock);
   const interruption = new AbortController();
-  const ignoreSignals = onStopSignal(() => {
+  const removeSignalHandlers = onStopSignal(() => {
     interruption.abort(new SluiceError('INTERRUPTED', 'interrupted: the rest of the input is not sent'));
   });
   let sent = { records: 0, bytes: 0 };
@@ -84,11 +84,11 @@ export async function produceFiles(topic: string, files: readonly string[], opti
     const send = (): ReturnType<typeof sendPieces> => sendPieces(input, context);
     sent = isTransactional ? await producer.transactions.run(send) : await send();
   } catch (error) {
-    throw isTransactional ? withoutEffect(error) : withSentCount(error, producer.totals);
+    throw isTransactional ? withAbortNotice(error) : withSentCount(error, producer.totals);
   } finally {
     progress.end();
     stopReportingRetries();
-    ignoreSignals();
+    removeSignalHandlers();
   }
   const { records, bytes } = sent;
   const seconds = (systemClock.monotonicMs() - startedMs) / 1000;
@@ -146,7 +146,7 @@ async function sendPieces(
           if (reporter !== undefined) await reporter.send(record);
           else hasRoom = producer.write(record);
         } catch (error) {
-          throw placeOf === undefined ? error : inLine(placeOf(at), error, isTransactional);
+          throw placeOf === undefined ? error : withLineNumber(placeOf(at), error, isTransactional);
         }
         if (!hasRoom) await producer.drained();
       }
@@ -173,7 +173,7 @@ async function settled(promise: Promise<void> | undefined): Promise<unknown> {
 }
 
 /** Adds the line to an error, so that the user can correct it and send the rest. */
-function inLine({ line, path }: InputPosition, error: unknown, isTransactional: boolean): SluiceError {
+function withLineNumber({ line, path }: InputPosition, error: unknown, isTransactional: boolean): SluiceError {
   const location = path === STANDARD_STREAM ? `line ${line}` : `${path}:${line}`;
   const next = line === 1 || isTransactional ? '' : ` Then start with line ${line}: the lines before it are sent.`;
   const remedy = error instanceof SluiceError ? `${error.remedy ?? ''}${next}`.trim() : undefined;
@@ -188,7 +188,7 @@ function withSentCount(error: unknown, { acknowledgedRecords, failedRecords }: P
 }
 
 /** After a failure in a transaction, the whole input has to be sent again. */
-function withoutEffect(error: unknown): SluiceError {
+function withAbortNotice(error: unknown): SluiceError {
   if (error instanceof SluiceError && error.code === 'TRANSACTION_OUTCOME_UNKNOWN') return error;
   return withMessage(error, `${messageOf(error)} (the transaction is aborted, so no record is committed)`);
 }
