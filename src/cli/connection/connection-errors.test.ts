@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Clock } from '../../base/clock.ts';
 import { connectionErrorReporter } from './connection-errors.ts';
 
-test('prints errors that last, and repeats them at intervals', () => {
+test('prints persistent errors, and repeats them at intervals', () => {
   let nowMs = 1000;
   const printed: string[] = [];
   const report = connectionErrorReporter({ monotonicMs: () => nowMs } as Clock, (line) =>

@@ -9,14 +9,14 @@ const REPEAT_INTERVAL_MS = 10_000;
 const RECOVERED_MS = 15_000;
 
 /**
- * Returns a function for the errors after which a client tries again. It prints them if they last, so that the command does
+ * Returns a callback for errors that the client retries. It prints them if they persist, so that the command does
  * not seem to hang.
  */
 export function connectionErrorReporter(
   clock: Clock,
   print: (line: string) => void = printMessage,
 ): (error: unknown) => void {
-  // The first attempt can have failed since the creation of the client.
+  // The first error counts from the creation of the client, because its attempt may have been hanging since then.
   let firstMs = clock.monotonicMs();
   let lastMs: number | undefined;
   let printedMs = Number.NEGATIVE_INFINITY;

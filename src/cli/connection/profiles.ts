@@ -79,8 +79,8 @@ function currentProfile(environment: Environment = process.env): Profile | undef
 }
 
 /**
- * The profile whose brokers a command uses. Its password is not for other brokers, so there is none if the brokers come from
- * elsewhere, unless --profile names it. Throws UNKNOWN_PROFILE.
+ * The profile whose brokers a command uses. Its password must not be sent to other brokers, so this returns undefined
+ * if the brokers come from elsewhere, unless --profile is given. Throws UNKNOWN_PROFILE.
  */
 export function selectedProfile(
   options: { readonly brokers?: string; readonly profile?: string },

@@ -6,7 +6,7 @@ import { publish, publishAcknowledged } from '../../client/producer/producer-eve
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { reportRetries } from './retry-messages.ts';
 
-it('reports retries that last, at intervals, and their end', () => {
+it('reports persistent retries at intervals, and reports when they end', () => {
   const clock = new SimulatedClock();
   const lines: string[] = [];
   const stop = reportRetries(clock, (line) => lines.push(line));

@@ -48,7 +48,7 @@ function environmentProperties(environment: Environment): ClientProperties {
   return new Map(entries);
 }
 
-/** Unless the user says otherwise, a password is only sent over TLS, and to a broker that knows it already. */
+/** The defaults protect the password: TLS encrypts the login, and SCRAM does not reveal the password to the broker. */
 function withDefaults(properties: ClientProperties): ClientProperties {
   const usesSasl = [...properties.keys()].some((name) => name.startsWith('sasl.'));
   const defaults = [

@@ -5,7 +5,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { duration } from '../input/times.ts';
 
-/** Brokers that create topics automatically need much less, even when they are busy. */
+/** Brokers that create topics automatically need much less time than this, even when they are busy. */
 const CREATION_TIMEOUT_MS = 8000;
 const POLL_INTERVAL_MS = 200;
 /** A topic that was just created may not have reached every broker, so an unknown one is requested several times. */

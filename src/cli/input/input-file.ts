@@ -37,7 +37,7 @@ export function unreadableFile(
   return new SluiceError(code, `cannot read ${name}: ${fileProblem(error)}`, { cause: error });
 }
 
-/** The message of JSON.parse with a line and a column instead of a position, which some of its messages have. */
+/** The error message of JSON.parse. If it contains a position, a line and a column replace it. */
 function jsonProblem(text: string, error: unknown): string {
   if (text.trim() === '') return 'the file is empty';
   const message = messageOf(error).replace(/\s+/g, ' ');

@@ -75,7 +75,7 @@ function decode(record: ConsumedRecord, part: 'key' | 'value', bytes: Buffer, fo
   });
 }
 
-/** Returns the text as bytes, or as a string why the bytes do not match the format. */
+/** Returns the decoded text in a buffer, or a string that says why the bytes do not match the format. */
 function unpack(bytes: Buffer, format: string): Buffer | string {
   const parts: Buffer[] = [];
   let at = 0;

@@ -42,7 +42,7 @@ export function addProduceCommand(program: Command): void {
     .addOption(
       new Option(
         '--partitioner <name>',
-        'default uses the key, and for records without one a new partition per batch; round-robin ignores keys',
+        'default hashes the key, or picks a new partition per batch if there is no key; round-robin ignores keys',
       )
         .choices(['default', 'round-robin'])
         .default('default'),

@@ -56,5 +56,5 @@ function securityIn(options: CreateProfileOptions): Omit<Profile, 'brokers'> {
   };
   if (commandConfig === undefined) return Object.keys(security).length === 0 ? {} : { security };
   if (Object.keys(security).length === 0) return { commandConfig: resolve(commandConfig) };
-  throw new SluiceError('INVALID_ARGUMENT', 'give either --command-config or the other settings of TLS and the user');
+  throw new SluiceError('INVALID_ARGUMENT', 'give either --command-config or the TLS and SASL options, not both');
 }

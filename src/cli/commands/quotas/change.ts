@@ -49,7 +49,7 @@ export async function removeQuotas(names: readonly string[], options: EntityOpti
   printRows(rows, { json: options.json, columns: [...ENTITY_COLUMNS, 'quota', 'removed'] });
 }
 
-/** Only of the entity itself: the filter also finds the quotas of a user with one client id. */
+/** Matches the entity exactly, because a filter for a user also finds the quotas of (user, client id) pairs. */
 async function quotaNamesOf(cluster: Cluster, entity: QuotaEntity): Promise<readonly string[]> {
   const size = Object.keys(entity).length;
   const found = await describeQuotas(cluster, entity);

@@ -1,4 +1,4 @@
-/** Whom the options of `sluice quotas` name. */
+/** The quota entity that the options of `sluice quotas` select. */
 import { SluiceError } from '../../../base/errors.ts';
 import type { QuotaEntity } from '../../../client/admin/quotas.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
@@ -12,7 +12,7 @@ export interface EntityOptions extends ClientOptions {
   readonly defaultIp: boolean;
 }
 
-/** Empty if no option names anybody. */
+/** Empty if no option selects an entity. */
 export function entityOf(options: EntityOptions): QuotaEntity {
   const { defaultUser, defaultClientId, defaultIp } = options;
   const entity = {
@@ -26,7 +26,7 @@ export function entityOf(options: EntityOptions): QuotaEntity {
   return entity;
 }
 
-/** Throws INVALID_ARGUMENT if no option names anybody. */
+/** Throws INVALID_ARGUMENT if no option selects an entity. */
 export function requiredEntity(options: EntityOptions): QuotaEntity {
   const entity = entityOf(options);
   if (Object.keys(entity).length > 0) return entity;

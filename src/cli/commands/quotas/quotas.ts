@@ -29,7 +29,7 @@ export function addQuotasCommand(program: Command): void {
       const { setQuotas } = await import('./change.ts');
       await setQuotas(quotasToSet, options);
     });
-  command('remove [quota...]', 'remove quotas; all of the user, client id or address if none is named')
+  command('remove [quota...]', 'remove quotas of a user, client id or IP address (default: all of its quotas)')
     .addHelpText('after', NAMES_HELP)
     .action(async (names: readonly string[], options: EntityOptions) => {
       const { removeQuotas } = await import('./change.ts');

@@ -12,9 +12,12 @@ import { type HttpAddress, httpAddress } from '../../../console/http-address.ts'
 import type { HttpServer } from '../../../console/http-server.ts';
 import type { WebConsole } from '../../../console/web-console.ts';
 
-/** Most brokers are ready earlier. Health checks of one that recovers its logs get a response from then on. */
+/**
+ * The listener opens after this time even if the broker is not ready, so that health checks get a response during log
+ * recovery. Most brokers are ready earlier.
+ */
 const MAX_DELAY_MS = 500;
-/** Clients that wait for the broker come first. */
+/** The console's history loads this long after the broker is ready, so that waiting clients are served first. */
 const HISTORY_DELAY_MS = 5000;
 
 export class BrokerHttp {
@@ -89,7 +92,7 @@ export class BrokerHttp {
   }
 }
 
-/** Loads its code only now, because most brokers start without anybody who looks at the console. */
+/** Imports the console's code on first use, because on most brokers nobody opens the console. */
 async function loadBrokerConsole(
   status: BrokerStatus,
   logger: Logger,

@@ -1,4 +1,4 @@
-/** A broker in a process of its own, which the command that started it stops. */
+/** Runs a broker in a child process. The parent is responsible for stopping it. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { SluiceError } from '../../../base/errors.ts';
 import type { LogLevel } from '../../../base/logger.ts';
@@ -11,8 +11,8 @@ export interface ReadyMessage {
 }
 
 /**
- * A parent sends this to stop a broker. Unlike a second SIGTERM, it does not end a broker at once that is already stopping, for example
- * because systemd has sent SIGTERM to all processes.
+ * A parent sends this to stop a broker. Unlike a second SIGTERM, it does not kill a broker that is already stopping,
+ * for example because systemd has sent SIGTERM to all processes.
  */
 export const STOP_MESSAGE = 'stop';
 

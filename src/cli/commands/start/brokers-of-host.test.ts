@@ -23,7 +23,7 @@ function brokers(options: Readonly<Record<string, string>>, cores = 2) {
 }
 
 describe('the brokers of a host', () => {
-  it('have own ids, ports and directories, and follow the first one if it is the only controller', () => {
+  it('have their own ids, ports and directories, and follow the first one if it is the only controller', () => {
     const [first, second, ...more] = brokers({ listeners: 'PLAINTEXT://:9092', 'broker.id': '3' });
     assert.equal(more.length, 0);
     assert.deepEqual([first!.brokerId, second!.brokerId], [3, 1003]);
@@ -50,7 +50,7 @@ describe('the brokers of a host', () => {
     assert.equal(second!.text('sluice.http.listener'), '10.0.0.2:8090');
   });
 
-  it('keep their ports if there are more cores, and are started with fewer cores if they have data', () => {
+  it('keep their ports if there are more cores, and still start on fewer cores if they have data', () => {
     const options = { listeners: 'PLAINTEXT://:9092,SSL://:9192' };
     const ports = brokers(options, 3).map((each) => each.text('listeners'));
     assert.deepEqual(

@@ -28,7 +28,7 @@ export interface BrokerOfHost {
   readonly set: readonly string[];
 }
 
-/** One broker per core, and those that have data from a time with more cores. */
+/** One broker per core, plus any brokers that have data from an earlier run with more cores. */
 export function brokersOfHost(config: BrokerConfig, cores: number): BrokerOfHost[] {
   check(config);
   const all = Array.from({ length: MAX_BROKERS }, (_, index) => brokerAt(config, index));
@@ -73,7 +73,7 @@ function controllerOptions(config: BrokerConfig): string[] {
   return [`controller.quorum.voters=${config.get('node.id')}@${controllerAddress(config, advertised.endpoints)}`];
 }
 
-/** Refuses a configuration that cannot be the pattern for other brokers. */
+/** Refuses a configuration that cannot serve as the template for other brokers. */
 function check(config: BrokerConfig): void {
   const refuse = (message: string, remedy: string): never => {
     throw new SluiceError('INVALID_CONFIG', `--brokers auto: ${message}`, { remedy });

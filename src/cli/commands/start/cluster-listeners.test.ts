@@ -22,7 +22,7 @@ test('the other brokers have the same listeners, on ports that no other broker h
   assert.deepEqual([portDistance(config, 3, 10), portDistance(config, 20, 10)], [10, 30]);
 });
 
-test('the other brokers use the listener of the controller, or else that of brokers', () => {
+test('the other brokers use the controller listener, or else the inter-broker listener', () => {
   const advertised = [
     { listener: 'PLAINTEXT', protocol: 'PLAINTEXT', host: 'kafka', port: 1 },
     { listener: 'SSL', protocol: 'SSL', host: 'kafka', port: 2 },

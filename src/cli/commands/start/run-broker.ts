@@ -27,8 +27,8 @@ export interface ForegroundBroker extends ReadyBrokers {
 }
 
 /**
- * Resolves when the broker is ready. A signal ends the process, also before that. `beforeStop` runs before the broker
- * stops.
+ * Resolves when the broker is ready. A signal ends the process, even during the start. `beforeStop` runs before the
+ * broker stops.
  */
 export async function runBroker(
   options: RunBrokerOptions,
@@ -69,7 +69,7 @@ export async function runBroker(
   };
   const ignoreSignals = stopOnSignals(stop, () => {
     if (!followsOneController(config)) return;
-    // The controller ends, too, so this broker cannot hand over its leaders.
+    // The controller ends, too, so this broker cannot hand over the leadership of its partitions.
     void starting.then(
       (broker) => broker.skipHandOver(),
       () => undefined,

@@ -56,7 +56,7 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
   return { ...first, addresses, readyLine, readyMs, dataDirectories };
 }
 
-/** Options of the user override these. */
+/** The user can override these with --set. */
 function replicationDefaults(count: number): string[] {
   const replicas = Math.min(count, REPLICATION_FACTOR);
   return [

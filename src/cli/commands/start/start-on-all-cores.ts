@@ -38,7 +38,7 @@ export async function startBrokers(options: StartOptions): Promise<void> {
       },
     );
   });
-  // Without the first one, the others could find another cluster at its address.
+  // Wait for the first broker. If it failed to start, the others could join another cluster at its address.
   const addressOfFirst = await first!.start().catch(async (error: unknown) => {
     await stop();
     throw error;

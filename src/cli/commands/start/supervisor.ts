@@ -5,7 +5,7 @@ import { type BrokerProcess, STOP_MESSAGE } from './broker-process.ts';
 
 const MIN_DELAY_MS = 100;
 const MAX_DELAY_MS = 30_000;
-/** A process that ran for this long failed for a new reason, and starts again without a longer delay. */
+/** If a process ran for this long, its failure counts as a new problem, and the restart delay is reset. */
 const STABLE_MS = 60_000;
 
 export class SupervisedBroker {
@@ -15,7 +15,7 @@ export class SupervisedBroker {
   #running: BrokerProcess | undefined;
   #restart: Timer | undefined;
   #delayMs = MIN_DELAY_MS;
-  /** A broker that ends stays ended. */
+  /** If true, the process is not restarted when it exits. */
   isStopping = false;
   #onReady: (addresses: string) => void = () => undefined;
   /** Resolves with the advertised listeners when the broker is ready for the first time, perhaps after several attempts. */

@@ -29,7 +29,7 @@ export function addTokensCommand(program: Command): void {
       await createToken(options);
     });
 
-  command('renew <id>', 'let a token expire later')
+  command('renew <id>', 'extend the expiry time of a token')
     .option('--for <duration>', 'how long from now, such as 12h (default: as the brokers allow)')
     .action(async (id: string, options: RenewTokenOptions) => {
       const { renewToken } = await import('./expiry.ts');

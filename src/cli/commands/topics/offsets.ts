@@ -47,7 +47,7 @@ async function offsetRows(
   }));
 }
 
-/** The offset as a ListOffsets request names it; undefined if there is no such name. */
+/** Converts the spec for a ListOffsets request. Returns undefined if the request cannot express it. */
 function listOffsetsSpec(
   spec: OffsetSpec | 'max-timestamp',
 ): 'earliest' | 'latest' | 'max-timestamp' | Timestamp | undefined {
