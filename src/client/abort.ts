@@ -24,11 +24,11 @@ export function onAbort(signal: AbortSignal, stop: Stop): () => void {
 function listenTo(signal: AbortSignal): Set<Stop> {
   const stops = new Set<Stop>();
   waiting.set(signal, stops);
-  const tellAll = (): void => {
+  const stopAll = (): void => {
     waiting.delete(signal);
     for (const stop of stops) stop(signal);
   };
-  signal.addEventListener('abort', tellAll, { once: true });
+  signal.addEventListener('abort', stopAll, { once: true });
   return stops;
 }
 

@@ -50,7 +50,7 @@ export class BrokerConnection {
           throw signal?.aborted === true ? clientClosed() : error;
         },
       );
-      // The broker may never answer. Nothing that it has to receive is lost.
+      // Closes without waiting, because the broker may never respond. Only the handshake can be lost.
       const detach = signal === undefined ? undefined : onAbort(signal, () => void channel.close(0));
       try {
         return new BrokerConnection(endpoint, channel, await requestApiVersions(channel, version));

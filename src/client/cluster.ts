@@ -103,7 +103,10 @@ export class Cluster implements AsyncDisposable {
     this.#cache.forget(name);
   }
 
-  /** Updates the leader of a partition from an error response (KIP-951). Returns false if the cache is as new. */
+  /**
+   * Updates the leader of a partition from an error response (KIP-951). Returns false if the cache did not change, for
+   * example because its leader epoch is at least as new.
+   */
   learnLeader(hint: LeaderHint, endpoints: readonly BrokerInfo[]): boolean {
     return this.#cache.learnLeader(hint, endpoints);
   }
@@ -129,11 +132,11 @@ export class Cluster implements AsyncDisposable {
     return this.retrying(options, (failures) => this.#lookUp(name, options.create ?? false, failures + 1));
   }
 
-  async #lookUp(name: string, create: boolean, look: number): Promise<TopicInfo> {
+  async #lookUp(name: string, create: boolean, attempt: number): Promise<TopicInfo> {
     const response = await this.fetchMetadata([name], create);
     const topic = response.topics.find((each) => each.name === name);
     const code = topic?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-    if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && !create && look >= MAX_TOPIC_REQUESTS) {
+    if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && !create && attempt >= MAX_TOPIC_REQUESTS) {
       throw permanentBrokerError(code, `topic ${name}`);
     }
     const view = code === ErrorCode.NONE ? this.#cache.topic(name, 0) : undefined;

@@ -43,7 +43,7 @@ export class ConnectionPool {
     return this.#connections.get(key)?.opening ?? this.#open(key, endpoint, connectionName);
   }
 
-  /** Addresses of the connections with this name that have not responded yet, to a connection attempt or to a request. */
+  /** Addresses of all connections that are still opening, and of those with this name that wait for a response. */
   pendingAddresses(connectionName: string): readonly string[] {
     const found = [...this.#connections.values()].filter(
       ({ connection, connectionName: own }) =>

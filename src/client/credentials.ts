@@ -51,7 +51,7 @@ function tokenSource(credentials: TokenCredentials | EndpointCredentials): Token
   if ('token' in credentials && typeof credentials.token === 'function') return credentials.token;
   const { tokenEndpoint, clientId, clientSecret, scope } = credentials as Partial<EndpointCredentials>;
   if (typeof tokenEndpoint !== 'string' || typeof clientId !== 'string' || typeof clientSecret !== 'string') {
-    throw invalid('sasl needs a function token, or tokenEndpoint, clientId and clientSecret');
+    throw invalid('sasl needs token as a function, or tokenEndpoint, clientId and clientSecret');
   }
   const url = URL.canParse(tokenEndpoint) ? new URL(tokenEndpoint) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol))

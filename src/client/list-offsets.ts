@@ -13,8 +13,8 @@ export const ISOLATION_LEVELS = { read_uncommitted: 0, read_committed: 1 } as co
 export type Isolation = keyof typeof ISOLATION_LEVELS;
 
 /**
- * The first version (Kafka 3.0) that can search for the highest timestamp. Earlier ones, and Redpanda, take the
- * special value for a time before all records.
+ * The first version (Kafka 3.0) that can search for the highest timestamp. Earlier ones, and Redpanda, treat the
+ * special value as a time before all records.
  */
 const MIN_VERSION_WITH_MAX_TIMESTAMP = 7;
 const SPECIAL_TIMESTAMPS = { latest: -1, earliest: -2, 'max-timestamp': -3 } as const;

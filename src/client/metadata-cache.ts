@@ -82,7 +82,10 @@ export class MetadataCache {
     this.#topics.delete(name);
   }
 
-  /** Updates the leader of a partition from an error response (KIP-951). Returns false if the cache is as new. */
+  /**
+   * Updates the leader of a partition from an error response (KIP-951). Returns false if the cached leader epoch is at
+   * least as new, or if the partition or the leader's address is unknown.
+   */
   learnLeader(hint: LeaderHint, endpoints: readonly BrokerInfo[]): boolean {
     const cached = this.#topics.get(hint.topic);
     const known = cached?.view.partitions[hint.partition];

@@ -10,7 +10,7 @@ export interface ClientMetrics {
   /** Unique for each producer or consumer. */
   readonly instanceId: string;
   readonly address: string;
-  /** For example `apache-kafka-java`; null if the client did not say it. */
+  /** For example `apache-kafka-java`; null if the client did not report it. */
   readonly software: string | null;
   readonly version: string | null;
   /** When the last metrics arrived, in milliseconds since 1970; null if none did. */
@@ -20,8 +20,8 @@ export interface ClientMetrics {
 }
 
 /**
- * The clients of all brokers that respond, with those of the metrics that they have. Undefined if no broker has an API for this.
- * Rejects if no broker responds, or if the user may not describe the configs of the cluster.
+ * The clients of all brokers that respond, each with the metrics in `names` that it has sent. Undefined if no broker
+ * has an API for this. Rejects if no broker responds, or if the user may not describe the configs of the cluster.
  */
 export async function clientMetrics(
   cluster: Cluster,
@@ -29,9 +29,9 @@ export async function clientMetrics(
   settings: CallSettings = {},
 ): Promise<ClientMetrics[] | undefined> {
   await cluster.retrying(settings.signal, () => cluster.fetchMetadata([]));
-  const asked = await Promise.allSettled(cluster.brokers.map(({ id }) => askBroker(cluster, id, names)));
-  const answers = asked.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
-  if (answers.length === 0) throw (asked[0] as PromiseRejectedResult).reason;
+  const results = await Promise.allSettled(cluster.brokers.map(({ id }) => askBroker(cluster, id, names)));
+  const answers = results.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
+  if (answers.length === 0) throw (results[0] as PromiseRejectedResult).reason;
   const known = answers.filter((clients) => clients !== undefined);
   return known.length === 0 ? undefined : known.flat();
 }

@@ -77,7 +77,7 @@ export async function listDelegationTokens(
   }));
 }
 
-/** Returns when the token expires now. Default period: that of the brokers. */
+/** Returns the new expiry time. Without a period, the broker's default applies. */
 export async function renewDelegationToken(
   cluster: Cluster,
   hmac: string,
@@ -90,7 +90,7 @@ export async function renewDelegationToken(
   return response.expiryTimestampMs;
 }
 
-/** Returns when the token expires now. Without a period, this deletes it at once. */
+/** Returns the new expiry time. Without a period, this deletes the token at once. */
 export async function expireDelegationToken(
   cluster: Cluster,
   hmac: string,

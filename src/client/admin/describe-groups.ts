@@ -88,13 +88,13 @@ export function consumerGroup(group: ConsumerGroup): Described {
       instanceId,
       clientId,
       host,
-      assignment: placesIn(assignment.topicPartitions),
+      assignment: topicPartitionsIn(assignment.topicPartitions),
     })),
   };
 }
 
 /** Partitions of the topics in a response, sorted. */
-function placesIn(topics: readonly { readonly topicName: string; readonly partitions: readonly number[] }[]) {
+function topicPartitionsIn(topics: readonly { readonly topicName: string; readonly partitions: readonly number[] }[]) {
   return topics
     .flatMap(({ topicName: topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
     .sort(compareTopicPartitions);
@@ -120,7 +120,7 @@ export function shareGroup(group: ShareGroup): Described {
     lastRebalance: null,
     members: group.members.map(({ memberId, clientId, clientHost: host, assignment }) => ({
       ...{ id: memberId, instanceId: null, clientId, host },
-      assignment: placesIn(assignment.topicPartitions),
+      assignment: topicPartitionsIn(assignment.topicPartitions),
     })),
   };
 }

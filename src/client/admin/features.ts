@@ -19,8 +19,8 @@ export interface Feature {
 
 /** All brokers return the same levels, but during an upgrade they may support different ones. */
 export async function describeFeatures(cluster: Cluster, settings: CallSettings = {}): Promise<Feature[]> {
-  // The versions that the connection requested when it was opened may lack features, because only version 4 and later
-  // can contain those that can be disabled.
+  // Sends ApiVersions again, because the handshake uses a version before 4, which leaves out features that can be
+  // disabled.
   const response = await cluster.call('any', apiVersions, SOFTWARE, settings);
   if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, 'the features');
   const levels = new Map(response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));

@@ -62,10 +62,10 @@ export async function logEnds(
   if (topics.length === 0) return new Map();
   const response = await cluster.retrying(settings.signal, () => cluster.fetchMetadata(topics));
   const partitions = new Map(response.topics.map(({ name, partitions: list }) => [name, list.length]));
-  const there = topicPartitions.filter(({ topic, partition }) => partition < (partitions.get(topic) ?? 0));
+  const existing = topicPartitions.filter(({ topic, partition }) => partition < (partitions.get(topic) ?? 0));
   const ends = await listOffsets(
     cluster,
-    there.map(({ topic, partition }) => ({ topic, partition, at: 'latest' })),
+    existing.map(({ topic, partition }) => ({ topic, partition, at: 'latest' })),
     settings,
   );
   return new Map(ends.map(({ topic, partition, offset }) => [partitionName(topic, partition), offset]));

@@ -97,7 +97,7 @@ export async function groupOffsets(
   return (await allGroupOffsets(cluster, groupId, settings)).filter(({ offset }) => offset >= 0);
 }
 
-/** With negative offsets, which some clients commit to say that a consumer starts at an end of the log. */
+/** Includes negative offsets, which some clients commit to say that a consumer starts at an end of the log. */
 export async function allGroupOffsets(
   cluster: Cluster,
   groupId: string,
@@ -215,8 +215,8 @@ function errorsByPartition(
   const results = topics.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partitionIndex: partition, errorCode }) => ({ topic, partition, errorCode })),
   );
-  const misdirected = results.find(({ errorCode }) => isRetriable(errorCode));
-  if (misdirected !== undefined) throw brokerError(misdirected.errorCode, `group ${groupId}`);
+  const retriable = results.find(({ errorCode }) => isRetriable(errorCode));
+  if (retriable !== undefined) throw brokerError(retriable.errorCode, `group ${groupId}`);
   return results;
 }
 

@@ -7,22 +7,22 @@ export type Outcome<T> = T & ({ readonly ok: true } | { readonly ok: false; read
 
 /** The outcome for an error code in a response. */
 export function toOutcome<T extends object>(
-  about: T,
+  item: T,
   what: string,
   code: number,
   brokerMessage?: string | null,
 ): Outcome<T> {
-  if (code === ErrorCode.NONE) return { ...about, ok: true };
-  return { ...about, ok: false, error: brokerError(code, what, brokerMessage) };
+  if (code === ErrorCode.NONE) return { ...item, ok: true };
+  return { ...item, ok: false, error: brokerError(code, what, brokerMessage) };
 }
 
 /** Sorts the outcomes in the order of the request, because brokers respond in another order. */
 export function inRequestOrder<T extends { readonly name: string }>(
-  asked: readonly (string | { readonly name: string })[],
+  requested: readonly (string | { readonly name: string })[],
   outcomes: readonly Outcome<T>[],
 ): Outcome<T>[] {
-  const indexes = new Map(asked.map((each, index) => [typeof each === 'string' ? each : each.name, index]));
-  const indexOf = ({ name }: T): number => indexes.get(name) ?? asked.length;
+  const indexes = new Map(requested.map((each, index) => [typeof each === 'string' ? each : each.name, index]));
+  const indexOf = ({ name }: T): number => indexes.get(name) ?? requested.length;
   return [...outcomes].sort((left, right) => indexOf(left) - indexOf(right));
 }
 

@@ -1,6 +1,6 @@
 /**
- * Changes of several topics by a client above its quota for them (KIP-599). The broker makes those that the quota allows. The
- * others are requested again after the throttle time, for which the channel sends nothing.
+ * Retries topic changes that exceed the controller mutation quota (KIP-599). The broker applies the changes that the
+ * quota allows. The others are requested again after the throttle time, during which the channel sends nothing.
  */
 import type { Cluster } from '../cluster.ts';
 import { inRequestOrder, type Outcome } from './outcome.ts';
@@ -8,8 +8,8 @@ import { type CallSettings, withController } from './with-controller.ts';
 
 export interface QuotaSettings {
   /**
-   * Whether to wait and try again if this client may not create or delete so many partitions at a time. Without it, and after
-   * the operation timeout, the outcome is THROTTLING_QUOTA_EXCEEDED. Default true.
+   * Whether to wait and try again if this client may not create or delete so many partitions at a time. If false, or
+   * after the operation timeout, the outcome is THROTTLING_QUOTA_EXCEEDED. Default true.
    */
   readonly retryOnQuotaViolation?: boolean;
 }

@@ -10,8 +10,8 @@ import type { CallSettings, ChangeSettings } from './topics.ts';
 import { withController } from './with-controller.ts';
 
 /**
- * Whom a quota limits: a user, a client id, a user with one client id, or an IP address. Null stands for all that have no quota of
- * their own.
+ * Whom a quota limits: a user, a client id, a user with one client id, or an IP address. Null is the default entity,
+ * whose quotas apply to those without their own.
  */
 export interface QuotaEntity {
   readonly user?: string | null;

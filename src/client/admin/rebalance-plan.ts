@@ -89,9 +89,9 @@ interface Spread {
   readonly scoresAfterMove: Map<number, number>;
 }
 
-/** For the score of a spread: more than any number of racks, because brokers on one host fail together. */
+/** The penalty for two replicas on one host. It outweighs any number of racks, because they fail together. */
 const HOST_WEIGHT = 1_000_000;
-/** Of brokers that are drained or removed. */
+/** The location of brokers that are drained or removed. */
 const UNKNOWN_LOCATION: Location = { index: 0, rack: null, sharedHost: undefined };
 
 class Plan {

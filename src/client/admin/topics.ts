@@ -27,7 +27,9 @@ export interface NewTopic {
   readonly partitions?: number;
   /** Default: set by the broker. */
   readonly replicationFactor?: number;
-  /** Broker ids for each partition, starting with the preferred leader. Replaces the two numbers. */
+  /**
+   * Broker ids for each partition, starting with the preferred leader. Overrides `partitions` and `replicationFactor`.
+   */
   readonly assignments?: readonly (readonly BrokerId[])[];
   readonly configs?: Readonly<Record<string, string>>;
 }
@@ -130,7 +132,7 @@ export function createPartitions(
   });
 }
 
-/** All topics that this client may describe, by name. */
+/** All topics that this client may describe, sorted by name. */
 export async function listTopics(cluster: Cluster, settings: CallSettings = {}): Promise<TopicInfo[]> {
   const response = await cluster.retrying(settings.signal, () => cluster.fetchMetadata(undefined));
   return response.topics
@@ -173,7 +175,7 @@ export async function describeTopics(
   );
   const found = serves
     ? await describeByPages(cluster, names, settings)
-    : await describeAtOnce(cluster, names, settings);
+    : await describeByMetadata(cluster, names, settings);
   return names.map((name) => {
     const nothing = { name, id: ZERO_UUID, internal: false, partitions: [] };
     const error = permanentBrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`);
@@ -183,7 +185,7 @@ export async function describeTopics(
 
 type Found = Map<string, Outcome<TopicDescription>>;
 
-async function describeAtOnce(cluster: Cluster, names: readonly string[], settings: CallSettings): Promise<Found> {
+async function describeByMetadata(cluster: Cluster, names: readonly string[], settings: CallSettings): Promise<Found> {
   const response = await cluster.retrying(settings.signal, () => cluster.fetchMetadata(names));
   const found: Found = new Map();
   for (const topic of response.topics) {

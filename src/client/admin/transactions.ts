@@ -95,7 +95,7 @@ export interface OpenTransaction extends TopicPartition {
 
 /**
  * The transactions among those open in `partitions` that their coordinator does not know, so that it will never end them.
- * They block consumers with `read_committed`. `since` leaves out younger ones.
+ * They block consumers with `read_committed`. Leaves out transactions with a record newer than `since`.
  */
 export async function findHangingTransactions(
   cluster: Cluster,
@@ -179,7 +179,7 @@ export async function terminateTransaction(
   transactionalId: string,
   settings: CallSettings = {},
 ): Promise<void> {
-  // A new producer would create the id.
+  // Checks that the id exists, because InitProducerId would create it.
   await describeTransaction(cluster, transactionalId, settings);
   await cluster.retrying(settings.signal, async () => {
     const coordinator = await findCoordinator(cluster, transactionalId, 'transactional id');

@@ -13,7 +13,7 @@ import {
 import type { Cluster } from '../cluster.ts';
 import type { Findings } from './findings.ts';
 
-/** What programs of this user are going to use. */
+/** The topics and groups for which this user's permissions are checked. */
 export interface UsedResources {
   readonly topic: readonly string[];
   readonly group: readonly string[];

@@ -1,4 +1,4 @@
-/** Finds certificates that soon expire. Those that do not work already fail the connection checks. */
+/** Finds certificates that expire soon. Those that are already invalid fail the connection checks. */
 import { X509Certificate } from 'node:crypto';
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
 import { systemClock } from '../../base/clock.ts';

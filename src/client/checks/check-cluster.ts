@@ -34,13 +34,13 @@ export async function checkConnections(
   return new Set(brokers.keys());
 }
 
-/** The name is that of its findings. */
+/** `name` is the value of `check` in the findings. */
 export type Check = readonly [name: string, run: () => Promise<void>];
 
 export interface CheckedCluster {
   readonly admin: Admin;
   readonly state: ClusterState;
-  /** Those that respond. */
+  /** The brokers that respond. */
   readonly brokers: readonly BrokerId[];
   readonly topics: readonly string[];
 }
@@ -53,7 +53,7 @@ export interface ClusterCheckOptions {
   readonly moreChecks?: (cluster: CheckedCluster) => readonly Check[];
 }
 
-/** Checks everything behind the connections. */
+/** Runs the remaining checks, after `checkConnections` has reached the cluster. */
 export async function checkCluster(
   cluster: Cluster,
   findings: Findings,

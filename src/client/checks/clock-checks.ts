@@ -32,10 +32,10 @@ export function checkClock({ broker, timestamp, sentMs, roundTripMs }: ClockRead
   }
 }
 
-/** A refusal that takes this long still shows a clock that is right. */
+/** The broker's error may take this long to arrive, so a smaller difference does not count as clock skew. */
 const MAX_REFUSAL_MS = 10_000;
 
-/** What to do if a broker refuses a token because of its times. `brokerMs` is the clock that the broker shows. */
+/** What to do if a broker refuses a token because of its times. `brokerMs` is the time that the broker reported. */
 export function remedyForRefusedToken(brokerMs: Timestamp, nowMs: Timestamp): string {
   const aheadMs = brokerMs - nowMs;
   if (Math.abs(aheadMs) > MAX_REFUSAL_MS) {

@@ -113,7 +113,7 @@ function checkAdvertisedListener(
 ): void {
   const check = 'advertised-listener';
   const option = `advertised.listeners of broker ${id} (or listeners, if that is not set)`;
-  // Only an address on this machine reaches the broker, but the user connects from another one.
+  // The broker advertises a loopback or wildcard address, but none of the bootstrap servers is local.
   const isLocalOnly = isLoopback(host) && !context.bootstrapServers.some((each) => isLoopback(each.host));
   const refusal = result.ok ? undefined : refusalIn(result.error);
   if (refusal !== undefined) findings.error('authentication', refusal.message, refusal.remedy, id);

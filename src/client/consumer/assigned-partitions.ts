@@ -70,8 +70,8 @@ export class AssignedPartitions {
     return [...this.#byName.values()];
   }
 
-  get(place: TopicPartition): AssignedPartition | undefined {
-    return this.#byName.get(partitionName(place.topic, place.partition));
+  get(topicPartition: TopicPartition): AssignedPartition | undefined {
+    return this.#byName.get(partitionName(topicPartition.topic, topicPartition.partition));
   }
 
   add({ topic, partition }: TopicPartition): AssignedPartition {
@@ -95,9 +95,9 @@ export class AssignedPartitions {
     return assigned;
   }
 
-  remove(place: TopicPartition): void {
-    if (this.get(place)?.hasOpenRecords === true) this.#hasRemovedOpenRecords = true;
-    this.#byName.delete(partitionName(place.topic, place.partition));
+  remove(topicPartition: TopicPartition): void {
+    if (this.get(topicPartition)?.hasOpenRecords === true) this.#hasRemovedOpenRecords = true;
+    this.#byName.delete(partitionName(topicPartition.topic, topicPartition.partition));
   }
 
   /** Whether another member may process records that were delivered here since the last transaction. */

@@ -87,9 +87,9 @@ export class AssignmentManager {
   assign(partitions: readonly TopicPartition[]): Promise<void> {
     return this.#enqueue(async () => {
       const added = partitions.map((each) => this.#parts.assigned.add(each));
-      const places = partitions.map(({ topic, partition }) => ({ topic, partition }));
-      await this.#runCallback('onAssigned', this.#options.onAssigned, places);
-      publish('assigned', { groupId: this.#groupId, partitions: places });
+      const topicPartitions = partitions.map(({ topic, partition }) => ({ topic, partition }));
+      await this.#runCallback('onAssigned', this.#options.onAssigned, topicPartitions);
+      publish('assigned', { groupId: this.#groupId, partitions: topicPartitions });
       void this.#startFetching(added);
     });
   }
@@ -111,11 +111,11 @@ export class AssignmentManager {
     return this.#enqueue(async () => {
       await delivery.whenProcessed(leaving);
       // The partitions may have been lost in the meantime.
-      const still = leaving.filter((each) => this.#parts.assigned.get(each) === each && !each.isLost);
-      if (still.length === 0) return;
-      delivery.skipGaps(still);
-      await offsetManager.commitRevoked(still);
-      await this.#remove(still, 'revoked');
+      const stillOwned = leaving.filter((each) => this.#parts.assigned.get(each) === each && !each.isLost);
+      if (stillOwned.length === 0) return;
+      delivery.skipGaps(stillOwned);
+      await offsetManager.commitRevoked(stillOwned);
+      await this.#remove(stillOwned, 'revoked');
     });
   }
 
@@ -161,12 +161,16 @@ export class AssignmentManager {
 
   async #remove(gone: readonly AssignedPartition[], how: 'revoked' | 'lost'): Promise<void> {
     if (gone.length === 0) return;
-    const places = gone.map(({ topic, partition }) => ({ topic, partition }));
+    const topicPartitions = gone.map(({ topic, partition }) => ({ topic, partition }));
     const { onRevoked, onLost } = this.#options;
-    await this.#runCallback(how === 'lost' ? 'onLost' : 'onRevoked', how === 'lost' ? onLost : onRevoked, places);
+    await this.#runCallback(
+      how === 'lost' ? 'onLost' : 'onRevoked',
+      how === 'lost' ? onLost : onRevoked,
+      topicPartitions,
+    );
     this.#stopFetching(gone);
     for (const each of gone) if (this.#parts.assigned.get(each) === each) this.#parts.assigned.remove(each);
-    publish(how, { groupId: this.#groupId, partitions: places });
+    publish(how, { groupId: this.#groupId, partitions: topicPartitions });
     // With `until: 'end'`, the loop may have waited only for these partitions.
     this.#parts.fetcher.wakeReader();
   }
@@ -177,14 +181,14 @@ export class AssignmentManager {
     partitions: readonly TopicPartition[],
   ): Promise<void> {
     if (callback === undefined) return;
-    const late = new Promise<void>((resolve) => {
+    const abandoned = new Promise<void>((resolve) => {
       this.#abandonCallback = resolve;
     });
     try {
       this.#isInsideCallback = true;
       const called = callback(partitions);
       this.#isInsideCallback = false;
-      await Promise.race([called, late]);
+      await Promise.race([called, abandoned]);
     } catch (cause) {
       this.#isInsideCallback = false;
       const remedy = 'See the cause.';
@@ -202,8 +206,8 @@ export class AssignmentManager {
   }
 
   /**
-   * Continues after a transaction whose outcome is unknown. The group has these offsets if it committed. Otherwise the
-   * partitions continue at their checkpoint. No records are delivered until that is known.
+   * Continues after a transaction whose outcome is unknown. If it committed, `offsets` are the group's committed
+   * offsets. Otherwise the partitions continue at their checkpoint. No records are delivered until that is known.
    */
   continueAfterTransaction(offsets: readonly OffsetToCommit[]): void {
     const { assigned, delivery, fetcher, offsetManager } = this.#parts;
@@ -234,17 +238,17 @@ export class AssignmentManager {
   ): Promise<void> {
     const { assigned, fetcher, stop, fail } = this.#parts;
     const { clock, random } = this.#cluster.dependencies;
-    const isOpen = (each: AssignedPartition): boolean =>
+    const needsOffsets = (each: AssignedPartition): boolean =>
       assigned.get(each) === each && !each.isRevoked && (each.position === undefined || each.end === undefined);
     for (let failures = 1; !stop.aborted; failures++) {
-      const open = added.filter(isOpen);
-      if (open.length === 0) return;
+      const pending = added.filter(needsOffsets);
+      if (pending.length === 0) return;
       try {
-        await this.#findEnds(open.filter(({ end }) => end === undefined));
-        const starts = await findStartOffsets(open, stop);
-        for (const [index, each] of open.entries()) {
+        await this.#findEnds(pending.filter(({ end }) => end === undefined));
+        const starts = await findStartOffsets(pending, stop);
+        for (const [index, each] of pending.entries()) {
           each.committed = starts[index]!.committed;
-          if (isOpen(each)) this.#startAt(each, starts[index]!);
+          if (needsOffsets(each)) this.#startAt(each, starts[index]!);
         }
         // With `until: 'end'`, the loop ends now if these partitions have no records.
         fetcher.wakeReader();

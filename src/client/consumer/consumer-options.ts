@@ -148,7 +148,7 @@ export function resolveConsumerOptions(
     ['topics', 'key', 'value'],
   );
   const { groupId, until = 'forever' } = options;
-  // From the end to the end there is nothing to read.
+  // With `until: 'end'`, starting at 'latest' would read nothing.
   const reset = options.offsetReset ?? (until === 'end' ? 'earliest' : 'latest');
   const autoCommit = options.autoCommit ?? groupId !== undefined;
   if (groupId === '') throw invalid('groupId is empty', 'Give the name of a group, or leave groupId out.');

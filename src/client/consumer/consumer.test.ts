@@ -335,7 +335,7 @@ test('a member that left and returned while it joined ignores the response to th
   fixture.group.joinHeld = new Promise((resolve) => {
     letIn = resolve;
   });
-  // A cooperative member keeps its partitions during a rebalance, so it rejoins while the program is away.
+  // A cooperative member keeps its partitions during a rebalance, so it rejoins while the program is busy.
   fixture.group.heartbeatCodes = [ErrorCode.REBALANCE_IN_PROGRESS];
   await fixture.brokers.pass(25_000);
   assert.equal(fixture.group.left, 1);

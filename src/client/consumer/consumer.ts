@@ -108,7 +108,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
    */
   subscribe(topics: string | readonly string[] | RegExp | ((name: string) => boolean)): void {
     if (this.#link === undefined)
-      throw misused('NO_GROUP', 'a consumer without a group cannot subscribe', 'Set groupId.');
+      throw usageError('NO_GROUP', 'a consumer without a group cannot subscribe', 'Set groupId.');
     if (this.#assigned.all.length > 0 && this.#membership === undefined) throw mixedAssignment();
     this.#subscription = subscriptionTo(topics, this.#options.groupProtocol);
     const membership = this.#membership;
@@ -141,8 +141,8 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   }
 
   /** Whether the partition is assigned to this consumer and not being revoked. */
-  holds(place: TopicPartition): boolean {
-    return this.#assigned.get(place)?.isRevoked === false;
+  holds(topicPartition: TopicPartition): boolean {
+    return this.#assigned.get(topicPartition)?.isRevoked === false;
   }
 
   /** Id of this member in its group; empty until it has joined. */
@@ -267,7 +267,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
     }
     if (this.#isStarted) return;
     if (this.#subscription === undefined && this.#assigned.all.length === 0) {
-      throw misused(
+      throw usageError(
         'NOTHING_TO_READ',
         'the consumer has no subscription and no assigned partitions',
         'Call subscribe or assign first.',
@@ -317,12 +317,12 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   }
 
   /** Continues with this offset. Throws NOT_ASSIGNED. */
-  seek(place: TopicPartition, offset: Offset): void {
-    const assigned = this.#assigned.get(place);
-    if (assigned === undefined || assigned.isRevoked) throw notAssigned(place);
+  seek(topicPartition: TopicPartition, offset: Offset): void {
+    const assigned = this.#assigned.get(topicPartition);
+    if (assigned === undefined || assigned.isRevoked) throw notAssigned(topicPartition);
     this.#delivery.discard(assigned);
     if (assigned.position !== undefined) this.#fetcher.drop([assigned.position]);
-    startAt(assigned, readPosition(place, offset, assigned.end));
+    startAt(assigned, readPosition(topicPartition, offset, assigned.end));
     // The end is unknown if this is called right after the assignment. Fetching starts when it is found.
     if (assigned.end !== undefined) this.#fetcher.add([assigned.position!]);
     this.#fetcher.wakeReader();
@@ -352,10 +352,11 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
       );
     const found = await ask(at);
     const ends = found.some(({ offset }) => offset < 0) ? await ask('latest') : found;
-    for (const [index, place] of partitions.entries()) {
+    for (const [index, topicPartition] of partitions.entries()) {
       const { offset } = found[index]!;
       // The partition may have been revoked while the request was in flight.
-      if (this.#assigned.get(place)?.isRevoked === false) this.seek(place, offset < 0 ? ends[index]!.offset : offset);
+      if (this.#assigned.get(topicPartition)?.isRevoked === false)
+        this.seek(topicPartition, offset < 0 ? ends[index]!.offset : offset);
     }
   }
 
@@ -375,27 +376,27 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   }
 
   #setPaused(partitions: readonly TopicPartition[], paused: boolean): void {
-    for (const place of partitions) {
-      const assigned = this.#assigned.get(place);
-      if (assigned === undefined || assigned.isRevoked) throw notAssigned(place);
+    for (const topicPartition of partitions) {
+      const assigned = this.#assigned.get(topicPartition);
+      if (assigned === undefined || assigned.isRevoked) throw notAssigned(topicPartition);
       assigned.paused = paused;
       if (assigned.position !== undefined) assigned.position.paused = paused;
     }
   }
 
   /** Offset of the next record to deliver; undefined until the consumer has found its start position. */
-  position(place: TopicPartition): Offset | undefined {
-    const assigned = this.#assigned.get(place);
-    if (assigned === undefined) throw notAssigned(place);
+  position(topicPartition: TopicPartition): Offset | undefined {
+    const assigned = this.#assigned.get(topicPartition);
+    if (assigned === undefined) throw notAssigned(topicPartition);
     // The log may end with the marker of a transaction, which is not delivered.
     this.#delivery.skipGaps([assigned]);
     return assigned.delivered < 0 ? undefined : assigned.delivered;
   }
 
   /** Number of offsets from the position to the end of the log; undefined until a broker has returned that end. */
-  lag(place: TopicPartition): number | undefined {
-    const next = this.position(place);
-    const end = this.#assigned.get(place)?.position?.endOffset ?? -1;
+  lag(topicPartition: TopicPartition): number | undefined {
+    const next = this.position(topicPartition);
+    const end = this.#assigned.get(topicPartition)?.position?.endOffset ?? -1;
     return next === undefined || end < 0 ? undefined : Math.max(0, end - next);
   }
 
@@ -413,11 +414,11 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   consumedOffsets(): ConsumedOffsets {
     const group = this.#link;
     if (group === undefined) {
-      throw misused('NO_GROUP', 'a consumer without a group has no offsets to commit', 'Set groupId.');
+      throw usageError('NO_GROUP', 'a consumer without a group has no offsets to commit', 'Set groupId.');
     }
     if (this.#options.autoCommit) {
       const message = 'the consumer commits offsets by itself, also those of aborted transactions';
-      throw misused('INVALID_OPTION', message, 'Set autoCommit to false.');
+      throw usageError('INVALID_OPTION', message, 'Set autoCommit to false.');
     }
     const member = this.#membership?.identity ?? NO_MEMBER;
     // The coordinator would accept offsets without a member id, or without those of the partitions that are lost.
@@ -431,8 +432,8 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   onCommitted({ offsets }: ConsumedOffsets): void {
     this.#assigned.closeRecords();
     this.#delivery.markProcessedBefore(offsets);
-    for (const { offset, ...place } of offsets) {
-      const assigned = this.#assigned.get(place);
+    for (const { offset, ...topicPartition } of offsets) {
+      const assigned = this.#assigned.get(topicPartition);
       if (assigned === undefined) continue;
       assigned.committed = offset;
       assigned.checkpoint = offset;
@@ -524,22 +525,22 @@ function subscriptionTo(
   if (typeof topics !== 'function')
     return { kind: 'topics', topics: typeof topics === 'string' ? [topics] : [...topics] };
   if (groupProtocol === 'classic') return { kind: 'function', matches: topics };
-  throw misused(
+  throw usageError(
     'INVALID_OPTION',
     'with groupProtocol "consumer", topics cannot be matched by a function',
     'Pass a regular expression.',
   );
 }
 
-function misused(code: SluiceErrorCode, message: string, remedy: string): SluiceError {
+function usageError(code: SluiceErrorCode, message: string, remedy: string): SluiceError {
   return new SluiceError(code, message, { remedy });
 }
 
 function mixedAssignment(): SluiceError {
-  return misused('MIXED_ASSIGNMENT', 'a consumer cannot use both subscribe and assign', 'Create two consumers.');
+  return usageError('MIXED_ASSIGNMENT', 'a consumer cannot use both subscribe and assign', 'Create two consumers.');
 }
 
 function notAssigned({ topic, partition }: TopicPartition): SluiceError {
   const message = `${partitionName(topic, partition)} is not assigned to this consumer`;
-  return misused('NOT_ASSIGNED', message, 'Wait for onAssigned, or call assign.');
+  return usageError('NOT_ASSIGNED', message, 'Wait for onAssigned, or call assign.');
 }

@@ -164,7 +164,7 @@ export function splitFetch(source: TopicPartition & FetchedBytes, window: Offset
     }
     const message = findError(source, at, aborted);
     if (message !== undefined) {
-      const nextOffset = last >= next && last - next < MAX_BELIEVED_RECORDS ? last + 1 : next + 1;
+      const nextOffset = last >= next && last - next < MAX_PLAUSIBLE_RECORDS ? last + 1 : next + 1;
       return { batches, next, epoch, isIncomplete: false, fault: { message, nextOffset } };
     }
     if (!aborted.isHidden && last >= window.from) batches.push(new FetchedBatch(source, at, size, window));
@@ -176,7 +176,7 @@ export function splitFetch(source: TopicPartition & FetchedBytes, window: Offset
 }
 
 /** A batch of 1 GiB, the maximum, has fewer records. If a header claims more, it is corrupt itself. */
-const MAX_BELIEVED_RECORDS = 2 ** 27;
+const MAX_PLAUSIBLE_RECORDS = 2 ** 27;
 
 /** Returns what is wrong with a complete batch. If nothing is, it updates the aborted transactions. */
 function findError(source: FetchedBytes, at: number, aborted: AbortedProducers): string | undefined {

@@ -552,7 +552,7 @@ export class Fetcher {
     );
   }
 
-  /** Closes the fetch sessions on the brokers, as far as they respond within a second. Call it after `stop`. */
+  /** Closes the fetch sessions on the brokers, and waits at most a second for them. Call it after `stop`. */
   async closeSessions(): Promise<void> {
     const { clock } = this.#cluster.dependencies;
     const open = [...this.#sessions].map(async ([broker, session]) => {

@@ -24,11 +24,14 @@ import { isFinished, readPosition } from './read-position.ts';
 /** Creates the record that the program gets. The record must not depend on the cursor, which moves on. */
 export type MakeRecord<R> = (batch: FetchedBatch, cursor: RecordCursor) => R;
 
-/** A program that always finds a buffered record never waits, so that timers and sockets would starve. */
+/**
+ * Delivery yields to the event loop after this time. Otherwise a program that always finds a buffered record would
+ * starve timers and sockets.
+ */
 const MAX_TURN_MS = 15;
 /**
- * While the program takes less than a millisecond for so many records, the clock is read once for all of them: that costs a
- * tenth of what the delivery of a small record does.
+ * While the program processes this many records in under a millisecond, the clock is read once for all of them. Reading
+ * the clock costs a tenth as much as delivering a small record.
  */
 const RECORDS_PER_CLOCK_READING = 16;
 
@@ -96,8 +99,8 @@ export class RecordDelivery<R> {
   }
 
   /**
-   * The program commits everything that was delivered. Marks it as processed, so that no automatic commit goes back
-   * behind it.
+   * The program commits everything that was delivered. Marks it as processed, so that no automatic commit sets a lower
+   * offset.
    */
   markDeliveredProcessed(): void {
     if (this.#inProgress !== undefined) markProcessed(this.#inProgress);

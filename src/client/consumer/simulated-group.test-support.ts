@@ -78,17 +78,17 @@ export class SimulatedLogs {
       const readAll = () =>
         [...session.partitions.values()].map(({ topicId, partition, fetchOffset, partitionMaxBytes }) => {
           const name = this.#brokers.topics.find((each) => each.topicId === topicId)?.name;
-          if (name === undefined) return { topic: '', topicId, partitions: [gone(partition)] };
-          const most = Math.min(maxBytes, partitionMaxBytes);
-          const found = this.#read({ topic: name, partition, offset: fetchOffset, most, broker });
+          if (name === undefined) return { topic: '', topicId, partitions: [unknownTopicResponse(partition)] };
+          const limitBytes = Math.min(maxBytes, partitionMaxBytes);
+          const found = this.#read({ topic: name, partition, offset: fetchOffset, limitBytes, broker });
           return { topic: '', topicId, partitions: [found] };
         });
       let responses = readAll();
-      const isNews = () =>
+      const canRespond = () =>
         responses.some(({ partitions }) =>
           partitions.some((each) => each.records.length > 0 || each.errorCode !== 0 || each.preferredReadReplica >= 0),
         );
-      for (let waited = 0; !isNews() && waited < Math.min(maxWaitMs, POLL_MS); waited += 50) {
+      for (let waited = 0; !canRespond() && waited < Math.min(maxWaitMs, POLL_MS); waited += 50) {
         await new Promise<void>((resolve) => clock.after(50, resolve));
         responses = readAll();
       }
@@ -114,7 +114,7 @@ export class SimulatedLogs {
     return session;
   }
 
-  #read({ topic, partition, offset, most, broker }: Read) {
+  #read({ topic, partition, offset, limitBytes, broker }: Read) {
     const highWatermark = this.end(topic, partition);
     const about = {
       partitionIndex: partition,
@@ -133,7 +133,7 @@ export class SimulatedLogs {
     const found: Buffer[] = [];
     let bytes = 0;
     for (const each of this.partitions.get(`${topic}/${partition}`) ?? []) {
-      if (batch.lastOffset(each, 0) < offset || (bytes > 0 && bytes + each.length > most)) continue;
+      if (batch.lastOffset(each, 0) < offset || (bytes > 0 && bytes + each.length > limitBytes)) continue;
       found.push(each);
       bytes += each.length;
     }
@@ -142,7 +142,7 @@ export class SimulatedLogs {
 }
 
 /** Response for a partition of a deleted topic. */
-function gone(partitionIndex: number) {
+function unknownTopicResponse(partitionIndex: number) {
   const errorCode: number = ErrorCode.UNKNOWN_TOPIC_ID;
   const ends = { highWatermark: -1, lastStableOffset: -1, preferredReadReplica: -1 };
   return { partitionIndex, errorCode, ...ends, abortedTransactions: null, records: Buffer.alloc(0) };
@@ -165,7 +165,7 @@ interface Read {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
-  readonly most: number;
+  readonly limitBytes: number;
   readonly broker: number;
 }
 

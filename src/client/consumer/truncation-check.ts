@@ -43,7 +43,7 @@ export async function checkPositions(
     const { leader } = each.topic.partitions[each.position.partition]!;
     byLeader.set(leader, [...(byLeader.get(leader) ?? []), each]);
   }
-  const asked = [...byLeader].map(async ([leader, group]) => {
+  const requests = [...byLeader].map(async ([leader, group]) => {
     try {
       return await requestEpochEnds(cluster, leader, group);
     } catch (error) {
@@ -51,7 +51,7 @@ export async function checkPositions(
       return group.map((each) => checked(each, 'unknown'));
     }
   });
-  return (await Promise.all(asked)).flat();
+  return (await Promise.all(requests)).flat();
 }
 
 async function requestEpochEnds(

@@ -228,9 +228,10 @@ export class BatchRunner {
         if (this.#crash !== undefined) break;
       }
     } catch (error) {
-      // A custom partition assigner failed: kafkajs reports its own error.
-      const isForeign = error instanceof SluiceError && error.code === 'UNEXPECTED' && error.cause instanceof Error;
-      const crash = isForeign ? { error: error.cause as Error, isFinal: true } : crashOf(toKafkaJSError(error));
+      // A custom partition assigner failed: report the assigner's error, as kafkajs does.
+      const isAssignerError =
+        error instanceof SluiceError && error.code === 'UNEXPECTED' && error.cause instanceof Error;
+      const crash = isAssignerError ? { error: error.cause as Error, isFinal: true } : crashOf(toKafkaJSError(error));
       if (this.isRunning) this.#crash ??= crash;
     }
     await this.#allDone();
@@ -472,8 +473,8 @@ export class BatchRunner {
   }
 
   /**
-   * Commits while the handler gets the next batch. Stored batches can be small, and a commit for each would take longer than
-   * their messages.
+   * Commits while the handler gets the next batch. Stored batches can be small, and a commit for each would take longer
+   * than processing their messages.
    */
   #commitInBackground(): void {
     this.#mustCommitAgain = true;
@@ -499,10 +500,10 @@ export class BatchRunner {
 }
 
 /** A program's mistake, such as a TypeError, ends the consumer at once, as in kafkajs. */
-const MISTAKES = new Set(['RangeError', 'ReferenceError', 'SyntaxError', 'TypeError']);
+const PROGRAMMING_ERRORS = new Set(['RangeError', 'ReferenceError', 'SyntaxError', 'TypeError']);
 
 function isWorthRetry(error: Error & { readonly retriable?: unknown }): boolean {
-  return error.retriable !== false && !MISTAKES.has(error.name);
+  return error.retriable !== false && !PROGRAMMING_ERRORS.has(error.name);
 }
 
 function crashOf(error: KafkaJSError): Crash {

@@ -39,8 +39,8 @@ interface ClusterSettings {
   readonly retry?: RetryOptions;
   readonly metadataMaxAge?: number;
   readonly maxInFlightRequests?: number | null;
-  /** Whether operations fail when they could not connect to a broker as often as `retry` says. */
-  readonly failsUnconnected: boolean;
+  /** Whether `retry.retries` limits how often an operation retries a failed connection. */
+  readonly limitsConnectRetries: boolean;
 }
 
 /** Programs see the interface only, so that their tests can replace it with an object. */
@@ -63,17 +63,17 @@ export const Kafka: new (config: KafkaConfig) => Kafka = class Kafka implements 
 
   producer(config: ProducerConfig = {}): Producer {
     const retry = { ...this.#config.retry, ...valid(config, anObject).retry };
-    const cluster = this.#lazyCluster({ ...config, retry, failsUnconnected: true });
+    const cluster = this.#lazyCluster({ ...config, retry, limitsConnectRetries: true });
     return withBoundMethods(new KafkaJSProducer(cluster, { ...config, retry }, this.#logger));
   }
 
   consumer(config: ConsumerConfig = {} as ConsumerConfig): Consumer {
-    const cluster = this.#lazyCluster({ ...valid(config, anObject), failsUnconnected: false });
+    const cluster = this.#lazyCluster({ ...valid(config, anObject), limitsConnectRetries: false });
     return withBoundMethods(new KafkaJSConsumer(cluster, config, this.#logger)) as unknown as Consumer;
   }
 
   admin(config: AdminConfig = {}): Admin {
-    const cluster = this.#lazyCluster({ ...valid(config, anObject), failsUnconnected: true });
+    const cluster = this.#lazyCluster({ ...valid(config, anObject), limitsConnectRetries: true });
     return withBoundMethods(new KafkaJSAdmin(cluster, this.#logger));
   }
 
@@ -105,7 +105,7 @@ export const Kafka: new (config: KafkaConfig) => Kafka = class Kafka implements 
           connectTimeoutMs,
           requestTimeoutMs,
           operationTimeoutMs: Math.min(MAX_TIMEOUT_MS, (retries + 1) * attemptMs),
-          connectRetries: settings.failsUnconnected ? retries : undefined,
+          connectRetries: settings.limitsConnectRetries ? retries : undefined,
           metadataMaxAgeMs: settings.metadataMaxAge,
           retryBackoffMs: initialRetryTime,
           retryBackoffMaxMs: maxRetryTime,

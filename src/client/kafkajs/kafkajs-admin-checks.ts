@@ -16,14 +16,14 @@ function checkList(list: unknown, name: string): asserts list is readonly unknow
   failIf(!Array.isArray(list), `Invalid ${name} array ${String(list)}`);
 }
 
-/** Entries with a topic each, which may occur once. */
+/** Each entry must name a topic, and no topic may occur twice. */
 export function checkTopicEntries(list: unknown, name = 'topics'): void {
   checkList(list, name);
   const topics = list.map((each) => (each as { readonly topic?: unknown } | undefined)?.topic);
   const isWrong = topics.some((topic) => typeof topic !== 'string');
   failIf(isWrong, `Invalid ${name} array, the topic names have to be a valid string`);
-  const hasTwice = new Set(topics).size < topics.length;
-  failIf(hasTwice, `Invalid ${name} array, it cannot have multiple entries for the same topic`);
+  const hasDuplicates = new Set(topics).size < topics.length;
+  failIf(hasDuplicates, `Invalid ${name} array, it cannot have multiple entries for the same topic`);
 }
 
 export function checkTopicPartitions(list: unknown): void {
@@ -65,8 +65,8 @@ export function checkResources(list: unknown, configs: 'configNames' | 'configEn
     const text = JSON.stringify(resource);
     failIf(!types.includes(type), `Invalid resource type ${String(type)}: ${text}`);
     failIf(!name || typeof name !== 'string', `Invalid resource name ${String(name)}: ${text}`);
-    const mayLack = configs === 'configNames' && (chosen === undefined || chosen === null);
-    failIf(!mayLack && !Array.isArray(chosen), `Invalid resource ${configs} ${String(chosen)}: ${text}`);
+    const isOmitted = configs === 'configNames' && (chosen === undefined || chosen === null);
+    failIf(!isOmitted && !Array.isArray(chosen), `Invalid resource ${configs} ${String(chosen)}: ${text}`);
   }
 }
 

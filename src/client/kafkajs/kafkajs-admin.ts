@@ -293,7 +293,10 @@ export class KafkaJSAdmin implements AdminInterface {
     return resolved;
   }
 
-  /** Commits offsets for a group without members. -1 and -2 are committed as they are, and consumers then start at an end. */
+  /**
+   * Commits offsets for a group without members. -1 and -2 are committed as they are, and consumers then start at the
+   * beginning or the end of the log.
+   */
   async setOffsets(options: SetOffsetsOptions): Promise<void> {
     checkGroup(options?.groupId);
     checkTopic(options.topic);

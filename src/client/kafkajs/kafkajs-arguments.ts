@@ -56,7 +56,7 @@ export function validTopicPartition({ topic, partition }: TopicPartition): Topic
   return { topic, partition: Number(partition) };
 }
 
-/** Returns the offset as a number. Throws the errors of kafkajs if it is none, or lower than `lowest`. */
+/** Returns the offset as a number. Throws the errors of kafkajs if it is not an integer or is lower than `lowest`. */
 export function validOffset(value: unknown, lowest = 0): Offset {
   if (!/^-?\d+$/.test(String(value))) {
     throw new KafkaJSNonRetriableError(`Invalid offset, expected a long received ${value}`);

@@ -27,17 +27,17 @@ async function connected(brokers: SimulatedBrokers): Promise<KafkaJSConsumer> {
   const own = new LazyCluster({ brokers: ['b:1'], retry: {}, make });
   const logger = createLogger({ level: logLevel.NOTHING, create: undefined, clock: brokers.clock });
   const consumer = new KafkaJSConsumer(own, { groupId: 'g' }, logger);
-  await passing(brokers, consumer.connect());
+  await advanceAndAwait(brokers, consumer.connect());
   return consumer;
 }
 
 /** Lets time pass while the consumer waits for the brokers. */
-async function passing(brokers: SimulatedBrokers, work: Promise<void>): Promise<void> {
+async function advanceAndAwait(brokers: SimulatedBrokers, work: Promise<void>): Promise<void> {
   await brokers.pass(100);
   await work;
 }
 
-test('a pattern matches anywhere in a name and keeps its flags, names match as they are', async () => {
+test('a pattern matches anywhere in a name and keeps its flags, and a topic name matches literally', async () => {
   for (const [topics, isRead] of [
     [[/rder/], true],
     [[/RDER/], false],
@@ -53,7 +53,7 @@ test('a pattern matches anywhere in a name and keeps its flags, names match as t
     new SimulatedLogs(brokers).append('orders', 0, ['a']);
     new SimulatedGroup(brokers, TOPIC);
     const consumer = await connected(brokers);
-    await passing(brokers, consumer.subscribe({ topics: [...topics], fromBeginning: true }));
+    await advanceAndAwait(brokers, consumer.subscribe({ topics: [...topics], fromBeginning: true }));
     const got: string[] = [];
     void consumer.run({ eachMessage: async ({ message }) => void got.push(String(message.value)) });
     await brokers.pass(1000);
@@ -77,7 +77,7 @@ for (const handler of ['eachMessage', 'eachBatch'] as const) {
       eachMessage: async ({ message }) => void got.push(String(message.value)),
       eachBatch: async ({ batch }) => void got.push(...batch.messages.map(({ value }) => String(value))),
     };
-    await passing(brokers, consumer.subscribe({ topic: 'orders', fromBeginning: true }));
+    await advanceAndAwait(brokers, consumer.subscribe({ topic: 'orders', fromBeginning: true }));
     void consumer.run({ [handler]: config[handler] });
     await brokers.pass(1000);
     assert.deepEqual(got.splice(0), ['a', 'b', 'c', 'd']);
@@ -97,5 +97,5 @@ test('a consumer that does not run has no paused partitions', async () => {
   const brokers = new SimulatedBrokers([1]);
   const consumer = await connected(brokers);
   assert.deepEqual(consumer.paused(), []);
-  await passing(brokers, consumer.disconnect());
+  await advanceAndAwait(brokers, consumer.disconnect());
 });

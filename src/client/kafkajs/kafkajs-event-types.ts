@@ -43,7 +43,7 @@ export type RequestEvent = InstrumentationEvent<RequestIdentity & { duration: nu
 export type RequestTimeoutEvent = InstrumentationEvent<RequestIdentity>;
 export type RequestQueueSizeEvent = InstrumentationEvent<{ broker: string; clientId: string; queueSize: number }>;
 
-/** The names of the events that all three have. */
+/** The names of the events that the producer, consumer and admin share. */
 type CommonEvents<Owner extends string> = {
   CONNECT: `${Owner}.connect`;
   DISCONNECT: `${Owner}.disconnect`;
@@ -137,7 +137,7 @@ export type ConsumerEndBatchProcessEvent = InstrumentationEvent<ProcessedBatch &
 export type ConsumerCrashEvent = InstrumentationEvent<{ error: Error; groupId: string; restart: boolean }>;
 export type ConsumerRebalancingEvent = InstrumentationEvent<{ groupId: string; memberId: string }>;
 
-/** kafkajs spells it so. */
+/** The misspelling comes from kafkajs. */
 export type ConsumerReceivedUnsubcribedTopicsEvent = InstrumentationEvent<{
   groupId: string;
   generationId: number;

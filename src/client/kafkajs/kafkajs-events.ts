@@ -25,7 +25,7 @@ export class Instrumentation<Payloads extends Record<string, unknown>> {
     this.#logger = logger;
   }
 
-  /** Without listeners, events that are frequent need not be described. */
+  /** Without listeners, callers need not build the payloads of frequent events. */
   get hasListeners(): boolean {
     return this.#listeners.size > 0;
   }

@@ -68,7 +68,7 @@ export function createLogger({ level, create = consoleCreator, clock }: LoggerOp
         if (entryLevel > (fixedLevel ?? sharedLevel)) return;
         const timestamp = new Date(clock.wallMs()).toISOString();
         const log = { timestamp, logger: 'kafkajs', message, ...extra };
-        // The first logger has no namespace, although the type of kafkajs says otherwise.
+        // The root logger has no namespace, although the type of kafkajs says otherwise.
         write({ namespace: namespace!, level: entryLevel, label, log });
       };
     return {

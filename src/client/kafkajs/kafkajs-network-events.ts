@@ -27,7 +27,7 @@ export type ReportNetworkEvent = <Name extends keyof NetworkEventPayloads>(
 ) => void;
 
 export interface NetworkEvents {
-  /** If this is false, the events of requests are not reported, because describing them takes time. */
+  /** If this is false, the events of requests are not reported, because building their payloads takes time. */
   readonly hasListeners: () => boolean;
   readonly report: ReportNetworkEvent;
 }
@@ -172,5 +172,5 @@ class ObservedChannel implements Channel {
   }
 }
 
-/** Where kafkajs has another name than Kafka today. */
+/** APIs whose name in kafkajs differs from their current name in Kafka. */
 const KAFKAJS_API_NAMES: Readonly<Record<string, string>> = { FindCoordinator: 'GroupCoordinator' };

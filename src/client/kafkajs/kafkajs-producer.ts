@@ -134,7 +134,7 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
     }
   }
 
-  /** The partitioner decides about records with a partition too, as in kafkajs. */
+  /** Calls the partitioner even for records that name a partition, as in kafkajs. */
   async #toRecords({ topic, messages }: TopicMessages): Promise<InnerRecord[]> {
     const cluster = this.#lazyCluster.current;
     const create = this.#config.allowAutoTopicCreation ?? true;

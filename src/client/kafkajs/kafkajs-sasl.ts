@@ -7,7 +7,7 @@ import type { KafkaConfig, Mechanism, SaslAuthenticateArgs } from './kafkajs-typ
 
 const LENGTH_BYTES = 4;
 
-/** Undefined for the mechanisms of `Client`. As in kafkajs, an own implementation has precedence. */
+/** Undefined for the mechanisms of `Client`. As in kafkajs, a custom `authenticationProvider` has precedence. */
 export function ownLoginOf(sasl: KafkaConfig['sasl'], logger: Logger): SaslLogin | undefined {
   if (sasl === undefined || sasl === null) return undefined;
   const options = sasl as Partial<Mechanism & AwsOptions>;
@@ -34,7 +34,7 @@ function awsExchange({ sessionToken = '', ...options }: Partial<AwsOptions>): Cl
   return { next: async () => messages.shift() };
 }
 
-/** The program's messages begin with their length, as in the bare protocol that older brokers have. */
+/** The program's messages begin with their length, like the raw SASL tokens that older brokers expect. */
 function providedLogin({ mechanism, authenticationProvider }: Mechanism, logger: Logger): SaslLogin {
   return {
     mechanism,

@@ -4,7 +4,7 @@ import { BatchBuffers } from './batch-buffers.ts';
 import { resolveProducerOptions } from './options.ts';
 import { PartitionQueue } from './partition-queue.ts';
 
-/** Larger than the buffers that Node takes from a shared one. */
+/** Larger than the buffers that Node takes from its shared pool. */
 const CAPACITY_BYTES = 100 * 1024;
 const FORMAT = { codec: 0, level: undefined, transactional: false };
 const ACKNOWLEDGED = { ok: true, baseOffset: 0, appendTimestamp: -1, logStartOffset: 0 } as const;

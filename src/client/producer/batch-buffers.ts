@@ -3,7 +3,7 @@
  * into it: the system has to map and clear its memory.
  */
 
-/** Smaller buffers cost little, because Node takes most of them from a shared one. */
+/** Smaller buffers cost little, because Node takes most of them from its shared pool. */
 const MIN_KEPT_BYTES = 8 * 1024;
 /** Buffers of very large records are not kept. */
 const MAX_KEPT_BYTES = 1024 * 1024;

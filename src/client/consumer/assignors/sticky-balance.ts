@@ -22,11 +22,11 @@ export function balance(
   owned: OwnedPartitions,
   racks: PartitionRacks = NO_RACKS,
 ): ClassicAssignment {
-  if (wantTheSame(members)) return balanceEqual(members, topics, owned, racks);
+  if (haveSameSubscription(members)) return balanceEqual(members, topics, owned, racks);
   return balanceUnequal(members, topics, owned, racks);
 }
 
-function wantTheSame(members: readonly JoinedMember[]): boolean {
+function haveSameSubscription(members: readonly JoinedMember[]): boolean {
   const first = new Set(members[0]?.topics);
   return members.every(
     ({ topics }) => new Set(topics).size === first.size && topics.every((topic) => first.has(topic)),
@@ -76,7 +76,7 @@ function balanceEqual(
   });
   const sorted = members.map(({ memberId }) => memberId).sort(compareText);
   let at = 0;
-  const dealTo = (limit: number, most: number): void => {
+  const fillUpTo = (limit: number, most: number): void => {
     let below = sorted.filter((memberId) => assignment.get(memberId)!.length < limit);
     for (let count = 0; below.length > 0 && at < free.length && count < most; ) {
       for (const memberId of below) {
@@ -87,8 +87,8 @@ function balanceEqual(
       below = below.filter((memberId) => assignment.get(memberId)!.length < limit);
     }
   };
-  dealTo(least, Number.POSITIVE_INFINITY);
-  dealTo(least + 1, withOneMore - full);
+  fillUpTo(least, Number.POSITIVE_INFINITY);
+  fillUpTo(least + 1, withOneMore - full);
   return assignment;
 }
 

@@ -71,7 +71,7 @@ export class ClassicMember implements GroupMembership {
   #heartbeat: Timer | undefined;
   #topicCheck: Timer | undefined;
   #failures = 0;
-  /** How often in a row the coordinator let this member join again instead of giving it an assignment. */
+  /** How many times in a row the coordinator told this member to rejoin instead of giving it an assignment. */
   #refusals = 0;
   #running: Promise<void> | undefined;
 
@@ -427,8 +427,11 @@ export class ClassicMember implements GroupMembership {
         const names = await subscribedTopics(this.#cluster, subscription);
         if (names.join('\n') !== this.#joinedTopics.join('\n')) return this.#rejoin();
       }
-      const by = this.#leaderInput;
-      if (by !== undefined && !isSameCounts(by.counts, (await topicLayout(this.#cluster, by.topics)).counts)) {
+      const leaderInput = this.#leaderInput;
+      if (
+        leaderInput !== undefined &&
+        !isSameCounts(leaderInput.counts, (await topicLayout(this.#cluster, leaderInput.topics)).counts)
+      ) {
         return this.#rejoin();
       }
     } catch (error) {

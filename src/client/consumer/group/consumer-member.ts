@@ -132,12 +132,12 @@ export class ConsumerMember implements GroupMembership {
     const { instanceId } = this.#settings;
     // A static member that exceeded `maxPollIntervalMs` has left temporarily, and the coordinator keeps its
     // partitions.
-    const keepsPlace = this.#isActive() || (leave && instanceId !== null && this.#epoch === LEAVE);
+    const isInGroup = this.#isActive() || (leave && instanceId !== null && this.#epoch === LEAVE);
     this.state = nextState(this.state, 'closed');
     this.#timer?.cancel();
     await this.#reconciling;
-    if (keepsPlace && leave) await this.#leave(LEAVE);
-    else if (keepsPlace && instanceId !== null) await this.#leave(LEAVE_TEMPORARILY);
+    if (isInGroup && leave) await this.#leave(LEAVE);
+    else if (isInGroup && instanceId !== null) await this.#leave(LEAVE_TEMPORARILY);
     await this.#heartbeat;
   }
 
@@ -351,6 +351,6 @@ export class ConsumerMember implements GroupMembership {
 
 function describe({ subscription }: MembershipHost): string {
   if (subscription.kind === 'pattern') return `pattern ${re2PatternOf(subscription.pattern)}`;
-  if (subscription.kind === 'function') throw new Error('the consumer takes no function under this protocol');
+  if (subscription.kind === 'function') throw new Error('groupProtocol "consumer" cannot subscribe by function');
   return `topics ${[...subscription.topics].sort().join(',')}`;
 }

@@ -97,6 +97,6 @@ function row(of: Partial<Record<MemberEvent, MemberState>>): Record<MemberEvent,
 
 export function nextState(state: MemberState, event: MemberEvent): MemberState {
   const next = NEXT[state][event];
-  assert(next !== undefined, `a member that is ${state} does not meet ${event}`);
+  assert(next !== undefined, `unexpected event ${event} for a member in state ${state}`);
   return next;
 }

@@ -37,13 +37,13 @@ export async function topicLayout(cluster: Cluster, names: readonly string[]): P
   for (const { name, errorCode, partitions } of topics) {
     if (name === null || errorCode !== ErrorCode.NONE) continue;
     counts.set(name, partitions.length);
-    const near: ReadonlySet<string>[] = [];
+    const replicaRacks: ReadonlySet<string>[] = [];
     for (const { partitionIndex, replicaNodes } of partitions) {
-      near[partitionIndex] = new Set(
+      replicaRacks[partitionIndex] = new Set(
         replicaNodes.map((id) => rackOf.get(id)).filter((rack) => typeof rack === 'string'),
       );
     }
-    racks.set(name, near);
+    racks.set(name, replicaRacks);
   }
   return { counts, racks };
 }
