@@ -89,10 +89,10 @@ export class SimulatedBrokers {
   /** Runs everything that can happen without advancing the clock. */
   async settle(): Promise<void> {
     let turns = 0;
-    for (let calm = 0; calm < 3; calm++) {
+    for (let idleTurns = 0; idleTurns < 3; idleTurns++) {
       await new Promise((resolve) => setImmediate(resolve));
-      if (this.clock.endTurn()) calm = -1;
-      if (++turns > MAX_TURNS) throw new Error('events keep following without time passing');
+      if (this.clock.endTurn()) idleTurns = -1;
+      if (++turns > MAX_TURNS) throw new Error('events keep scheduling new events while the clock stands still');
     }
   }
 

@@ -10,7 +10,7 @@ import { Producer } from './producer.ts';
 
 const RECORDS = atDepth({ quick: 5000, thorough: 50_000 });
 
-/** CPU time to send so many records of 100 bytes, most of which wait for space in the buffer. */
+/** CPU time to send this number of records of 100 bytes, most of which wait for space in the buffer. */
 async function cpuMsToSend(records: number): Promise<number> {
   const brokers = new SimulatedBrokers();
   brokers.topics.push({
@@ -20,7 +20,7 @@ async function cpuMsToSend(records: number): Promise<number> {
   });
   brokers.serve(initProducerId, () => ({ errorCode: 0, producerId: 1, producerEpoch: 0 }));
   brokers.serve(produce, ({ topicData }) => {
-    // Otherwise this test would measure how long it takes to keep all records.
+    // Drops the recorded requests, because the test would otherwise measure the cost of keeping them in memory.
     brokers.received.length = 0;
     const responses = topicData.map(({ topicId, partitionData }) => ({
       name: '',
@@ -45,6 +45,6 @@ async function cpuMsToSend(records: number): Promise<number> {
 test('the time to send many records without waiting grows linearly', async () => {
   const few = await cpuMsToSend(RECORDS);
   const many = await cpuMsToSend(4 * RECORDS);
-  // 4 if it is linear, 16 if every record costs time for each one that waits.
+  // The ratio is 4 if the time grows linearly, and 16 if it grows quadratically.
   assert.ok(many / few < 8, `${Math.round(few)} ms for ${RECORDS} records, ${Math.round(many)} ms for ${4 * RECORDS}`);
 });

@@ -39,8 +39,8 @@ export interface ProducerOptions {
   /** Let the broker create topics that do not exist, if its settings allow it. Default true. */
   readonly createTopics?: boolean;
   /**
-   * Sends records in transactions. A producer with the same id continues for this one and fences it, so every running
-   * instance needs an id of its own, which it keeps when it restarts.
+   * Sends records in transactions. A new producer with the same id takes over from this one and fences it, so every
+   * running instance needs an id of its own, which it keeps when it restarts.
    */
   readonly transactionalId?: string;
   /** Time after which the cluster aborts a transaction that is still open. Default 60000. */

@@ -22,7 +22,7 @@ function take(queue: PartitionQueue) {
   return batch;
 }
 
-test('no batch follows the first one of a producer id before that is acknowledged, because a new leader would accept them in the wrong order', () => {
+test('later batches wait until the first one of a producer id is acknowledged, because a new leader would accept them out of order', () => {
   const queue = queueOf(4);
   const first = take(queue);
   assert.equal(queue.readyAtMs(false), Number.POSITIVE_INFINITY);

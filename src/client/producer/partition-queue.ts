@@ -27,7 +27,7 @@ export class PartitionQueue {
   leader: BrokerId = -1;
   /** Number of failed attempts since the last acknowledgement. */
   failures = 0;
-  /** Those at the current leader. */
+  /** Like `failures`, but counts only attempts sent to the current leader. */
   leaderFailures = 0;
   /** Why the last attempt failed. Reported if the records exceed their delivery timeout. */
   lastFailure: SluiceError | undefined;
@@ -42,7 +42,7 @@ export class PartitionQueue {
    * Whether a batch of the current producer id and epoch was acknowledged. Until then only one batch is in flight, because a leader
    * accepts any sequence number as the first one of a producer that it does not know.
    */
-  #established = false;
+  #hasAcknowledgedBatch = false;
   readonly #options: ResolvedProducerOptions;
   readonly #buffers: BatchBuffers | undefined;
   #expectedBytes = MIN_BATCH_BYTES;
@@ -86,7 +86,7 @@ export class PartitionQueue {
 
   get #mustWait(): boolean {
     if (this.inFlight.size === 0) return false;
-    return this.#recovering || !this.#established || !this.#options.idempotent || this.waiting[0]!.sent;
+    return this.#recovering || !this.#hasAcknowledgedBatch || !this.#options.idempotent || this.waiting[0]!.sent;
   }
 
   /** Counts a failed attempt. Several batches that fail together count once. */
@@ -97,7 +97,7 @@ export class PartitionQueue {
     this.leaderFailures++;
   }
 
-  /** The next batches are for this leader. If it is a new one, it gets them without the pause that its predecessor has caused. */
+  /** Sets the leader for the next batches. A new leader ends the backoff that failures of the previous one caused. */
   follow(leader: BrokerId): void {
     if (this.leader === leader) return;
     this.leader = leader;
@@ -146,14 +146,14 @@ export class PartitionQueue {
   /** Restarts the sequence for a new producer id or epoch. */
   restart(): void {
     this.nextSequence = 0;
-    this.#established = false;
+    this.#hasAcknowledgedBatch = false;
   }
 
   acknowledged(): void {
     this.failures = 0;
     this.leaderFailures = 0;
     this.lastFailure = undefined;
-    this.#established = true;
+    this.#hasAcknowledgedBatch = true;
   }
 
   /** Puts a failed batch, or the parts of a split one, back before all later batches. */

@@ -74,7 +74,7 @@ export function isSequenceError(code: number): boolean {
   );
 }
 
-/** Errors of the right leader, which lacks in-sync replicas: refreshing the metadata does not help. */
+/** Whether the leader has too few in-sync replicas. It is still the leader, so a metadata refresh does not help. */
 export function hasTooFewReplicas(code: number): boolean {
   return code === ErrorCode.NOT_ENOUGH_REPLICAS || code === ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND;
 }

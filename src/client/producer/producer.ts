@@ -363,7 +363,7 @@ export class Producer implements AsyncDisposable {
     const queue = state.queues[partition];
     const { clock } = this.#cluster.dependencies;
     const timestamp = record.timestamp ?? clock.wallMs();
-    const wasWaiting = queue.waiting.length;
+    const batchesBefore = queue.waiting.length;
     const batch = queue.openBatch(bytes) ?? queue.newBatch(bytes, acceptedMs ?? clock.monotonicMs());
     const recordIndex = batch.append(
       timestamp,
@@ -377,10 +377,11 @@ export class Producer implements AsyncDisposable {
       batch.onSettled(recordIndex, (outcome, index) =>
         settle(callback, outcome, { topic: record.topic, partition, index, timestamp }),
       );
-    // A function of its own, because V8 keeps the variables of a closure in memory for every record, even if it is not created.
+    // The closure is in a separate method. Inline, V8 would keep its variables in memory for every record, even for
+    // records that do not create it.
     if (call !== undefined) this.#allowWithdrawal(call, queue, batch, recordIndex);
     // Wakes the sender only for a new batch or a full one, because other records do not change when a batch is sent.
-    if (queue.waiting.length !== wasWaiting || batch.bytes >= queue.batchBytes) this.#sender.enqueue(queue);
+    if (queue.waiting.length !== batchesBefore || batch.bytes >= queue.batchBytes) this.#sender.enqueue(queue);
   }
 
   #allowWithdrawal(call: AbortableSend, queue: PartitionQueue, batch: PendingBatch, index: number): void {
@@ -544,7 +545,7 @@ function asSluiceError(error: unknown): SluiceError {
   });
 }
 
-/** Whether a broker did not answer in time, or not at all. Errors that say more are reported as they are. */
+/** Whether a broker did not answer in time, or not at all. More specific errors are reported unchanged. */
 function isTimeout(error: unknown): error is SluiceError {
   return error instanceof SluiceError && error.code === 'REQUEST_TIMED_OUT';
 }

@@ -17,7 +17,7 @@ import type { ScriptedBroker } from '../scripted-broker.test-support.ts';
  */
 export type Failure = 'none' | 'lost before' | 'lost after' | 'not leader' | 'too few replicas';
 
-interface Seen {
+interface ProducerState {
   readonly epoch: number;
   readonly batches: { readonly first: number; readonly last: number; readonly offset: number }[];
 }
@@ -42,7 +42,7 @@ export class ScriptedLog {
   failure: () => Failure = () => 'none';
   /** Maximum batch size, like `max.message.bytes`. */
   maxMessageBytes = 1 << 20;
-  readonly #producers: Map<number, Seen>[];
+  readonly #producers: Map<number, ProducerState>[];
   #nextProducerId = 1000;
 
   constructor(broker: ScriptedBroker, partitions: number) {
@@ -116,7 +116,7 @@ export class ScriptedLog {
 
 const FAILURES: readonly Failure[] = ['lost before', 'lost after', 'not leader', 'too few replicas'];
 
-/** Every third request fails until `quiet` is called. */
+/** Fails one request in three at random, until 200 have failed or `quiet` is called. */
 export function randomFailures(random: Random): { readonly next: () => Failure; quiet(): void } {
   let left = 200;
   return {

@@ -80,16 +80,22 @@ const PRODUCE_LANE = 'produce';
 /** Upper bound of the size of a request without its batches. */
 const REQUEST_OVERHEAD_BYTES = 1024;
 /**
- * While a leader cannot be reached, the producer asks for its successor after this part of the time that has passed. So the
- * interruption is only a little longer than the cluster needs for the election.
+ * While a leader cannot be reached, the delay between metadata requests for a new leader is this fraction of the time
+ * since the leader became unreachable. So the interruption is only a little longer than the cluster needs for the
+ * election.
  */
 const LEADER_CHECK_SHARE = 0.25;
 /** Pause before the next check whether a full socket has sent its data. */
 const SOCKET_CHECK_MS = 2;
 /** Error code of requests that were not sent, so that the broker cannot have written their batches. */
 const NEVER_SENT = 'CHANNEL_CLOSED';
-/** With acks 0, or if the broker had the batch already. */
-const NOT_RETURNED: AcknowledgedBatch = { ok: true, baseOffset: -1, appendTimestamp: -1, logStartOffset: -1 };
+/** The result when the broker returns no offsets: with acks 0, or if it already had the batch. */
+const ACKNOWLEDGED_WITHOUT_OFFSET: AcknowledgedBatch = {
+  ok: true,
+  baseOffset: -1,
+  appendTimestamp: -1,
+  logStartOffset: -1,
+};
 /** Epochs have 16 bits. After this one the producer needs a new id. */
 const LAST_EPOCH = 2 ** 15 - 2;
 
@@ -177,7 +183,7 @@ export class Sender {
     }
   }
 
-  /** Fails the batches that no broker can have received, because the transaction is aborted. */
+  /** Fails all batches that are not in flight. Called when the transaction has failed or is aborted. */
   failWaiting(error: SluiceError): void {
     for (const queue of this.#active) this.#failQueue(queue, error);
   }
@@ -231,7 +237,7 @@ export class Sender {
     for (const broker of this.#brokers.values()) {
       if (broker.notBeforeMs > nowMs) wakeAtMs = Math.min(wakeAtMs, broker.notBeforeMs);
       if (broker.lostMs === undefined) continue;
-      if (broker.nextCheckMs <= nowMs) this.#findSuccessors(broker, broker.lostMs);
+      if (broker.nextCheckMs <= nowMs) this.#findNewLeaders(broker, broker.lostMs);
       wakeAtMs = Math.min(wakeAtMs, broker.nextCheckMs);
     }
     if (!hasIdentity && this.#identityNotBeforeMs > nowMs) wakeAtMs = Math.min(wakeAtMs, this.#identityNotBeforeMs);
@@ -270,7 +276,7 @@ export class Sender {
   /** Sends requests to one broker until no batch is left or `maxInFlight` is reached. */
   #sendTo(broker: BrokerState, ready: readonly ReadyQueue[], hasIdentity: boolean): void {
     let left = ready;
-    while (left.length > 0 && this.#mayReceive(broker)) {
+    while (left.length > 0 && this.#canSendTo(broker)) {
       const entries: ProduceEntry[] = [];
       const postponed: ReadyQueue[] = [];
       let bytes = REQUEST_OVERHEAD_BYTES;
@@ -301,7 +307,7 @@ export class Sender {
   }
 
   /** Whether another request may be sent. With acks 0 there are no responses to count, so the socket's buffer is the limit. */
-  #mayReceive(broker: BrokerState): boolean {
+  #canSendTo(broker: BrokerState): boolean {
     if (this.#options.acks !== 0) return broker.requests < this.#options.maxInFlight;
     if (broker.connection!.queuedBytes < this.#options.maxRequestBytes * this.#options.maxInFlight) return true;
     broker.notBeforeMs = this.#nowMs + SOCKET_CHECK_MS;
@@ -336,7 +342,7 @@ export class Sender {
     if (this.#options.acks === 0) {
       try {
         connection.send(produce, body, options);
-        for (const entry of entries) this.#acknowledge(entry, NOT_RETURNED);
+        for (const entry of entries) this.#acknowledge(entry, ACKNOWLEDGED_WITHOUT_OFFSET);
       } catch (error) {
         this.#onRequestFailed(entries, error);
       }
@@ -412,13 +418,13 @@ export class Sender {
     const code = response.errorCode;
     if (code === ErrorCode.DUPLICATE_SEQUENCE_NUMBER) {
       // The broker wrote an earlier attempt whose response was lost.
-      this.#acknowledge(entry, NOT_RETURNED);
+      this.#acknowledge(entry, ACKNOWLEDGED_WITHOUT_OFFSET);
     } else if (this.#identity !== undefined && isSequenceError(code)) {
-      // A transaction with a gap must be aborted. If an earlier batch is still to be sent, there is none yet.
+      // A transaction with a gap must be aborted. If an earlier batch is still to be sent, there is no gap yet.
       if (this.#transaction === undefined || queue.hasEarlier(batch)) this.#onSequenceError(entry, response);
       else this.#failBatch(entry, brokerError(code, nameOf(queue)));
     } else if (isRetriable(code)) {
-      // A former leader, or one that waited in vain for its followers, may have written the batch.
+      // A former leader, or one that timed out waiting for its followers, may have written the batch.
       if (code !== ErrorCode.NOT_ENOUGH_REPLICAS) batch.markUncertain();
       if (!hasTooFewReplicas(code) && !this.#updateLeader(queue, response, endpoints))
         this.#cluster.forgetTopic(queue.topic);
@@ -496,7 +502,7 @@ export class Sender {
     if (batch.outcome !== undefined) return;
     batch.settle(outcome);
     this.#onSettled(batch, outcome);
-    // A batch whose records were all withdrawn is no event.
+    // Publishes no event for a batch whose records were all withdrawn.
     if (batch.count > 0 && hasSubscribers(outcome.ok ? 'acknowledged' : 'failed'))
       publishOutcome(queue, batch, outcome);
   }
@@ -664,7 +670,7 @@ export class Sender {
    * Asks for the new leaders of the partitions that the broker led. The cluster may have elected them long before the next
    * attempt to connect to the broker.
    */
-  #findSuccessors(broker: BrokerState, lostMs: number): void {
+  #findNewLeaders(broker: BrokerState, lostMs: number): void {
     const { firstMs, maxMs } = this.#cluster.options.backoff;
     const elapsedMs = this.#nowMs - lostMs;
     const delayMs = Math.min(maxMs, Math.max(firstMs, LEADER_CHECK_SHARE * elapsedMs));
@@ -733,7 +739,7 @@ function publishOutcome(
   else publish('failed', { topic, partition, records, error: outcome.error });
 }
 
-/** The error of records whose time is over. The cause is the last failure, if there was one. */
+/** The error for records that were not acknowledged in time. The cause is the last failure, if there was one. */
 export function notAcknowledged(message: string, cause: SluiceError | undefined): SluiceError {
   const why = cause === undefined ? '' : `: ${cause.message}`;
   const remedy = cause?.remedy ?? 'Check that the leader of the partition can be reached, or raise the time limit.';

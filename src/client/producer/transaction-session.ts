@@ -38,7 +38,7 @@ const EPOCH_BUMP_LEVEL = 2;
 const LAST_OLD_VERSION = { produce: 11, endTxn: 4, txnOffsetCommit: 4, addPartitionsToTxn: 3 };
 /** Later versions identify topics only by id. */
 const LAST_VERSION_WITH_NAMES = 5;
-const MIN_CONTINUE_VERSION = 3;
+const MIN_VERSION_WITH_PRODUCER_ID = 3;
 
 const FENCED: ReadonlySet<number> = new Set([
   ErrorCode.PRODUCER_FENCED,
@@ -53,7 +53,7 @@ export class TransactionSession {
   readonly #link: CoordinatorLink;
   #identity: ProducerIdentity | undefined;
   #usesEpochBump = false;
-  /** Partitions of the open transaction, and those that are being added with what to call then. */
+  /** Partitions of the open transaction, and those that are being added, each with its callback. */
   readonly #added = new Set<string>();
   readonly #adding = new Map<string, { readonly queue: PartitionQueue; readonly onAdded: OnAdded }>();
   #isAdding = false;
@@ -77,11 +77,11 @@ export class TransactionSession {
     const response = await this.#request(initProducerId, (connection) => {
       const level = connection.versions.features.find(({ name }) => name === FEATURE)?.level ?? 0;
       this.#usesEpochBump = level >= EPOCH_BUMP_LEVEL;
-      const mayContinue = connection.versions.choose(initProducerId) >= MIN_CONTINUE_VERSION;
+      const sendsProducerId = connection.versions.choose(initProducerId) >= MIN_VERSION_WITH_PRODUCER_ID;
       return {
         transactionalId: this.transactionalId,
         transactionTimeoutMs: this.#timeoutMs,
-        ...(mayContinue && { producerId: known?.id ?? -1, producerEpoch: known?.epoch ?? -1 }),
+        ...(sendsProducerId && { producerId: known?.id ?? -1, producerEpoch: known?.epoch ?? -1 }),
       };
     });
     this.#identity = { id: response.producerId, epoch: response.producerEpoch };

@@ -67,7 +67,7 @@ export interface PartitionLag extends TopicPartition {
   readonly current: bigint | undefined;
   /** End of the log; undefined if the topic does not exist any more. */
   readonly end: bigint | undefined;
-  /** Number of offsets between the two; undefined if one of them is. */
+  /** Number of offsets from `current` to `end`; undefined if either is undefined. */
   readonly lag: number | undefined;
   /** The member that reads the partition; undefined if there is none, or if several members of a share group read it. */
   readonly member: GroupMember | undefined;

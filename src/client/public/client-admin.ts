@@ -173,7 +173,7 @@ export class ClientAdmin {
     return this.#admin.reassignPartitions(partitions, callSettings(settings));
   }
 
-  /** Default: of all partitions. */
+  /** Lists the reassignments in progress. Default: all partitions. */
   async ongoingReassignments(
     partitions?: readonly TopicPartition[],
     settings?: CallSettings,
@@ -181,7 +181,7 @@ export class ClientAdmin {
     return this.#admin.ongoingReassignments(somePartitions(partitions), callSettings(settings));
   }
 
-  /** Default: of all partitions that need an election. */
+  /** Elects partition leaders. Default: all partitions that need an election. */
   async electLeaders(
     kind: ElectionKind,
     partitions?: readonly TopicPartition[],
@@ -195,12 +195,12 @@ export class ClientAdmin {
     return this.#admin.describeFeatures(callSettings(settings));
   }
 
-  /** Changes the levels of features, either of all or of none. */
+  /** Changes the levels of features. Either all updates apply or none. */
   async updateFeatures(updates: readonly FeatureUpdate[], settings?: ChangeSettings): Promise<void> {
     return this.#admin.updateFeatures(checked('updates', updates, check.featureUpdates), changeSettings(settings));
   }
 
-  /** The quotas of all entities that contain the given names. Default: of all. */
+  /** The quotas of all entities that contain the given names. Default: all entities. */
   async describeQuotas(entity?: QuotaEntity, settings?: CallSettings): Promise<EntityQuotas[]> {
     const filter = checked('entity', entity, optional(check.quotaEntity)) ?? undefined;
     return this.#admin.describeQuotas(filter, callSettings(settings));
@@ -230,14 +230,14 @@ export class ClientAdmin {
     return this.#admin.listDelegationTokens(owners ?? undefined, callSettings(settings));
   }
 
-  /** Returns when the token expires now. Default period: that of the brokers. */
+  /** Returns the new expiry time of the token. Default period: that of the brokers. */
   async renewDelegationToken(hmac: string, periodMs?: number, settings?: CallSettings): Promise<Timestamp> {
     checked('hmac', hmac, text);
     checked('periodMs', periodMs, optional(wholeNumber(0)));
     return this.#admin.renewDelegationToken(hmac, periodMs ?? undefined, callSettings(settings));
   }
 
-  /** Returns when the token expires now. Without a period, this deletes it at once. */
+  /** Returns the new expiry time of the token. Without a period, deletes the token at once. */
   async expireDelegationToken(hmac: string, periodMs?: number, settings?: CallSettings): Promise<Timestamp> {
     checked('hmac', hmac, text);
     checked('periodMs', periodMs, optional(wholeNumber(0)));

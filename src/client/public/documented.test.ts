@@ -7,7 +7,7 @@ import { projectRoot } from '../../../test/support/declared-schemas.ts';
 
 const docs = readFileSync(join(projectRoot, 'docs', 'clients.md'), 'utf8');
 const folder = join(projectRoot, 'src', 'client');
-/** Only the command line and the web console use the checks and the texts of records. */
+/** Only the command line and the web console use the folders `checks` and `record-text`. */
 const OTHER_FOLDERS = /^(admin|checks|record-text)/;
 const sources = [
   join(projectRoot, 'src', 'network', 'channel.ts'),

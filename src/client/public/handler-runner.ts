@@ -20,7 +20,7 @@ export type RecordHandler<K, V> = (record: ReceivedRecord<K, V>) => unknown;
 export interface RunOptions<K = unknown, V = unknown> {
   /** How many partitions are processed at the same time. Default 1. */
   readonly concurrency?: number;
-  /** How often the handler is called again after it has failed. Default 5. */
+  /** How many times the handler is called again after it has failed. Default 5. */
   readonly retries?: number;
   /** Delay before the first retry. It doubles with each one. Default 200. */
   readonly retryBackoffMs?: number;
@@ -109,7 +109,7 @@ export class HandlerRunner<K, V> {
         return true;
       } catch (error) {
         onError?.(error, record, failures);
-        // Invalid content does not change.
+        // A record that cannot be deserialized would fail again on every retry.
         const isPermanent = error instanceof SluiceError && error.code === 'DESERIALIZATION_FAILED';
         if (failures > retries || isPermanent) {
           if (deadLetterTopic === undefined) throw error;

@@ -23,7 +23,10 @@ export class ReceivedRecord<K, V> {
   readonly leaderEpoch: LeaderEpoch;
   readonly headers: readonly RecordHeader[];
   readonly #deserializers: Deserializers<K, V>;
-  /** Key and value stay positions in the batch until the program accesses them: most programs need only one of them. */
+  /**
+   * Only the positions of key and value in the batch are stored until the program accesses them: most programs need
+   * only one of them.
+   */
   readonly #bytes: Buffer;
   readonly #keyAt: number;
   readonly #keyLength: number;

@@ -3,7 +3,7 @@ import type { SluiceErrorCode } from '../../base/error-codes.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { callback, checked, fields } from '../arguments.ts';
 
-/** What a serializer is called for. */
+/** The topic and the part of the record that a serializer or deserializer is called for. */
 export interface ContentPlace {
   readonly topic: string;
   readonly part: 'key' | 'value';
@@ -31,7 +31,9 @@ export const string: Readonly<Serde<string>> = Object.freeze({
   deserialize: (bytes: Buffer) => bytes.toString('utf8'),
 });
 
-/** Bytes without conversion. Consumers get views of the fetched batch, which stays in memory as long as one of them. */
+/**
+ * Bytes without conversion. Consumers get views of the fetched batch, which stays in memory while any view is in use.
+ */
 export const buffer: Readonly<Serializer<Uint8Array> & Deserializer<Buffer>> = Object.freeze({
   serialize: (content: Uint8Array) => content,
   deserialize: (bytes: Buffer) => bytes,
