@@ -63,7 +63,7 @@ export function alterIncrementally(
     if (typeof outcome === 'object' && outcome !== null) return outcome;
     changes.push({ name: operation.name, value: outcome });
   }
-  return conclude(target, current, changes);
+  return validateChanges(target, current, changes);
 }
 
 /** AlterConfigs, the older API: replaces all values. Configs that the request omits are removed. */
@@ -76,7 +76,7 @@ export function alterWholly(
   if (malformed !== undefined) return malformed;
   const kept = new Set(values.map(({ name }) => name));
   const removed = [...current.keys()].filter((name) => !kept.has(name)).map((name) => ({ name, value: null }));
-  return conclude(target, current, [...values, ...removed]);
+  return validateChanges(target, current, [...values, ...removed]);
 }
 
 /** Checks the values of a new topic. If a name appears twice, the last value counts. */
@@ -84,7 +84,7 @@ export function checkNewTopicConfigs(broker: BrokerConfig, given: readonly Confi
   const values = [...new Map(given.map((change) => [change.name, change])).values()];
   const absent = values.filter(({ value }) => value === null).map(({ name }) => name);
   if (absent.length > 0) return refused('INVALID_CONFIG', `no value for: ${absent.join(', ')}`);
-  return conclude({ kind: 'topic', broker }, new Map(), values);
+  return validateChanges({ kind: 'topic', broker }, new Map(), values);
 }
 
 function refused(error: AlterError, message: string): AlterResult & { ok: false } {
@@ -141,7 +141,7 @@ function elements(text: string): string[] {
 }
 
 /** Checks the resulting values, and leaves out changes without effect. */
-function conclude(
+function validateChanges(
   target: AlterTarget,
   current: ReadonlyMap<string, string>,
   changes: readonly ConfigChange[],

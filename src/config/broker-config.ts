@@ -70,7 +70,7 @@ export interface BrokerConfig {
 }
 
 /** Returns the value that overrides all others, or undefined if only a default applies. */
-function strongest(
+function highestPrecedenceValue(
   name: string,
   given: ReadonlyMap<string, GivenValue>,
   dynamic: DynamicValues,
@@ -99,21 +99,24 @@ function decidingOption(name: BrokerOptionName, textOf: (name: string) => string
   return name;
 }
 
-/** `given` must be valid. `ignored` has variables that set no option, and options of other versions with the reason. */
+/**
+ * `given` must be valid. `ignored` has variables that set no option, and Kafka's options that Sluice does not declare,
+ * each with the reason why it is ignored.
+ */
 export function createBrokerConfig(
   given: ReadonlyMap<string, GivenValue>,
   ignored: { readonly variables: readonly string[]; readonly options: ReadonlyMap<string, string> },
   dynamic: DynamicValues = { perBroker: new Map(), clusterDefault: new Map() },
 ): BrokerConfig {
   const cache = new Map<string, OptionValue>();
-  const find = (name: string): GivenValue | undefined => strongest(name, given, dynamic);
+  const find = (name: string): GivenValue | undefined => highestPrecedenceValue(name, given, dynamic);
   const text = (name: string): string | null => find(name)?.text ?? findBrokerOption(name)?.default ?? null;
   const value = (name: BrokerOptionName): OptionValue => {
     const deciding = decidingOption(name, text);
     const raw = text(deciding);
     if (raw === null) return null;
     const parsed = parseValue(brokerOptions[deciding], raw);
-    const times = timesBetween(name, deciding);
+    const times = fallbackMultiplier(name, deciding);
     return parsed.ok ? (typeof parsed.value === 'number' ? scaled(parsed.value, times) : parsed.value) : null;
   };
   const get = (name: BrokerOptionName): OptionValue => {
@@ -158,7 +161,7 @@ export function createBrokerConfig(
   };
 }
 
-function timesBetween(name: BrokerOptionName, deciding: BrokerOptionName): number {
+function fallbackMultiplier(name: BrokerOptionName, deciding: BrokerOptionName): number {
   if (name === deciding) return 1;
   const fallbacks: Option['fallbacks'] = brokerOptions[name].fallbacks;
   return fallbacks.find(({ option }) => option === deciding)?.times ?? 1;

@@ -1,4 +1,4 @@
-/** Rules between broker options, whose single values are valid. */
+/** Rules that involve several broker options. Each value has already been validated on its own. */
 import type { BrokerConfig } from './broker-config.ts';
 import { findBrokerOption } from './broker-options.ts';
 import { controllerViolations } from './controller-quorum.ts';
@@ -40,7 +40,10 @@ export function brokerRuleViolations(config: BrokerConfig): string[] {
   return lines;
 }
 
-/** The controller does not know cordoned directories, so it would assign partitions to a broker without any other. */
+/**
+ * The controller does not know cordoned directories, so it would assign partitions to a broker whose directories are
+ * all cordoned.
+ */
 function cordonedDirectoryRules(config: BrokerConfig): string[] {
   const cordoned = config.get('cordoned.log.dirs');
   if (cordoned.length === 0) return [];

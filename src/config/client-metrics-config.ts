@@ -62,7 +62,7 @@ export function clientMetricsProblem(values: ReadonlyMap<string, string>): Confi
   return { error: 'INVALID_CONFIG', message };
 }
 
-/** `values` are valid. */
+/** `values` must have passed `clientMetricsProblem`. */
 export function metricsSubscription(values: ReadonlyMap<string, string>): MetricsSubscription {
   return {
     metrics: itemsOf(values.get('metrics')),

@@ -94,7 +94,7 @@ test('a single controller with a listener for others is a quorum, which nodes of
   assert.deepEqual(choice({ ...option, 'process.roles': 'controller' }), controller);
 });
 
-test('a quorum that is not clear is refused', () => {
+test('an incomplete or contradictory quorum configuration is refused', () => {
   const option = { ...LISTENERS, [VOTERS]: '1@a:9093,2@b:9093' };
   assert.match(problem({ [VOTERS]: '1@a:9093,2@b:9093' }), /controller.listener.names: needs a name in listeners/);
   assert.match(problem({ ...option, [VOTERS]: '1@a:9093,1@b:9093' }), /1 appears twice/);

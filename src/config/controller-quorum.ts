@@ -19,7 +19,7 @@ export type ControllerChoice =
   | { readonly kind: 'self'; readonly named?: ControllerAddress }
   /** Another node. Its id is known only if `controller.quorum.voters` is set. */
   | { readonly kind: 'other'; readonly id: number | undefined; readonly address: ControllerAddress }
-  /** Several controllers. If `voters` is empty, the metadata log has them, and this node asks `servers` first. */
+  /** A quorum. If `voters` is empty, the metadata log lists the voters, and this node asks `servers` first. */
   | {
       readonly kind: 'quorum';
       readonly voters: readonly ConfiguredVoter[];
@@ -151,7 +151,7 @@ export function controllerViolations(config: BrokerConfig): string[] {
   ];
 }
 
-/** A cluster can only move to the controllers that all of its nodes name. */
+/** A migration from ZooKeeper needs every node to list the controllers in `controller.quorum.voters`. */
 function migrationViolations(config: BrokerConfig): string[] {
   const shown = 'zookeeper.metadata.migration.enable=true';
   if (!usesZooKeeper(config)) return [`${shown}: needs zookeeper.connect. Remove both options after the move.`];

@@ -37,7 +37,7 @@ interface UnservedOption {
   readonly synonym: string | undefined;
 }
 
-const differingTags = {
+const uniqueTags = {
   accepts: (text: string) => {
     const tags = text.split(',').map((tag) => tag.trim());
     return new Set(tags).size === tags.length;
@@ -120,7 +120,7 @@ const unservedOptions: Readonly<Record<string, UnservedOption>> = {
   ),
   'streams.rack.aware.assignment.tags': unserved(
     list(
-      { default: '', mayBeEmpty: true, check: differingTags },
+      { default: '', mayBeEmpty: true, check: uniqueTags },
       'Tags of clients over which standby replicas are spread.',
     ),
     'group.streams.rack.aware.assignment.tags',

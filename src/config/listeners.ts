@@ -65,7 +65,7 @@ export function controllerListeners(config: BrokerConfig): ListenersResult {
   return { ok: true, endpoints: result.endpoints.filter(({ listener }) => names.has(listener)) };
 }
 
-/** The addresses at which other nodes reach the controller on this node. `machineName` replaces all interfaces. */
+/** The addresses at which other nodes reach the controller on this node. `machineName` replaces a wildcard host. */
 export function advertisedControllerListeners(config: BrokerConfig, machineName: string): ListenersResult {
   const listeners = controllerListeners(config);
   const entries = config.get('advertised.listeners');
@@ -80,7 +80,7 @@ export function advertisedControllerListeners(config: BrokerConfig, machineName:
 
 /**
  * The addresses that clients get. Without `advertised.listeners`, these are the hosts of the listeners, with
- * `machineName` in place of all interfaces. `boundPorts` has the ports of listeners with port 0.
+ * `machineName` in place of a wildcard host. `boundPorts` has the ports of listeners with port 0.
  */
 export function advertisedListeners(
   config: BrokerConfig,

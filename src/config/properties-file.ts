@@ -42,7 +42,7 @@ const NOT_LATIN_1 = /[\u0080-\u009f]/;
  * with the line for other encodings.
  */
 export function decodeProperties(bytes: Buffer, path: string): string {
-  const wide = wideText(bytes);
+  const wide = decodeUtf16(bytes);
   if (wide !== undefined) return wide;
   const utf8 = bytes.toString('utf8');
   if (!utf8.includes('\ufffd')) return textOnly(utf8, path);
@@ -60,7 +60,7 @@ export function decodeProperties(bytes: Buffer, path: string): string {
 }
 
 /** Detects UTF-16 by its byte-order mark, or by a zero byte next to the first ASCII character. */
-function wideText(bytes: Buffer): string | undefined {
+function decodeUtf16(bytes: Buffer): string | undefined {
   const [first, second] = bytes;
   if (bytes.length % 2 !== 0 || first === undefined || second === undefined) return undefined;
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return bytes.toString('utf16le');

@@ -154,8 +154,8 @@ export function findTopicOption(name: string): Option | undefined {
 }
 
 /**
- * The broker option with the default of a topic config (Kafka's ServerTopicConfigSynonyms). If it has fallbacks, the
- * first name.
+ * The broker option with the default of a topic config (Kafka's ServerTopicConfigSynonyms). If several options can
+ * supply it, this is the one with the highest precedence.
  */
 export const topicSynonyms: Readonly<Partial<Record<TopicOptionName, BrokerOptionName>>> = {
   'segment.bytes': 'log.segment.bytes',

@@ -10,7 +10,7 @@ export const replicationOptions = {
   ),
   'sluice.replica.silence.max.ms': long(
     { default: 2500, min: 0 },
-    'Time without a fetch after which a follower that misses records is removed from the ISR. 0 disables this limit.',
+    'Time without a fetch after which a follower that is behind is removed from the ISR. 0 disables this limit.',
   ),
   'replica.fetch.max.bytes': int(
     { default: 1048576, min: 0 },

@@ -12,7 +12,7 @@ const javaLogin = (accepted: readonly string[] = []) =>
     remedy: 'Remove it. Use PLAIN, SCRAM or OAUTHBEARER with the users of Sluice.',
   });
 const OAUTH = 'org.apache.kafka.common.security.oauthbearer';
-/** They verify signed tokens. Kafka's default accepts only unsecured ones. */
+/** Kafka's callback handlers that verify signed tokens. Kafka's default accepts only unsecured ones. */
 export const TOKEN_VALIDATORS = [
   `${OAUTH}.OAuthBearerValidatorCallbackHandler`,
   `${OAUTH}.secured.OAuthBearerValidatorCallbackHandler`,

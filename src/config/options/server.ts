@@ -40,7 +40,7 @@ export const serverOptions = {
   ),
   'controlled.shutdown.max.retries': int(
     { default: 3 },
-    'How often a broker that stops tries to hand its partitions over.',
+    'How many times a broker that stops tries to hand its partitions over.',
   ),
   'controlled.shutdown.retry.backoff.ms': long({ default: 5000 }, 'Time between attempts to hand partitions over.'),
   'telemetry.max.bytes': int({ default: 1048576, min: 1 }, 'Maximum size of the metrics that a client sends.'),
