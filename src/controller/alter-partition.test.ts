@@ -237,7 +237,7 @@ test('a leader that cannot write leaves the in-sync replicas, and another one le
   assert.deepEqual([leader, leaderEpoch, isr], [2, 6, [2, 3]]);
 });
 
-test('replicas that leave too few in-sync replicas stay eligible until there are enough', () => {
+test('replicas that leave the ISR stay eligible while it is below min.insync.replicas', () => {
   const spec: ImageSpec = {
     brokers: [1, 2, 3],
     partitions: [{ replicas: [1, 2, 3] }],

@@ -111,7 +111,7 @@ function membersOf({ newIsr, newIsrWithEpochs }: PartitionRequest): readonly Mem
   return newIsr.map((brokerId) => ({ brokerId, brokerEpoch: -1 }));
 }
 
-/** A leader with newer epochs has followed a newer controller, which it should ask. One with older epochs is late. */
+/** A leader with newer epochs has followed a newer controller, which it should ask. Older epochs are stale. */
 function checkEpochs(
   partition: PartitionImage,
   brokerId: BrokerId,
@@ -131,9 +131,9 @@ function checkIsr(
   members: readonly Member[],
 ): ErrorCode | undefined {
   const ids = members.map(({ brokerId }) => brokerId);
-  const isSet = new Set(ids).size === ids.length && ids.every((id) => partition.replicas.includes(id));
+  const areDistinctReplicas = new Set(ids).size === ids.length && ids.every((id) => partition.replicas.includes(id));
   const { RECOVERED, RECOVERING } = LEADER_RECOVERY;
-  if (!isSet || ids.length === 0) return ErrorCode.INVALID_REQUEST;
+  if (!areDistinctReplicas || ids.length === 0) return ErrorCode.INVALID_REQUEST;
   // Unlike in Kafka, a leader that cannot write may leave the in-sync replicas, and another replica then leads.
   const mayLeave = leaderRecoveryState === RECOVERED && partition.leaderRecoveryState === RECOVERED;
   if (!ids.includes(partition.leader) && !mayLeave) return ErrorCode.INVALID_REQUEST;

@@ -13,7 +13,7 @@ type Entity = ClientQuota['entity'];
 
 /** As in Kafka, a change has at most this many records. */
 const MAX_RECORDS = 10_000;
-/** A quota of whole units may differ by this much from a whole number. */
+/** The largest fractional part that is accepted in a quota that must be an integer. */
 const MAX_FRACTION = 1e-6;
 
 export interface AddressNames {

@@ -364,7 +364,7 @@ export class Controller {
     return isApiError(outcome) ? { errorCode: outcome.errorCode } : { errorCode: ErrorCode.NONE, ...outcome };
   }
 
-  /** Only Kafka's controllers and tools use the result. */
+  /** Registers a controller. Only Kafka's controllers and tools read these registrations. */
   controllerRegistration(request: ControllerRegistrationRequest): Promise<ControllerRegistrationResponse> {
     const { listeners: endPoints, ...rest } = request;
     return this.#respond<ControllerRegistrationResponse>(

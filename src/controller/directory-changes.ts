@@ -108,7 +108,7 @@ export function assignReplicasToDirectories(
     return { id, topics: results };
   });
   return {
-    records: [...records, ...lostRecords(image, brokerId, records, config)],
+    records: [...records, ...offlineReplicaRecords(image, brokerId, records, config)],
     result: { errorCode: ErrorCode.NONE, directories },
   };
 }
@@ -168,7 +168,7 @@ function newDirectoryTarget(
 }
 
 /** Removes replicas from the in-sync replicas if they were assigned to an offline directory. */
-function lostRecords(
+function offlineReplicaRecords(
   image: MetadataImage,
   brokerId: BrokerId,
   assigned: readonly MetadataRecord[],

@@ -94,7 +94,7 @@ test('an unknown election type is rejected', () => {
   assert.deepEqual(elected.codes, [[0, 'INVALID_REQUEST']]);
 });
 
-test('rebalancing elects the preferred leaders of a broker that lacks more than the allowed share', () => {
+test('rebalancing restores preferred leaders if the imbalance of a broker exceeds the allowed percentage', () => {
   const partition = { replicas: [1, 2], isr: [2, 1] };
   const partitions = [
     ...Array.from({ length: 9 }, () => ({ ...partition, leader: 1 })),

@@ -67,6 +67,6 @@ test('replicas stay eligible while there are fewer in-sync replicas than min.ins
   assert.deepEqual(change, { leader: 1, isr: [1], eligibleLeaderReplicas: [2], lastKnownElr: [] });
 });
 
-test('a broker that is not eligible leads no partition that it was not in sync with', () => {
+test('a restarted broker that is neither in sync nor eligible does not become the leader', () => {
   assert.deepEqual(restartRecords(imageOf(), 3, config), []);
 });

@@ -19,7 +19,7 @@ import { type PartitionRules, partitionRules } from './partition-rules.ts';
 
 /**
  * - `removed`: the broker leaves the in-sync replicas and its leaderships.
- * - `unclean`: the same, and the end of its logs may be lost: of those in `logDirs`, or of all if it is missing.
+ * - `unclean`: the same, and its logs in `logDirs` (default: all its logs) may have lost their last records.
  * - `added`: the broker may lead, even if it is still fenced in the image.
  */
 export type BrokerChange =

@@ -82,7 +82,8 @@ export function internalTopicSettings(name: string, config: BrokerConfig): Inter
 
 /**
  * What a broker asks for to create a topic on first use. It names the partitions and configs of an internal topic, so that
- * these are right with a controller of an earlier version, too. The controller knows best how many brokers there are.
+ * these are right with a controller of an earlier version, too. It leaves the replication factor to the controller,
+ * which knows the number of brokers.
  */
 export function newTopic(name: string, config: BrokerConfig): NewTopic {
   const topic = { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] };
@@ -169,12 +170,12 @@ function missingReplicas(
     return isActiveBroker(image, id) && mayHoldReplicas(image.brokers.get(id)!);
   });
   const factor = Math.min(countHosts(brokers), replicationFactor);
-  const isShort = (partition: PartitionImage): boolean => stayingReplicas(partition).length < factor;
-  if (!topic.partitions.some(isShort)) return [];
+  const needsReplicas = (partition: PartitionImage): boolean => stayingReplicas(partition).length < factor;
+  if (!topic.partitions.some(needsReplicas)) return [];
   const placed = placeReplicas(brokers, { partitions: topic.partitions.length, replicationFactor: factor }, random);
   if (typeof placed === 'string') return [];
   const partitions = topic.partitions.flatMap((partition, partitionIndex) =>
-    isShort(partition)
+    needsReplicas(partition)
       ? [{ partitionIndex, replicas: keepReplicas(all, placed[partitionIndex]!, stayingReplicas(partition)) }]
       : [],
   );

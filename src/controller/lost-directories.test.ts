@@ -92,7 +92,7 @@ class Model {
     this.#apply(unregisterBroker(this.image, id, config).records);
   }
 
-  /** `which` counts from the original directory; the one after the last is new. */
+  /** `which` is an index into the broker's directories, 0 for the original one. An index past the end adds one. */
   start(id: BrokerId, which: number): void {
     if (this.mounted.has(id)) return;
     const disks = this.disks.get(id)!;
@@ -229,13 +229,13 @@ function uncleanElection(spec: Partial<Parameters<typeof imageOf>[0]>): Partitio
   return partitionOf(after(image, electLeaders(image, request, config).records));
 }
 
-test('an unclean election can start a partition again that has lost all its directories', () => {
+test('an unclean election gives a leader to a partition that has lost all its directories', () => {
   const { leader, isr, directories, leaderRecoveryState } = uncleanElection({});
   assert.deepEqual({ leader, isr, leaderRecoveryState }, { leader: 1, isr: [1], leaderRecoveryState: 1 });
   assert.deepEqual(directories, [directoryOfBroker(1), directoryOfBroker(2, 1)]);
 });
 
-test('a partition does not start again while a broker is down that may have its records', () => {
+test('no empty replica is elected while a broker that may have the records is down', () => {
   assert.equal(uncleanElection({ fenced: [2] }).leader, NO_LEADER);
   assert.equal(uncleanElection({ brokers: [1] }).leader, 1, 'an unregistered broker does not return');
 });

@@ -33,7 +33,10 @@ export function placePartitions(
   return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, why);
 }
 
-/** Checks a manual assignment: all brokers are registered and may be combined, and all partitions have as many replicas. */
+/**
+ * Checks a manual assignment: all brokers are registered, replicas share a host only if that is allowed, and all
+ * partitions have the same number of replicas.
+ */
 export function checkAssignments(
   image: MetadataImage,
   assignments: Assignments,

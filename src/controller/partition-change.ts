@@ -16,7 +16,7 @@ import type { PartitionRules } from './partition-rules.ts';
  * Which replica an election chooses:
  * - `preferred`: the first replica if it is in sync, otherwise another one that has every acknowledged record.
  * - `online`: the current leader if it may lead, otherwise as above. If no such replica is left, the last known leader.
- * - `unclean`: as `online`; if that finds none, any replica whose records are there.
+ * - `unclean`: as `online`; if that finds none, any active replica that still has its log directory.
  * - `forced`: as `unclean`; if that finds none and no broker of a replica is down, a replica that begins again with an
  *   empty log. Only an operator asks for it.
  */
@@ -78,7 +78,7 @@ function fieldsOf(partition: PartitionImage, target: PartitionTarget, rules: Par
   const directories = assignment.replicas.map((id) => newDirectoryOf(partition, id, target, rules));
   const election = target.election ?? 'online';
   const { replicas } = assignment;
-  // Named one by one: with a spread, V8 takes ten times longer for the whole change.
+  // The fields are listed explicitly: with an object spread, V8 takes ten times longer for the whole change.
   const elected = elect(partition, { isr, replicas, eligible, election, directories }, rules);
   if (elected.leader !== partition.leader) {
     fields.leader = elected.leader;
@@ -177,7 +177,10 @@ function elect(partition: PartitionImage, candidates: Candidates, rules: Partiti
   return empty === undefined ? { leader: NO_LEADER, unclean: false } : { leader: empty, unclean: true, isEmpty: true };
 }
 
-/** A replica that has lost its log directory, if no replica whose broker is down can still have records. */
+/**
+ * Chooses a replica to lead with an empty log. Undefined if the broker of any replica is registered but down, because
+ * it may still have records.
+ */
 function emptyLeader(replicas: readonly BrokerId[], rules: PartitionRules): BrokerId | undefined {
   const isUp = (id: BrokerId): boolean => rules.mayLead(id, ZERO_UUID);
   return replicas.some((id) => rules.isRegistered(id) && !isUp(id)) ? undefined : replicas.find(isUp);

@@ -182,7 +182,7 @@ test('a broker registers, catches up, serves, moves its leaderships and stops', 
   controller.close();
 });
 
-test('a second broker with the same id is rejected while the first one has a session, but not its successor', async () => {
+test('while a broker has a session, another one with its id is rejected unless it has the same log directory', async () => {
   const { controller, beat, pass } = worldOf(THREE);
   controller.roleChanged(true);
   await beat(2);

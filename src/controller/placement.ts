@@ -12,7 +12,7 @@ export interface UsableBroker {
   readonly id: BrokerId;
   readonly rack: string | null;
   readonly fenced: boolean;
-  /** Undefined if the broker can hold a replica beside any other. */
+  /** Undefined if replicas of a partition may share a host. */
   readonly host?: string | undefined;
 }
 
@@ -102,7 +102,7 @@ function sharesHost({ host }: Candidate, chosen: ReadonlySet<Candidate>): boolea
   return host !== undefined && [...chosen].some((other) => other.host === host);
 }
 
-/** Compares fenced brokers only within a rack. Between racks, only the load counts. */
+/** Takes the best broker of each rack, then the best of those. Both steps prefer unfenced brokers, then low load. */
 function chooseFollower(candidates: readonly Candidate[]): Candidate {
   const best = new Map<string | null, Candidate>();
   for (const candidate of candidates) {

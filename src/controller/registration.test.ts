@@ -167,7 +167,7 @@ test('a controller that is gone can be unregistered, but not the active one', as
   });
 });
 
-test('an older metadata version has no record for the end of a registration', async () => {
+test('a controller cannot be unregistered with an older metadata version', async () => {
   await withCluster(async ({ quorum, controller }) => {
     await quorum.append([newRecord('featureLevel', { name: 'metadata.version', featureLevel: 32 })]);
     const { errorCode } = await controller.unregisterController({ controllerId: 2 });

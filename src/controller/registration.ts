@@ -35,8 +35,8 @@ export const OWN_FEATURES = [
 ];
 
 /**
- * Also includes features that only Kafka knows, at their finalized level. A broker that does not list them could not join
- * a cluster of Kafka.
+ * `OWN_FEATURES` and the features that only Kafka knows, at their finalized level. A broker that does not list them
+ * could not join a cluster of Kafka.
  */
 export function supportedFeatures(image: MetadataImage): typeof OWN_FEATURES {
   const unknown = [...image.features].filter(([name]) => !OWN_FEATURES.some((own) => own.name === name));
@@ -46,7 +46,7 @@ export function supportedFeatures(image: MetadataImage): typeof OWN_FEATURES {
   ];
 }
 
-/** The level of `metadata.version` that has records for it: 4.4-IV2. */
+/** The first level of `metadata.version` that can unregister a controller: 4.4-IV2. */
 const MIN_UNREGISTRATION_LEVEL = 33;
 
 const UNFENCE = -1;
@@ -157,7 +157,7 @@ function checkIncarnation(
   }
   const isSuccessor = existing.logDirs.some((directory) => logDirs.includes(directory));
   if (!hasSession || isSuccessor || existing.incarnationId === incarnationId) return undefined;
-  const why = `Another broker is registered with id ${brokerId}. If it was restarted, this ends with its session.`;
+  const why = `Another broker is registered with id ${brokerId}. After a restart, wait for the old session to expire.`;
   return apiError(ErrorCode.DUPLICATE_BROKER_REGISTRATION, why);
 }
 

@@ -20,7 +20,7 @@ const DUPLICATE: ApiError = {
   errorMessage: 'A user credential cannot be altered twice in the same request',
 };
 
-/** Each user can occur only once in a request. The changes of all other users are made. */
+/** Each user can occur only once in a request. A duplicate fails without affecting the other users. */
 export function alterScramCredentials(
   image: MetadataImage,
   request: AlterUserScramCredentialsRequest,
@@ -60,7 +60,7 @@ function deletionOf({ security }: MetadataImage, deletion: Deletion): MetadataRe
   };
 }
 
-/** Stores the keys for both sides instead of the salted password. */
+/** Stores SCRAM's StoredKey and ServerKey instead of the salted password. */
 function credentialOf({ saltedPassword, ...credential }: Upsertion): MetadataRecord | ApiError {
   const problem = problemOf(credential);
   if (problem !== undefined) return problem;
