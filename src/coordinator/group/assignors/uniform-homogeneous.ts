@@ -71,8 +71,8 @@ function keepUpToQuota(state: AssignmentState): void {
     let extra = state.extra > 0;
     const keeping = keep(state, member, state.quota + (extra ? 1 : 0));
     let missing = keeping.missing;
-    // A member that cannot fill its extra place leaves it to a later member, if there are more members than extra
-    // places.
+    // A member that does not already own an extra partition leaves it to a later member, if more members remain than
+    // extra partitions.
     if (missing > 0 && extra && remainingMembers > state.extra) {
       missing--;
       extra = false;

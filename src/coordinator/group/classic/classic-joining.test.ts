@@ -135,7 +135,7 @@ describe('a group', () => {
     assert.equal(nameOf(await broker.immediately(older)), 'NONE');
   });
 
-  it('compares the pending joins with its maximum size, and lets a pending member send its request again', async () => {
+  it('counts pending joins towards its maximum size, and lets a pending member send its request again', async () => {
     const broker = await SimulatedGroupBroker.create({ settings: { maxMembers: 2 } });
     const ids = [];
     for (let at = 0; at < 2; at++) ids.push((await broker.immediately(join(broker))).memberId);

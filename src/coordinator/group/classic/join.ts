@@ -39,13 +39,13 @@ interface JoinContext {
   readonly protocols: readonly SupportedProtocol[];
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
-  /** What the client says about the reason (KIP-800). */
+  /** The client's reason for joining (KIP-800). */
   readonly reason: string | null;
   readonly respond: (response: JoinGroupResponse) => void;
 }
 
 /**
- * Calls `respond` immediately or when the next generation starts. It may be called again, which must have no effect.
+ * Calls `respond` immediately or when the next generation starts. `respond` must ignore calls after the first.
  */
 export function joinGroup(
   context: ClassicContext,
@@ -191,7 +191,7 @@ function joinNew(join: JoinContext): GroupResult<void> {
 
 function joinPending(join: JoinContext): GroupResult<void> {
   if (join.groupInstanceId === null) return addMember(join, join.memberId);
-  // Static members join without this first step.
+  // A static member never gets MEMBER_ID_REQUIRED, so it cannot have a pending member id.
   join.respond(joinErrorResponse(ErrorCode.UNKNOWN_SERVER_ERROR, join.memberId));
   return EMPTY_RESULT;
 }

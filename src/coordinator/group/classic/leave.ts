@@ -11,7 +11,7 @@ export interface LeavingMember {
   /** Empty if the request names only the group instance id. */
   readonly memberId: string;
   readonly groupInstanceId: string | null;
-  /** What the client says about the reason (KIP-800). */
+  /** The client's reason for leaving (KIP-800). */
   readonly reason?: string | null;
 }
 

@@ -54,7 +54,7 @@ describe('a member that repeats a request before the response arrives', () => {
     for (const request of requests) assert.equal(nameOf(await broker.immediately(request)), 'NONE');
   });
 
-  it('assigns with its first request, in memory and on disk', async () => {
+  it('gets the assignment of its first SyncGroup if it is the leader, also after a restart', async () => {
     const broker = await SimulatedGroupBroker.create({ log: { flushMessages: 1 }, holdsDisk: true });
     const joining = join(broker);
     await releaseDisk(broker);

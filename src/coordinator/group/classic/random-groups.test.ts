@@ -59,8 +59,8 @@ class GroupRun {
   }
 
   async #checkStable(members: readonly RandomConsumer[]): Promise<void> {
-    // A dead consumer is removed after its session timeout, one that does not join after the rebalance timeout, each up
-    // to twice.
+    // A dead consumer is removed after its session timeout, and one that does not join is removed after the rebalance
+    // timeout. Each timeout may pass twice.
     await this.#pass(3 * (SESSION_MS + REBALANCE_MS));
     this.checker.checkUniqueOwners(this.consumers);
     for (const { phase, name } of members) assert.equal(phase, 'member', `${name} is in the group`);

@@ -12,7 +12,7 @@ import { completeAllSyncRequests, rebalanceOrCompleteJoin, removePendingSync, re
 import { HEARTBEAT_ERRORS, SYNC_ACTIONS } from './states.ts';
 
 /**
- * Calls `respond` immediately or when the assignment is committed. It may be called again, which must have no effect.
+ * Calls `respond` immediately or when the assignment is committed. `respond` must ignore calls after the first.
  */
 export function syncGroup(
   context: ClassicContext,

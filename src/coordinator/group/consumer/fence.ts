@@ -8,7 +8,10 @@ import { epochRecord, memberTombstones, patternTombstone, targetEpochRecord } fr
 import { Subscriptions } from './subscriptions.ts';
 import { cancelTimers } from './timer-keys.ts';
 
-/** Their partitions go to other members with the next target assignment, which another member's heartbeat computes. */
+/**
+ * The partitions of fenced members go to other members with the next target assignment, which another member's
+ * heartbeat computes.
+ */
 export function fenceMembers<Reply>(
   context: ConsumerGroupContext,
   group: ConsumerGroup,

@@ -175,7 +175,8 @@ function leave(context: ConsumerGroupContext, request: ConsumerGroupHeartbeatReq
   if (instanceId === null || memberEpoch !== STATIC_LEAVING_EPOCH) {
     return fenceMembers(context, group, [member], { reason: `member ${memberId} left`, reply });
   }
-  // The partitions stay assigned until the session expires. Epoch 0 accepts commits of the member when it is back.
+  // The partitions stay assigned until the session expires. Their assignment epoch becomes 0, so that the member can
+  // commit offsets for them when it comes back.
   const away: ConsumerMember = {
     ...member,
     memberEpoch: STATIC_LEAVING_EPOCH,

@@ -44,12 +44,12 @@ export function applyMemberUpdate(
   const patterns = updatePatterns(context, group, before, updated);
   if (isRequestError(patterns)) return patterns;
   records.push(...patterns.records);
-  const mustIncrease =
+  const mustBumpEpoch =
     namesChanged ||
     (updated.classic === null
       ? patterns.change === 'resolved' || changesAssignor(context, update)
       : patterns.change !== 'none');
-  const groupEpoch = updateGroupEpoch(context, update, mustIncrease);
+  const groupEpoch = updateGroupEpoch(context, update, mustBumpEpoch);
   records.push(...groupEpoch.records);
   const target = updateTargetAssignment(context, update, groupEpoch);
   records.push(...target.records);
@@ -62,18 +62,21 @@ export function applyMemberUpdate(
   }
   if (groupEpoch.epoch > group.groupEpoch) {
     const isNew = !isRecorded(group, before);
-    context.rebalances.started(group.groupId, rebalanceReason(update, { isNew, isSubscribed: isSubscriptionChanged }));
+    context.rebalances.started(
+      group.groupId,
+      rebalanceReason(update, { isNew, subscriptionChanged: isSubscriptionChanged }),
+    );
   }
   return { member, records };
 }
 
 function rebalanceReason(
   { updated, before }: MemberUpdate,
-  { isNew, isSubscribed }: { readonly isNew: boolean; readonly isSubscribed: boolean },
+  { isNew, subscriptionChanged }: { readonly isNew: boolean; readonly subscriptionChanged: boolean },
 ): string {
   const { memberId } = updated;
   if (isNew) return `member ${memberId} joined`;
-  if (isSubscribed) return `member ${memberId} changed its subscription`;
+  if (subscriptionChanged) return `member ${memberId} changed its subscription`;
   if (before.serverAssignor !== updated.serverAssignor) return `member ${memberId} changed the assignor`;
   return 'a subscribed topic was created, deleted, or has new partitions';
 }
@@ -99,11 +102,11 @@ interface GroupEpochUpdate {
 function updateGroupEpoch(
   context: ConsumerGroupContext,
   { group, before, updated }: MemberUpdate,
-  mustIncrease: boolean,
+  mustBumpEpoch: boolean,
 ): GroupEpochUpdate {
   const { groupId } = group;
   const epoch = group.groupEpoch;
-  if (!mustIncrease && !group.metadataStale) {
+  if (!mustBumpEpoch && !group.metadataStale) {
     return { epoch, homogeneous: group.subscriptions.isHomogeneous(group.members.size), records: [] };
   }
   const subscriptions = new Subscriptions(group.subscriptions);
@@ -116,7 +119,7 @@ function updateGroupEpoch(
   const homogeneous = subscriptions.isHomogeneous(group.members.size + Number(isNew));
   const hash = metadataHash(subscriptions.topics(), context.image());
   const records: GroupRecord[] = [];
-  const isIncreased = mustIncrease || hash !== group.metadataHash;
+  const isIncreased = mustBumpEpoch || hash !== group.metadataHash;
   if (isIncreased) records.push(epochRecord(groupId, epoch + 1, hash));
   else group.metadataStale = false;
   if (group.hasPartitionMetadata) records.push(partitionMetadataTombstone(groupId));

@@ -28,7 +28,7 @@ export function metadataHash(topics: Iterable<string>, image: MetadataImage): bi
 export function topicHash(topic: TopicImage, image: MetadataImage): bigint {
   const known = hashes.get(topic);
   if (known !== undefined && known.brokers === image.brokers) return known.hash;
-  const hash = BigInt.asIntN(64, xxh3(describe(topic, image)));
+  const hash = BigInt.asIntN(64, xxh3(serializeTopic(topic, image)));
   hashes.set(topic, { brokers: image.brokers, hash });
   return hash;
 }
@@ -38,7 +38,7 @@ export function topicHash(topic: TopicImage, image: MetadataImage): bigint {
  * and the sorted racks of its replicas, each preceded by its length. Numbers are little-endian, strings are UTF-16
  * followed by their length.
  */
-function describe(topic: TopicImage, image: MetadataImage): Buffer {
+function serializeTopic(topic: TopicImage, image: MetadataImage): Buffer {
   const id = Buffer.from(uuidToBytes(topic.id)!);
   id.subarray(0, LONG_BYTES).reverse();
   id.subarray(LONG_BYTES).reverse();

@@ -131,7 +131,7 @@ function classicPair(config: Readonly<Record<string, string>> = {}) {
   return { shard, topicId, first, second };
 }
 
-test('a classic group is converted without a stop when a member with the consumer protocol joins', () => {
+test('a classic group is converted online when a member with the consumer protocol joins', () => {
   const { shard, first, second } = classicPair();
   const { generation } = first;
   const joined = shard.join('new', ['t']);

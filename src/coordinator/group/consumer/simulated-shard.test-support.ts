@@ -106,7 +106,7 @@ export class SimulatedShard {
     this.change([newRecord('removeTopic', { topicId: this.image.topics.byName.get(name)!.id })]);
   }
 
-  /** Sends a heartbeat of group `g`. Omitted fields have the value for unchanged. */
+  /** Sends a heartbeat of group `g`. Omitted fields get the value that means "unchanged". */
   beat(beat: Beat, client: GroupClient = CLIENT) {
     return this.run(
       this.shard.consumerGroups.heartbeat(

@@ -1,4 +1,7 @@
-/** Keys of the timers of a member. They are separate from the timers' code, so that fencing can cancel them without it. */
+/**
+ * Keys of the timers of a member. They have their own file so that fence.ts can cancel timers without importing
+ * member-timers.ts, which imports fence.ts.
+ */
 import type { ConsumerGroupContext } from './context.ts';
 
 export type TimerKind = 'session' | 'rebalance' | 'join' | 'sync';

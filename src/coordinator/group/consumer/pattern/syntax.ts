@@ -71,11 +71,11 @@ export const POSIX_CLASSES: Readonly<Record<string, CharacterSet>> = {
 };
 
 /** Non-ASCII characters that equal an ASCII letter when case is ignored. */
-const FOREIGN_CASES: Readonly<Record<number, string>> = { 383: 's', 8490: 'k' };
+const NON_ASCII_CASE_FOLDS: Readonly<Record<number, string>> = { 383: 's', 8490: 'k' };
 
 /** The set of one character, which is empty for a non-ASCII character. */
 export function singleton(code: number, ignoreCase: boolean): CharacterSet {
-  const folded = ignoreCase ? FOREIGN_CASES[code] : undefined;
+  const folded = ignoreCase ? NON_ASCII_CASE_FOLDS[code] : undefined;
   const own = folded === undefined ? code : folded.charCodeAt(0);
   const set = new Uint8Array(ALPHABET);
   if (own < ALPHABET) set[own] = 1;
@@ -86,7 +86,7 @@ export function singleton(code: number, ignoreCase: boolean): CharacterSet {
 export function span(low: number, high: number, ignoreCase: boolean): CharacterSet {
   const set = setOf((code) => code >= low && code <= high);
   if (!ignoreCase) return set;
-  for (const [foreign, letter] of Object.entries(FOREIGN_CASES)) {
+  for (const [foreign, letter] of Object.entries(NON_ASCII_CASE_FOLDS)) {
     if (Number(foreign) >= low && Number(foreign) <= high) set[letter.charCodeAt(0)] = 1;
   }
   return foldCase(set);
