@@ -1,4 +1,4 @@
-/** Why a group last rebalanced, as DescribeGroups and ConsumerGroupDescribe tell it. */
+/** Why a group last rebalanced, as DescribeGroups and ConsumerGroupDescribe report it. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { SimulatedShard } from './consumer/simulated-shard.test-support.ts';
@@ -54,7 +54,7 @@ it('the reason of a classic rebalance names the member that joined, changed, lef
   assert.equal(await reasonOf(), `member ${silent} sent no heartbeat for 6000 ms`);
 });
 
-it('a consumer group also tells that its topics changed', () => {
+it('a consumer group also reports a change of its subscribed topics as the reason', () => {
   const shard = new SimulatedShard();
   const last = () => shard.shard.consumerGroups.describe(['g'])[0]!.lastRebalance;
   shard.createTopic('read', 1);

@@ -31,7 +31,7 @@ export class Rebalances {
     return this.#last.get(groupId);
   }
 
-  /** A group that changes its protocol is deleted and created again, so call this when it is gone for good. */
+  /** A group that changes its protocol is deleted and created again, so call this only for its final deletion. */
   forget(groupId: string): void {
     this.#last.delete(groupId);
   }

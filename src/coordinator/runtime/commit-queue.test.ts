@@ -30,7 +30,7 @@ it('completes committed writes immediately and the others in write order', () =>
   assert.deepEqual(completed, ['a NONE', 'b NONE', 'c NONE', 'd NONE']);
 });
 
-it('waits for the flush of a topic that flushes, and fails writes whose flush failed', async () => {
+it('waits for the flush if the topic requires one, and fails writes whose flush failed', async () => {
   const { completed, add } = queueAt({ now: 9 });
   let sync: () => void = () => undefined;
   add('a', 1, new Promise((resolve) => (sync = resolve)));

@@ -49,9 +49,9 @@ export async function replayLog(log: Log, visitor: LogVisitor, options: ReplayOp
       if (size === PARTIAL && at > 0) break;
       if (size <= 0) throw new CorruptRecords(`no complete batch at offset ${offset}`);
       let inSlice = 0;
-      for (const view of visitedRecords(chunk, at, offset, visitor)) {
-        records += view;
-        inSlice += view;
+      for (const count of visitedRecords(chunk, at, offset, visitor)) {
+        records += count;
+        inSlice += count;
         if (inSlice % RECORDS_PER_SLICE !== 0) continue;
         await options.pause();
         if (!options.shouldContinue()) return undefined;

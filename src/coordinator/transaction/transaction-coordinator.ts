@@ -204,7 +204,10 @@ export class TransactionCoordinator {
     return errorCode;
   }
 
-  /** Returns the error of a partition: TRANSACTION_ABORTABLE if it is not in the producer's transaction. */
+  /**
+   * Resolves with a function that returns the error code of a partition: TRANSACTION_ABORTABLE if the partition is not
+   * in the producer's transaction.
+   */
   verifyPartitions(
     transactionalId: string,
     producer: ProducerEpoch,
@@ -334,7 +337,7 @@ export class TransactionCoordinator {
     const completion = this.#completing.get(transactionalId);
     if (completion !== undefined) return completion;
     const current = this.#shardOf(transactionalId)?.state.transactions.get(transactionalId);
-    // A later coordinator completes the transaction, and this broker does not know it yet.
+    // If it is still prepared, a newer coordinator has fenced this one, which has not unloaded the shard yet.
     return current !== undefined && isPrepared(current) ? this.#pause() : undefined;
   }
 

@@ -142,7 +142,7 @@ describe('EndTxn', () => {
     assert.deepEqual(outcomes({ producerEpoch: 2 }), new Array(6).fill('PRODUCER_FENCED'));
   });
 
-  it('of a producer with an epoch for each transaction ends the next one with the new epoch', () => {
+  it('of transaction version 2 with the current epoch is a new request, and bumps the epoch', () => {
     assert.deepEqual(outcomes({ clientVersion: 2, committed: true }), [
       ...['INVALID_TXN_STATE', 'PrepareCommit 7/4', 'PRODUCER_FENCED'],
       ...['PRODUCER_FENCED', 'INVALID_TXN_STATE', 'INVALID_TXN_STATE'],
@@ -153,7 +153,7 @@ describe('EndTxn', () => {
     ]);
   });
 
-  it('is repeated with the epoch before, if its response was lost', () => {
+  it('with the previous epoch is a retry after a lost response', () => {
     const repeated = { clientVersion: 2, producerEpoch: 2 };
     assert.deepEqual(outcomes({ ...repeated, committed: true }), [
       ...['PRODUCER_FENCED', 'PRODUCER_FENCED', 'CONCURRENT_TRANSACTIONS'],
@@ -165,7 +165,7 @@ describe('EndTxn', () => {
     ]);
   });
 
-  it('changes the producer id with the last epoch, and can be repeated after that', () => {
+  it('changes the producer id when the epochs are used up, and can be repeated after that', () => {
     const open = transaction({ status: 'Ongoing', producerEpoch: MAX_EPOCH - 1 });
     const request = { clientVersion: 2, producerEpoch: MAX_EPOCH - 1 };
     assert.equal(outcome(end(open, request)), 'needs a producer id');
@@ -178,7 +178,7 @@ describe('EndTxn', () => {
 });
 
 describe('a transaction that times out or is replaced', () => {
-  it('is aborted with a higher epoch, even with the last one', () => {
+  it('is aborted with a higher epoch, even if the epochs are used up', () => {
     const open = transaction({ status: 'Ongoing' });
     for (const version of [0, 2]) {
       assert.equal(outcome(fence(open, { version, newProducerId: undefined, nowMs: 5 })), 'PrepareAbort 7/4');

@@ -192,9 +192,9 @@ const END_WITH_SAME_EPOCH: Readonly<Record<TransactionStatus, EndSteps>> = {
 };
 
 /**
- * For producers that get a new epoch with each transaction. With the current epoch they end the next transaction, even one
- * without partitions: the producer does not know whether its records have arrived. With the epoch before, they repeat a
- * request.
+ * For producers that get a new epoch with each transaction. A request with the current epoch is new. It may abort even
+ * a transaction without partitions, because the producer does not know whether its records have arrived. A request with
+ * the previous epoch is a retry.
  */
 const END_WITH_NEW_EPOCH: Readonly<
   Record<TransactionStatus, { readonly current: EndSteps; readonly repeated: EndSteps }>

@@ -67,8 +67,8 @@ function rejectCommit(request: OffsetCommitRequest, errorCode: Code): GroupResul
 }
 
 function errorFor({ transactional, apiVersion }: CommitMethod, errorCode: Code): Code {
-  const isUnknown = transactional && apiVersion < STALE_MEMBER_EPOCH_MIN_VERSION;
-  return isUnknown && errorCode === ErrorCode.STALE_MEMBER_EPOCH ? ErrorCode.ILLEGAL_GENERATION : errorCode;
+  const lacksStaleEpochError = transactional && apiVersion < STALE_MEMBER_EPOCH_MIN_VERSION;
+  return lacksStaleEpochError && errorCode === ErrorCode.STALE_MEMBER_EPOCH ? ErrorCode.ILLEGAL_GENERATION : errorCode;
 }
 
 function checkCommit(

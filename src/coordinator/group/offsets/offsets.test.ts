@@ -79,7 +79,7 @@ describe('committed offsets', () => {
     assert.deepEqual(completed, ['commit', 'fetch']);
   });
 
-  it('cannot be committed after a disk error, which ends the coordinator', async () => {
+  it('cannot be committed after a disk error, which unloads the coordinator', async () => {
     const broker = await SimulatedGroupBroker.create();
     broker.disk.fault = (operation) => (operation === 'write' ? { code: 'EIO' } : undefined);
     assert.equal(await commit(broker, 1), 'NOT_COORDINATOR');
@@ -324,7 +324,7 @@ describe('loading a partition', () => {
     assert.equal(await committedOffset(broker), 299);
   });
 
-  it('reads offset records in the format of before Kafka 0.9', async () => {
+  it('reads offset records in the format used before Kafka 0.9', async () => {
     const broker = await SimulatedGroupBroker.create();
     const { key, value } = encodeGroupRecord(
       groupRecord('legacyOffsetCommit', offsetKey, { offset: 6, metadata: 'm', commitTimestamp: 1 }),
