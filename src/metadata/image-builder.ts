@@ -118,7 +118,7 @@ class ImageBuilder {
       case 'beginTransaction':
       case 'endTransaction':
       case 'abortTransaction':
-        assert(false, 'the bounds of transactions never reach an image');
+        assert(false, 'records that begin, end or abort a transaction never reach an image');
         break;
       default:
         unreachable(record, 'every kind of record is applied');
@@ -136,7 +136,7 @@ class ImageBuilder {
     const topic = this.#changedTopic(record.topicId);
     const { partitionId } = record;
     assert(partitionId <= topic.partitions.length, `partitions of ${topic.name} are numbered without a gap`);
-    this.#count(topic.partitions[partitionId]?.replicas ?? [], record.replicas);
+    this.#updateReplicaCounts(topic.partitions[partitionId]?.replicas ?? [], record.replicas);
     topic.partitions[partitionId] = partitionOf(record);
     topic.changed.add(partitionId);
   }
@@ -145,14 +145,14 @@ class ImageBuilder {
     const topic = this.#changedTopic(record.topicId);
     const partition = topic.partitions[record.partitionId];
     assert(partition !== undefined, `${topic.name}-${record.partitionId} is there`);
-    if (record.replicas !== null) this.#count(partition.replicas, record.replicas);
+    if (record.replicas !== null) this.#updateReplicaCounts(partition.replicas, record.replicas);
     topic.partitions[record.partitionId] = mergePartition(partition, record);
     topic.changed.add(record.partitionId);
   }
 
   #removeTopic(id: Uuid): void {
     const topic = this.#changedTopic(id);
-    for (const { replicas } of topic.partitions) this.#count(replicas, []);
+    for (const { replicas } of topic.partitions) this.#updateReplicaCounts(replicas, []);
     if (topic.previous !== undefined) this.#deleted.push(topic.previous);
     this.#topics.set(id, { ...topic, partitions: [], changed: DELETED });
     this.#names.set(topic.name, undefined);
@@ -259,7 +259,7 @@ class ImageBuilder {
     return made;
   }
 
-  #count(before: readonly BrokerId[], after: readonly BrokerId[]): void {
+  #updateReplicaCounts(before: readonly BrokerId[], after: readonly BrokerId[]): void {
     this.#replicaCounts ??= new Map(this.#from.replicaCounts);
     for (const id of before) this.#replicaCounts.set(id, (this.#replicaCounts.get(id) ?? 0) - 1);
     for (const id of after) this.#replicaCounts.set(id, (this.#replicaCounts.get(id) ?? 0) + 1);

@@ -53,7 +53,7 @@ function* topicRecords(topic: TopicImage): Generator<MetadataRecord> {
 /** The complete state of a partition. */
 export function partitionRecord(topicId: string, partitionId: number, partition: PartitionImage): MetadataRecord {
   const { eligibleLeaderReplicas, lastKnownElr } = partition;
-  // Named one by one, because copies of partitions with a spread are slow.
+  // The fields are listed one by one, because copying a partition with object spread is slow.
   return newRecord('partition', {
     partitionId,
     topicId,

@@ -38,7 +38,7 @@ const MAX_FETCH_INTERVAL_MS = 5000;
 
 export class MigratingQuorum implements MetadataQuorum {
   readonly #dependencies: MigratingQuorumDependencies;
-  /** For reasons that every check repeats. */
+  /** Suppresses repeated messages, because every check finds the same problem again. */
   readonly #problemLogger: Logger;
   readonly #listeners = new Set<MetadataListener>();
   readonly #roleListeners = new Set<RoleListener>();
@@ -120,7 +120,7 @@ export class MigratingQuorum implements MetadataQuorum {
       await controllers.importMetadata([...recordsOf(image)].filter((record) => !isConfirmation(record)));
       logger.info('The controllers have the metadata of the cluster', { topics: image.topics.byId.size });
     } catch (error) {
-      this.#problemLogger.info('Moving the metadata is tried again', { reason: messageOf(error) });
+      this.#problemLogger.info('Cannot move the metadata yet, retrying', { reason: messageOf(error) });
     } finally {
       this.#isMoving = false;
     }
@@ -207,7 +207,7 @@ export class MigratingQuorum implements MetadataQuorum {
   }
 }
 
-/** Without ZooKeeper, brokers refuse this option. */
+/** The config that confirms the move is not copied, because brokers without ZooKeeper reject it. */
 function isConfirmation(record: MetadataRecord): boolean {
   return record.kind === 'config' && record.value.name === 'sluice.zookeeper.migration.confirm';
 }

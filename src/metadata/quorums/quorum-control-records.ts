@@ -14,7 +14,7 @@ export const NO_CONTROL_RECORDS: QuorumControlRecords = new Map();
 /** In the order of Kafka. */
 const TYPES: readonly ControlType[] = [ControlType.KRAFT_VERSION, ControlType.KRAFT_VOTERS];
 
-/** The records after the batch at `at`. */
+/** Returns `known`, updated with the control records of the batch at `at`. */
 export function collectControlRecords(known: QuorumControlRecords, bytes: Buffer, at: number): QuorumControlRecords {
   if (!batch.isControl(batch.attributes(bytes, at))) return known;
   let records = known;

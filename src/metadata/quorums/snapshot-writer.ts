@@ -48,7 +48,7 @@ const CHECK_MS = 60_000;
 export class SnapshotWriter {
   readonly #options: SnapshotWriterOptions;
   readonly #dependencies: SnapshotWriterDependencies;
-  /** The log's growth and the time since the newest snapshot. */
+  /** How much the log has grown since the newest snapshot, and when that snapshot was written. */
   #bytes = 0;
   #writtenMs = 0;
   #running: Promise<void> | undefined;

@@ -148,7 +148,7 @@ export class StreamFollower {
     });
   }
 
-  /** Returns if the broker is no longer the controller. Throws if it or the connection fails. */
+  /** Fetches until the peer is no longer the controller. Throws if a fetch or the connection fails. */
   async #fetchFrom(channel: Channel, onProgress: () => void): Promise<void> {
     while (this.#running) {
       const { responses, errorCode } = await channel.request(fetch, FETCH_VERSION, this.#request(), {

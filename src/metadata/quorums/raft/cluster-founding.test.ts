@@ -7,7 +7,7 @@ import { ZERO_UUID } from '../../../base/uuid.ts';
 import type { NodeAnswer } from './ask-node.ts';
 import { findCluster } from './cluster-founding.ts';
 
-test('nodes that know the others only by address found no cluster, but join the first one that they find', async () => {
+test('nodes that know the others only by address never create a cluster, but join the first one that they find', async () => {
   const clock = new SimulatedClock();
   const remedies: unknown[] = [];
   const logger: Logger = { ...silentLogger, warn: (_, fields) => void remedies.push(fields?.['remedy']) };

@@ -19,7 +19,7 @@ const MIN_ELECTION_BACKOFF_MS = 50;
 
 export function becomeUnattached(turn: Turn, epoch: LeaderEpoch, leader?: Leader): void {
   const { state } = turn;
-  assert(epoch >= state.epoch, 'an epoch never ends twice');
+  assert(epoch >= state.epoch, 'the epoch never decreases');
   // A node that already waits for an election does not wait longer because another one has begun.
   const keepsDeadline = ['unattached', 'candidate', 'resigned'].includes(state.role.kind);
   const electionAtMs =

@@ -9,7 +9,7 @@ import { latestKraftVersion, withoutNewer } from './quorum-history.ts';
 import type { RaftEvent } from './raft-state.ts';
 import type { Turn } from './turn.ts';
 
-/** Returns whether the sender was helpful. If not, the next request to it waits. */
+/** Returns whether the response was usable. If not, the next request to its sender waits for a backoff. */
 export function handleFetchResponse(turn: Turn, response: FetchResponse): boolean {
   if (learnEpoch(turn, response)) return false;
   const { role } = turn.state;

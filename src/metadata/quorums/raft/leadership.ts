@@ -10,7 +10,7 @@ import type { LeaderRole, RaftState, Replica } from './raft-state.ts';
 import type { Turn } from './turn.ts';
 import { hasChanged, isVoter, majorityOf, matchesVoter, type ReplicaKey, type Voter, withVoter } from './voters.ts';
 
-/** A leader resigns if no majority has fetched for this part of the time after which followers elect another one. */
+/** A leader resigns if no majority has fetched for this multiple of the fetch timeout. */
 const RESIGN_FACTOR = 1.5;
 export const KRAFT_VERSION_FEATURE = 'kraft.version';
 /** The levels of `kraft.version` that this release supports. */
@@ -44,8 +44,9 @@ export function becomeLeader(turn: Turn, grantedBy: readonly BrokerId[]): void {
 }
 
 /**
- * Records of earlier epochs are committed only with one of the own epoch, so the leader writes one at once. If the
- * voters are known only from the bootstrap snapshot, or this one has moved, it also writes the voters.
+ * Records of earlier epochs are committed only with one of the current epoch, so the leader writes one at once. If the
+ * voters are known only from the bootstrap snapshot, or the leader's addresses or versions have changed, it also writes
+ * the voters.
  */
 function firstBatch(turn: Turn, grantedBy: readonly BrokerId[]): LogBatch {
   const { voters, state, options } = turn;
@@ -73,9 +74,9 @@ export function nextPosition({ state, now }: Turn): { baseOffset: Offset; epoch:
 }
 
 /**
- * Whether the leader knows all committed records: those that earlier leaders committed end before the first record of its own
- * epoch. A node that starts must not take an earlier end for complete metadata, because it sets the logs of unknown topics
- * aside.
+ * Whether the leader knows all committed records: those that earlier leaders committed end before the first record of
+ * its own epoch. A node that starts must not treat the metadata below an older high watermark as complete, because it
+ * sets the logs of unknown topics aside.
  */
 export function isEstablished({ role, highWatermark }: Pick<RaftState, 'role' | 'highWatermark'>): boolean {
   return role.kind === 'leader' && highWatermark > role.startOffset;
@@ -134,8 +135,9 @@ function recordFetch(turn: Turn, key: ReplicaKey, offset: Offset): void {
   const { ms } = turn.now;
   const known = role.replicas.get(key.id);
   const isSame = known?.key.directoryId === key.directoryId;
-  const hadAllThen = isSame && known.leaderEndOffset > 0 && offset >= known.leaderEndOffset;
-  const caughtUpMs = offset >= log.endOffset ? ms : hadAllThen ? known.fetchedMs : isSame ? known.caughtUpMs : -1;
+  const reachedPreviousEnd = isSame && known.leaderEndOffset > 0 && offset >= known.leaderEndOffset;
+  const caughtUpMs =
+    offset >= log.endOffset ? ms : reachedPreviousEnd ? known.fetchedMs : isSame ? known.caughtUpMs : -1;
   const replica: Replica = {
     key,
     endOffset: offset,

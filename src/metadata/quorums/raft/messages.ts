@@ -1,6 +1,6 @@
 /**
- * What the nodes of a metadata quorum send each other. The fields do not depend on API versions; `raft-wire.ts` converts
- * them from and to Kafka's messages.
+ * What the nodes of a metadata quorum send each other. The fields do not depend on API versions; `peer-client.ts` and
+ * `peer-server.ts` convert them from and to Kafka's messages.
  */
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import type { ErrorCode } from '../../../protocol/error-codes.ts';
@@ -133,7 +133,7 @@ export interface FetchReply extends ReplyHeader {
   readonly startOffset: Offset;
 }
 
-/** The receiver reads the snapshot itself. */
+/** Has no snapshot bytes: the caller of the state machine reads and adds them. */
 export interface FetchSnapshotReply extends ReplyHeader {
   readonly kind: 'fetchSnapshot';
 }

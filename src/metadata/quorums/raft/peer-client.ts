@@ -103,7 +103,7 @@ export class PeerClient {
     }
   }
 
-  /** A fetch waits at its receiver, and the responses of a connection are in order. So fetches have one of their own. */
+  /** Fetches use a separate connection, because a waiting fetch would delay all later responses on its connection. */
   async #call<Req extends Fields, Res extends Fields>(
     to: Peer,
     api: Api<Req, Res>,

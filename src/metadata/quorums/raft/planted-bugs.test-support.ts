@@ -13,7 +13,7 @@ export interface PlantedBug {
 /** Longer than any log. */
 const END = 1e12;
 
-/** A state machine that sees other events. */
+/** A state machine whose events are changed by `event` before it handles them. */
 function altered(event: (event: RaftEvent, state: RaftState) => RaftEvent): HistoryOptions {
   return { advance: (state, received, ...rest) => advance(state, event(received, state), ...rest) };
 }

@@ -106,7 +106,7 @@ test('voters can be added and removed, one at a time', () => {
   world.checkRecovery();
 });
 
-test('the only voter leads on while others join, which can vote at once', () => {
+test('a single voter stays the leader while other voters join, and they can vote at once', () => {
   const world = new RaftWorld({ seed: 3, nodes: 3, voters: 1, kraftVersion: 1 });
   world.slowRate = 0;
   world.clock.advance(5000);
@@ -116,7 +116,7 @@ test('the only voter leads on while others join, which can vote at once', () => 
     world.kill(node, false);
     node.disk.isRestoring = true;
     world.start(node);
-    // The log never pauses.
+    // The leader appends records all the time.
     for (let count = 0; count < 100; count++) {
       world.append();
       world.clock.advance(10);
@@ -189,7 +189,7 @@ test('a node votes once in an epoch, even if it restarts in between', () => {
   assert.equal(isGranted(first!), true);
 });
 
-test('records of earlier epochs are committed only together with one of the own epoch', () => {
+test('records of earlier epochs are committed only together with one of the current epoch', () => {
   const world = started(9, STATIC);
   const leader = leaderOf(world);
   const { epoch, log, role } = leader.raft!.state;
@@ -212,7 +212,7 @@ test('records of earlier epochs are committed only together with one of the own 
   assert.equal(after.state.highWatermark, -1);
 });
 
-test('a new leader does not report an end of the committed records before it knows all of them', () => {
+test('a new leader does not report a high watermark before it knows all committed records', () => {
   const world = started(9, STATIC);
   const leader = leaderOf(world);
   const { epoch, log, role } = leader.raft!.state;

@@ -166,9 +166,9 @@ function handleResponse(turn: Turn, { id, from, response }: Extract<RaftEvent, {
   if (turn.state.peers.get(keyOf(from))?.requestId !== id) return;
   turn.setPeer(from, { requestId: undefined, retryAtMs: 0 });
   const { peers } = turn.state;
-  const helped = handlePeerResponse(turn, from.id, response);
-  // After a transition, every node can be asked at once.
-  if (!helped && turn.state.peers === peers) {
+  const wasUsable = handlePeerResponse(turn, from.id, response);
+  // A change of role resets `peers`, and the new role sends its requests without a backoff.
+  if (!wasUsable && turn.state.peers === peers) {
     turn.setPeer(from, { requestId: undefined, retryAtMs: turn.now.ms + retryDelayMs(turn, true) });
   }
 }

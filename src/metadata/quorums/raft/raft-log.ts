@@ -85,7 +85,7 @@ export class RaftLog implements RaftStorage {
   readonly #dependencies: RaftLogDependencies;
   #history: QuorumHistory;
   #parts: Buffer[] = [];
-  #hasVoted: boolean;
+  #mayVote: boolean;
 
   /** Call `open` instead. */
   private constructor(
@@ -99,7 +99,7 @@ export class RaftLog implements RaftStorage {
     this.committed = content.committed;
     this.bootstrapRecords = content.bootstrapRecords;
     this.#history = content.history;
-    this.#hasVoted = false;
+    this.#mayVote = false;
   }
 
   /** Rejects with SluiceError CORRUPT_METADATA, METADATA_DAMAGED or UNSUPPORTED_METADATA, or with the system's error. */
@@ -150,7 +150,7 @@ export class RaftLog implements RaftStorage {
     const joiningPath = join(directory, JOINING_FILE);
     if (isJoining) fileSystem.replaceFile(joiningPath, Buffer.alloc(0));
     if (isRestoring) fileSystem.replaceFile(path, Buffer.alloc(0));
-    this.#hasVoted = !fileSystem.exists(path);
+    this.#mayVote = !fileSystem.exists(path);
     const state = readQuorumState(directory, fileSystem);
     const election =
       state === undefined
@@ -164,7 +164,7 @@ export class RaftLog implements RaftStorage {
       election,
       log: this.#summary(),
       history: this.#history,
-      maySupportLeaders: this.#hasVoted,
+      maySupportLeaders: this.#mayVote,
       asksToVote: fileSystem.exists(joiningPath),
     };
   }
@@ -188,8 +188,8 @@ export class RaftLog implements RaftStorage {
 
   /** The voter has all committed records again. */
   endRestoring(): void {
-    if (this.#hasVoted) return;
-    this.#hasVoted = true;
+    if (this.#mayVote) return;
+    this.#mayVote = true;
     this.#dependencies.fileSystem.remove(join(this.#options.directory, RESTORING_FILE));
   }
 

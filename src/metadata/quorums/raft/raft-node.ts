@@ -189,7 +189,10 @@ export class RaftNode {
     return this.handle({ kind: 'request', id: 0, request })?.reply;
   }
 
-  /** Answers a fetch, after `maxWaitMs` at the latest. Until then it waits for new records. Returns how to answer now. */
+  /**
+   * Answers a fetch, after `maxWaitMs` at the latest. Until then it waits for new records. Returns a function that ends
+   * the wait early.
+   */
   fetch(request: FetchRequest, maxWaitMs: number, respond: (reply: FetchReply | undefined) => void): () => void {
     const reply = this.#tryFetch(request);
     if (reply === undefined || maxWaitMs <= 0 || hasNews(reply, request, this.#state)) {
@@ -251,7 +254,7 @@ export class RaftNode {
     done?.(reply);
   }
 
-  /** Handles no more events. Waiting requests get no answer. */
+  /** Handles no more events. The callbacks of waiting requests get undefined. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();

@@ -62,15 +62,15 @@ export interface RaftIdentity {
   readonly voters?: VoterSet;
   /** See `RaftState.asksToVote`. */
   readonly isJoining?: boolean;
-  /** Called before the start if the log has no voters. If it rejects, the start does. */
+  /** Called before the start if the log has no voters. If it rejects, `start` rejects too. */
   readonly onLogWithoutVoters?: () => Promise<void>;
 }
 
-/** Records that are not committed yet. More than this means that no majority answers. */
+/** Maximum number of uncommitted appends. More than this means that no majority answers. */
 const MAX_APPENDS_IN_FLIGHT = 10_000;
 /** How long an election may take before clients get the reason for the delay. */
 const MAX_ELECTION_MS = 3000;
-/** How long a leader that stops waits for the other voters to take note. */
+/** How long a leader that stops waits for the other voters to acknowledge its resignation. */
 const MAX_RESIGNATION_MS = 500;
 
 interface Append {
@@ -337,7 +337,7 @@ export class RaftQuorum implements MetadataQuorum {
     const sinceMs = this.#leaderLostMs;
     if (sinceMs === undefined || this.#dependencies.clock.monotonicMs() - sinceMs < MAX_ELECTION_MS) return undefined;
     const voters = latestVoters(this.#running!.node.state.history).map(({ id }) => id);
-    return `there is no active controller, because fewer than half of the controllers ${voters.join(', ')} reach each other`;
+    return `there is no active controller, because no majority of the controllers ${voters.join(', ')} can reach each other`;
   }
 
   onRoleChange(listener: RoleListener): () => void {

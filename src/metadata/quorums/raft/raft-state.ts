@@ -32,7 +32,7 @@ export interface Follower {
   readonly snapshot: { readonly id: SnapshotId; readonly position: number; readonly isComplete: boolean } | undefined;
   /** The high watermark of the leader, or -1. This node may not have all of these records yet. */
   readonly committedEnd: Offset;
-  /** When the node next compares the voters with its own addresses. */
+  /** When the node next checks that the voter set contains it with its current addresses. */
   readonly reportAtMs: number;
   readonly hasReported: boolean;
 }
@@ -155,7 +155,7 @@ export type RaftEvent =
   | { readonly kind: 'start' }
   /** The deadline of the last step has passed. */
   | { readonly kind: 'time' }
-  /** `id` is that of the output `changed`, which answers changes of voters later. */
+  /** A request to change the voters is answered later, by a `changed` output with `id` as its `requestId`. */
   | { readonly kind: 'request'; readonly id: number; readonly request: PeerRequest }
   | { readonly kind: 'response'; readonly id: number; readonly from: Peer; readonly response: PeerResponse }
   /** A request got no response. `refused`: the host answers, but no process listens there. */
@@ -170,7 +170,10 @@ export type RaftEvent =
   | { readonly kind: 'upgrade'; readonly id: number; readonly kraftVersion: number; readonly validateOnly: boolean }
   | { readonly kind: 'resign' };
 
-/** The caller executes the outputs in their order. If one of the first three fails, it must drop the whole step. */
+/**
+ * The caller executes the outputs in their order. If `store`, `truncate` or `append` fails, it must drop the whole
+ * step.
+ */
 export type RaftOutput =
   | { readonly kind: 'store'; readonly election: Election }
   | { readonly kind: 'truncate'; readonly offset: Offset }

@@ -64,9 +64,9 @@ export class RaftWorld {
   readonly clock = new SimulatedClock();
   readonly random: Random;
   readonly nodes: SimulatedNode[] = [];
-  /** The part of the messages that is lost. */
+  /** The fraction of messages that are lost. */
   lossRate = 0;
-  /** The part of the messages that other messages overtake. */
+  /** The fraction of messages that are delayed, so that others overtake them. */
   slowRate = 0.03;
   /** Requests without a response. They fail when the process of the receiver ends. */
   readonly #inFlight = new Set<{ readonly target: SimulatedNode; readonly finish: (outcome: Outcome) => void }>();

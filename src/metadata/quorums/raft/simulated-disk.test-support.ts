@@ -33,7 +33,7 @@ export class SimulatedDisk implements RaftStorage {
   readonly #configuredVoters: VoterSet;
   readonly #bootstrapChanges: readonly QuorumChange[];
   readonly #random: Random;
-  /** That of the process which uses the disk. */
+  /** The clock of the process that uses the disk. */
   clock: Clock | undefined;
 
   constructor(configuredVoters: VoterSet, bootstrapChanges: readonly QuorumChange[], random: Random) {

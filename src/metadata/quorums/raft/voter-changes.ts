@@ -177,7 +177,7 @@ export function handleUpdateVoter(turn: Turn, { epoch, voter }: UpdateVoterReque
   return epochReply(turn, 'updateVoter', ErrorCode.NONE);
 }
 
-/** Only from `kraft.version` 1 on does the log have the voters. */
+/** With `kraft.version` 0 the log has no voters, so the leader keeps the update in memory. */
 function storeUpdate(turn: Turn, role: LeaderRole, known: Voter, voter: Voter): void {
   if (latestKraftVersion(turn.state.history) === 0) {
     turn.update({ role: { ...role, reportedVoters: withVoter(role.reportedVoters, voter) } });

@@ -70,7 +70,7 @@ function emptyZooKeeper(known: string, connect: string): SluiceError {
     `ZooKeeper at ${connect} contains no cluster, but the log directories of this broker belong to cluster ${known}`,
     {
       remedy:
-        'Check zookeeper.connect, including the path behind the servers. If ZooKeeper has lost its data, restore them. Only brokers with empty log directories create a new cluster.',
+        'Check zookeeper.connect, including its chroot path. If ZooKeeper has lost its data, restore the data. Only brokers with empty log directories create a new cluster.',
     },
   );
 }

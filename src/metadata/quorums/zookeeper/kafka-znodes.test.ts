@@ -214,7 +214,7 @@ describe('a cluster of Apache Kafka', () => {
     await world.until(() => membersOf(world).length === 2, 'both brokers are registered again');
   });
 
-  it('is not assumed if a Kafka broker registers in a cluster of Sluice', async () => {
+  it('is not confused with a Sluice cluster in which a Kafka broker registers', async () => {
     const world = new QuorumWorld();
     for (const id of [1, 2]) world.start(id);
     const leader = await world.leader();

@@ -48,7 +48,7 @@ export class LiveBrokers {
     this.#retry?.cancel();
   }
 
-  /** Reads once at a time. A change during a read causes another one. */
+  /** Runs one read at a time. A change during a read causes another one. */
   async #readAndReport(): Promise<void> {
     this.#mustReadAgain = this.#isReading;
     if (this.#isReading || this.#isStopped) return;

@@ -107,7 +107,7 @@ const TOPIC = `${ROOT}/brokers/topics/one`;
 const NONSENSE = ['[[[', '{}', '', 'null', '{"version":3}', '{"id":1e15,"partitions":{"0":[]},"isr":[9],"leader":9}'];
 
 describe('unreadable znodes', () => {
-  it('do not keep brokers from registering if it is /controller', async () => {
+  it('at /controller do not keep brokers from registering', async () => {
     const world = new QuorumWorld();
     await startWithRecords(world);
     for (const node of world.living) node.kill();
@@ -223,7 +223,7 @@ describe('unreadable znodes', () => {
     );
   });
 
-  it('with configs disable the retention of records', async () => {
+  it('with configs make the retention unlimited', async () => {
     const world = new QuorumWorld();
     await startWithRecords(world);
     put(world, `${ROOT}/config/topics/one`, '[[[');
@@ -253,7 +253,7 @@ describe('unreadable znodes', () => {
     await world.until(() => rules()[0]!.id === ACL.id, 'the ACL is in effect again');
   });
 
-  it('with the id of another topic leave the topic that brokers know', async () => {
+  it('with the id of another topic do not replace the topic that brokers know', async () => {
     const world = new QuorumWorld();
     const leader = await startWithRecords(world);
     put(world, `${ROOT}/brokers/topics/copy`, world.ensemble.tree.data(TOPIC)!.toString());
@@ -284,7 +284,7 @@ describe('unreadable znodes', () => {
   });
 });
 
-describe('znodes of the security of Kafka 3', () => {
+describe('security znodes of Kafka 3', () => {
   it('have the same effect, and ACLs get an id', async () => {
     const world = new QuorumWorld();
     const leader = await startWithRecords(world);

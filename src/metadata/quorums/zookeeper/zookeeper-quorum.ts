@@ -492,7 +492,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
     const current = await readRegisteredController(session, this.#wake);
     const term = this.#term;
     if (current?.brokerId === MOVED) {
-      await this.#leaveTheZnodes();
+      await this.#stopUsingZnodes();
       return true;
     }
     if (this.#writes !== undefined) {
@@ -517,7 +517,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
     return true;
   }
 
-  async #leaveTheZnodes(): Promise<void> {
+  async #stopUsingZnodes(): Promise<void> {
     this.#hasMoved = true;
     this.#resign('the metadata has moved to the controllers');
     this.#controller = undefined;

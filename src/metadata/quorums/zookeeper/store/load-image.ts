@@ -182,8 +182,8 @@ class ImageLoader {
   }
 
   /**
-   * If no block is known, ids continue from one that depends on the clock. They are unused, because a block of 1000 ids
-   * lasts for at least a millisecond.
+   * If no block is known, producer ids continue from a value computed from the clock. Those ids were never allocated,
+   * because a block of 1000 ids lasts for at least a millisecond.
    */
   #nextProducerId(znode: Znode | undefined): number {
     if (znode === undefined) return 0;

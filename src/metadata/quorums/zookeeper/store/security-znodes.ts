@@ -25,9 +25,9 @@ export const TOKENS = '/delegation_token/tokens';
 const LITERAL_ACLS = '/kafka-acl';
 const PREFIXED_ACLS = '/kafka-acl-extended/prefixed';
 
-const RESOURCE_FOLDERS = foldersOf(ResourceType);
-const OPERATIONS = foldersOf(AclOperation);
-const PERMISSIONS = foldersOf(Permission);
+const RESOURCE_FOLDERS = namesByCode(ResourceType);
+const OPERATIONS = namesByCode(AclOperation);
+const PERMISSIONS = namesByCode(Permission);
 const MECHANISMS: ReadonlyMap<number, string> = new Map([
   [1, 'SCRAM-SHA-256'],
   [2, 'SCRAM-SHA-512'],
@@ -54,7 +54,7 @@ export const SECURITY_PATHS: readonly string[] = [
 ];
 
 /** Names by code, as Kafka writes them: `transactionalId` is `TransactionalId`. */
-function foldersOf(codes: Readonly<Record<string, number>>): ReadonlyMap<number, string> {
+function namesByCode(codes: Readonly<Record<string, number>>): ReadonlyMap<number, string> {
   return new Map(Object.entries(codes).map(([name, code]) => [code, `${name[0]!.toUpperCase()}${name.slice(1)}`]));
 }
 
