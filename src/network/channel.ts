@@ -87,7 +87,7 @@ export interface Channel {
   onClose(listener: (reason: SluiceError | undefined) => void): void;
   /**
    * Rejects the requests in flight, sends the bytes that were written, and closes the connection. Waits for the broker
-   * to close its side, for one second and at most `timeoutMs`.
+   * to close its side, for one second or `timeoutMs`, whichever is shorter.
    */
   close(timeoutMs?: number): Promise<void>;
 }
@@ -104,7 +104,7 @@ const CLOSE_TIMEOUT_MS = 1_000;
 const MAX_CORRELATION_ID = 2 ** 31 - 1;
 
 /** A SASL session can expire. Its channel is replaced earlier, after this share of the session's lifetime. */
-const SESSION_USE = 0.85;
+const SESSION_LIFETIME_SHARE = 0.85;
 
 /**
  * Opens a channel. Rejects with SluiceError BROKER_UNREACHABLE, whose cause is the system's error, or with
@@ -116,7 +116,7 @@ export async function connect(options: ChannelOptions, dependencies: ChannelDepe
   try {
     const lifetimeMs = await logIn(channel, options.sasl);
     if (lifetimeMs > 0) {
-      const timer = dependencies.clock.after(SESSION_USE * lifetimeMs, () => channel.retire());
+      const timer = dependencies.clock.after(SESSION_LIFETIME_SHARE * lifetimeMs, () => channel.retire());
       channel.onClose(() => timer.cancel());
     }
     return channel;
@@ -155,7 +155,7 @@ class BrokerChannel implements Channel {
   readonly #socket: TransportSocket;
   readonly #received = new MemoryBudget(-1);
   readonly #reader: FrameReader;
-  readonly #uncork = (): void => this.#endGathering();
+  readonly #uncork = (): void => this.#uncorkSocket();
   readonly #stopConnecting = (): void => this.#fail(this.#unreachable('the attempt was stopped'));
   #settleConnect: ((error?: SluiceError) => void) | undefined;
   #connectTimer: Timer | undefined;
@@ -168,9 +168,9 @@ class BrokerChannel implements Channel {
   #pending: PendingRequest[] = [];
   #nextCorrelationId = 0;
   /** Time of the last received bytes. */
-  #heardMs = 0;
-  #gathering = false;
-  /** The pause of a client that is above its quota, with the requests that it sends afterwards. */
+  #lastReceivedMs = 0;
+  #isCorked = false;
+  /** Set while the broker throttles this client. `held` has the requests to send when the throttle time ends. */
   #throttle:
     | { readonly untilMs: number; readonly timer: Timer; readonly held: Buffer[]; heldBytes: number }
     | undefined;
@@ -225,7 +225,7 @@ class BrokerChannel implements Channel {
     body: EncodableFields<Req>,
     options: ChannelRequestOptions = {},
   ): Promise<DecodedFields<Res>> {
-    if (!this.open) return Promise.reject(this.#refusal());
+    if (!this.open) return Promise.reject(this.#closedError());
     const { timeoutMs = this.#options.requestTimeoutMs, silenceMs = Number.POSITIVE_INFINITY, trace, memory } = options;
     return new Promise((resolve, reject) => {
       const correlationId = this.#write(api, version, body);
@@ -248,7 +248,7 @@ class BrokerChannel implements Channel {
     body: EncodableFields<Req>,
     trace?: RequestTrace,
   ): void {
-    if (!this.open) throw this.#refusal();
+    if (!this.open) throw this.#closedError();
     const correlationId = this.#write(api, version, body);
     trace?.onSent(correlationId);
   }
@@ -261,8 +261,8 @@ class BrokerChannel implements Channel {
   close(timeoutMs: number = Infinity): Promise<void> {
     if (this.#state === 'open') {
       this.#sendHeld();
-      this.#shut(undefined, this.#refusal());
-      this.#endGathering();
+      this.#shut(undefined, this.#closedError());
+      this.#uncorkSocket();
       this.#socket.end();
       const timer = this.#clock.after(Math.min(CLOSE_TIMEOUT_MS, timeoutMs), () => this.#socket.destroy());
       void this.#whenGone.then(() => timer.cancel());
@@ -288,9 +288,9 @@ class BrokerChannel implements Channel {
   }
 
   #send(frames: readonly Buffer[]): void {
-    if (!this.#gathering) {
+    if (!this.#isCorked) {
       // Requests of the same turn of the event loop are sent with one system call.
-      this.#gathering = true;
+      this.#isCorked = true;
       this.#socket.cork();
       process.nextTick(this.#uncork);
     }
@@ -332,9 +332,9 @@ class BrokerChannel implements Channel {
     }
   }
 
-  #endGathering(): void {
-    if (!this.#gathering) return;
-    this.#gathering = false;
+  #uncorkSocket(): void {
+    if (!this.#isCorked) return;
+    this.#isCorked = false;
     this.#socket.uncork();
   }
 
@@ -371,7 +371,7 @@ class BrokerChannel implements Channel {
 
   #onData(chunk: Buffer): void {
     if (this.#state !== 'open') return;
-    this.#heardMs = this.#clock.monotonicMs();
+    this.#lastReceivedMs = this.#clock.monotonicMs();
     this.#reader.push(chunk);
     try {
       for (let frame = this.#reader.next(); frame !== undefined; frame = this.#reader.next()) {
@@ -429,7 +429,7 @@ class BrokerChannel implements Channel {
     const nowMs = this.#clock.monotonicMs();
     let nextMs = Number.POSITIVE_INFINITY;
     for (const { apiName, sentMs, timeoutMs, silenceMs } of this.#pending) {
-      const atMs = Math.min(sentMs + timeoutMs, Math.max(sentMs, this.#heardMs) + silenceMs);
+      const atMs = Math.min(sentMs + timeoutMs, Math.max(sentMs, this.#lastReceivedMs) + silenceMs);
       if (atMs <= nowMs) {
         const what = `did not answer ${apiName} within ${Math.min(timeoutMs, silenceMs)} ms`;
         this.#fail(this.#error('REQUEST_TIMED_OUT', what, true));
@@ -452,7 +452,7 @@ class BrokerChannel implements Channel {
     return new SluiceError(code, `the broker at ${formatEndpoint(this)} ${what}`, { retriable, cause });
   }
 
-  #refusal(): SluiceError {
+  #closedError(): SluiceError {
     const message = `the channel to ${formatEndpoint(this)} is closed`;
     return new SluiceError('CHANNEL_CLOSED', message, { retriable: true, cause: this.#reason });
   }

@@ -150,7 +150,10 @@ export class ConnectionQuotas {
     return count;
   }
 
-  /** `accept` and `refuse` may close a connection at once and so call this again: each turn looks at the limits anew. */
+  /**
+   * `accept` and `refuse` may close a connection at once and so call this again: each iteration checks the limits
+   * again.
+   */
   #acceptWaiting(): void {
     for (const connection of this.#waiting) {
       if (this.#reachedLimit(connection.listener) !== undefined) continue;
@@ -197,7 +200,7 @@ function decrement(counts: Map<string, number>, key: string): void {
   else counts.set(key, count - 1);
 }
 
-/** Spreads connections that come faster than a rate over time, after the connections of `burstMs` at this rate. */
+/** Delays connections that exceed a rate. A burst of as many as the rate allows in `burstMs` is not delayed. */
 class CreationRate {
   /** When the next connection would be due if all had come at the rate. */
   #dueMs = Number.NEGATIVE_INFINITY;

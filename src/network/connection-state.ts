@@ -34,38 +34,38 @@ export interface Transition {
   readonly actions: readonly ('end' | 'destroy' | 'clean')[];
 }
 
-const stay = (to: ConnectionState): Transition => ({ to, actions: [] });
+const goTo = (to: ConnectionState): Transition => ({ to, actions: [] });
 const destroyed: Transition = { to: 'closed', actions: ['destroy', 'clean'] };
 const cleaned: Transition = { to: 'closed', actions: ['clean'] };
 
 export const TRANSITIONS: Readonly<Record<ConnectionState, Readonly<Record<ConnectionEvent, Transition>>>> = {
   serving: {
-    'peer-ended': stay('draining'),
-    stop: stay('draining'),
-    flushed: stay('serving'),
+    'peer-ended': goTo('draining'),
+    stop: goTo('draining'),
+    flushed: goTo('serving'),
     fail: destroyed,
     gone: cleaned,
   },
   draining: {
-    'peer-ended': stay('draining'),
-    stop: stay('draining'),
+    'peer-ended': goTo('draining'),
+    stop: goTo('draining'),
     flushed: { to: 'lingering', actions: ['end'] },
     fail: destroyed,
     gone: cleaned,
   },
   lingering: {
     // Both sides are closed, so the socket closes after its last byte.
-    'peer-ended': stay('lingering'),
-    stop: stay('lingering'),
-    flushed: stay('lingering'),
+    'peer-ended': goTo('lingering'),
+    stop: goTo('lingering'),
+    flushed: goTo('lingering'),
     fail: destroyed,
     gone: cleaned,
   },
   closed: {
-    'peer-ended': stay('closed'),
-    stop: stay('closed'),
-    flushed: stay('closed'),
-    fail: stay('closed'),
-    gone: stay('closed'),
+    'peer-ended': goTo('closed'),
+    stop: goTo('closed'),
+    flushed: goTo('closed'),
+    fail: goTo('closed'),
+    gone: goTo('closed'),
   },
 };

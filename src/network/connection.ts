@@ -159,7 +159,7 @@ export class ServedConnection implements Connection {
       statistics: deps.statistics,
       onProgress: () => this.#onProgress(),
       onFailure: (error) => {
-        if (error instanceof PeerGone) this.#broke(error, 'fail');
+        if (error instanceof PeerGone) this.#onBroken(error, 'fail');
         else this.#fail(`cannot read a response: ${messageOf(error)}`);
       },
     });
@@ -214,7 +214,7 @@ export class ServedConnection implements Connection {
     if (this.#phase !== 'serving') return;
     this.#events++;
     this.#reader.push(chunk);
-    this.#serveWhole();
+    this.#serveCompleteRequests();
     if (chunk.length < LARGE_READ_BYTES) this.#sendReady();
     else this.#sendAfterTurn();
     this.#reader.settle();
@@ -239,11 +239,11 @@ export class ServedConnection implements Connection {
 
   #onGone(error: Error | undefined): void {
     if (error === undefined) this.#move('gone');
-    else this.#broke(error, 'gone');
+    else this.#onBroken(error, 'gone');
   }
 
   /** Logged at level debug, because clients disconnect all the time. */
-  #broke(error: Error, event: ConnectionEvent): void {
+  #onBroken(error: Error, event: ConnectionEvent): void {
     if (this.#phase !== 'closed') {
       this.#deps.logger.debug('Connection broke', { peer: this.#peer(), reason: error.message });
     }
@@ -253,7 +253,7 @@ export class ServedConnection implements Connection {
   /** Handles complete requests, then sends the responses that are ready. */
   #pull(): void {
     if (this.#pulling) return;
-    this.#serveWhole();
+    this.#serveCompleteRequests();
     this.#sendReady();
   }
 
@@ -271,7 +271,7 @@ export class ServedConnection implements Connection {
   }
 
   /** Passes complete requests to the handler while the limits allow. */
-  #serveWhole(): void {
+  #serveCompleteRequests(): void {
     if (this.#pulling) return;
     this.#pulling = true;
     try {
@@ -281,7 +281,7 @@ export class ServedConnection implements Connection {
           if (this.#peerEnded) this.#move('peer-ended');
           break;
         }
-        if (!this.authenticated) this.#countLogin(frame);
+        if (!this.authenticated) this.#checkUnauthenticatedLimit(frame);
         this.#serve(frame);
         if (!this.#mayServe()) this.#flush();
       }
@@ -294,7 +294,7 @@ export class ServedConnection implements Connection {
   }
 
   /** Throws FrameRejected for a client that keeps sending requests without logging in. */
-  #countLogin(frame: Buffer): void {
+  #checkUnauthenticatedLimit(frame: Buffer): void {
     const { maxUnauthenticatedRequests } = this.#limits;
     if (this.#reader.framesRead <= maxUnauthenticatedRequests) return;
     this.#deps.budget.release(frame.length + FRAME_PREFIX_BYTES);
@@ -304,7 +304,7 @@ export class ServedConnection implements Connection {
   #mayServe(): boolean {
     return (
       this.#phase === 'serving' &&
-      // A request that has arrived in part is finished, because its memory is missing for all other connections.
+      // A throttled connection finishes a partly received request, which holds memory that all connections share.
       (this.#throttle === undefined || this.#reader.reserved) &&
       this.#replies.length < (this.authenticated ? this.#limits.maxRequestsInFlight : 1) &&
       this.queuedReplyBytes <= this.#limits.maxQueuedReplyBytes
@@ -422,11 +422,11 @@ export class ServedConnection implements Connection {
       else if (action === 'destroy') this.#socket.destroy();
       else this.#clean();
     }
-    if (event === 'stop') this.#tellStop();
+    if (event === 'stop') this.#notifyStopListeners();
     this.#updateReading();
   }
 
-  #tellStop(): void {
+  #notifyStopListeners(): void {
     this.#isStopping = true;
     for (const listener of this.#stopListeners.splice(0)) listener();
   }

@@ -8,8 +8,8 @@ import { type FrameAllocator, freshMemory } from './frame-memory.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 
 export const FRAME_PREFIX_BYTES = 4;
-/** Share of a frame that must arrive before its memory is allocated. */
-const ALLOCATE_AT_SHARE = 4;
+/** The memory of a frame is allocated when it is at most this many times the bytes that have arrived. */
+const MAX_ALLOCATION_FACTOR = 4;
 
 /** Size of the read that begins a frame after a large one. The rest is read into the memory of the frame, without a copy. */
 const FIRST_READ_BYTES = 16 * 1024;
@@ -52,7 +52,7 @@ export class FrameReader {
   /** The incomplete frame, or undefined while its bytes are in the chunks. */
   #assembly: Buffer | undefined;
   #filled = 0;
-  #takenAhead = 0;
+  #reservedBytes = 0;
   #framesRead = 0;
   #lastFrameBytes = 0;
 
@@ -72,7 +72,7 @@ export class FrameReader {
    * frames.
    */
   get heldBytes(): number {
-    return this.#available + this.#filled + this.#takenAhead;
+    return this.#available + this.#filled + this.#reservedBytes;
   }
 
   /** Received bytes of an incomplete frame, after `next` has returned undefined. */
@@ -99,10 +99,10 @@ export class FrameReader {
    * called. They count against the budget until the caller releases their frames.
    */
   push(chunk: Buffer): void {
-    if (this.#takenAhead > 0) {
-      const paid = Math.min(this.#takenAhead, chunk.length);
-      this.#takenAhead -= paid;
-      this.#budget.take(chunk.length - paid);
+    if (this.#reservedBytes > 0) {
+      const alreadyReserved = Math.min(this.#reservedBytes, chunk.length);
+      this.#reservedBytes -= alreadyReserved;
+      this.#budget.take(chunk.length - alreadyReserved);
     } else this.#budget.take(chunk.length);
     if (this.#isInPlace(chunk)) {
       this.#filled += chunk.length;
@@ -132,7 +132,7 @@ export class FrameReader {
     const whole = size + FRAME_PREFIX_BYTES;
     const expectedBytes = Math.min(this.#lastFrameBytes, MAX_EXPECTED_BYTES);
     const eagerBytes = Math.max(this.#limits.eagerBytes ?? 0, expectedBytes);
-    const isEager = size <= eagerBytes || this.#available * ALLOCATE_AT_SHARE >= whole;
+    const isEager = size <= eagerBytes || this.#available * MAX_ALLOCATION_FACTOR >= whole;
     if (this.#available < whole && (!isEager || this.#budget.exhausted)) return undefined;
     return this.#assemble(size);
   }
@@ -148,7 +148,7 @@ export class FrameReader {
   discard(): void {
     const held = this.heldBytes;
     this.#chunks = [];
-    this.#at = this.#available = this.#filled = this.#takenAhead = 0;
+    this.#at = this.#available = this.#filled = this.#reservedBytes = 0;
     this.#assembly = undefined;
     if (held > 0) this.#budget.release(held);
   }
@@ -157,7 +157,7 @@ export class FrameReader {
     const missing = size + FRAME_PREFIX_BYTES - this.#available;
     if (missing > 0) {
       this.#budget.take(missing);
-      this.#takenAhead = missing;
+      this.#reservedBytes = missing;
     }
     this.#consume(FRAME_PREFIX_BYTES);
     this.#filled = FRAME_PREFIX_BYTES;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { SimulatedClock } from '../base/simulated-clock.ts';
 import { HostConnector } from './host-connector.ts';
 
-/** A host with these addresses, and what becomes of connecting to it. */
+/** A host with these addresses, and the outcome of connecting to it. */
 function setUp(addresses: readonly string[]) {
   const clock = new SimulatedClock();
   const opened = new Map<string, Socket>();

@@ -52,7 +52,7 @@ export class HostConnector {
     else {
       lookup(host, { all: true }, (error, found, family) => {
         if (error !== null) this.#end(() => this.#listener.onFailure(error));
-        // The lookup function of a program may return only one address.
+        // A custom lookup function may return a single address instead of a list.
         else this.#begin(alternating(typeof found === 'string' ? [{ address: found, family: family ?? 4 }] : found));
       });
     }
@@ -72,7 +72,7 @@ export class HostConnector {
     this.#timer?.cancel();
     const address = this.#addresses[this.#tried++];
     if (address === undefined) {
-      if (this.#attempts.size === 0) this.#end(() => this.#listener.onFailure(together(this.#failures)));
+      if (this.#attempts.size === 0) this.#end(() => this.#listener.onFailure(combineErrors(this.#failures)));
       return;
     }
     const socket = this.#options.open(address);
@@ -94,12 +94,12 @@ export class HostConnector {
     }
   }
 
-  #end(tell: () => void): void {
+  #end(notifyListener: () => void): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#timer?.cancel();
     for (const socket of this.#attempts) socket.destroy();
-    tell();
+    notifyListener();
   }
 }
 
@@ -117,7 +117,7 @@ function alternating(found: readonly HostAddress[]): string[] {
     .map(({ address }) => address);
 }
 
-function together(failures: readonly Error[]): Error {
+function combineErrors(failures: readonly Error[]): Error {
   const [first] = failures;
   if (first !== undefined && failures.length === 1) return first;
   const error = new AggregateError(failures, failures.map(({ message }) => message).join(', '));

@@ -51,7 +51,7 @@ export class MemoryBudget {
 
   /**
    * Adds a waiting connection. `heldBytes` is the size of its incomplete request, which is released only after the
-   * request.
+   * request has been handled.
    */
   wait(waiter: BudgetWaiter, heldBytes: number): void {
     assert(!this.#waiting.has(waiter), 'a connection waits once');
@@ -73,8 +73,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Resumes connections in order of arrival. Without the second condition, incomplete requests could hold the whole
-   * budget and wait for each other forever.
+   * Resumes connections in order of arrival. If their incomplete requests hold the whole budget, the oldest one may
+   * finish its request anyway. Otherwise they would wait for each other forever.
    */
   #resume(): void {
     if (this.#resuming) return;

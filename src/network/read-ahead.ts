@@ -6,7 +6,7 @@ import type { FileHandle } from '../base/file-system.ts';
 
 const MAX_BYTES = 1024 * 1024;
 /** Half of libuv's default pool. */
-const AT_ONCE = 2;
+const MAX_CONCURRENT_READS = 2;
 
 /** All reads write to this buffer, which is never read: only the page cache matters. */
 let discarded: Buffer | undefined;
@@ -15,7 +15,7 @@ const waiting: (() => void)[] = [];
 
 /** Reads up to 1 MiB at `position`. Rejects with the system's error. */
 export async function readAhead(file: FileHandle, position: number, length: number): Promise<void> {
-  if (running >= AT_ONCE) await new Promise<void>((resolve) => waiting.push(resolve));
+  if (running >= MAX_CONCURRENT_READS) await new Promise<void>((resolve) => waiting.push(resolve));
   else running++;
   try {
     discarded ??= Buffer.allocUnsafeSlow(MAX_BYTES);

@@ -29,7 +29,7 @@ export class SocketWriter {
   readonly #onProgress: () => void;
   readonly #advance = (): void => this.#continue();
   readonly #written = (): void => {
-    this.#announced--;
+    this.#pendingCallbacks--;
     this.#continue();
   };
   #parts: ReplyPart[] = [];
@@ -38,7 +38,7 @@ export class SocketWriter {
   #running = false;
   #aborted = false;
   /** Writes whose completion calls `#written`. */
-  #announced = 0;
+  #pendingCallbacks = 0;
 
   constructor(options: SocketWriterOptions) {
     this.#socket = options.socket;
@@ -126,7 +126,7 @@ export class SocketWriter {
     this.#regions.start(region);
     this.#compact();
     // Bytes of an earlier flush are still queued without a callback. An empty write after them has one.
-    if (this.#socket.writableLength > 0 && this.#announced === 0) this.#write(NOTHING, true);
+    if (this.#socket.writableLength > 0 && this.#pendingCallbacks === 0) this.#write(NOTHING, true);
   }
 
   /** Reads and releases a small region if it is in the page cache and the socket is not full. */
@@ -151,14 +151,14 @@ export class SocketWriter {
    * Without a region, the queue of the socket is enough.
    */
   #writeBuffers(end: number): void {
-    const announced = end < this.#parts.length;
+    const needsCallback = end < this.#parts.length;
     if (end - this.#head > 1) this.#joinSmall(end);
     const several = end - this.#head > 1;
     if (several) this.#socket.cork();
     for (let index = this.#head; index < end; index++) {
       const bytes = this.#parts[index] as Uint8Array;
       this.#waitingBytes -= bytes.length;
-      this.#write(bytes, announced && index === end - 1);
+      this.#write(bytes, needsCallback && index === end - 1);
     }
     this.#head = end;
     this.#compact();
@@ -174,9 +174,9 @@ export class SocketWriter {
     this.#head = end - 1;
   }
 
-  #write(bytes: Uint8Array, announced: boolean): void {
-    if (announced) this.#announced++;
-    this.#socket.write(bytes, announced ? this.#written : undefined);
+  #write(bytes: Uint8Array, needsCallback: boolean): void {
+    if (needsCallback) this.#pendingCallbacks++;
+    this.#socket.write(bytes, needsCallback ? this.#written : undefined);
   }
 
   #compact(): void {

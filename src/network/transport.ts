@@ -247,7 +247,7 @@ function reportHandshakeError(error: Error, socket: TLSSocket, listener: ServerL
 }
 
 function serveSecure(socket: TLSSocket, { tls }: ListenAddress, listener: ServerListener): void {
-  // A client that needs no certificate must still not have an invalid one.
+  // Even if a client certificate is optional, an invalid one is rejected.
   if (tls?.requestCert === true && !socket.authorized && subjectOf(socket) !== undefined) {
     listener.onHandshakeError?.(plainAddress(socket.remoteAddress), clientCertificateFailure(socket));
     socket.destroy();
@@ -344,7 +344,7 @@ class OutgoingSocket implements TransportSocket {
     this.#listener = listener;
     const { host, port, tls } = address;
     if (tls?.socket !== undefined || tls?.path !== undefined) {
-      // The program has its own connection to the broker.
+      // The caller's TLS options provide a socket or the path of a Unix socket, so no address is looked up.
       this.#secure({ ...tls, port });
       return;
     }

@@ -91,7 +91,7 @@ function createEndpoint(url: URL, settings: TokenSettings, dependencies: TokenSe
   return new TokenEndpoint(options, dependencies);
 }
 
-/** As in Kafka, an assertion comes before a secret, and a file before an assertion that is created here. */
+/** As in Kafka, an assertion takes precedence over a secret, and an assertion file over one that is signed here. */
 function proofOf(settings: TokenSettings, dependencies: TokenSettingsDependencies): ClientProof {
   const { option, jaas } = settings;
   const secret = option('sasl.oauthbearer.client.credentials.client.secret') ?? jaas.get('clientSecret');
