@@ -7,7 +7,7 @@ import { type DecodedFrame, measureDecodedFrames, NOISE_BYTES } from './decoded-
 import { DECODED_BASE_BYTES, DECODED_BYTES_PER_FRAME_BYTE } from './reader.ts';
 import { array, int8, type MessageSchema, message, string } from './schema.ts';
 
-/** Each run measures a part of the messages, `npm run test:simulation` a larger one that differs from run to run. */
+/** Each run measures a sample of the messages. `npm run test:simulation` takes a larger one, which varies by run. */
 const MESSAGE_STEP = isThorough ? 4 : 40;
 /** All messages together have more arrays than this, and each array gives at least one frame. */
 const MIN_FRAMES = 200;
