@@ -5,8 +5,8 @@ import { readUuid, writeUuid } from './uuid-cache.ts';
 
 const anId = fc.uint8Array({ minLength: 16, maxLength: 16 }).map((bytes) => Buffer.from(bytes));
 
-describe('the text of ids', () => {
-  it('is that of Node, the first time and later, for more ids than are kept', () => {
+describe('the UUID cache', () => {
+  it('converts like Buffer on a miss and on a hit, for more ids than its capacity', () => {
     fc.assert(
       fc.property(fc.array(anId, { maxLength: 30 }), (ids) => {
         for (const id of [...ids, ...ids]) {

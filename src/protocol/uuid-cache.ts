@@ -16,7 +16,7 @@ interface KnownUuid {
   readonly d: number;
 }
 
-/** By the last bits of the id. A new id replaces the old one. */
+/** Indexed by the lowest bits of the id. On a collision, the new id replaces the old one. */
 const byBytes = new Array<KnownUuid | undefined>(CAPACITY).fill(undefined);
 const byText = new Map<string, KnownUuid>();
 
