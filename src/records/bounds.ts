@@ -12,8 +12,8 @@ export const PARTIAL = 0;
 export const BROKEN = -1;
 
 /**
- * Returns the size of the batch at `at` if it ends before `to`, otherwise PARTIAL or BROKEN. Batches of the old formats
- * 0 and 1 have a size too, so that readers can report them. A batch of format 2 has at least its whole header.
+ * Returns the size of the batch at `at` if it ends at or before `to`, otherwise PARTIAL or BROKEN. Batches of the old
+ * formats 0 and 1 have a size too, so that readers can report them. A batch of format 2 has at least its whole header.
  */
 export function wholeBatchBytes(bytes: Buffer, at: number, to: number = bytes.length): number {
   const present = to - at;

@@ -85,8 +85,10 @@ export class BatchWriter {
   #maxTimestamp: Timestamp = batch.NO_TIMESTAMP;
   #lastOffsetDelta = -1;
 
-  /** `baseTimestamp` defaults to the timestamp of the first record. */
-  /** Writes into `buffer` if it is given, until the batch outgrows it. */
+  /**
+   * Writes into `buffer` if it is given, until the batch outgrows it. `baseTimestamp` defaults to the timestamp of the
+   * first record.
+   */
   constructor(
     options: { readonly capacityBytes?: number; readonly buffer?: Buffer; readonly baseTimestamp?: Timestamp } = {},
   ) {

@@ -167,7 +167,9 @@ function validateChecksum(bytes: Buffer, at: number): BatchError | undefined {
   return batchError(ErrorCode.CORRUPT_MESSAGE, `the batch does not match its checksum ${batch.storedCrc(bytes, at)}`);
 }
 
-/** Validates what only clients must observe. Coordinators also write markers and records that cover several offsets. */
+/**
+ * Checks the rules that apply only to clients. Coordinators also write markers and records that cover several offsets.
+ */
 function validateClientBatch(bytes: Buffer, at: number): BatchError | undefined {
   const attributes = batch.attributes(bytes, at);
   const count = batch.recordCount(bytes, at);
@@ -212,7 +214,7 @@ function validateTimestamps(bytes: Buffer, at: number, rules: ValidationRules): 
     return undefined;
   }
   if (max - rules.nowMs <= rules.timestampAfterMaxMs) return undefined;
-  // Read the records only after this error, to report which ones are invalid.
+  // The batch is invalid. Read its records only now, to report which ones are out of range.
   const recordErrors = validateRecords(bytes, at, rules);
   if (recordErrors?.errorCode === ErrorCode.INVALID_TIMESTAMP) return recordErrors;
   const message = `timestamp ${max} is more than ${rules.timestampAfterMaxMs} ms ahead of the broker's clock`;

@@ -75,7 +75,7 @@ interface FrameHeader {
 /** Decompresses the frame at `from` and returns its end. */
 function readFrame(bytes: Buffer, from: number, output: Output): number {
   const magic = uint32(bytes, from);
-  if ((magic & 0xffff_fff0) === SKIPPABLE_MAGIC) return within(bytes, from + 8 + uint32(bytes, from + 4));
+  if ((magic & 0xffff_fff0) === SKIPPABLE_MAGIC) return checkedPosition(bytes, from + 8 + uint32(bytes, from + 4));
   if (magic !== MAGIC) throw new CorruptRecords('the data is not an LZ4 frame');
   const header = readHeader(bytes, from + 4);
   const firstPart = output.parts.length;
@@ -85,7 +85,7 @@ function readFrame(bytes: Buffer, from: number, output: Output): number {
     at += 4;
     if (mark === 0) break;
     const size = mark & ~STORED_BIT;
-    const end = within(bytes, at + size);
+    const end = checkedPosition(bytes, at + size);
     if (size > header.maxBlockBytes) throw new CorruptRecords('an LZ4 block is larger than its frame allows');
     if (header.blockHash && xxhash32(bytes, at, end) !== uint32(bytes, end)) {
       throw new CorruptRecords('an LZ4 block does not match its checksum');
@@ -110,7 +110,7 @@ function readHeader(bytes: Buffer, at: number): FrameHeader {
   if (flags >>> 6 !== 1 || sizeCode < 4) throw new CorruptRecords('the LZ4 frame has an unknown version');
   if ((flags & 0x01) !== 0) throw new CorruptRecords('LZ4 frames with a dictionary are not supported');
   const hashAt = at + 2 + ((flags & 0x08) === 0 ? 0 : 8);
-  if (((xxhash32(bytes, at, within(bytes, hashAt)) >>> 8) & 0xff) !== byteAt(bytes, hashAt)) {
+  if (((xxhash32(bytes, at, checkedPosition(bytes, hashAt)) >>> 8) & 0xff) !== byteAt(bytes, hashAt)) {
     throw new CorruptRecords('an LZ4 frame header does not match its checksum');
   }
   return {
@@ -150,15 +150,15 @@ function add(output: Output, part: Buffer): void {
   output.parts.push(part);
 }
 
-function within(bytes: Buffer, at: number): number {
+function checkedPosition(bytes: Buffer, at: number): number {
   if (at > bytes.length) throw new CorruptRecords('an LZ4 frame is incomplete');
   return at;
 }
 
 function uint32(bytes: Buffer, at: number): number {
-  return bytes.readUInt32LE(within(bytes, at + 4) - 4);
+  return bytes.readUInt32LE(checkedPosition(bytes, at + 4) - 4);
 }
 
 function byteAt(bytes: Buffer, at: number): number {
-  return bytes[within(bytes, at + 1) - 1]!;
+  return bytes[checkedPosition(bytes, at + 1) - 1]!;
 }

@@ -19,11 +19,11 @@ export interface ZstdFrame {
 
 /** Reads the frame at `from`. Throws CorruptRecords if it is not a complete frame. */
 export function readZstdFrame(bytes: Buffer, from: number): ZstdFrame {
-  need(bytes, from, 5);
+  requireBytes(bytes, from, 5);
   const magic = bytes.readUInt32LE(from);
   if ((magic & 0xffff_fff0) === SKIPPABLE_MAGIC) {
-    const contentAt = need(bytes, from, 8);
-    return { end: need(bytes, contentAt, bytes.readUInt32LE(from + 4)), maxBytes: 0 };
+    const contentAt = requireBytes(bytes, from, 8);
+    return { end: requireBytes(bytes, contentAt, bytes.readUInt32LE(from + 4)), maxBytes: 0 };
   }
   if (magic !== MAGIC) throw new CorruptRecords('the data is not a zstd frame');
   const descriptor = bytes[from + 4]!;
@@ -32,23 +32,23 @@ export function readZstdFrame(bytes: Buffer, from: number): ZstdFrame {
   const sizeBytes = sizeCode === 0 ? (singleSegment ? 1 : 0) : 2 ** sizeCode;
   const windowBytes = singleSegment ? 0 : 1;
   const sizeAt = from + 5 + windowBytes + DICTIONARY_ID_BYTES[(descriptor & 3) as 0 | 1 | 2 | 3];
-  const blocksAt = need(bytes, sizeAt + sizeBytes, 0);
+  const blocksAt = requireBytes(bytes, sizeAt + sizeBytes, 0);
   const window = singleSegment ? readContentSize(bytes, sizeAt, sizeBytes) : windowBytesOf(bytes[from + 5]!);
   const blocks = readBlocks(bytes, blocksAt, Math.min(window, MAX_BLOCK_BYTES));
-  return { end: need(bytes, blocks.end, (descriptor & 0x04) === 0 ? 0 : 4), maxBytes: blocks.maxBytes };
+  return { end: requireBytes(bytes, blocks.end, (descriptor & 0x04) === 0 ? 0 : 4), maxBytes: blocks.maxBytes };
 }
 
 function readBlocks(bytes: Buffer, from: number, maxBlockBytes: number): ZstdFrame {
   let at = from;
   let maxBytes = 0;
   for (;;) {
-    need(bytes, at, 3);
+    requireBytes(bytes, at, 3);
     const header = bytes.readUIntLE(at, 3);
     const size = header >>> 3;
     const kind = (header >>> 1) & 3;
     if (kind > COMPRESSED_BLOCK || size > MAX_BLOCK_BYTES) throw new CorruptRecords('a zstd block is corrupt');
     maxBytes += kind === COMPRESSED_BLOCK ? maxBlockBytes : size;
-    at = need(bytes, at + 3, kind === RLE_BLOCK ? 1 : size);
+    at = requireBytes(bytes, at + 3, kind === RLE_BLOCK ? 1 : size);
     if ((header & 1) !== 0) return { end: at, maxBytes };
   }
 }
@@ -67,7 +67,7 @@ function readContentSize(bytes: Buffer, at: number, length: number): number {
 }
 
 /** Checks that `length` bytes are available at `at`, and returns their end. */
-function need(bytes: Buffer, at: number, length: number): number {
+function requireBytes(bytes: Buffer, at: number, length: number): number {
   if (at + length > bytes.length) throw new CorruptRecords('a zstd frame is incomplete');
   return at + length;
 }

@@ -24,12 +24,12 @@ interface ZstdEngine {
 }
 
 export function compressZstd(bytes: Buffer, level: number = DEFAULT_LEVEL): Buffer {
-  return theEngine().compress(bytes, level);
+  return getEngine().compress(bytes, level);
 }
 
 /** Decompresses one or several frames. Throws CorruptRecords if the result exceeds `maxBytes`. */
 export function decompressZstd(bytes: Buffer, maxBytes: number): Buffer {
-  return decompressZstdWith(theEngine(), bytes, maxBytes);
+  return decompressZstdWith(getEngine(), bytes, maxBytes);
 }
 
 function decompressZstdWith(using: ZstdEngine, bytes: Buffer, maxBytes: number): Buffer {
@@ -102,7 +102,7 @@ function nativeEngine(): ZstdEngine {
 let engine: ZstdEngine | undefined;
 
 /** Prefers Node's own zstd, which needs no native package. */
-function theEngine(): ZstdEngine {
+function getEngine(): ZstdEngine {
   engine ??= 'zstdDecompressSync' in zlib ? nodeEngine(zlib as unknown as NodeZstd) : nativeEngine();
   return engine;
 }
