@@ -18,7 +18,7 @@ export class CommitWaits {
   }
 
   add(wait: CommitWait): void {
-    // A new wait nearly always has the highest offset. Only a repeated batch waits for an earlier one.
+    // A new wait nearly always has the highest offset. Only a duplicate batch waits for an earlier one.
     let at = this.#waits.length;
     while (at > 0 && this.#waits[at - 1]!.requiredOffset > wait.requiredOffset) at--;
     if (at === this.#waits.length) this.#waits.push(wait);

@@ -58,7 +58,7 @@ function at(found: Partition | ErrorCode, offset = 0, maxBytes = 1_000_000): Tes
 
 const findPartition = (fetch: PartitionFetch): Partition | ErrorCode => (fetch as TestFetch).found;
 
-/** A fetch that ends in a test has not waited this long. */
+/** Longer than any test, so a fetch that returns did not time out. */
 const FOREVER_MS = 3_600_000;
 
 async function fetch(fetches: readonly TestFetch[], params: Partial<FetchParams> = {}) {
@@ -171,7 +171,7 @@ describe('a partition', () => {
     append(one, 1, 1);
   });
 
-  it('reports that a repeated batch was written, although too few replicas are in sync', () => {
+  it('returns NOT_ENOUGH_REPLICAS_AFTER_APPEND for a duplicate batch if too few replicas are in sync', () => {
     const one = partition();
     one.setMinInSyncReplicas(2);
     const records = [{ key: null, value: Buffer.from('v'), timestamp: Date.now() }];

@@ -16,7 +16,7 @@ export interface Cancellation {
 /** Ends the wait of a fetch, which then responds with the available records. */
 export interface EarlyCompletion {
   readonly isRequested: boolean;
-  /** Calls `callback` on the request, until the returned function is called. */
+  /** Calls `callback` when early completion is requested, until the returned function is called. */
   onRequest(callback: () => void): () => void;
 }
 
@@ -91,13 +91,13 @@ function readAll(
         ? failedRead(partition)
         : partition.read(fetch, params, { maxBytes, minOneBatch: bytes === 0, isRetry });
     bytes += result.region?.length ?? 0;
-    isUrgent ||= mustKnowNow(result);
+    isUrgent ||= needsImmediateResponse(result);
     results.push(result);
   }
   return { results, bytes, isUrgent };
 }
 
-function mustKnowNow({ errorCode, divergingEpoch, preferredReadReplica }: ReadResult): boolean {
+function needsImmediateResponse({ errorCode, divergingEpoch, preferredReadReplica }: ReadResult): boolean {
   return errorCode !== ErrorCode.NONE || divergingEpoch !== undefined || preferredReadReplica >= 0;
 }
 
@@ -121,7 +121,8 @@ function untilReadable(
     const onReadable = (bytes: number): void => {
       const wasWaiting = missingBytes > 0;
       missingBytes -= bytes;
-      // Respond at the end of the turn, to include appends from other connections that have already arrived.
+      // Respond at the end of this turn of the event loop, to include appends from other connections that have already
+      // arrived.
       if (wasWaiting && missingBytes <= 0) clock.afterTurn(finish);
     };
     for (const partition of partitions) {

@@ -8,7 +8,7 @@ export interface FollowerPosition {
   readonly logStartOffset: Offset;
 }
 
-/** A follower on a slower link than this may be taken for silent. */
+/** The slowest link that `isSilent` allows for. A slower follower may look as if it had stopped fetching. */
 const MIN_BYTES_PER_MS = 1000;
 const UNKNOWN: Offset = -1;
 const NEVER = Number.NEGATIVE_INFINITY;
@@ -21,7 +21,7 @@ export class FollowerProgress {
   brokerEpoch: number | undefined;
   #lastCaughtUpMs = NEVER;
   #lastFetchMs = NEVER;
-  /** The time of the last fetch that made progress. Starts with the leader epoch. */
+  /** The time of the last fetch that made progress. At first, the start of the leader epoch. */
   #lastProgressMs = NEVER;
   /** Bytes in the last response. The follower needs time to receive them. */
   #sentBytes = 0;
@@ -76,7 +76,7 @@ export class FollowerProgress {
     this.#sentBytes = bytes;
   }
 
-  /** A healthy follower always has a fetch in flight. */
+  /** Whether no fetch has made progress for too long. A healthy follower always has a fetch in flight. */
   isSilent(nowMs: number, silenceMaxMs: number): boolean {
     return nowMs - this.#lastProgressMs > silenceMaxMs + this.#sentBytes / MIN_BYTES_PER_MS;
   }

@@ -127,7 +127,7 @@ describe('proposed in-sync replicas', () => {
     assert.equal(outcomes.length, 0);
   });
 
-  it('are repeated after temporary errors, and settled by final ones', async () => {
+  it('are repeated after retriable errors, and fail after other errors', async () => {
     const { clock, controller, outcomes, submit, turn } = setUp();
     submit(0);
     await turn();

@@ -6,7 +6,9 @@ import type { Uuid } from '../base/uuid.ts';
 import type { AlterPartitionRequest, AlterPartitionResponse } from '../protocol/apis/alter-partition.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../protocol/error-codes.ts';
 
-/** Sends an AlterPartition request to the controller. After a rejection, the controller may still have executed it. */
+/**
+ * Sends an AlterPartition request to the controller. If the promise rejects, the controller may still have executed it.
+ */
 export type AlterPartition = (request: AlterPartitionRequest) => Promise<AlterPartitionResponse>;
 
 /** The new state of the partition, or the error of the controller. */

@@ -234,7 +234,7 @@ describe('a follower leaves the ISR', () => {
     );
   });
 
-  it('sooner if it misses records and is silent, unless the leader was stalled', () => {
+  it('sooner if it is behind and has stopped fetching, unless the leader was stalled', () => {
     silenceMaxMs = 100;
     const leadership = lead();
     const log = { endOffset: 5, highWatermark: 0 };

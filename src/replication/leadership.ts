@@ -29,7 +29,7 @@ export interface LeaderEnvironment {
   readonly proposals: IsrProposals;
   /** replica.lag.time.max.ms */
   readonly lagTimeMaxMs: () => number;
-  /** How long an in-sync follower that misses records may go without a fetch; infinity for no limit. */
+  /** How long an in-sync follower that is behind the leader may go without a fetch; infinity for no limit. */
   readonly silenceMaxMs: () => number;
   /** Called when the controller has committed a change that this leader proposed. */
   readonly onIsrChange?: (kind: PendingChange['kind']) => void;
@@ -136,7 +136,7 @@ export class Leadership {
     return true;
   }
 
-  /** Returns the end of the records that every replica has which is, or may be, in sync. */
+  /** Returns the lowest log end offset of the replicas that are in the ISR or may be joining it. */
   committedEndOffset(leaderEndOffset: Offset): Offset {
     const followers = this.#followers;
     if (followers.length === 0) return leaderEndOffset;
@@ -163,7 +163,7 @@ export class Leadership {
     return !follower.isSilent(nowMs, silenceMaxMs()) && this.#isEligible(follower);
   }
 
-  /** A broker that has restarted is not eligible because of fetches from before the restart (KIP-903). */
+  /** Fetches from before a restart of the broker do not make it eligible for the ISR (KIP-903). */
   #isEligible({ brokerId, brokerEpoch }: FollowerProgress): boolean {
     const { brokers } = this.#environment;
     if (brokerEpoch === undefined || !brokers.isActive(brokerId)) return false;

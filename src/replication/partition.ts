@@ -258,7 +258,10 @@ export class Partition {
     this.#deletionWaits?.remove(wait);
   }
 
-  /** The high watermark never decreases, and stays while fewer than min.insync.replicas are in sync (KIP-966). */
+  /**
+   * The high watermark never decreases, and does not advance while fewer than min.insync.replicas are in sync
+   * (KIP-966).
+   */
   #advanceHighWatermark(): void {
     const leadership = this.#leadership;
     if (leadership === undefined) return;

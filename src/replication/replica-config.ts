@@ -44,7 +44,7 @@ function logConfigOf(config: TopicConfig): LogConfig {
   };
 }
 
-/** The default limits nothing. With infinity, the broker does not need to decompress batches to check it. */
+/** Returns Infinity for the default, which means no limit, so that the broker need not decompress batches. */
 function maxRecordBytesOf(config: TopicConfig): number {
   const limit = config.get('max.decompressed.message.bytes');
   return limit < MAX_RECORD_BYTES ? limit : Infinity;

@@ -263,8 +263,8 @@ export class Replicas {
   }
 
   /**
-   * Returns true if the log of a possible leader was removed. A leader with an empty log would make the other replicas delete their
-   * records. Therefore the log is not created again.
+   * Returns true if the log had records but is missing, and this broker leads the partition or may be elected. A leader
+   * with an empty log would make the other replicas delete their records. Therefore the log is not created again.
    */
   #isLost({ id, state }: PendingPartition): boolean {
     const name = partitionName(id.topic, id.partition);

@@ -63,7 +63,7 @@ export class FollowedPartition {
     return !this.isStopped && !this.isResetting && nowMs >= this.retryAtMs && !this.isThrottled;
   }
 
-  /** Only followers that lag are throttled. The others would leave the in-sync replicas. */
+  /** Only followers that lag are throttled. Throttling one that has caught up would make it drop out of the ISR. */
   get isThrottled(): boolean {
     return !this.isCaughtUp && this.partition.throttle.follower?.isExceeded() === true;
   }

@@ -71,7 +71,7 @@ export class ReplicaFetcher {
   #channel: Channel | undefined;
   /** The oldest request comes first. */
   #inFlight: RequestInFlight[] = [];
-  /** The leader may delay responses: a session is open, so that partitions can be added meanwhile. */
+  /** Whether requests may wait at the leader. False until the first response, which opens the fetch session. */
   #mayWait = false;
   #isFlushing = false;
   #isUpdateScheduled = false;
@@ -373,7 +373,10 @@ export class ReplicaFetcher {
     this.#logger[level]('Fetching a partition failed and is retried', fields);
   }
 
-  /** Without this, the partition would wait until the leader responds to a request for the others. */
+  /**
+   * Schedules the retry of a failed partition. Otherwise it would wait until the leader responds to a request for the
+   * others.
+   */
   #updateAt(atMs: number): void {
     if (this.#isStopped || (this.#retry !== undefined && this.#retry.atMs <= atMs)) return;
     this.#retry?.timer.cancel();
