@@ -5,9 +5,9 @@ import { CLUSTER_NAME, ResourceType } from './acl-types.ts';
 import { CLUSTER_OPERATIONS, Operation, operationBits } from './operations.ts';
 
 export interface Access {
-  /** For a right that the request needs. A denial is reported, so that the log explains the client's error. */
+  /** Checks a permission that the request needs. A denial is reported, so that the log explains the client's error. */
   allows(operation: Operation, resourceType: ResourceType, resourceName: string): boolean;
-  /** For a right that only decides what a response lists, or that another right can replace. */
+  /** Like `allows`, but reports no denial. Use it to filter a response, or if another permission is enough too. */
   has(operation: Operation, resourceType: ResourceType, resourceName: string): boolean;
   /** Whether the operation is allowed on at least one resource of the type. */
   allowsSome(operation: Operation, resourceType: ResourceType): boolean;
@@ -16,7 +16,7 @@ export interface Access {
 /** Without access control, and for the broker's own requests. */
 export const FULL_ACCESS: Access = { allows: () => true, has: () => true, allowsSome: () => true };
 
-/** The allowed ones of these operations, as a bit set for a response. */
+/** Returns those of `operations` that the client may perform, as a bit set for a response. */
 export function allowedBits(
   access: Access,
   operations: readonly Operation[],
@@ -32,7 +32,7 @@ export function clusterBits(access: Access): number {
   return allowedBits(access, CLUSTER_OPERATIONS, ResourceType.cluster, CLUSTER_NAME);
 }
 
-/** A right that a client needed and does not have. */
+/** A permission that a client needed and does not have. */
 export interface Denial {
   readonly operation: Operation;
   readonly resourceType: ResourceType;

@@ -103,7 +103,7 @@ test('super users may do everything, and others nothing on a resource without AC
   assert.equal(authorizer(other, { allowsWithoutAcl: true }).allows(Operation.write, 't'), false, 'it has an ACL');
 });
 
-test('allowsSome finds a single resource, unless all of it is denied', () => {
+test('allowsSome is true if at least one resource is allowed and not denied', () => {
   const some = (...acls: ReturnType<typeof acl>[]) =>
     authorizer(acls).made.allowsSome(
       { principal: parsePrincipal('User:alice')!, host: 'h' },

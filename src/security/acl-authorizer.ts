@@ -13,7 +13,7 @@ type Acl = Readonly<AccessControlEntryRecord>;
 export interface AclAuthorizerOptions {
   /** As in ACLs, for example `User:admin`. */
   readonly superUsers: ReadonlySet<string>;
-  /** Whether everybody may use resources without any ACL. */
+  /** Whether everybody may use a resource that has no ACLs (`allow.everyone.if.no.acl.found`). */
   readonly allowsWithoutAcl: boolean;
 }
 
@@ -73,7 +73,7 @@ export class AclAuthorizer {
     for (const acls of this.#aclsFor(resourceType, resourceName)) {
       hasAcls = true;
       for (const acl of acls) {
-        if (!concerns(acl, requester) || !covers(acl, operation)) continue;
+        if (!matchesRequester(acl, requester) || !covers(acl, operation)) continue;
         if (acl.permissionType === Permission.deny) return { isAllowed: false, reason: acl };
         allowing ??= acl;
       }
@@ -86,7 +86,7 @@ export class AclAuthorizer {
   /** Whether the operation is allowed on at least one resource of the type, which need not exist. */
   allowsSome(requester: Requester, operation: Operation, resourceType: ResourceType): boolean {
     if (this.#isSuperUser(requester)) return true;
-    // No ACL has this name, so only those of the wildcard and the default decide.
+    // No ACL has this name, so only wildcard ACLs and `allowsWithoutAcl` decide.
     if (this.decide(requester, operation, resourceType, '\0').isAllowed) return true;
     const prefix = keyOf(resourceType, '');
     for (const index of [this.#literal, this.#prefixed]) {
@@ -119,7 +119,7 @@ function keyOf(resourceType: number, name: string): string {
   return `${resourceType} ${name}`;
 }
 
-function concerns(acl: Acl, { principal, host }: Requester): boolean {
+function matchesRequester(acl: Acl, { principal, host }: Requester): boolean {
   const isUser = acl.principal === ANY_USER || acl.principal === formatPrincipal(principal);
   return isUser && (acl.host === WILDCARD || acl.host === host || isInSubnet(host, acl.host));
 }

@@ -8,7 +8,7 @@ export interface AssertionOptions {
   readonly passphrase?: string | undefined;
   /** `iss`, `sub` and `aud`. Undefined ones are left out. */
   readonly claims: Readonly<Record<string, string | undefined>>;
-  /** From the past to the future, relative to now. */
+  /** How long before now (`nbf`) and after now (`exp`) the assertion is valid. */
   readonly validSeconds: { readonly before: number; readonly after: number };
   readonly hasId: boolean;
   /** Further headers and claims. */

@@ -8,7 +8,7 @@ export interface JsonWebToken {
   readonly isSigned: boolean;
 }
 
-/** Returns undefined if the text is no JSON web token. */
+/** Returns undefined if the text is not a JSON web token. */
 export function parseToken(text: string): JsonWebToken | undefined {
   const parts = text.split('.');
   const [header, claims] = parts.slice(0, 2).map(parsePart);

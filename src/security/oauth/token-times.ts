@@ -1,6 +1,6 @@
 /**
- * Says that a token is refused because of its times. Either clock may be wrong, so the text has both, and clients get it too:
- * they can compare the clock of the broker with their own.
+ * The error message for a token that has expired or is not valid yet. The issuer's clock or the broker's may be wrong,
+ * so the message has both times, and clients get it too: they can compare the clock of the broker with their own.
  */
 import type { Timestamp } from '../../base/units.ts';
 
@@ -9,13 +9,13 @@ export function outsideValidity(claim: 'exp' | 'nbf' | 'iat', seconds: number, b
   return `the token ${problem} ${show(seconds * 1000)}, and the clock of the broker shows ${show(brokerMs)}`;
 }
 
-/** A token can contain any number. */
+/** Formats a time. A token can contain a number that is not a valid date. */
 function show(ms: number): string {
   const date = new Date(ms);
   return Number.isNaN(date.getTime()) ? String(ms) : date.toISOString();
 }
 
-/** The clock of the broker in such a text. */
+/** Parses the broker's time from a message of `outsideValidity`. */
 export function brokerClockIn(text: string): Timestamp | undefined {
   const shown = /the clock of the broker shows (\S+Z)/.exec(text)?.[1];
   return shown === undefined ? undefined : Date.parse(shown);

@@ -18,7 +18,7 @@ const RULES: TokenRules = {
 };
 const CLAIMS = { sub: 'alice', aud: 'kafka', iss: 'https://idp', iat: NOW - 10, exp: NOW + 100 };
 
-/** The message of the client, and the answer to it. */
+/** Sends the first message of a client with this token, and returns the answer of the server. */
 async function logIn(verify: TokenVerifier, value: string): Promise<ServerStep> {
   const message = await new OAuthBearerClient({ value, extensions: { logicalCluster: 'c' } }).next(Buffer.alloc(0));
   return new OAuthBearerServer(verify).next(message!);
@@ -81,7 +81,7 @@ describe('signed tokens', () => {
     }
   });
 
-  it('are refused with both clocks if they have expired or are not valid yet, also for the client', async () => {
+  it('are refused if expired or not valid yet, and the client gets the times of token and broker', async () => {
     const verify = signedTokenVerifier(RULES, { clock, source: source() });
     for (const [claims, reason] of [
       [{ exp: NOW - 31 }, 'the token has expired: it was valid until 2023-11-14T22:12:49.000Z'],

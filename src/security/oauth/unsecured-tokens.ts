@@ -12,8 +12,8 @@ type Dependencies = { readonly clock: Pick<Clock, 'wallMs'> };
 
 /** Takes the options `unsecuredValidator...` of Kafka's OAuthBearerLoginModule. */
 export function unsecuredTokenVerifier(options: JaasOptions, { clock }: Dependencies): TokenVerifier {
-  const option = (name: string, standard: string): string =>
-    options.get(`unsecuredValidator${name}`)?.trim() || standard;
+  const option = (name: string, fallback: string): string =>
+    options.get(`unsecuredValidator${name}`)?.trim() || fallback;
   const userClaim = option('PrincipalClaimName', 'sub');
   const scopeClaim = option('ScopeClaimName', 'scope');
   const skewMs = Number(option('AllowableClockSkewMs', '0'));

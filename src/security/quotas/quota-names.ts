@@ -15,7 +15,7 @@ export const QuotaName = {
   connections: 'connection_creation_rate',
 } as const;
 
-/** A whole number up to `max`, or any number if it is missing. */
+/** The valid values of a quota: integers up to `max`, or any number if there is no `max`. */
 export interface QuotaRange {
   readonly max?: number;
 }

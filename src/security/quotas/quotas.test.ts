@@ -53,14 +53,14 @@ describe('the quota of a client', () => {
     assert.notEqual(key(ofPairs, 'ab', 'c'), key(ofPairs, 'a', 'bc'));
   });
 
-  it('does not follow from a client id if the client has none', () => {
+  it('is never a client-id quota if the client has no client id', () => {
     assert.equal(find(mostSpecificFirst, 'alice', '')?.perSecond, 3);
     assert.equal(find(mostSpecificFirst.slice(6), 'alice', ''), undefined);
   });
 });
 
 describe('a rate over several windows', () => {
-  it('has the throttle time of Kafka for the same use', () => {
+  it('gives the same throttle time as Kafka', () => {
     const rate = new WindowedRate(WINDOWS);
     for (let second = 0; second < 10; second++) {
       rate.add(400, second * 1000);

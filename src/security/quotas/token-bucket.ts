@@ -1,4 +1,4 @@
-/** Kafka's `TokenBucket` for changes of the cluster. It is full at first, and the last change may take more tokens than it has. */
+/** Kafka's `TokenBucket` for the controller mutation quota. It starts full, and a mutation may take it below zero. */
 import { MAX_THROTTLE_MS, type QuotaWindows } from './quota-windows.ts';
 
 export class TokenBucket {
@@ -15,7 +15,7 @@ export class TokenBucket {
     this.#tokens -= tokens;
   }
 
-  /** How long it takes until no token is missing. 0 if none is. */
+  /** The time until the bucket has refilled to zero tokens; 0 if it is not below zero. */
   throttleMs(limitPerSecond: number, nowMs: number): number {
     this.#refill(limitPerSecond, nowMs);
     if (this.#tokens >= 0) return 0;

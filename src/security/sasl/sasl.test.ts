@@ -135,7 +135,7 @@ describe('sasl.jaas.config', () => {
     );
   });
 
-  it('gets an error without its secrets if it is invalid', () => {
+  it('is rejected if invalid, with an error that contains no secrets', () => {
     for (const text of [
       '',
       ';',

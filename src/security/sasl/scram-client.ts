@@ -13,7 +13,7 @@ export interface ScramClientOptions {
   readonly isToken?: boolean;
 }
 
-/** A broker that asks for more could keep the client busy. */
+/** A broker that asks for more iterations could keep the client busy. */
 const MAX_ACCEPTED_ITERATIONS = 1_000_000;
 
 export class ScramClient implements ClientExchange {

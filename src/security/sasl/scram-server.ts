@@ -23,14 +23,14 @@ export interface ScramServerOptions {
     name: string,
     options: { readonly isToken: boolean },
   ) => Promise<ScramCredential | undefined>;
-  /** Determines the salts of unknown users, which look like those of others. */
+  /** Key for deriving fake salts for unknown users, so that a response does not show whether a user exists. */
   readonly secret: Buffer;
 }
 
 /** Without channel binding, which Kafka does not support. The second part is an authorization id. */
 const HEADER = /^n,(?:a=([^,]*))?,/;
 
-interface Started {
+interface ExchangeState {
   readonly header: string;
   readonly name: string;
   readonly nonce: string;
@@ -42,7 +42,7 @@ interface Started {
 export class ScramServer implements ServerExchange {
   readonly #options: ScramServerOptions;
   readonly #random: Random;
-  #started: Started | undefined;
+  #started: ExchangeState | undefined;
 
   constructor(options: ScramServerOptions, { random }: { readonly random: Random }) {
     this.#options = options;
@@ -75,7 +75,7 @@ export class ScramServer implements ServerExchange {
     return { response: Buffer.from(response) };
   }
 
-  async #finish(message: string, { header, name, nonce, messages, credential }: Started): Promise<ServerStep> {
+  async #finish(message: string, { header, name, nonce, messages, credential }: ExchangeState): Promise<ServerStep> {
     const { mechanism } = this.#options;
     const attributes = parseAttributes(message);
     const proof = Buffer.from(attribute(attributes, 'p'), 'base64');

@@ -6,7 +6,7 @@ type Rule =
 
 const RULE = /\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))\s*(?:,|$)/y;
 
-/** Returns the invalid part as text. */
+/** Returns the rules, or the invalid part of `text` if it cannot be parsed. */
 export function parseMappingRules(text: string): readonly Rule[] | string {
   const rules: Rule[] = [];
   let at = 0;

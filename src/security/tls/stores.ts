@@ -1,6 +1,6 @@
 /**
- * Key stores and trust stores in PEM and PKCS12. The content decides about the format, because Java also accepts any
- * `ssl.keystore.type`. JKS is refused with the command that converts it.
+ * Key stores and trust stores in PEM and PKCS12. The format is detected from the content, because Java also accepts any
+ * `ssl.keystore.type`. JKS is refused, and the error gives the command that converts it.
  */
 import type Forge from 'node-forge';
 import { SluiceError } from '../../base/errors.ts';
@@ -12,7 +12,7 @@ export interface StoreFile {
   readonly password: string | undefined;
 }
 
-/** As `node:tls` takes them. */
+/** A private key and its certificate, as options of `node:tls`. */
 export type KeyMaterial =
   | { readonly key: string; readonly cert: string; readonly passphrase: string | undefined }
   | { readonly pfx: Buffer; readonly passphrase: string | undefined };

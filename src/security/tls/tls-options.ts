@@ -68,7 +68,7 @@ function elements(list: string): string[] {
     .filter((each) => each !== '');
 }
 
-/** Java's name of a cipher suite, as OpenSSL writes it. Those of TLS 1.3 have the same name. */
+/** Converts Java's name of a cipher suite to OpenSSL's. TLS 1.3 suites have the same name in both. */
 function opensslName(suite: string): string {
   const match = /^TLS_(ECDHE|DHE)_(RSA|ECDSA)_WITH_(AES)_(128|256)_(GCM|CBC)_(SHA\d*)$/.exec(suite);
   if (match !== null) {
@@ -96,7 +96,7 @@ export function keyMaterial(settings: TlsSettings): KeyMaterial | undefined {
   return readKeyStore(read(path, password, settings), keyPassword ?? password);
 }
 
-/** Undefined for the certificate authorities of Node. */
+/** Undefined if no trust store is configured. Node then uses its default certificate authorities. */
 function trustedCertificates(settings: TlsSettings): string[] | undefined {
   const text = settings.get('ssl.truststore.certificates');
   if (text !== undefined && text !== '') return splitCertificates(withLineEnds(text));

@@ -91,11 +91,11 @@ describe('key and trust stores', { skip: !hasOpenssl && 'openssl is not installe
   });
 });
 
-test('distinguished names are those of Java', () => {
+test('distinguished names are formatted as in Java', () => {
   assert.equal(distinguishedName('C=DE\nO=a\\, b\nCN=alice'), 'CN=alice,O=a\\, b,C=DE');
 });
 
-test('mapping rules are those of Kafka', () => {
+test('mapping rules work as in Kafka', () => {
   const map = (text: string, name: string) => {
     const rules = parseMappingRules(text);
     assert.ok(typeof rules !== 'string', String(rules));
