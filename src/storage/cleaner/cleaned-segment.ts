@@ -1,6 +1,6 @@
 /**
  * The segment that replaces a group of neighbouring segments. Its files are written as `.cleaned`, made durable,
- * renamed to `.swap`, and then take the place of the old ones synchronously. Whenever the process or the power ends,
+ * renamed to `.swap`, and then take the place of the old ones synchronously. After a crash or power loss at any point,
  * the next start finds either all old segments or the new one (interrupted-swap.ts).
  */
 import type { Offset, Timestamp } from '../../base/units.ts';
@@ -35,7 +35,7 @@ export class CleanedSegment {
     this.#log = log;
     this.#replaced = replaced;
     const { baseOffset } = replaced[0]!;
-    // An earlier attempt may have left some.
+    // An earlier attempt may have left `.cleaned` files.
     for (const path of this.#unfinishedPaths(baseOffset)) log.fileSystem.remove(path);
     for (const kind of [LOG_SUFFIX, OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX]) {
       log.fileSystem.open(this.#path(kind, CLEANED_SUFFIX, baseOffset)).close();
@@ -102,7 +102,7 @@ export class CleanedSegment {
     }
   }
 
-  /** When this resolves, a start uses the new segment instead of the old ones. */
+  /** Once this resolves, recovery after a crash uses the new segment instead of the old ones. */
   async commit(): Promise<void> {
     for (const kind of SEGMENT_SUFFIXES) this.#rename(kind, CLEANED_SUFFIX, SWAP_SUFFIX);
     await this.#log.fileSystem.syncDirectoryAsync(this.#log.partitionDirectory.path);
@@ -142,8 +142,9 @@ export class CleanedSegment {
   async discard(): Promise<void> {
     const { baseOffset } = this.#segment;
     if (!this.#segment.file.isRetired) this.#segment.retire();
-    // Revert `commit` synchronously: if the log is truncated and appended to next, a start must not use the new
-    // segment. The log file last, because a start takes an index without a log file for the rest of a completed swap.
+    // Revert `commit` synchronously: if the log is truncated and appended to next, recovery must not use the new
+    // segment. Rename the log file last, because recovery treats a `.swap` index without its log file as left over from
+    // a completed swap.
     for (const kind of SEGMENT_SUFFIXES.toReversed()) this.#rename(kind, SWAP_SUFFIX, CLEANED_SUFFIX);
     for (const path of this.#unfinishedPaths(baseOffset)) await this.#log.fileSystem.removeAsync(path);
   }

@@ -128,7 +128,10 @@ export class CleaningPass {
     for (const producer of producers) this.#producers.set(producer.producerId, producer);
   }
 
-  /** Appends what stays of the batches from `at` to `end` to `out`. Returns where it stopped at the deadline. */
+  /**
+   * Appends what stays of the batches from `at` to `end` to `out`. Returns the position where it stopped, which is
+   * before `end` if the deadline passed.
+   */
   filter(bytes: Buffer, at: number, end: number, out: BatchOutput, isDue: Deadline): number {
     let next = at;
     for (let batches = 1; next < end; batches++) {

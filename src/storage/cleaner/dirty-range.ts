@@ -17,7 +17,10 @@ export interface DirtyRange {
   readonly overdue: boolean;
 }
 
-/** What should be compacted at `nowMs`; undefined if nothing should. Rejects with an error that is not of the disk. */
+/**
+ * What should be compacted at `nowMs`; undefined if nothing should. `LogHealth` handles I/O errors; any other error
+ * rejects the promise.
+ */
 export async function findDirtyRange(log: LogState, nowMs: Timestamp): Promise<DirtyRange | undefined> {
   const { health } = log;
   if (!health.isUsable || log.compaction.isRunning) return undefined;

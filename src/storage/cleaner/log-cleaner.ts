@@ -53,7 +53,7 @@ export interface CleanerCounters {
   readonly recordsRead: number;
   readonly recordsKept: number;
   readonly recordsWithoutKey: number;
-  /** Duration of all complete compactions, including rests. */
+  /** Duration of all complete compactions, including pauses. */
   readonly busyMs: number;
   /** Duration of the last one. */
   readonly lastPassMs: number;

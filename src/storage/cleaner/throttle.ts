@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 
-/** How much unused time a later burst may use. */
+/** After an idle period, a burst may use the unused quota of at most this much time. */
 const BURST_MS = 100;
 
 /** Limits an average rate of bytes per second. */

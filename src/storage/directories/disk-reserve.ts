@@ -1,8 +1,8 @@
 /**
  * Keeps a reserve of disk space in a log directory: a file that is removed when the disk is full. From then on the logs
- * refuse records, and the space is left for what frees more: the metadata log accepts deletions of topics, checkpoints
- * are written, and a broker can start. When the disk has enough space again, the file is created again and the logs
- * accept records.
+ * refuse records, and the released space is kept for the operations that free more space: the metadata log accepts
+ * deletions of topics, checkpoints are written, and a broker can start. When the disk has enough space again, the file
+ * is created again and the logs accept records.
  */
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, systemErrorCode } from '../../base/errors.ts';
@@ -12,7 +12,10 @@ import type { Logger } from '../../base/logger.ts';
 export const RESERVE_FILE = '.sluice-reserve';
 /** Enough for a start, which writes several files of one block each, and for deletions, which need some hundred bytes. */
 const RESERVE_BYTES = 2 ** 20;
-/** Must be free in addition to the reserve before records are accepted again. Otherwise the next ones would fail. */
+/**
+ * Must be free in addition to the reserve before records are accepted again. Otherwise the next appends would fill the
+ * disk again.
+ */
 const MARGIN_BYTES = 2 ** 20;
 const CHUNK_BYTES = 64 * 1024;
 /** How often a refused append tries to create the reserve if the system reports no free space. */

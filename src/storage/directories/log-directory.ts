@@ -155,7 +155,10 @@ export class LogDirectory {
     };
   }
 
-  /** Without a checkpoint the start only takes longer, because it reads the logs from their start. */
+  /**
+   * Treats a corrupt checkpoint as empty. Without recovery points, startup only takes longer, because recovery reads
+   * the logs from their start.
+   */
   #readOffsets(file: string): ReadonlyMap<string, Offset> {
     try {
       const entries = readOffsets(`${this.path}/${file}`, this.#fileSystem);

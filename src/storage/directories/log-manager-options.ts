@@ -47,7 +47,7 @@ export interface LogManagerOptions extends TaskTimes {
   readonly onMoved?: (log: Log) => void;
   /** Limit for moves between directories. Called often, so that a change applies soon. */
   readonly moveBytesPerSecond?: () => number | undefined;
-  /** From this number of logs on, a directory syncs its volume instead of each log, at start and shutdown. */
+  /** With at least this many logs, a directory syncs its volume instead of each log, at start and shutdown. */
   readonly minLogsInBulk?: number;
   /** See `RecoveryOptions`; default 64 KiB. */
   readonly minSnapshotBytes?: number;

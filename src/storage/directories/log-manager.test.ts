@@ -246,7 +246,7 @@ test('the log of a recreated topic never holds records of the old one', async ()
   });
 });
 
-test('logs that belong to no topic of the cluster are renamed when the metadata is certain', async () => {
+test('logs that belong to no topic of the cluster are renamed by setAsideStrays, not by open', async () => {
   await withDirectories(1, async ([path]) => {
     const first = await opened([path!]);
     first.getOrCreate(T0, TOPIC_ID, defaultLogConfig);

@@ -149,7 +149,7 @@ export class LogManager {
   claim(): void {
     try {
       this.#claimDirectories();
-      this.#settleIdentity();
+      this.#checkAndCompleteIdentity();
     } catch (error) {
       this.#abandon();
       throw error;
@@ -201,7 +201,7 @@ export class LogManager {
     for (const { partition, destination } of movesToRestart) this.move(partition, destination.path);
   }
 
-  /** Makes a running `load` reject with START_CANCELLED when the logs that it is loading are loaded. */
+  /** Makes a running `load` reject with START_CANCELLED once it has finished the logs that are in progress. */
   cancelLoad(): void {
     this.#isLoadCancelled = true;
   }
@@ -251,7 +251,7 @@ export class LogManager {
     throw noLogDirectory(this.#directories);
   }
 
-  #settleIdentity(): void {
+  #checkAndCompleteIdentity(): void {
     const online = this.#directories.filter((directory) => directory.online);
     const ids = new Set<string>();
     for (const { path, properties } of online) {
@@ -367,7 +367,7 @@ export class LogManager {
   #register(directory: LogDirectory, log: Log): void {
     const name = partitionName(log.topic, log.partition);
     log.listeners.onFailure = (error) => directory.fail(error, `use ${name}`);
-    // The written recovery point may be above the new end, and a crash must not find it.
+    // The written recovery point may be above the new end, and recovery after a crash must not use it.
     log.listeners.onTruncated = () => {
       void log.checkpoints.rewritingRecoveryPoint(directory.checkpointRecoveryPoints());
       if (log.compaction.cleanedTo !== undefined) void directory.checkpointCleaned();

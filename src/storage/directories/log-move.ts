@@ -170,7 +170,7 @@ function readFailed(log: Log, message: string): SluiceError {
   return new SluiceError('STORAGE_FAILED', `${log.directory} cannot be copied: ${message}`);
 }
 
-/** Message for the log, with the cause. */
+/** The message of an error and of its cause, for logging. */
 export function messageWithCause(error: unknown): string {
   return error instanceof SluiceError && error.cause !== undefined
     ? `${error.message}: ${messageOf(error.cause)}`

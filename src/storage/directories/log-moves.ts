@@ -111,7 +111,7 @@ export class LogMoves {
     this.#entries.set(name, { ...entry, done });
   }
 
-  /** Waits several times a second, so that a changed limit applies soon. */
+  /** Splits the wait into short steps, so that a changed limit applies soon. */
   async #wait(bytes: number): Promise<void> {
     for (let left = bytes; left > 0; ) {
       const limit = this.#bytesPerSecond();

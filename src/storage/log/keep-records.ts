@@ -8,7 +8,7 @@ import { offsetFileName, renamedDirectoryName } from './log-files.ts';
 import { isTransient } from './log-health.ts';
 import type { LogState } from './log-state.ts';
 
-/** The broker waits for the copy, so only the first part of a long end is kept. */
+/** The broker waits for the copy, so it keeps only about this many bytes of the truncated records. */
 export const MAX_KEPT_BYTES = 256 * 2 ** 20;
 /** Per partition, so that repeated unclean elections do not fill the disk. */
 const MAX_COPIES = 4;

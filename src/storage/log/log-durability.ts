@@ -105,7 +105,7 @@ export class LogDurability {
     return this.flush();
   }
 
-  /** For a repeated batch: acknowledge it no earlier than the first append of the batch at `lastOffset`. */
+  /** For a duplicate batch: acknowledge it no earlier than the first append of the batch at `lastOffset`. */
   flushIfRequested(lastOffset: Offset): Promise<void> | undefined {
     const isPending = lastOffset < this.#requestedTo && lastOffset >= this.#parts.offsets.recoveryPoint;
     return isPending ? this.flush() : undefined;
@@ -222,7 +222,7 @@ export class LogDurability {
     if (offsets.end > (snapshots.latest ?? 0)) snapshots.write(offsets.end, producers.entries);
   }
 
-  /** Recovery had to check much of the active segment: the next one can begin at the log's end if it has a snapshot. */
+  /** Recovery had to check much of the active segment: a snapshot lets the next recovery begin at the log's end. */
   requestSnapshot(): void {
     this.#isSnapshotDue = true;
   }

@@ -49,19 +49,19 @@ export type DirectoryKind = 'live' | 'deleted' | 'stray' | 'future';
 export function parsePartitionDirectory(
   name: string,
 ): { kind: DirectoryKind; partition: TopicPartition; id: string | undefined } | undefined {
-  const aside = /^(.+-\d+)\.([^.]+?)(-delete|-stray|-future)$/.exec(name);
-  const kind = aside === null ? 'live' : kindOf(aside[3]!);
-  const parts = /^(.+)-(\d+)$/.exec(aside === null ? name : aside[1]!);
+  const renamed = /^(.+-\d+)\.([^.]+?)(-delete|-stray|-future)$/.exec(name);
+  const kind = renamed === null ? 'live' : kindOf(renamed[3]!);
+  const parts = /^(.+)-(\d+)$/.exec(renamed === null ? name : renamed[1]!);
   if (parts === null) return undefined;
-  return { kind, partition: { topic: parts[1]!, partition: Number(parts[2]) }, id: aside?.[2] };
+  return { kind, partition: { topic: parts[1]!, partition: Number(parts[2]) }, id: renamed?.[2] };
 }
 
 /** `.`, an id of 32 digits and `-future`. */
-const MAX_END_LENGTH = 1 + 32 + DELETED_DIRECTORY_SUFFIX.length;
+const MAX_SUFFIX_LENGTH = 1 + 32 + DELETED_DIRECTORY_SUFFIX.length;
 
 /** Whether `renamedDirectoryName` shortens the topic, so that the name does not identify the partition. */
 export function isNameShortened({ topic, partition }: TopicPartition): boolean {
-  return topic.length + `-${partition}`.length + MAX_END_LENGTH > MAX_NAME_LENGTH;
+  return topic.length + `-${partition}`.length + MAX_SUFFIX_LENGTH > MAX_NAME_LENGTH;
 }
 
 function kindOf(suffix: string): DirectoryKind {

@@ -1,7 +1,7 @@
 /**
- * Whether a log can be used, and what to do with an I/O error. A full disk or a lack of file descriptors passes: the
- * log refuses the request and stays in service. After any other error its files and its memory may disagree, so the log
- * serves nothing until the broker restarts and recovers it.
+ * Whether a log can be used, and what to do with an I/O error. A full disk or a lack of file descriptors is transient:
+ * the log refuses the request and stays in service. After any other error its files and its memory may disagree, so the
+ * log serves nothing until the broker restarts and recovers it.
  */
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';

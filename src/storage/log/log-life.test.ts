@@ -192,7 +192,7 @@ test('retention by size keeps at least the configured bytes', async () => {
   });
 });
 
-test('retention deletes from a log that is only compacted nothing but records below its start', async () => {
+test('without the delete policy, retention deletes only records below the log start offset', async () => {
   await withDirectory(async (directory) => {
     const config = { segmentBytes: 200, retentionMs: 1, retentionBytes: 1, deletePolicy: false, compactPolicy: false };
     const log = newLog(directory, config);

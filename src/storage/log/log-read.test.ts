@@ -44,7 +44,7 @@ function checkRead(
   assert.ok(got.length <= Math.max(maxBytes, first.bytes.length), context);
 }
 
-test('random reads of a random log return what a list of batches says', () =>
+test('random reads of a random log match a model that keeps the batches in a list', () =>
   forEachSeed(
     { quick: 1, thorough: 40 },
     async (seed) => {

@@ -42,7 +42,7 @@ export type { TimestampedOffset } from './log-timestamps.ts';
 export type { Appended, AppendOutcome, AppendRefused, LeaderAppendOptions } from './prepare-append.ts';
 
 export interface FollowerAppendOptions {
-  /** Refuses batches of later epochs: they come from a fetch that was sent before this replica's role changed. */
+  /** Batches of later epochs are ignored: they come from a fetch that was sent before this replica's role changed. */
   readonly leaderEpoch?: LeaderEpoch;
 }
 
@@ -106,7 +106,7 @@ export class Log extends LogState {
     return this.health.failure !== undefined;
   }
 
-  /** That error. */
+  /** The I/O error that took the log out of service. */
   get failure(): Error | undefined {
     return this.health.failure;
   }
@@ -144,7 +144,7 @@ export class Log extends LogState {
   }
 
   /**
-   * Appends batches that have the offsets and epochs of their leader. Ignores an incomplete batch at the end.
+   * Appends batches that have the offsets and epochs of their leader. Ignores an incomplete batch at the end. Returns
    * OFFSET_OUT_OF_RANGE if they begin below this log's end.
    */
   appendAsFollower(fetched: Buffer, options: FollowerAppendOptions = {}): AppendOutcome {
@@ -384,12 +384,12 @@ export class Log extends LogState {
     const kept = segments.indexOf(offset) + 1;
     const removed = segments.all.slice(kept);
     segments.set(segments.all.slice(0, kept));
-    // The last segment first: a crash in between leaves a log that is too long, but never one with a gap.
+    // Delete the newest segment first: a crash in between leaves a log that is too long, but never one with a gap.
     segments.delete(removed.reverse());
     // If a later segment came back after a crash, recovery could begin there and miss that this one was truncated.
     if (removed.length > 0) this.fileSystem.syncDirectory(this.partitionDirectory.path);
     const end = segments.active.truncateTo(offset, this.clock.monotonicMs());
-    this.#endMovedBack(end, Math.min(offsets.start, end));
+    this.#afterTruncation(end, Math.min(offsets.start, end));
     rebuildProducers(this, end);
     producers.replicatedUpTo(offsets.highWatermark);
     this.listeners.onTruncated?.();
@@ -400,12 +400,12 @@ export class Log extends LogState {
     const { segments, offsets, durability } = this;
     const old = segments.all;
     const reused = old.find((segment) => segment.baseOffset === offset);
-    // If possible create the new segment first, so that a full disk refuses the truncation before anything is lost. Not
-    // below the old end: after a crash the new segment would hide records there.
+    // If possible create the new segment first, so that a full disk refuses the truncation before anything is lost. Do
+    // not do so below the old end offset: after a crash the new segment would hide records there.
     const canCreateFirst =
       !durability.isTruncationUnsynced && !this.checkpoints.isRecoveryPointTooHigh && offset >= offsets.end;
     const created = canCreateFirst && reused === undefined ? segments.create(offset) : undefined;
-    // The first segment first: a crash in between leaves no gap before a segment that stays.
+    // Delete the oldest segment first: a crash in between leaves no gap before a segment that stays.
     segments.delete(old.filter((segment) => reused === undefined || segment.baseOffset < offset));
     if (reused !== undefined) {
       // The last one first, for the same reason as in `#truncateTo`.
@@ -415,13 +415,13 @@ export class Log extends LogState {
     }
     this.snapshots.removeWhere(() => true);
     segments.set([reused ?? created ?? segments.create(offset)]);
-    this.#endMovedBack(offset, startOffset);
+    this.#afterTruncation(offset, startOffset);
     this.epochs.clear();
     this.producers.reset(offset);
     this.listeners.onTruncated?.();
   }
 
-  #endMovedBack(end: Offset, start: Offset): void {
+  #afterTruncation(end: Offset, start: Offset): void {
     const { segments, offsets } = this;
     offsets.truncateTo(end, start);
     // The removal of producer snapshots must be durable, or they would come back beside other records.
@@ -490,7 +490,8 @@ export class Log extends LogState {
 
   /**
    * Call before a producer begins a transaction (KIP-890): verify it with its transaction coordinator and append with
-   * the guard. The guard is undefined if the transaction is open here already. INVALID_PRODUCER_EPOCH.
+   * the guard. The guard is undefined if the transaction is open here already. Returns INVALID_PRODUCER_EPOCH if the
+   * producer epoch is stale.
    */
   beginVerification(request: VerificationRequest): { readonly guard: VerificationGuard | undefined } | AppendRefused {
     const { producerId, producerEpoch } = request;

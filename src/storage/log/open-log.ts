@@ -70,7 +70,10 @@ export async function makeDurable(log: Log): Promise<void> {
   }
 }
 
-/** A power loss can damage the file of a log that was never flushed. Its owner then sets the topic id again. */
+/**
+ * A power loss can damage `partition.metadata` of a log that was never flushed. `LogManager` then sets the topic id
+ * again.
+ */
 function readTopicId({ directory, cleanShutdown }: OpenLogOptions, dependencies: LogDependencies): Uuid | undefined {
   try {
     return readPartitionMetadata(directory, dependencies.fileSystem);

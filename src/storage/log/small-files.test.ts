@@ -99,7 +99,7 @@ test("meta.properties can be written and read, and read in both of Kafka's versi
   });
 });
 
-test("the clean-shutdown marker is Kafka's JSON and is gone once it was looked at", async () => {
+test("the clean-shutdown marker is Kafka's JSON and is removed when it is read", async () => {
   await withDirectory(async (directory) => {
     mkdirSync(directory);
     assert.equal(takeCleanShutdown(directory, disk), undefined);

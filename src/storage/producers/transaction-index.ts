@@ -24,7 +24,7 @@ const LAST_STABLE_OFFSET_AT = 26;
 export interface AbortedTransaction {
   readonly producerId: ProducerId;
   readonly firstOffset: Offset;
-  /** Of the marker. */
+  /** Offset of the abort marker. */
   readonly lastOffset: Offset;
   /** The last stable offset after this transaction ended. */
   readonly lastStableOffset: Offset;

@@ -17,8 +17,9 @@ export interface DuplicateOptions {
 }
 
 /**
- * Renames the other logs to `-stray` and returns the new content of the directories. Changes nothing for a partition if
- * the metadata has no directory for it, or none of these. Throws the system's error.
+ * Renames duplicate logs outside the assigned directory to `-stray` and returns the new content of the directories.
+ * Changes nothing for a partition if the metadata has no directory for it, or names one that holds none of its logs.
+ * Throws the system's error.
  */
 export function renameDuplicates(
   contents: ReadonlyMap<LogDirectory, DirectoryContent>,
@@ -31,7 +32,7 @@ export function renameDuplicates(
   }
   const settled = new Map(contents);
   for (const [directory, content] of contents) {
-    const isOther = ({ name, partition }: DirectoryContent['live'][number]): boolean => {
+    const isStray = ({ name, partition }: DirectoryContent['live'][number]): boolean => {
       const assigned = (directoriesByName.get(name)?.length ?? 0) < 2 ? undefined : assignedDirectory(partition);
       return (
         assigned !== undefined &&
@@ -39,23 +40,23 @@ export function renameDuplicates(
         directoriesByName.get(name)!.some(({ id }) => id === assigned)
       );
     };
-    const others = content.live.filter(isOther);
-    if (others.length === 0) continue;
+    const strays = content.live.filter(isStray);
+    if (strays.length === 0) continue;
     const highWatermarks = new Map(content.highWatermarks);
-    for (const { name, partition } of others) {
-      const aside = renamedDirectoryName(partition, { kind: 'stray', id: newId() });
+    for (const { name, partition } of strays) {
+      const strayName = renamedDirectoryName(partition, { kind: 'stray', id: newId() });
       logger.warn(
         'Renaming a log because the replica is in another log directory now; delete it if you do not need it',
         {
-          log: `${directory.path}/${aside}`,
+          log: `${directory.path}/${strayName}`,
           replica: `${directoriesByName.get(name)!.find(({ id }) => id === assignedDirectory(partition))!.path}/${name}`,
         },
       );
-      fileSystem.rename(`${directory.path}/${name}`, `${directory.path}/${aside}`);
+      fileSystem.rename(`${directory.path}/${name}`, `${directory.path}/${strayName}`);
       highWatermarks.delete(name);
     }
     fileSystem.syncDirectory(directory.path);
-    settled.set(directory, { ...content, highWatermarks, live: content.live.filter((each) => !others.includes(each)) });
+    settled.set(directory, { ...content, highWatermarks, live: content.live.filter((each) => !strays.includes(each)) });
   }
   return settled;
 }

@@ -88,8 +88,9 @@ function writeIncarnations(path: string, incarnations: Incarnations, fileSystem:
 }
 
 /**
- * Whether an incarnation registered with this directory id that never used this copy. If the metadata is older than
- * the directory, for example in a restored ZooKeeper, its last registration is not newer than the one in the file.
+ * Whether the last incarnation that registered with this directory id never used this copy of the directory. If the
+ * metadata is older than the directory, for example in a restored ZooKeeper, its last registration is not newer than
+ * the one in the file.
  */
 function isOlderCopy({ id }: LogDirectory, last: LastRegistration, known: Incarnations | undefined): boolean {
   if (id === undefined || known === undefined || !last.logDirs.includes(id)) return false;

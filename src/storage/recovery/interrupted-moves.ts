@@ -1,5 +1,5 @@
 /**
- * Handles moves between log directories that the end of the last process interrupted: completes them, or begins them
+ * Handles moves between log directories that a shutdown or crash interrupted: completes them, or begins them
  * again. See log-moves.ts for the possible states.
  */
 import type { FileSystem } from '../../base/file-system.ts';

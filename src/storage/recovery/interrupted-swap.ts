@@ -1,8 +1,8 @@
 /**
- * Completes or reverts the replacement of segments by compacted ones that the end of the last process interrupted, like
+ * Completes or reverts the replacement of segments by compacted ones if a shutdown or crash interrupted it, like
  * Kafka's LogLoader. New segments are written as `.cleaned`, renamed to `.swap` from the highest offset down, and then
- * to their final names. So a `.swap` above a remaining `.cleaned` is not complete and is removed; any other one is
- * completed.
+ * to their final names. So a `.swap` at or above the offset of a remaining `.cleaned` is not complete and is removed;
+ * any other one is completed.
  */
 import type { FileSystem } from '../../base/file-system.ts';
 import type { Offset } from '../../base/units.ts';

@@ -1,7 +1,7 @@
 /**
- * Limits the number of open files. A file is opened on use, and closed when others need its descriptor (second chance,
- * so a use costs only one assignment). A borrowed file is never closed, so a fetch response can still be sent from a
- * segment that was deleted meanwhile.
+ * Limits the number of open files. A file is opened on use, and closed when others need its descriptor (second-chance
+ * eviction, so a use costs only one assignment). A borrowed file is never closed, so a fetch response can still be sent
+ * from a segment that was deleted meanwhile.
  */
 import { assert } from '../../base/assert.ts';
 import { systemErrorCode } from '../../base/errors.ts';

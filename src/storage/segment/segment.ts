@@ -220,7 +220,7 @@ export class Segment {
     return searchBatch(this.file.use(), offset, { from, to: this.size });
   }
 
-  /** Position of that batch, or the segment's size if there is none. */
+  /** Position of the batch that `search` finds, or the segment's size if there is none. */
   positionOf(offset: Offset): number {
     const result = this.search(offset);
     return result.outcome === 'found' ? result.position : this.size;

@@ -276,7 +276,7 @@ for (const { what, make, expected, severity = 'error', repaired } of DAMAGES) {
   });
 }
 
-test('the recovery of a corrupt batch depends on whether the next start checks its segment', async () => {
+test('the advice for a corrupt batch depends on whether the next start checks its segment', async () => {
   await withDirectory(async (directory, partition) => {
     poke(`${partition}/${FIRST}.log`, 100, 1);
     const recoveryOf = async (): Promise<string> => (await verify(directory)).findings[0]!.recovery;
@@ -288,7 +288,7 @@ test('the recovery of a corrupt batch depends on whether the next start checks i
   });
 });
 
-test('of many similar findings in one file the first ones and their number are reported', async () => {
+test('if a file has many similar findings, the first ones are reported and the rest are counted', async () => {
   await withDirectory(async (directory, partition) => {
     const [path = ''] = filesOf(partition, '.log');
     edit(path, (bytes) => {
