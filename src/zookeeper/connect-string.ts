@@ -8,7 +8,7 @@ export interface ServerAddress {
 
 export interface EnsembleAddress {
   readonly servers: readonly ServerAddress[];
-  /** The path behind the servers, without a slash at the end. Empty if there is none. */
+  /** The chroot path after the list of servers, without a slash at the end. Empty if there is none. */
   readonly root: string;
 }
 

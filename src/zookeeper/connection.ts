@@ -1,6 +1,6 @@
 /**
- * A connection to one server. It presents the session, and then carries requests and replies. It does not reconnect and
- * does not match replies to requests.
+ * A connection to one server. It sends the connect request that opens or resumes the session, and then carries requests
+ * and replies. It does not reconnect and does not match replies to requests.
  */
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';

@@ -35,7 +35,7 @@ interface Session {
   readonly id: SessionId;
   readonly password: Buffer;
   readonly timeoutMs: number;
-  heardMs: number;
+  lastContactMs: number;
   connection: ServerConnection | undefined;
 }
 
@@ -95,38 +95,38 @@ export class SimulatedEnsemble {
   killServer(server: number): void {
     const had = this.hasQuorum;
     this.#up[server] = false;
-    this.#settleQuorum(had, server);
+    this.#applyQuorumChange(had, server);
   }
 
   startServer(server: number): void {
     const had = this.hasQuorum;
     this.#up[server] = true;
-    this.#settleQuorum(had);
+    this.#applyQuorumChange(had);
   }
 
   /** The connections of the server stay open without responses until `resumeServer`. */
   hangServer(server: number): void {
     const had = this.hasQuorum;
     this.#hung.add(server);
-    this.#settleQuorum(had);
+    this.#applyQuorumChange(had);
   }
 
   resumeServer(server: number): void {
     const had = this.hasQuorum;
     this.#hung.delete(server);
-    this.#settleQuorum(had);
+    this.#applyQuorumChange(had);
     for (const connection of this.#connections) connection.flow();
   }
 
   /** Servers without a majority close all connections. A new leader gives all sessions their full timeout. */
-  #settleQuorum(had: boolean, gone?: number): void {
+  #applyQuorumChange(had: boolean, gone?: number): void {
     const has = this.hasQuorum;
     for (const connection of [...this.#connections]) {
       if (connection.server === gone || (!has && !this.#hung.has(connection.server))) connection.drop();
     }
     if (!has || had) return;
     this.tree.beginEpoch();
-    for (const session of this.#sessions.values()) session.heardMs = this.clock.monotonicMs();
+    for (const session of this.#sessions.values()) session.lastContactMs = this.clock.monotonicMs();
   }
 
   /** No messages pass between this client and the servers until `heal`. The connections stay open. */
@@ -165,7 +165,7 @@ export class SimulatedEnsemble {
     if (!this.hasQuorum) return;
     const nowMs = this.clock.monotonicMs();
     for (const session of [...this.#sessions.values()]) {
-      if (nowMs - session.heardMs > session.timeoutMs) this.expire(session.id);
+      if (nowMs - session.lastContactMs > session.timeoutMs) this.expire(session.id);
     }
   }
 
@@ -200,7 +200,7 @@ export class SimulatedEnsemble {
     let session: Session | undefined;
     if (sessionId === 0n) {
       const id = this.#nextSession++;
-      session = { id, password: this.random.bytes(PASSWORD_BYTES), timeoutMs, heardMs: 0, connection: undefined };
+      session = { id, password: this.random.bytes(PASSWORD_BYTES), timeoutMs, lastContactMs: 0, connection: undefined };
       this.#sessions.set(id, session);
     } else {
       session = this.#sessions.get(sessionId);
@@ -209,14 +209,14 @@ export class SimulatedEnsemble {
     if (session === undefined) return { timeoutMs: 0, sessionId: 0n, password: Buffer.alloc(PASSWORD_BYTES) };
     session.connection?.drop();
     session.connection = connection;
-    session.heardMs = this.clock.monotonicMs();
+    session.lastContactMs = this.clock.monotonicMs();
     connection.session = session;
     return { timeoutMs: session.timeoutMs, sessionId: session.id, password: session.password };
   }
 
   serve(connection: ServerConnection, reader: JuteReader): void {
     const session = connection.session!;
-    session.heardMs = this.clock.monotonicMs();
+    session.lastContactMs = this.clock.monotonicMs();
     const xid = reader.int();
     const request = readRequest(reader, reader.int());
     const answer = this.#answer(connection, xid, request);
@@ -331,7 +331,7 @@ class ServerConnection {
   readonly #listener: SocketListener & { onConnect(): void };
   #toServer: InTransit[] = [];
   #toClient: InTransit[] = [];
-  #presented = false;
+  #hasConnectRequest = false;
   /** Whether the server or the client has closed its end. */
   #serverGone = false;
   #clientGone = false;
@@ -346,11 +346,11 @@ class ServerConnection {
     this.server = server;
     this.#listener = listener;
     this.socket = this.#makeSocket();
-    this.#carry(this.#toServer, () => {
+    this.#transmit(this.#toServer, () => {
       const accepts = ensemble.accepts(server);
-      if (accepts === 'yes') this.#carry(this.#toClient, () => this.#toListener(() => listener.onConnect()));
+      if (accepts === 'yes') this.#transmit(this.#toClient, () => this.#toListener(() => listener.onConnect()));
       else if (accepts === 'closes') this.drop();
-      else this.#endFor(new Error(`connect ECONNREFUSED zk${server + 1}:${PORT}`));
+      else this.#closeBothEnds(new Error(`connect ECONNREFUSED zk${server + 1}:${PORT}`));
     });
   }
 
@@ -367,7 +367,7 @@ class ServerConnection {
       descriptor: () => -1,
       write: (bytes) => {
         const copy = Buffer.from(bytes);
-        if (!this.#clientGone) this.#carry(this.#toServer, () => this.#arrive(copy));
+        if (!this.#clientGone) this.#transmit(this.#toServer, () => this.#arrive(copy));
         return true;
       },
       cork: () => undefined,
@@ -380,9 +380,9 @@ class ServerConnection {
   }
 
   /** Delivers messages in order after a delay, or when a cut connection is healed. */
-  #carry(way: InTransit[], deliver: () => void): void {
+  #transmit(queue: InTransit[], deliver: () => void): void {
     const message = { arrived: false, deliver };
-    way.push(message);
+    queue.push(message);
     this.#ensemble.clock.after(this.#ensemble.delayMs(), () => {
       message.arrived = true;
       this.flow();
@@ -399,11 +399,11 @@ class ServerConnection {
   #arrive(frame: Buffer): void {
     if (this.#serverGone) return;
     const reader = new JuteReader(frame.subarray(4));
-    if (this.#presented) {
+    if (this.#hasConnectRequest) {
       if (this.session !== undefined && this.#ensemble.knows(this.session.id)) this.#ensemble.serve(this, reader);
       return;
     }
-    this.#presented = true;
+    this.#hasConnectRequest = true;
     const answer = this.#ensemble.present(this, reader);
     if (answer === undefined) this.drop();
     else this.send(connectResponse(answer));
@@ -411,7 +411,7 @@ class ServerConnection {
 
   send(frame: Buffer): void {
     if (this.#serverGone) return;
-    this.#carry(this.#toClient, () => this.#toListener(() => this.#listener.onData(frame)));
+    this.#transmit(this.#toClient, () => this.#toListener(() => this.#listener.onData(frame)));
   }
 
   /** Notifies the client of a watched change, once. */
@@ -431,7 +431,7 @@ class ServerConnection {
     if (this.#clientGone) return;
     this.#clientGone = true;
     this.#toServer.length = this.#ensemble.random.below(this.#toServer.length + 1);
-    this.#carry(this.#toServer, () => this.#endServer());
+    this.#transmit(this.#toServer, () => this.#endServer());
     this.#ensemble.clock.after(0, () => this.#listener.onClose(undefined));
   }
 
@@ -448,7 +448,7 @@ class ServerConnection {
     for (const { deliver } of sent.slice(0, arrives)) deliver();
     this.#endServer();
     this.#toClient = [];
-    this.#carry(this.#toClient, () => this.#endFor(undefined));
+    this.#transmit(this.#toClient, () => this.#closeBothEnds(undefined));
   }
 
   #endServer(): void {
@@ -457,7 +457,7 @@ class ServerConnection {
     this.#ensemble.forget(this);
   }
 
-  #endFor(error: Error | undefined): void {
+  #closeBothEnds(error: Error | undefined): void {
     this.#endServer();
     if (this.#clientGone) return;
     this.#clientGone = true;

@@ -1,6 +1,6 @@
 /**
  * Asks a server for its latest transaction, in a new session. A server closes the connection of a client that has seen
- * newer data, without a reason. This request finds out whether that is the case.
+ * newer data, and gives no reason. This request finds out whether that is the case.
  */
 import type { Clock } from '../base/clock.ts';
 import type { Transport } from '../network/transport.ts';

@@ -67,7 +67,7 @@ describe('a session with ZooKeeper', () => {
     assert.equal(await world.value(other.exists('/own')), undefined);
   });
 
-  it('leaves a server that hangs before the session expires', async () => {
+  it('moves from a hanging server to another one before the session expires', async () => {
     const world = new EnsembleWorld();
     const { session, states } = begin(world, 'one');
     await world.value(session.create('/own', NO_DATA, { ephemeral: true }));

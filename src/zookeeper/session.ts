@@ -82,7 +82,7 @@ const SILENCE_FRACTION = 2 / 3;
 const PING_SLACK = 0.75;
 const MAX_TICK_MS = 500;
 const TICKS_PER_TIMEOUT = 12;
-/** The pause after a connection to each server has failed. */
+/** The backoff after all servers were tried without success. */
 const MIN_PAUSE_MS = 50;
 const MAX_PAUSE_MS = 500;
 const CLOSE_TIMEOUT_MS = 1000;
@@ -103,7 +103,7 @@ interface Request {
   /** Handles the reply. May throw MalformedJute. */
   readonly accept: (header: ReplyHeader, reader: JuteReader) => void;
   readonly reject: (error: ZooKeeperError) => void;
-  /** When the request fails, if it was not sent before. */
+  /** The request fails at this time if it is still waiting for a connection. */
   readonly deadlineMs: number;
   xid: number;
 }
@@ -229,70 +229,70 @@ class Session implements ZooKeeper {
   }
 
   async delete(path: string, version = ANY_VERSION): Promise<void> {
-    const outer = this.#toServerPath(path);
+    const serverPath = this.#toServerPath(path);
     await this.#request(
-      { kind: OP.DELETE, what: `delete ${outer}`, write: (writer) => writer.string(outer).int(version) },
+      { kind: OP.DELETE, what: `delete ${serverPath}`, write: (writer) => writer.string(serverPath).int(version) },
       () => undefined,
     );
   }
 
   exists(path: string, watcher?: Watcher): Promise<Stat | undefined> {
-    const outer = this.#toServerPath(path);
+    const serverPath = this.#toServerPath(path);
     return this.#request<Stat | undefined>(
       {
         kind: OP.EXISTS,
-        what: `exists ${outer}`,
-        write: (writer) => writer.string(outer).bool(watcher !== undefined),
+        what: `exists ${serverPath}`,
+        write: (writer) => writer.string(serverPath).bool(watcher !== undefined),
         isEmptyResult: (reason) => {
           if (reason !== 'NO_NODE') return false;
-          if (watcher !== undefined) this.#watches.add('absent', outer, watcher);
+          if (watcher !== undefined) this.#watches.add('absent', serverPath, watcher);
           return true;
         },
       },
       (reader) => {
-        if (watcher !== undefined) this.#watches.add('data', outer, watcher);
+        if (watcher !== undefined) this.#watches.add('data', serverPath, watcher);
         return readStat(reader);
       },
     );
   }
 
   getData(path: string, watcher?: Watcher): Promise<{ data: Buffer; stat: Stat }> {
-    const outer = this.#toServerPath(path);
+    const serverPath = this.#toServerPath(path);
     return this.#request(
       {
         kind: OP.GET_DATA,
-        what: `read ${outer}`,
-        write: (writer) => writer.string(outer).bool(watcher !== undefined),
+        what: `read ${serverPath}`,
+        write: (writer) => writer.string(serverPath).bool(watcher !== undefined),
       },
       (reader) => {
-        if (watcher !== undefined) this.#watches.add('data', outer, watcher);
+        if (watcher !== undefined) this.#watches.add('data', serverPath, watcher);
         return { data: reader.buffer(), stat: readStat(reader) };
       },
     );
   }
 
   setData(path: string, data: Buffer, version = ANY_VERSION): Promise<Stat> {
-    const outer = this.#toServerPath(path);
+    const serverPath = this.#toServerPath(path);
     return this.#request(
       {
         kind: OP.SET_DATA,
-        what: `write ${outer}`,
-        write: (writer) => writer.string(outer).buffer(data).int(version),
+        what: `write ${serverPath}`,
+        write: (writer) => writer.string(serverPath).buffer(data).int(version),
       },
       readStat,
     );
   }
 
   getChildren(path: string, watcher?: Watcher): Promise<{ children: readonly string[]; stat: Stat }> {
-    const outer = this.#toServerPath(path);
+    const serverPath = this.#toServerPath(path);
     return this.#request(
       {
         kind: OP.GET_CHILDREN_2,
-        what: `list ${outer}`,
-        write: (writer) => writer.string(outer).bool(watcher !== undefined),
+        what: `list ${serverPath}`,
+        write: (writer) => writer.string(serverPath).bool(watcher !== undefined),
       },
       (reader) => {
-        if (watcher !== undefined) this.#watches.add('children', outer, watcher);
+        if (watcher !== undefined) this.#watches.add('children', serverPath, watcher);
         return { children: reader.vector(() => reader.string()), stat: readStat(reader) };
       },
     );
@@ -300,25 +300,28 @@ class Session implements ZooKeeper {
 
   multi(operations: readonly Operation[]): Promise<MultiReply> {
     assert(operations.length > 0, 'a multi has operations');
-    const outer = operations.map((operation): Operation => {
+    const serverOps = operations.map((operation): Operation => {
       if (operation.kind !== 'create') return { ...operation, path: this.#toServerPath(operation.path) };
       const options = this.#withAcl(operation.options);
       return { ...operation, path: this.#toServerPath(operation.path, options.sequential === true), options };
     });
     const what = `a write of ${operations.length} operations`;
-    const partOf = (index: number): string => `${what}, ${outer[index]?.kind} ${outer[index]?.path}`;
-    return this.#request({ kind: OP.MULTI, what, write: (writer) => writeMulti(writer, outer) }, (reader, { zxid }) => {
-      const results = readMulti(reader, partOf).map((result) =>
-        result.kind === 'create' ? { ...result, path: this.#fromServerPath(result.path) } : result,
-      );
-      return { zxid, results };
-    });
+    const partOf = (index: number): string => `${what}, ${serverOps[index]?.kind} ${serverOps[index]?.path}`;
+    return this.#request(
+      { kind: OP.MULTI, what, write: (writer) => writeMulti(writer, serverOps) },
+      (reader, { zxid }) => {
+        const results = readMulti(reader, partOf).map((result) =>
+          result.kind === 'create' ? { ...result, path: this.#fromServerPath(result.path) } : result,
+        );
+        return { zxid, results };
+      },
+    );
   }
 
   async sync(path: string): Promise<void> {
-    const outer = this.#toServerPath(path);
+    const serverPath = this.#toServerPath(path);
     await this.#request(
-      { kind: OP.SYNC, what: `sync ${outer}`, write: (writer) => writer.string(outer) },
+      { kind: OP.SYNC, what: `sync ${serverPath}`, write: (writer) => writer.string(serverPath) },
       () => undefined,
     );
   }
@@ -514,7 +517,7 @@ class Session implements ZooKeeper {
     this.#clock.after(CHECK_PAUSE_MS, allowNextCheck, { keepsProcessAlive: false });
   }
 
-  /** Rejects all requests in flight. Rejects the queued ones, too, if there is a reason for them. */
+  /** Rejects all requests in flight. Rejects the queued ones, too, if `queuedReason` is given. */
   #rejectAll(queuedReason: ZooKeeperReason | undefined): void {
     const inFlight = this.#inFlight;
     this.#inFlight = [];

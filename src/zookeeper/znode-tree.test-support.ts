@@ -107,22 +107,22 @@ export class ZnodeTree {
     return { zxid, results, events };
   }
 
-  #apply(operation: Operation, within: Within): OperationResult {
+  #apply(operation: Operation, context: TransactionContext): OperationResult {
     const { path } = operation;
     switch (operation.kind) {
       case 'create':
-        return { kind: 'create', path: this.#create(path, operation.data, operation.options ?? {}, within) };
+        return { kind: 'create', path: this.#create(path, operation.data, operation.options ?? {}, context) };
       case 'delete':
-        this.#delete(path, operation.version ?? ANY_VERSION, within);
+        this.#delete(path, operation.version ?? ANY_VERSION, context);
         return { kind: 'delete' };
       case 'setData': {
         checkVersion(this.#get(path), operation.version ?? ANY_VERSION);
         const node = this.#change(path);
         node.data = operation.data;
         node.version++;
-        node.mzxid = within.zxid;
-        node.mtimeMs = within.nowMs;
-        within.events.push({ type: 'dataChanged', path });
+        node.mzxid = context.zxid;
+        node.mtimeMs = context.nowMs;
+        context.events.push({ type: 'dataChanged', path });
         return { kind: 'setData', stat: statOf(node) };
       }
       case 'check':
@@ -133,7 +133,7 @@ export class ZnodeTree {
     }
   }
 
-  #create(wanted: string, data: Buffer, { ephemeral, sequential }: CreateOptions, within: Within): string {
+  #create(wanted: string, data: Buffer, { ephemeral, sequential }: CreateOptions, context: TransactionContext): string {
     const parentPath = parentOf(wanted);
     const number = this.#get(parentPath).creations;
     const path = sequential === true ? wanted + String(number).padStart(10, '0') : wanted;
@@ -142,15 +142,15 @@ export class ZnodeTree {
     const parent = this.#change(parentPath);
     parent.children.add(path.slice(path.lastIndexOf('/') + 1));
     parent.creations++;
-    parent.pzxid = within.zxid;
+    parent.pzxid = context.zxid;
     this.#remember(path);
-    const owner = ephemeral === true ? within.session : 0n;
-    this.#nodes.set(path, newNode(data, { zxid: within.zxid, nowMs: within.nowMs, owner }));
-    within.events.push({ type: 'created', path }, { type: 'childrenChanged', path: parentPath });
+    const owner = ephemeral === true ? context.session : 0n;
+    this.#nodes.set(path, newNode(data, { zxid: context.zxid, nowMs: context.nowMs, owner }));
+    context.events.push({ type: 'created', path }, { type: 'childrenChanged', path: parentPath });
     return path;
   }
 
-  #delete(path: string, version: number, within: Within): void {
+  #delete(path: string, version: number, context: TransactionContext): void {
     if (path === '/') throw new Refused('BAD_ARGUMENTS');
     const parentPath = parentOf(path);
     this.#get(parentPath);
@@ -159,10 +159,10 @@ export class ZnodeTree {
     if (node.children.size > 0) throw new Refused('NOT_EMPTY');
     const parent = this.#change(parentPath);
     parent.children.delete(path.slice(path.lastIndexOf('/') + 1));
-    parent.pzxid = within.zxid;
+    parent.pzxid = context.zxid;
     this.#remember(path);
     this.#nodes.delete(path);
-    within.events.push({ type: 'deleted', path }, { type: 'childrenChanged', path: parentPath });
+    context.events.push({ type: 'deleted', path }, { type: 'childrenChanged', path: parentPath });
   }
 
   #get(path: string): Znode {
@@ -185,7 +185,7 @@ export class ZnodeTree {
   }
 }
 
-interface Within {
+interface TransactionContext {
   readonly session: SessionId;
   readonly nowMs: number;
   readonly zxid: number;

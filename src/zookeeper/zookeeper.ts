@@ -99,7 +99,7 @@ export interface ConnectionProblem {
 /**
  * All methods reject with a ZooKeeperError. The servers apply the requests of a session in the order of the calls. If
  * the connection is lost, requests without a reply fail with CONNECTION_LOSS, and their outcome is unknown. Requests
- * that were not sent fail with NOT_CONNECTED. Requests wait for a connection within a limit.
+ * that were not sent fail with NOT_CONNECTED. Requests wait for a connection for at most `connectionTimeoutMs`.
  */
 export interface ZooKeeper {
   readonly state: SessionState;
@@ -128,6 +128,6 @@ export interface ZooKeeper {
   multi(operations: readonly Operation[]): Promise<MultiReply>;
   /** Resolves when the connected server has applied all earlier writes of the ensemble. */
   sync(path: string): Promise<void>;
-  /** Ends the session, which deletes its ephemeral znodes. Resolves in limited time. */
+  /** Ends the session, which deletes its ephemeral znodes. Resolves after a timeout if the server is silent. */
   close(): Promise<void>;
 }
