@@ -10,8 +10,8 @@ import type { SimulatedHost } from './host.ts';
 
 export class ReturningDisks {
   readonly #world: ClusterWorld;
-  /** The last state of the node on each replacement disk. */
-  readonly #states = new WeakMap<object, RaftState>();
+  /** The last state of each node that runs with a replacement disk. */
+  readonly #states = new Map<SimulatedHost, RaftState>();
 
   constructor(world: ClusterWorld) {
     this.#world = world;
@@ -20,18 +20,21 @@ export class ReturningDisks {
   /** Call it after each event. */
   observe(host: SimulatedHost): void {
     const state = host.hasReplacedDisk ? raftStateOf(host) : undefined;
-    if (state !== undefined) this.#states.set(host.disk, state);
+    if (state !== undefined) this.#states.set(host, state);
+    else if (!host.hasReplacedDisk) this.#states.delete(host);
   }
 
   mayReturn(host: SimulatedHost): boolean {
-    const forgotten = host.hasReplacedDisk ? this.#states.get(host.disk) : undefined;
+    const forgotten = this.#states.get(host);
     if (forgotten === undefined) return true;
     const voters = latestVoters(forgotten.history).map(({ id }) => this.#world.host(id));
     if (!voters.includes(host)) return true;
     return voters.every((voter) => {
       if (voter === host) return true;
       const state = raftStateOf(voter);
-      return state?.leader !== undefined && state.epoch >= forgotten.epoch && state.highWatermark >= forgotten.log.endOffset;
+      return (
+        state?.leader !== undefined && state.epoch >= forgotten.epoch && state.highWatermark >= forgotten.log.endOffset
+      );
     });
   }
 }
