@@ -159,6 +159,16 @@ describe('the transaction coordinator', () => {
     assert.equal(await broker.status('t'), undefined);
   });
 
+  it('aborts a transaction after its timeout although the clock was set back', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    await broker.begin('t', 0);
+    broker.clock.jumpWall(-3_600_000);
+    await broker.advance(59_000);
+    assert.equal(await broker.status('t'), 'Ongoing');
+    await broker.advance(25_000);
+    assert.equal(await broker.status('t'), 'CompleteAbort');
+  });
+
   it('sends the markers of transactions that end together in few requests', async () => {
     const broker = await SimulatedTransactionBroker.create();
     const ids = Array.from({ length: 3000 }, (_, index) => `t${index}`);

@@ -98,6 +98,7 @@ export class TransactionCoordinator {
   readonly #dependencies: TransactionCoordinatorDependencies;
   readonly #runtime: CoordinatorRuntime<TransactionShard, TransactionRecord>;
   readonly #markers: MarkerSender;
+  readonly #unchangedSinceMs = new WeakMap<Transaction, number>();
   /** Transactions whose markers are being written, by transactional id. */
   readonly #completing = new Map<string, Promise<void>>();
   #timers: Timer[] = [];
@@ -396,9 +397,21 @@ export class TransactionCoordinator {
     for (const shard of this.#runtime.shards()) {
       if (shard.phase !== 'active') continue;
       for (const transaction of shard.state.transactions.values()) {
-        if (hasTimedOut(transaction, nowMs)) void this.#abort(transaction);
+        if (hasTimedOut(transaction, nowMs) || this.#isAbandoned(transaction)) void this.#abort(transaction);
       }
     }
+  }
+
+  /**
+   * Whether an open transaction has not changed for its timeout, by the monotonic clock. Its start time can be in the future,
+   * if the clock was set back or that of the previous coordinator was ahead. Consumers would then wait for it until that time.
+   */
+  #isAbandoned(transaction: Transaction): boolean {
+    if (transaction.status !== 'Ongoing') return false;
+    const nowMs = this.#dependencies.clock.monotonicMs();
+    const sinceMs = this.#unchangedSinceMs.get(transaction) ?? nowMs;
+    this.#unchangedSinceMs.set(transaction, sinceMs);
+    return nowMs - sinceMs > transaction.timeoutMs;
   }
 
   async #abort(timedOut: Transaction): Promise<void> {
