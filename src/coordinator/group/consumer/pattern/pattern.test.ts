@@ -66,3 +66,8 @@ test('patterns match like the JavaScript engine if both have the same syntax', (
   );
   fc.assert(property, { seed: freshSeed, numRuns: atDepth({ quick: 300, thorough: 5000 }) });
 });
+
+test('nested repeats of empty groups are too large, although they need no steps', () => {
+  assert.throws(() => new Pattern('((((){2}){1000}){1000}){1000}'), /too large/);
+  assert.deepEqual(matching('((){2}){1000}a', ['', 'a']), ['a']);
+});
