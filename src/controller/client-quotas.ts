@@ -1,4 +1,6 @@
 /** Sets and removes the quotas of users, client ids and IP addresses. The checks are those of Kafka. */
+
+import { pushAll } from '../base/push-all.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import { type ClientQuota, quotaKey } from '../metadata/security-image.ts';
@@ -34,7 +36,7 @@ export function alterClientQuotas(
     const outcome = results.has(id)
       ? invalid('The request names this entity twice')
       : alter(image, entity, entry, names);
-    if (!isApiError(outcome)) records.push(...outcome);
+    if (!isApiError(outcome)) pushAll(records, outcome);
     results.set(id, { entity, error: isApiError(outcome) ? outcome : undefined });
   }
   if (records.length > MAX_RECORDS) {

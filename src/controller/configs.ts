@@ -1,4 +1,6 @@
 /** Alters the dynamic configs of topics, brokers, groups and client metrics. */
+
+import { pushAll } from '../base/push-all.ts';
 import { type AlterResult, type AlterTarget, alterIncrementally, alterWholly } from '../config/alter.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
@@ -70,10 +72,13 @@ function alterEach<R extends Resource>(
     if (!result.ok) return { ...identity(resource), ...apiError(ErrorCode[result.error], result.message) };
     const elrError = keepsEligibleLeaders(image) ? checkMinInSync(resource, result.changes) : undefined;
     if (elrError !== undefined) return { ...identity(resource), ...elrError };
-    records.push(...result.changes.map((change) => newRecord('config', { ...identity(resource), ...change })));
+    pushAll(
+      records,
+      result.changes.map((change) => newRecord('config', { ...identity(resource), ...change })),
+    );
     return { ...identity(resource), errorCode: ErrorCode.NONE, errorMessage: null };
   });
-  records.push(...clearElrRecords(image, records));
+  pushAll(records, clearElrRecords(image, records));
   return { records: request.validateOnly ? [] : records, result: { responses } };
 }
 

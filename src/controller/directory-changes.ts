@@ -1,4 +1,6 @@
 /** Handles failed and cordoned log directories, and replicas that have moved to another directory (KIP-858). */
+
+import { pushAll } from '../base/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -42,7 +44,7 @@ export function directoryRecords(
   const records: MetadataRecord[] = [];
   const offline = broker.logDirs.filter((directory) => offlineLogDirs.includes(directory));
   if (offline.length > 0) {
-    records.push(...leaveDirectories(image, brokerId, new Set(offline), config));
+    pushAll(records, leaveDirectories(image, brokerId, new Set(offline), config));
     const logDirs = broker.logDirs.filter((directory) => !offline.includes(directory));
     // A broker without log directories stops, and is then fenced.
     if (logDirs.length > 0) {

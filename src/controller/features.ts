@@ -2,6 +2,8 @@
  * Sets the finalized feature levels of the cluster. All brokers must support a level. Features that only Kafka supports
  * can only be removed.
  */
+
+import { pushAll } from '../base/push-all.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts';
 import { METADATA_VERSION_FEATURE, type MetadataRecord, newRecord } from '../metadata/records.ts';
@@ -39,7 +41,7 @@ export function updateFeatures(
         result: updateFeaturesErrorResponse({ errorCode: ErrorCode.INVALID_UPDATE_VERSION, errorMessage }),
       };
     }
-    if (update.feature === ELR_FEATURE && update.maxVersionLevel > 0) records.push(...minInSyncRecords(image, config));
+    if (update.feature === ELR_FEATURE && update.maxVersionLevel > 0) pushAll(records, minInSyncRecords(image, config));
     records.push(newRecord('featureLevel', { name: update.feature, featureLevel: update.maxVersionLevel }));
   }
   const results = apiVersion > LAST_VERSION_WITH_RESULTS ? [] : [...updates.keys()].map(accepted);

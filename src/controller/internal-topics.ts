@@ -6,6 +6,8 @@
  * If the cluster has fewer brokers (or hosts, see replica-hosts.ts) than the replication factor, a topic has one replica on each, so
  * that a single node can serve consumer groups. `repairInternalTopics` adds the missing replicas when more brokers join.
  */
+
+import { pushAll } from '../base/push-all.ts';
 import type { Random } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
 import { ALTER_OPERATION } from '../config/alter.ts';
@@ -138,8 +140,8 @@ export function repairInternalTopics(image: MetadataImage, config: BrokerConfig,
     const topic = image.topics.byName.get(name);
     const settings = internalTopicSettings(name, config);
     if (topic === undefined || settings === undefined) continue;
-    records.push(...missingConfigs(image, name, settings, config));
-    records.push(...missingReplicas(image, topic, settings.replicationFactor, config, random));
+    pushAll(records, missingConfigs(image, name, settings, config));
+    pushAll(records, missingReplicas(image, topic, settings.replicationFactor, config, random));
   }
   return records;
 }

@@ -1,4 +1,6 @@
 /** Adds partitions to topics. Partitions are never removed. */
+
+import { pushAll } from '../base/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
@@ -35,7 +37,7 @@ export function createPartitions(
       results.push({ name: topic.name, ...outcome });
       continue;
     }
-    records.push(...outcome.records);
+    pushAll(records, outcome.records);
     results.push({ name: topic.name, errorCode: ErrorCode.NONE, errorMessage: null });
   }
   return { records: request.validateOnly ? [] : records, result: { results } };

@@ -1,4 +1,6 @@
 /** Registers and unregisters brokers, and fences, unfences and shuts them down. */
+
+import { pushAll } from '../base/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
 import { isReservedUuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -84,13 +86,15 @@ export function registerBroker(
   const records = lostDirectoryRecords(image, registration);
   const before = after(image, records);
   if (unfenced && !losesEligibility(image, registration)) {
-    records.push(record, ...restartRecords(after(before, [record]), brokerId, config));
+    records.push(record);
+    pushAll(records, restartRecords(after(before, [record]), brokerId, config));
     return { records, result: { brokerEpoch } };
   }
   // The registration is the last record. If it is not written, the broker registers again, and all changes are
   // repeated.
-  records.push(...departureRecords(before, registration, config), record);
-  if (unfenced) records.push(...electionRecords(after(image, records), { added: brokerId }, config));
+  pushAll(records, departureRecords(before, registration, config));
+  records.push(record);
+  if (unfenced) pushAll(records, electionRecords(after(image, records), { added: brokerId }, config));
   return { records, result: { brokerEpoch } };
 }
 
@@ -228,7 +232,7 @@ export function unregisterBroker(
   }
   // If the broker returns, the recorded directories tell whether it still has its records.
   const records = lostDirectoryRecords(image, { brokerId, logDirs: [] });
-  records.push(...electionRecords(after(image, records), { unclean: brokerId }, config));
+  pushAll(records, electionRecords(after(image, records), { unclean: brokerId }, config));
   records.push(newRecord('unregisterBroker', { brokerId, brokerEpoch: broker.epoch }));
   return { records, result: undefined };
 }

@@ -2,6 +2,8 @@
  * Registers and fences brokers so that the image agrees with the ephemeral znodes of ZooKeeper, which take the place of
  * registration requests and heartbeats.
  */
+
+import { pushAll } from '../base/push-all.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerReference, LiveBroker } from '../metadata/broker-registration.ts';
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts';
@@ -32,7 +34,7 @@ export function syncLiveBrokers(
   const apply = (added: readonly MetadataRecord[]): void => {
     if (added.length === 0) return;
     current = applyRecords(current, added, current.offset + added.length, current.epoch).image;
-    records.push(...added);
+    pushAll(records, added);
   };
   const fenced = [...image.brokers.values()]
     .filter(({ id, fenced: isFenced }) => !isFenced && !liveIds.has(id))

@@ -1,4 +1,6 @@
 /** Creates and deletes topics. The responses and error codes are those of Kafka. */
+
+import { pushAll } from '../base/push-all.ts';
 import type { Random } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
 import { newUuid, ZERO_UUID } from '../base/uuid.ts';
@@ -62,7 +64,7 @@ export function createTopics(
       results.push({ name: topic.name, topicId: ZERO_UUID, ...outcome, configs: [] });
       continue;
     }
-    records.push(...outcome.records);
+    pushAll(records, outcome.records);
     results.push(outcome.result);
   }
   for (const [name, count] of times) {

@@ -5,6 +5,7 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
+import { pushAll } from '../../base/push-all.ts';
 import type { Random } from '../../base/random.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { OFFSETS_TOPIC } from '../../controller/topic-names.ts';
@@ -306,7 +307,7 @@ export class GroupCoordinator {
     );
     const groups: ListedGroup[] = [];
     for (const answer of answers) {
-      if (typeof answer !== 'number') groups.push(...answer);
+      if (typeof answer !== 'number') pushAll(groups, answer);
       else if (answer !== ErrorCode.NOT_COORDINATOR) return { errorCode: answer, groups: [] };
     }
     return { errorCode: ErrorCode.NONE, groups };

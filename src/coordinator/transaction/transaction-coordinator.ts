@@ -8,6 +8,7 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { pushAll } from '../../base/push-all.ts';
 import type { BrokerId, ProducerId } from '../../base/units.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../controller/topic-names.ts';
 import type { MetadataDelta } from '../../metadata/delta.ts';
@@ -265,7 +266,7 @@ export class TransactionCoordinator {
     );
     const found: Transaction[] = [];
     for (const list of lists) {
-      if (typeof list !== 'number') found.push(...list);
+      if (typeof list !== 'number') pushAll(found, list);
       else if (list !== ErrorCode.NOT_COORDINATOR) return list;
     }
     return found;

@@ -7,6 +7,7 @@ import { assert } from '../../base/assert.ts';
 import { diskErrorText, diskRemedy } from '../../base/disk-remedy.ts';
 import { makeDurableDirectory } from '../../base/durable-directory.ts';
 import { SluiceError, systemErrorCode } from '../../base/errors.ts';
+import { pushAll } from '../../base/push-all.ts';
 import type { BrokerId, LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { ControlType, readQuorumControl } from '../../records/control.ts';
@@ -199,7 +200,7 @@ export class LocalQuorum implements MetadataQuorum {
     if (openTransaction)
       first.push(newRecord('abortTransaction', { reason: 'the controller stopped before the end of the transaction' }));
     if (!this.#image.features.has(METADATA_VERSION_FEATURE)) {
-      first.push(...this.#options.bootstrapRecords);
+      pushAll(first, this.#options.bootstrapRecords);
     }
     if (first.length > 0) this.#write(packAtomic(first, { ...position, baseOffset: log.endOffset }).bytes);
     await log.flush();

@@ -4,6 +4,7 @@
  * BeginTransaction and EndTransaction, and count only if the end exists.
  */
 import { SluiceError } from '../../base/errors.ts';
+import { pushAll } from '../../base/push-all.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { BatchWriter, buildBatch } from '../../records/builder.ts';
@@ -117,7 +118,7 @@ export class TransactionFilter {
       if (record.kind === 'beginTransaction') this.#pending = [];
       else if (record.kind === 'abortTransaction') this.#pending = undefined;
       else if (record.kind === 'endTransaction') {
-        applied.push(...(this.#pending ?? []));
+        pushAll(applied, this.#pending ?? []);
         this.#pending = undefined;
       } else (this.#pending ?? applied).push(record);
     }

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { assert } from '../../base/assert.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { pushAll } from '../../base/push-all.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
 import { METADATA_TOPIC_UUID } from '../../base/uuid.ts';
@@ -108,7 +109,7 @@ export async function replayLog(
       if (batch.lastOffset(bytes, at) >= next) {
         if (batch.isControl(batch.attributes(bytes, at)))
           quorumRecords = collectControlRecords(quorumRecords, bytes, at);
-        else pending.push(...transactions.filter(unpack(bytes, at)));
+        else pushAll(pending, transactions.filter(unpack(bytes, at)));
         next = batch.lastOffset(bytes, at) + 1;
         epoch = batch.leaderEpoch(bytes, at);
         timestamp = batch.maxTimestamp(bytes, at);

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/file-system.ts';
 import type { Logger } from '../../base/logger.ts';
+import { pushAll } from '../../base/push-all.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { matchesChecksum, wholeBatchBytes } from '../../records/bounds.ts';
@@ -163,7 +164,7 @@ function readBatches(bytes: Buffer): {
           lastContainedMs = readQuorumControl(type, value).lastContainedLogTimestamp;
         }
       }
-    } else records.push(...unpack(bytes, at));
+    } else pushAll(records, unpack(bytes, at));
     at += size;
   }
   if (lastContainedMs === undefined || !footer) throw new CorruptRecords('the header or the footer is missing');

@@ -6,6 +6,7 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { pushAll } from '../../base/push-all.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
 import { METADATA_TOPIC_UUID } from '../../base/uuid.ts';
 import type { Channel } from '../../network/channel.ts';
@@ -202,7 +203,7 @@ export class StreamFollower {
       const size = wholeBatchBytes(records, at);
       if (size <= 0 || !matchesChecksum(records, at)) throw corruptStream('a damaged batch');
       if (batch.baseOffset(records, at) !== (last?.offset ?? this.#image.offset) + 1) throw corruptStream('a gap');
-      if (!batch.isControl(batch.attributes(records, at))) applied.push(...transactions.filter(unpack(records, at)));
+      if (!batch.isControl(batch.attributes(records, at))) pushAll(applied, transactions.filter(unpack(records, at)));
       last = { offset: batch.lastOffset(records, at), epoch: batch.leaderEpoch(records, at) };
       at += size;
     }

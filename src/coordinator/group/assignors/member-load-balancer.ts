@@ -1,3 +1,5 @@
+import { pushAll } from '../../../base/push-all.ts';
+
 /**
  * Selects the least loaded subscriber of a topic to receive a partition, and the most loaded one to give a partition
  * up. Members are sorted by load. One range of equally loaded members grows from the left, another one from the right:
@@ -34,7 +36,7 @@ export class MemberLoadBalancer {
     const sorted = this.#sorted;
     const loads = this.#loads;
     sorted.length = 0;
-    sorted.push(...members);
+    pushAll(sorted, members);
     sorted.sort((left, right) => loads[left]! - loads[right]! || left - right);
     const lowest = loads[sorted[0]!]!;
     const highest = loads[sorted.at(-1)!]!;

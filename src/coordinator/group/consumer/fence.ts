@@ -1,4 +1,6 @@
 /** Removes members that leave, whose session expired or that were too slow. */
+
+import { pushAll } from '../../../base/push-all.ts';
 import type { GroupRecord, GroupResult } from '../records.ts';
 import type { ConsumerGroupContext } from './context.ts';
 import type { ConsumerGroup } from './group.ts';
@@ -27,7 +29,7 @@ export function fenceMembers<Reply>(
   const records: GroupRecord[] = [];
   const subscriptions = new Subscriptions(group.subscriptions);
   for (const member of members) {
-    records.push(...memberTombstones(groupId, member.memberId));
+    pushAll(records, memberTombstones(groupId, member.memberId));
     subscriptions.replace(member, undefined);
   }
   for (const pattern of new Set(members.map(patternOf))) {

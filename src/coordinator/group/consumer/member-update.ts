@@ -3,6 +3,8 @@
  * target assignment and reconciles the member. Heartbeats of the consumer protocol and JoinGroup requests of classic
  * members use this.
  */
+
+import { pushAll } from '../../../base/push-all.ts';
 import type { GroupRecord } from '../records.ts';
 import type { ConsumerGroupContext } from './context.ts';
 import type { ConsumerGroup } from './group.ts';
@@ -43,16 +45,16 @@ export function applyMemberUpdate(
   const namesChanged = !sameTopics(before.subscribedTopicNames, updated.subscribedTopicNames);
   const patterns = updatePatterns(context, group, before, updated);
   if (isRequestError(patterns)) return patterns;
-  records.push(...patterns.records);
+  pushAll(records, patterns.records);
   const mustBumpEpoch =
     namesChanged ||
     (updated.classic === null
       ? patterns.change === 'resolved' || changesAssignor(context, update)
       : patterns.change !== 'none');
   const groupEpoch = updateGroupEpoch(context, update, mustBumpEpoch);
-  records.push(...groupEpoch.records);
+  pushAll(records, groupEpoch.records);
   const target = updateTargetAssignment(context, update, groupEpoch);
-  records.push(...target.records);
+  pushAll(records, target.records);
   const isSubscriptionChanged = namesChanged || patterns.change !== 'none';
   const member = reconcileMember(context, update, target, isSubscriptionChanged);
   if (isRequestError(member)) return member;

@@ -1,4 +1,6 @@
 /** Expires old offsets and empty groups, and deletes the offsets of deleted topics and groups. */
+
+import { pushAll } from '../../../base/push-all.ts';
 import type { Timestamp } from '../../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import type { Group } from '../group.ts';
@@ -14,7 +16,7 @@ export function expireOffsets(context: OffsetContext): GroupRecord[] {
   const records: GroupRecord[] = [];
   for (const group of context.groups.values()) {
     const isWithoutOffsets = expireGroupOffsets(context, group, records);
-    if (isWithoutOffsets && group.isEmpty) records.push(...group.tombstones());
+    if (isWithoutOffsets && group.isEmpty) pushAll(records, group.tombstones());
   }
   return records;
 }

@@ -1,4 +1,6 @@
 /** The metadata image of a quorum node. Records change it when they are committed. */
+
+import { pushAll } from '../../../base/push-all.ts';
 import type { Offset, Timestamp } from '../../../base/units.ts';
 import * as batch from '../../../records/batch.ts';
 import type { MetadataDelta } from '../../delta.ts';
@@ -43,7 +45,7 @@ export class CommittedImage {
   }
 
   append(batches: readonly LogBatch[]): void {
-    this.#uncommitted.push(...batches);
+    pushAll(this.#uncommitted, batches);
   }
 
   truncate(offset: Offset): void {
@@ -60,7 +62,7 @@ export class CommittedImage {
     let size = 0;
     for (const { bytes } of committed) {
       size += bytes.length;
-      if (!batch.isControl(batch.attributes(bytes, 0))) records.push(...this.#transactions.filter(unpack(bytes, 0)));
+      if (!batch.isControl(batch.attributes(bytes, 0))) pushAll(records, this.#transactions.filter(unpack(bytes, 0)));
     }
     this.#timestamp = batch.maxTimestamp(last.bytes, 0);
     const { image, delta } = applyRecords(this.#image, records, last.lastOffset, last.epoch);

@@ -2,6 +2,7 @@
 import { assert } from '../../../base/assert.ts';
 import { diskErrorText, diskRemedy } from '../../../base/disk-remedy.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { pushAll } from '../../../base/push-all.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { Channel } from '../../../network/channel.ts';
@@ -276,7 +277,7 @@ export class RaftQuorum implements MetadataQuorum {
       records.push(newRecord('abortTransaction', { reason }));
     }
     if (!committed.image.features.has(METADATA_VERSION_FEATURE)) {
-      records.push(...(bootstrapRecords.length > 0 ? bootstrapRecords : this.#options.bootstrapRecords));
+      pushAll(records, bootstrapRecords.length > 0 ? bootstrapRecords : this.#options.bootstrapRecords);
     }
     return records;
   }

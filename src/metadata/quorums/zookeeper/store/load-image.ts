@@ -6,6 +6,7 @@
  * Only the controller may load the image, because no other broker writes the znodes meanwhile.
  */
 import { SluiceError } from '../../../../base/errors.ts';
+import { pushAll } from '../../../../base/push-all.ts';
 import type { BrokerId, LeaderEpoch } from '../../../../base/units.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import { failedWith } from '../../../../zookeeper/errors.ts';
@@ -147,11 +148,12 @@ class ImageLoader {
       records.push(newRecord('featureLevel', { name, featureLevel }));
     }
     for (const broker of brokers.values()) records.push(brokerRecord(broker));
-    for (const { topicRecords } of this.#withUniqueIds(topics)) records.push(...topicRecords);
-    records.push(...configs);
+    for (const { topicRecords } of this.#withUniqueIds(topics)) pushAll(records, topicRecords);
+    pushAll(records, configs);
     const nextProducerId = this.#nextProducerId(producerIds);
     if (nextProducerId > 0) records.push(newRecord('producerIds', { brokerId: -1, nextProducerId }));
-    records.push(...earlier, ...security.records);
+    pushAll(records, earlier);
+    pushAll(records, security.records);
     const { image } = applyRecords(emptyImage(clusterId), records, firstOffset(epoch), epoch);
     await this.#completeSecurity(image, security);
     const { unreadable, unreadableTopics } = this.#recovery;

@@ -1,5 +1,6 @@
 /** Loads ACLs, SCRAM credentials, client quotas and delegation tokens from their znodes. */
 import type { SluiceError } from '../../../../base/errors.ts';
+import { pushAll } from '../../../../base/push-all.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import type { MetadataRecord } from '../../../records.ts';
 import {
@@ -128,17 +129,17 @@ class SecurityLoader implements LoadedSecurity {
       (error) => error,
     );
     if (Array.isArray(parsed)) {
-      this.records.push(...parsed);
+      pushAll(this.records, parsed);
       return;
     }
     const { recovery, watchForRepair } = this.#dependencies;
     if (recovery.image !== undefined) {
-      this.records.push(...recordsAt(recovery.image.security, path));
+      pushAll(this.records, recordsAt(recovery.image.security, path));
       const restored = 'restored from the metadata that this broker has followed';
       recovery.report(parsed, data, { znode: path, consequence: restored });
       return;
     }
-    this.records.push(...(substitute?.() ?? []));
+    pushAll(this.records, substitute?.() ?? []);
     this.unreadable.add(path);
     recovery.report(parsed, data, { znode: path, consequence, remedy: 'Correct the znode with zkCli.' });
     await watchForRepair(path);

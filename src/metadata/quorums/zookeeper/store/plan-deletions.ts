@@ -1,4 +1,6 @@
 /** Plans the deletion of znodes. Reads the existing ones first, because other programs may have changed them. */
+
+import { pushAll } from '../../../../base/push-all.ts';
 import { failedWith } from '../../../../zookeeper/errors.ts';
 import type { Operation, ZooKeeper } from '../../../../zookeeper/zookeeper.ts';
 import { RESOURCE_TYPE } from '../../../config-resource.ts';
@@ -14,7 +16,7 @@ export async function planDeletion(zooKeeper: ZooKeeper, path: string): Promise<
   for (let from = 0; from < names.length; from += MAX_PARALLEL_READS) {
     const batch = names.slice(from, from + MAX_PARALLEL_READS);
     const deletions = await Promise.all(batch.map((name) => planDeletion(zooKeeper, `${path}/${name}`)));
-    operations.push(...deletions.flat());
+    pushAll(operations, deletions.flat());
   }
   return [...operations, { kind: 'delete', path }];
 }

@@ -6,6 +6,7 @@
  * the controller stops in between, the next one completes the rest (load-image.ts).
  */
 import { SluiceError } from '../../../../base/errors.ts';
+import { pushAll } from '../../../../base/push-all.ts';
 import type { LeaderEpoch, Offset } from '../../../../base/units.ts';
 import type { Operation } from '../../../../zookeeper/zookeeper.ts';
 import type { MetadataDelta, TopicChange } from '../../../delta.ts';
@@ -72,7 +73,7 @@ export function packIntoMultis(groups: Iterable<OperationGroup>, limits: MultiLi
       multi = [];
       bytes = 0;
     }
-    multi.push(...group);
+    pushAll(multi, group);
     bytes += size;
   }
   if (multi.length > 0 || multis.length === 0) multis.push(multi);
