@@ -3,6 +3,7 @@
  * which is also the controller. The cluster survives the loss of any other broker.
  */
 import { systemClock } from '../../../base/clock.ts';
+import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { printMessage } from '../../output/output.ts';
 import { type BrokerProcess, startBrokerProcess } from './broker-process.ts';
 import { controllerAddress, httpListenerOptions, listenerOptions, portDistance } from './cluster-listeners.ts';
@@ -17,7 +18,7 @@ const CLEAN_EXIT = 'exit code 0';
 
 /** Resolves when all brokers are ready. */
 export async function runCluster(count: number, options: RunBrokerOptions): Promise<ForegroundBroker> {
-  const set = [...replicationDefaults(count), ...options.set];
+  const set = [...replicationDefaults(count, loadConfiguration(options)), ...options.set];
   const children: BrokerProcess[] = [];
   const stopChildren = async (): Promise<void> => {
     await Promise.all(children.map(stopChild));
@@ -56,14 +57,15 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
   return { ...first, addresses, readyLine, readyMs, dataDirectories };
 }
 
-/** The user can override these with --set. */
-function replicationDefaults(count: number): string[] {
+/** Only for options that the user has not set, because these override the configuration file and the environment. */
+export function replicationDefaults(count: number, config: BrokerConfig): string[] {
   const replicas = Math.min(count, REPLICATION_FACTOR);
-  return [
-    `default.replication.factor=${replicas}`,
-    `offsets.topic.replication.factor=${replicas}`,
-    `min.insync.replicas=${replicas === REPLICATION_FACTOR ? 2 : 1}`,
-  ];
+  const defaults = {
+    'default.replication.factor': replicas,
+    'offsets.topic.replication.factor': replicas,
+    'min.insync.replicas': replicas === REPLICATION_FACTOR ? 2 : 1,
+  };
+  return Object.entries(defaults).flatMap(([name, value]) => (config.hasOwnValue(name) ? [] : [`${name}=${value}`]));
 }
 
 async function stopChild({ process: child, ended }: BrokerProcess): Promise<void> {
