@@ -186,6 +186,18 @@ test('a corrupt epoch checkpoint is rebuilt from the batches', async () => {
   });
 });
 
+test('a missing epoch checkpoint is rebuilt from the batches', async () => {
+  await withDirectory(async (directory) => {
+    await prepare(directory);
+    for (const cleanShutdown of [true, false]) {
+      rmSync(`${directory}/leader-epoch-checkpoint`);
+      const log = await reopen(directory, { cleanShutdown, recoveryPoint: 25 });
+      await log.close();
+      assert.equal(readFileSync(`${directory}/leader-epoch-checkpoint`, 'utf8'), '0\n2\n1 0\n4 20\n');
+    }
+  });
+});
+
 test('epochs without records are removed by recovery', async () => {
   await withDirectory(async (directory) => {
     const { bases } = await prepare(directory);

@@ -11,6 +11,7 @@ import { crc32c } from '../../records/crc32c.ts';
 import {
   CLEANED_SUFFIX,
   DELETED_SUFFIX,
+  LEADER_EPOCH_FILE,
   LOG_SUFFIX,
   OFFSET_INDEX_SUFFIX,
   offsetFileName,
@@ -54,7 +55,8 @@ export async function recover(log: LogState, options: RecoveryOptions): Promise<
   segments.set(loadSegments(log, new Set(options.fileNames)));
   const firstOffset = segments.all[0]?.baseOffset ?? 0;
   offsets.restore({ start: Math.max(options.startOffset, firstOffset), recoveryPoint: options.recoveryPoint });
-  if (!hasEpochs || (!options.cleanShutdown && lacksFirstEpochs(log))) await readEpochs(log);
+  if (!hasEpochs || lacksEpochFile(log, options) || (!options.cleanShutdown && lacksFirstEpochs(log)))
+    await readEpochs(log);
   const unchecked = await firstUnchecked(log, options);
   if (unchecked < segments.all.length) await checkFrom(log, unchecked, options);
   else await loadClean(log);
@@ -127,6 +129,13 @@ function removeOrphan(
     logger.warn('Removing an index without a segment', { file: name });
     fileSystem.remove(`${partitionDirectory.path}/${name}`);
   }
+}
+
+/** Whether the file is missing although there are batches that recovery does not check. A new log has no file yet. */
+function lacksEpochFile({ segments, offsets }: LogState, options: RecoveryOptions): boolean {
+  if (options.fileNames.includes(LEADER_EPOCH_FILE)) return false;
+  const skipsBatches = options.cleanShutdown || options.recoveryPoint > offsets.start;
+  return skipsBatches && segments.all.some(({ size }) => size > 0);
 }
 
 /**
