@@ -1,8 +1,9 @@
 /** `sluice log dump`: reads single files, without opening the log that they belong to, so it is safe while a broker runs. */
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { disk } from '../../../base/disk.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { readInt64 } from '../../../base/int64.ts';
+import { realPath } from '../../../base/real-path.ts';
 import { HIDDEN, shownValue } from '../../../config/hidden-values.ts';
 import { decodeRecord, type MetadataRecord, opaqueRecordName } from '../../../metadata/records.ts';
 import * as batch from '../../../records/batch.ts';
@@ -37,7 +38,7 @@ export interface DumpOptions {
 /** One line of output; `type` says what it describes. */
 type DumpEntry = Readonly<Record<string, unknown>> & { readonly type: string };
 
-const METADATA_DIRECTORY = /(^|\/)__cluster_metadata-0\/[^/]+$/;
+const METADATA_DIRECTORY = '__cluster_metadata-0';
 const CLEANER_FILE = 'cleaner-offset-checkpoint';
 const OFFSET_CHECKPOINTS = new Set([RECOVERY_POINT_FILE, START_OFFSET_FILE, HIGH_WATERMARK_FILE, CLEANER_FILE]);
 const METADATA_SNAPSHOT_SUFFIX = '.checkpoint';
@@ -71,7 +72,10 @@ async function* dumpFile(path: string, options: { readonly records: boolean }): 
     });
   }
   if (name.endsWith(names.LOG_SUFFIX) || name.endsWith(METADATA_SNAPSHOT_SUFFIX)) {
-    yield* dumpSegment(path, { ...options, metadata: METADATA_DIRECTORY.test(path) });
+    yield* dumpSegment(path, {
+      ...options,
+      metadata: name.endsWith(METADATA_SNAPSHOT_SUFFIX) || isInMetadataLog(path),
+    });
   } else if (name.endsWith(names.OFFSET_INDEX_SUFFIX)) yield* dumpOffsetIndex(path, baseOffsetOf(name));
   else if (name.endsWith(names.TIME_INDEX_SUFFIX)) yield* dumpTimeIndex(path, baseOffsetOf(name));
   else if (name.endsWith(names.TRANSACTION_INDEX_SUFFIX)) yield* dumpTransactionIndex(path);
@@ -82,6 +86,11 @@ async function* dumpFile(path: string, options: { readonly records: boolean }): 
   else if (name === names.PARTITION_METADATA_FILE) {
     yield { type: 'partition', topicId: readPartitionMetadata(dirname(path), disk) };
   } else yield* dumpText(path);
+}
+
+/** The path can be relative, and either the path or the directory of the log can be a symbolic link. */
+function isInMetadataLog(path: string): boolean {
+  return [resolve(path), realPath(path)].some((each) => basename(dirname(each)) === METADATA_DIRECTORY);
 }
 
 function isDirectory(path: string): boolean {
