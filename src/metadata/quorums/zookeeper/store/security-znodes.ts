@@ -143,6 +143,12 @@ function aclPath({ resourceType, resourceName, patternType }: AccessControlEntry
   return `${folder?.path ?? LITERAL_ACLS}/${isZnodeName(resourceName) ? resourceName : entityZnode(resourceName)}`;
 }
 
+/** Reverses the encoding of `aclPath`, for a znode whose data cannot name the resource. */
+function aclResourceName(znodeName: string): string {
+  const decoded = configResource(znodeName);
+  return decoded !== undefined && !isZnodeName(decoded) && entityZnode(decoded) === znodeName ? decoded : znodeName;
+}
+
 function isZnodeName(name: string): boolean {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: ZooKeeper rejects them.
   return !/^\.{1,2}$|[/\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]/.test(name);
@@ -191,7 +197,8 @@ export function readAcls(
 }
 
 /** Replaces unreadable ACLs: only super users can use the resource until an operator sets its ACLs again. */
-export function denyAll(folder: (typeof ACL_FOLDERS)[number], resourceName: string, id: Uuid): MetadataRecord {
+export function denyAll(folder: (typeof ACL_FOLDERS)[number], znodeName: string, id: Uuid): MetadataRecord {
+  const resourceName = aclResourceName(znodeName);
   const { resourceType, patternType } = folder;
   return newRecord('accessControlEntry', {
     id,
