@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { pbkdf2Sync } from 'node:crypto';
 import { describe, it } from 'node:test';
 import { seededRandom } from '../../base/random.ts';
 import { userPrincipal } from '../principal.ts';
@@ -151,4 +152,12 @@ describe('sasl.jaas.config', () => {
       assert.ok(!(problem as string).includes('secret'));
     }
   });
+});
+
+it('SCRAM does not normalize passwords, like Kafka', async () => {
+  const [password, salt] = ['m\u00b2', Buffer.from('salt')];
+  assert.deepEqual(
+    await saltPassword('SCRAM-SHA-256', { password, salt, iterations: 1 }),
+    pbkdf2Sync(password, salt, 1, 32, 'sha256'),
+  );
 });

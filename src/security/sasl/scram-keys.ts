@@ -41,7 +41,8 @@ export function saltPassword(
   { password, salt, iterations }: { readonly password: string; readonly salt: Buffer; readonly iterations: number },
 ): Promise<Buffer> {
   const digest = digestOf(mechanism);
-  return derive(password.normalize('NFKC'), salt, iterations, digest === 'sha256' ? 32 : 64, digest);
+  // Kafka's ScramFormatter uses the UTF-8 bytes as they are, without the SASLprep of RFC 5802.
+  return derive(password, salt, iterations, digest === 'sha256' ? 32 : 64, digest);
 }
 
 export interface ScramKeys {
