@@ -26,7 +26,7 @@ export function parseJaas(text: string): JaasEntry | string {
     else if (flag === undefined) {
       flag = name!.toLowerCase();
       if (!FLAGS.has(flag) || value !== undefined) return `needs "required" after ${module}`;
-    } else if (value === undefined) return `option ${name} has no value`;
+    } else if (value === undefined) return 'has an option without a value; put values with spaces in quotes';
     else options.set(name!, value);
   }
   if (text.slice(at).trim() !== '') return 'has more than one module';

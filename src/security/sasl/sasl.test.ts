@@ -161,3 +161,7 @@ it('SCRAM does not normalize passwords, like Kafka', async () => {
     pbkdf2Sync(password, salt, 1, 32, 'sha256'),
   );
 });
+
+it('a JAAS error does not show the second word of an unquoted password', () => {
+  assert.doesNotMatch(parseJaas('Module required password=top secret;') as string, /secret/);
+});
