@@ -40,7 +40,8 @@ export function readQuorumState(directory: string, fileSystem: FileSystem): Stor
   } catch (error) {
     throw new SluiceError('CORRUPT_METADATA', `${path} cannot be read: ${messageOf(error)}`, {
       cause: error,
-      remedy: 'Delete the file. The metadata log contains the epoch, too.',
+      remedy:
+        'If this node is the only voter, delete the file. Otherwise delete it only after the other voters have elected a new leader, because without it this node can vote twice in one epoch.',
     });
   }
 }

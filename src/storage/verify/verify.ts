@@ -38,6 +38,12 @@ export interface VerifySummary {
 
 const CLEANER_FILE = 'cleaner-offset-checkpoint';
 const CHECKPOINTS = [RECOVERY_POINT_FILE, START_OFFSET_FILE, HIGH_WATERMARK_FILE, CLEANER_FILE] as const;
+const WITHOUT_CHECKPOINT = {
+  [RECOVERY_POINT_FILE]: ' and takes longer, because it reads the logs',
+  [START_OFFSET_FILE]: ', so deleted records that are still in a segment can be read again; delete them again',
+  [HIGH_WATERMARK_FILE]: ', so consumers may wait until the followers have fetched',
+  [CLEANER_FILE]: ', so compaction begins again at the start of each log',
+};
 const METADATA_TOPIC = '__cluster_metadata';
 
 type Offsets = ReadonlyMap<string, number>;
@@ -97,6 +103,10 @@ function partitionsIn(directory: string, findings: Findings, fileSystem: FileSys
     else if (kind === 'deleted') {
       const problem = 'a deleted partition is not removed yet';
       findings.add({ severity: 'note', path, problem, recovery: 'the next start removes it' });
+    } else if (kind === 'future') {
+      const problem = 'a move between log directories was interrupted';
+      const recovery = 'keep it, because it may be the only copy; the next start completes the move or removes it';
+      findings.add({ severity: 'note', path, problem, recovery });
     } else {
       const problem = kind === undefined ? 'the directory is not a partition' : 'the directory is not used any more';
       findings.add({ severity: 'note', path, problem, recovery: 'a broker ignores it' });
@@ -121,7 +131,7 @@ function readCheckpoints(directory: string, findings: Findings, fileSystem: File
       const entries = readOffsets(path, fileSystem);
       checkpoints.set(file, new Map(entries.map((each) => [partitionName(each.topic, each.partition), each.offset])));
     } catch (error) {
-      const recovery = 'the next start ignores it and takes longer, because it reads the logs';
+      const recovery = `the next start ignores it${WITHOUT_CHECKPOINT[file]}`;
       findings.add({ severity: 'warning', path, problem: messageOf(error), recovery });
     }
   }
