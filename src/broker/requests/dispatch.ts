@@ -166,7 +166,7 @@ class Dispatch {
     const { traits } = request.handler;
     const { servingGate, controllerGateway } = this.#options;
     if (servingGate?.isOpen === false && traits.interBroker !== true && traits.skipsServingGate !== true) {
-      return servingGate.pass().then((isOpen) => (isOpen ? this.#handle(request) : 'close'));
+      return servingGate.pass().then((isOpen) => (isOpen ? this.#route(request) : 'close'));
     }
     if (traits.forController !== true) return this.#handle(request);
     if (controllerGateway === undefined || controllerGateway.isActiveController)
