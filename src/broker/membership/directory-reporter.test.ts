@@ -146,3 +146,12 @@ test('a rejected report is repeated', async () => {
   await broker.pass(1000);
   assert.deepEqual(broker.requests, [[[A, [0]]]]);
 });
+
+test('a change during a report causes another report', async () => {
+  const broker = setUp([UNASSIGNED_DIRECTORY], [{ id: A, partitions: [0] }]);
+  const inFlight = broker.report();
+  broker.partitionEpoch++;
+  await Promise.all([inFlight, broker.report()]);
+  await broker.pass(1000);
+  assert.equal(broker.requests.length, 2);
+});

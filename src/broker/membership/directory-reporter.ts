@@ -59,6 +59,8 @@ export class DirectoryReporter {
   readonly #reported = new Map<string, { readonly directory: Uuid; readonly partitionEpoch: number }>();
   #reportedBrokerEpoch = -1;
   #timer: Timer | undefined;
+  /** Whether `schedule` was called after the last report began. */
+  #isStale = false;
   #isClosed = false;
 
   constructor(options: DirectoryReporterOptions, dependencies: DirectoryReporterDependencies) {
@@ -69,7 +71,9 @@ export class DirectoryReporter {
   /** Compares the logs with the metadata after a short delay, and reports differences. */
   schedule(delayMs = REPORT_DELAY_MS): void {
     if (this.#isClosed) return;
+    this.#isStale = true;
     this.#timer ??= this.#dependencies.clock.after(delayMs, () => {
+      this.#isStale = false;
       this.#report().then(
         (hasMore) => this.#finish(hasMore),
         (error: unknown) => {
@@ -83,6 +87,7 @@ export class DirectoryReporter {
   #finish(hasMore: boolean): void {
     this.#timer = undefined;
     if (hasMore) this.schedule(RETRY_MS);
+    else if (this.#isStale) this.schedule();
   }
 
   #logFailure(error: unknown): void {
