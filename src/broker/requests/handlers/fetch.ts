@@ -37,10 +37,11 @@ async function handleRequest(
   context: RequestContext,
 ): Promise<Outcome<FetchResponse>> {
   if (isMetadataFetch(request)) {
+    if (!context.access.allows(Operation.clusterAction, ResourceType.cluster, CLUSTER_NAME)) {
+      return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, sessionId: 0, responses: [] };
+    }
     context.usage?.exempt();
-    return context.access.allows(Operation.clusterAction, ResourceType.cluster, CLUSTER_NAME)
-      ? fetchMetadata(services, request, context)
-      : { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, sessionId: 0, responses: [] };
+    return fetchMetadata(services, request, context);
   }
   if (!services.servingGate.isOpen && !(await services.servingGate.pass())) return CLOSE;
   const { replicas, clock } = services;
@@ -48,11 +49,10 @@ async function handleRequest(
   const params = paramsOf(request, context, services);
   const { access } = context;
   const isFollower = params.follower !== undefined;
-  if (isFollower) context.usage?.exempt();
+  const mayReplicate = isFollower && access.allows(Operation.clusterAction, ResourceType.cluster, CLUSTER_NAME);
+  if (mayReplicate) context.usage?.exempt();
   const canFetch = (topic: string | undefined): boolean =>
-    isFollower
-      ? access.allows(Operation.clusterAction, ResourceType.cluster, CLUSTER_NAME)
-      : topic === undefined || access.allows(Operation.read, ResourceType.topic, topic);
+    isFollower ? mayReplicate : topic === undefined || access.allows(Operation.read, ResourceType.topic, topic);
   const session = services.fetchSessions.begin({
     sessionId: request.sessionId,
     sessionEpoch: request.sessionEpoch,
