@@ -49,12 +49,13 @@ function failure(
 
 /** The response contains every topic once, even if only some of its partitions failed. */
 function merge(failed: readonly TopicResponse[], committed: readonly TopicResponse[]): TopicResponse[] {
-  const topics = new Map(failed.map((topic) => [topic.name, topic]));
-  const others: TopicResponse[] = [];
+  // Names are not unique: every unknown topic id has the empty name.
+  const indexes = new Map(failed.map(({ name }, index) => [name, index]));
+  const topics = [...failed];
   for (const topic of committed) {
-    const known = topics.get(topic.name);
-    if (known === undefined) others.push(topic);
-    else topics.set(topic.name, { ...known, partitions: [...known.partitions, ...topic.partitions] });
+    const index = indexes.get(topic.name);
+    if (index === undefined) topics.push(topic);
+    else topics[index] = { ...topics[index]!, partitions: [...topics[index]!.partitions, ...topic.partitions] };
   }
-  return [...failed.map((topic) => topics.get(topic.name) ?? topic), ...others];
+  return topics;
 }
