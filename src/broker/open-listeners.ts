@@ -167,7 +167,7 @@ function closeExcessConnections(
 /** With -1, the kernel chooses the size. */
 function sendBufferBytes(config: BrokerConfig, listener: string): number | undefined {
   const configured = config.getForListener(listener, 'socket.send.buffer.bytes');
-  return configured === -1 ? undefined : configured;
+  return configured < 0 ? undefined : configured;
 }
 
 function budgetBytes(config: BrokerConfig): number {

@@ -151,3 +151,8 @@ test('options without effect are listed with the reason', () => {
     { name: 'remote.log.reader.threads', why: 'tiered storage is not supported' },
   ]);
 });
+
+test('a negative number keeps its value unless its unit is converted', () => {
+  assert.equal(loadBrokerConfig(file('compression.zstd.level=-5')).get('compression.zstd.level'), -5);
+  assert.equal(loadBrokerConfig(file('log.retention.hours=-1')).get('log.retention.ms'), -1);
+});

@@ -167,9 +167,9 @@ function fallbackMultiplier(name: BrokerOptionName, deciding: BrokerOptionName):
   return fallbacks.find(({ option }) => option === deciding)?.times ?? 1;
 }
 
-/** Negative numbers mean "no limit" in any unit. */
+/** A negative number in the unit of a fallback option means "no limit". */
 function scaled(value: number, times: number): number {
-  return value < 0 ? -1 : value * times;
+  return value < 0 && times !== 1 ? -1 : value * times;
 }
 
 function explainRows(

@@ -24,7 +24,7 @@ export class MemoryBudget {
 
   /** `limitBytes` -1 means no limit. */
   constructor(limitBytes: number) {
-    this.#limitBytes = limitBytes === -1 ? Number.POSITIVE_INFINITY : limitBytes;
+    this.#limitBytes = limitBytes < 0 ? Number.POSITIVE_INFINITY : limitBytes;
   }
 
   get usedBytes(): number {
