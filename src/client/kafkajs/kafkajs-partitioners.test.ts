@@ -31,3 +31,13 @@ test('a requested partition is used, a key always gets the same one, and other r
     assert.notEqual(turns[0], turns[1]);
   }
 });
+
+test('a partition of null leaves the choice to the partitioner', () => {
+  const choose = (partition: unknown): number =>
+    DefaultPartitioner()({
+      topic: 't',
+      partitionMetadata,
+      message: { key: 'k', value: '', partition: partition as number },
+    });
+  assert.equal(choose(null), choose(undefined));
+});

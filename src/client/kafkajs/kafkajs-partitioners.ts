@@ -12,7 +12,7 @@ const MULTIPLIER = 0x5bd1e995;
 function byHash(hash: (key: Buffer) => number, random: Random): (args: PartitionerArgs) => number {
   const turns = new Map<string, number>();
   return ({ topic, partitionMetadata, message: { partition, key } }) => {
-    if (partition !== undefined) return partition;
+    if (partition !== undefined && partition !== null) return partition;
     const count = partitionMetadata.length;
     if (key !== null && key !== undefined) return (hash(Buffer.from(key)) & 0x7fffffff) % count;
     const turn = (turns.get(topic) ?? random.below(2 ** 31)) + 1;
