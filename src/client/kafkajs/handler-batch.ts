@@ -59,12 +59,13 @@ function kafkaMessage({ key, value, timestamp, offset, headers }: ConsumedRecord
 
 /** A header name that occurs several times gets a list of values. */
 function headersByName(list: ConsumedRecord['headers']): IHeaders {
-  const headers: IHeaders = {};
+  // In an object, names such as `constructor` and `__proto__` have a value already.
+  const headers = new Map<string, IHeaders[string]>();
   for (const { key, value } of list) {
-    const known = headers[key];
+    const known = headers.get(key);
     const each = value ?? undefined;
-    if (known === undefined) headers[key] = each;
-    else if (each !== undefined) headers[key] = [...(Array.isArray(known) ? known : [known]), each];
+    if (known === undefined) headers.set(key, each);
+    else if (each !== undefined) headers.set(key, [...(Array.isArray(known) ? known : [known]), each]);
   }
-  return headers;
+  return Object.fromEntries(headers);
 }
