@@ -126,8 +126,8 @@ class ObservedChannel implements Channel {
     this.#channel.onClose(listener);
   }
 
-  close(): Promise<void> {
-    return this.#channel.close();
+  close(timeoutMs?: number): Promise<void> {
+    return this.#channel.close(timeoutMs);
   }
 
   #describe(api: { readonly key: number; readonly name: string }, apiVersion: number): RequestTimeoutEvent['payload'] {
