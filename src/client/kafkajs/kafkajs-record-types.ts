@@ -5,9 +5,9 @@ export interface RetryOptions {
   maxRetryTime?: number;
   /** Pause before the first retry. Default 300. */
   initialRetryTime?: number;
-  /** By how much pauses vary at random. Default 0.2. */
+  /** Ignored: the random variation of pauses is fixed. */
   factor?: number;
-  /** By how much the pause grows with each retry. Default 2. */
+  /** Ignored: the pause doubles with each retry. */
   multiplier?: number;
   /** Number of retries. Default 5. */
   retries?: number;
