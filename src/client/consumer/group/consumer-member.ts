@@ -55,6 +55,8 @@ export class ConsumerMember implements GroupMembership {
   #intervalMs = INITIAL_INTERVAL_MS;
   /** What the coordinator knows about this member; undefined if the next heartbeat has to contain everything. */
   #acknowledged: { readonly subscription: string; readonly owned: string } | undefined;
+  /** Whether the coordinator may have a pattern for this member. Unlike `#acknowledged`, it survives a failed heartbeat. */
+  #mayHavePattern = false;
   #target: Target | undefined;
   /** Partitions that are being added. They are owned when the callback has returned. */
   #assigning: readonly TopicPartition[] = [];
@@ -167,6 +169,7 @@ export class ConsumerMember implements GroupMembership {
     const isJoining = body.memberEpoch === JOIN;
     try {
       const response = await this.#link.request('heartbeat', consumerGroupHeartbeat, body);
+      if (body.subscribedTopicRegex) this.#mayHavePattern = true;
       // Ignores responses for a former membership.
       if (!this.#isActive() || (isJoining ? this.#epoch !== JOIN : this.#epoch === JOIN)) return;
       if (response.errorCode === ErrorCode.NONE) this.#onHeartbeatResponse(response, reported);
@@ -174,6 +177,7 @@ export class ConsumerMember implements GroupMembership {
     } catch (error) {
       // It is unknown whether the coordinator received this heartbeat, so the next one contains everything.
       this.#acknowledged = undefined;
+      if (body.subscribedTopicRegex && mayRetry(error)) this.#mayHavePattern = true;
       if (mayRetry(error)) this.#retryLater();
       else this.#fail(error);
     }
@@ -182,6 +186,7 @@ export class ConsumerMember implements GroupMembership {
   #onHeartbeatResponse(response: Response, reported: { readonly subscription: string; readonly owned: string }): void {
     this.#failures = 0;
     this.#acknowledged = reported;
+    this.#mayHavePattern = reported.subscription.startsWith('pattern');
     this.#epoch = response.memberEpoch;
     this.#intervalMs = response.heartbeatIntervalMs;
     if (response.assignment !== null) this.#target = response.assignment.topicPartitions;
@@ -253,7 +258,7 @@ export class ConsumerMember implements GroupMembership {
   #pattern(): string | null {
     const { subscription } = this.#host;
     if (subscription.kind === 'pattern') return re2PatternOf(subscription.pattern);
-    return this.#acknowledged?.subscription.startsWith('pattern') === true ? '' : null;
+    return this.#mayHavePattern ? '' : null;
   }
 
   /**
