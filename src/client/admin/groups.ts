@@ -203,7 +203,7 @@ interface PartitionError extends TopicPartition {
 
 /**
  * The error codes by partition. Throws if the code is retriable, because then the coordinator has not changed
- * anything.
+ * anything. As in Kafka's admin client, an unknown partition is a final result of that partition alone.
  */
 function errorsByPartition(
   groupId: string,
@@ -215,7 +215,9 @@ function errorsByPartition(
   const results = topics.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partitionIndex: partition, errorCode }) => ({ topic, partition, errorCode })),
   );
-  const retriable = results.find(({ errorCode }) => isRetriable(errorCode));
+  const retriable = results.find(
+    ({ errorCode }) => isRetriable(errorCode) && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  );
   if (retriable !== undefined) throw brokerError(retriable.errorCode, `group ${groupId}`);
   return results;
 }
