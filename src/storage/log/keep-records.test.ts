@@ -60,3 +60,12 @@ test('a log is truncated even if the disk is full', async () => {
     assert.equal(log.failure, undefined);
   }, testDependencies({ fileSystem }));
 });
+
+test('deleted logs, future logs and other topics do not count as copies', async () => {
+  await withLog((log, parent) => {
+    for (const id of 'abcd') for (const end of ['delete', 'future', '0']) mkdirSync(`${parent}/t-0.${id}-${end}`);
+    log.updateHighWatermark(5);
+    log.truncateTo(1);
+    assert.equal(copiesIn(parent).filter((name) => name.endsWith('-stray')).length, 1);
+  });
+});

@@ -4,7 +4,7 @@
  * its own beside the log, with a name that ends with `-stray`. Only an operator reads it.
  */
 import type { Offset } from '../../base/units.ts';
-import { offsetFileName, renamedDirectoryName } from './log-files.ts';
+import { offsetFileName, parsePartitionDirectory, renamedDirectoryName } from './log-files.ts';
 import { isTransient } from './log-health.ts';
 import type { LogState } from './log-state.ts';
 
@@ -24,7 +24,7 @@ export function keepRecords(log: LogState, offset: Offset): void {
   if (partitionDirectory.path.slice(slash + 1) !== name) return;
   const range = { offset, highWatermark: offsets.highWatermark, endOffset: offsets.end };
   try {
-    const copies = fileSystem.list(parent).filter((entry) => entry.name.startsWith(`${name}.`)).length;
+    const copies = fileSystem.list(parent).filter((entry) => isCopyOf(log, entry.name)).length;
     if (copies >= MAX_COPIES) {
       logger.error('Dropping committed records that the leader does not have: the partition has enough copies', range);
       return;
@@ -43,6 +43,11 @@ export function keepRecords(log: LogState, offset: Offset): void {
     if (!isTransient(error)) throw error;
     logger.error('Dropping committed records that the leader does not have: there is no space for a copy', range);
   }
+}
+
+function isCopyOf(log: LogState, directoryName: string): boolean {
+  const id = parsePartitionDirectory(directoryName)?.id;
+  return id !== undefined && directoryName === renamedDirectoryName(log, { kind: 'stray', id });
 }
 
 function copySegments({ segments, offsets, fileSystem }: LogState, offset: Offset, path: string): number {
