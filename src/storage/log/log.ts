@@ -4,7 +4,7 @@
  * knows no replicas, groups or requests.
  */
 import { assert } from '../../base/assert.ts';
-import { messageOf } from '../../base/errors.ts';
+import { messageOf, systemErrorCode } from '../../base/errors.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -308,6 +308,7 @@ export class Log extends LogState {
 
   async #search(search: () => Promise<TimestampedOffset | undefined>): Promise<TimestampedOffset | undefined> {
     if (!this.health.isUsable) throw this.health.unusableError();
+    const searched = [...this.segments.all];
     try {
       return await search();
     } catch (error) {
@@ -315,7 +316,11 @@ export class Log extends LogState {
         this.health.reportDamage(error.message);
         throw new CorruptRecords(error.message, { cause: error });
       }
-      this.logger.error('Searching by timestamp failed', { error: messageOf(error) });
+      // If a segment was deleted during the search, the error says nothing about the disk.
+      const isDiskError =
+        /^E[A-Z]+$/.test(systemErrorCode(error) ?? '') && !searched.some(({ file }) => file.isRetired);
+      if (isDiskError) this.health.noteError(error, 'search by timestamp');
+      else this.logger.error('Searching by timestamp failed', { error: messageOf(error) });
       throw this.health.unusableError();
     }
   }
