@@ -164,6 +164,7 @@ class ImageBuilder {
   /** Clears the eligible leader replicas of one topic, or of all topics if the name is empty. */
   #clearEligibleLeaders(topicName: string): void {
     const only = topicName === '' ? undefined : this.#idOf(topicName);
+    if (topicName !== '' && only === undefined) return;
     const ids = only === undefined ? [...this.#from.topics.byId.keys(), ...this.#topics.keys()] : [only];
     for (const id of new Set(ids)) {
       if (this.#topicOf(id) === undefined) continue;

@@ -73,6 +73,7 @@ test('eligible leaders are cleared for one topic or for all', () => {
   };
   assert.deepEqual(eligible('a'), ['b']);
   assert.deepEqual(eligible(''), []);
+  assert.deepEqual(eligible('unknown'), ['a', 'b']);
 });
 
 test("a snapshot has the latest control records of the quorum, in Kafka's order", () => {
