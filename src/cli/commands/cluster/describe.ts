@@ -121,10 +121,17 @@ async function readQuorum(admin: Admin, state: ClusterState): Promise<Quorum> {
   }
   const voters = configValue('controller.quorum.voters').split(',').filter(Boolean);
   if (voters.length > 1) return { kind: 'raft', controllers: voters.map((voter) => Number.parseInt(voter, 10)) };
+  const servers = configValue('controller.quorum.bootstrap.servers');
+  if (servers !== '') return { kind: 'raft', connect: servers };
   return { kind: voters.length === 0 ? 'local' : 'followed' };
 }
 
-const QUORUM_CONFIGS = ['zookeeper.connect', 'zookeeper.ssl.client.enable', 'controller.quorum.voters'];
+const QUORUM_CONFIGS = [
+  'zookeeper.connect',
+  'zookeeper.ssl.client.enable',
+  'controller.quorum.voters',
+  'controller.quorum.bootstrap.servers',
+];
 
 /** Asks one broker after another until one responds, because a broker that hangs may be the reason for this command. */
 async function readQuorumConfigs(
@@ -148,6 +155,7 @@ async function readQuorumConfigs(
 function formatQuorum({ kind, connect, ensemble, controllers }: Quorum): string {
   if (kind === 'unknown') return 'unknown';
   if (controllers !== undefined) return `controllers ${controllers.join(', ')}`;
+  if (kind === 'raft') return `controllers at ${connect}`;
   if (kind !== 'zookeeper') return 'a single node (no failover of the controller)';
   if (ensemble === undefined) return `ZooKeeper at ${connect}, with TLS`;
   const serving = ensemble.filter(({ state }) => state === 'serving').length;
