@@ -34,8 +34,13 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   time: ['now', '-1h', '-1d'],
   duration: ['5s', '1m', '1h'],
   format: ['value', 'key-value', 'json'],
-  state: ['stable', 'empty', 'preparing-rebalance', 'completing-rebalance', 'dead'],
   type: ['classic', 'consumer'],
+};
+
+/** Values of `--state`, by command. */
+const STATES: Readonly<Record<string, readonly string[]>> = {
+  groups: ['stable', 'empty', 'preparingrebalance', 'completingrebalance', 'assigning', 'reconciling', 'dead'],
+  transactions: ['Empty', 'Ongoing', 'PrepareCommit', 'PrepareAbort', 'CompleteCommit', 'CompleteAbort'],
 };
 
 /** `words` are the words after the name of the program. The last one is to be completed, and can be empty. */
@@ -136,6 +141,8 @@ const KEY_OPTIONS = new Set(['--reset', '--option']);
 function valuesOf(option: Option, line: ParsedLine): Values {
   if (option.argChoices !== undefined) return { candidates: withoutDescription(option.argChoices) };
   const placeholder = /[<[]([^>\]]*\]?[^>\]]*)[>\]]$/.exec(option.flags)?.[1] ?? '';
+  if (placeholder === 'state')
+    return { candidates: withoutDescription(STATES[line.command.parent?.name() ?? ''] ?? []) };
   const configs = configsOf(line);
   if (configs !== undefined && KEY_VALUE_OPTIONS.has(option.long ?? ''))
     return { candidates: configAssignments(configs) };
