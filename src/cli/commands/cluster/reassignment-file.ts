@@ -75,7 +75,7 @@ export function planOf(assignments: readonly ReplicaAssignment[], state: Cluster
     const name = partitionName(topic, partition);
     const current = partitions.get(name);
     if (current === undefined) throw new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${name}`);
-    const missing = target.find((id) => !available.has(id));
+    const missing = target.find((id) => !available.has(id) && !current.replicas.includes(id));
     if (missing !== undefined) {
       throw new SluiceError('BROKER_NOT_AVAILABLE', `broker ${missing}, a new replica of ${name}, is not available`);
     }
