@@ -7,6 +7,8 @@ import { startProgress } from '../../output/progress.ts';
 const POLL_INTERVAL_MS = 1000;
 /** Without a terminal there is no progress bar, so a line now and then shows that the command still works. */
 const MESSAGE_INTERVAL_MS = 10_000;
+/** A broker learns later than the controller that a reassignment has finished, so a difference is checked again. */
+const MAX_RECHECKS = 3;
 
 /** Waits until no reassignment is in progress. Returns the names of the partitions whose reassignment was cancelled. */
 export async function watchReassignments(admin: Admin): Promise<string[]> {
@@ -31,7 +33,11 @@ export async function watchReassignments(admin: Admin): Promise<string[]> {
     await new Promise<void>((resolve) => systemClock.after(POLL_INTERVAL_MS, resolve));
   }
   progress.end();
-  return await cancelledPartitions(admin, targets);
+  for (let rechecks = 0; ; rechecks++) {
+    const cancelled = await cancelledPartitions(admin, targets);
+    if (cancelled.length === 0 || rechecks === MAX_RECHECKS) return cancelled;
+    await new Promise<void>((resolve) => systemClock.after(POLL_INTERVAL_MS, resolve));
+  }
 }
 
 /** A cancelled reassignment disappears from the list like a finished one, but its replicas are not on the target. */
@@ -41,8 +47,8 @@ async function cancelledPartitions(admin: Admin, targets: ReadonlyMap<string, re
   for (const { name: topic, partitions } of await admin.listTopics()) {
     for (const { partition, replicas } of partitions) {
       const name = partitionName(topic, partition);
-      const target = targets.get(name) ?? [];
-      if (!target.every((id) => replicas.includes(id))) names.push(name);
+      const target = targets.get(name) ?? replicas;
+      if (target.length !== replicas.length || !target.every((id) => replicas.includes(id))) names.push(name);
     }
   }
   return names;
