@@ -26,8 +26,9 @@ export function alterScramCredentials(
   request: AlterUserScramCredentialsRequest,
 ): Decision<AlterUserScramCredentialsResponse> {
   const { deletions, upsertions } = request;
-  const names = [...deletions, ...upsertions].map(({ name }) => name);
-  const duplicates = new Set(names.filter((name, index) => names.indexOf(name) !== index));
+  const seen = new Set<string>();
+  const duplicates = new Set<string>();
+  for (const { name } of [...deletions, ...upsertions]) (seen.has(name) ? duplicates : seen).add(name);
   const records: MetadataRecord[] = [];
   const results = new Map<string, ApiError | undefined>([...duplicates].map((name) => [name, DUPLICATE]));
   const apply = (name: string, outcome: MetadataRecord | ApiError): void => {
