@@ -37,6 +37,13 @@ export function createAcls(
     // For this API and DescribeAcls, Kafka sends an empty string if there is no error.
     return { errorCode: ErrorCode.NONE, errorMessage: '' };
   });
+  if (records.length > MAX_RECORDS) {
+    const error = {
+      errorCode: ErrorCode.POLICY_VIOLATION,
+      errorMessage: `A request can create at most ${MAX_RECORDS} ACLs.`,
+    };
+    return { records: [], result: createAclsErrorResponse({ creations }, error) };
+  }
   return { records, result: { results } };
 }
 
