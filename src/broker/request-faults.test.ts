@@ -15,3 +15,9 @@ test('a fault delays the given number of requests before they are handled or rej
   faults.clear();
   assert.equal(faults.intercept('Fetch'), undefined);
 });
+
+test('a fault for zero requests affects none', () => {
+  const faults = new RequestFaults(['Produce'], async () => undefined);
+  faults.add({ disconnect: true, times: 0 });
+  assert.equal(faults.intercept('Produce'), undefined);
+});

@@ -51,7 +51,7 @@ export class RequestFaults {
       });
     }
     const active = { fault, requests, timesLeft: fault.times ?? Number.POSITIVE_INFINITY };
-    this.#faults.push(active);
+    if (active.timesLeft > 0) this.#faults.push(active);
     return () => {
       this.#faults = this.#faults.filter((each) => each !== active);
     };
