@@ -339,6 +339,7 @@ export class Sender {
     const body = produceBody(entries, this.#options);
     const atMostVersion = Math.min(maxProduceVersion(entries), this.#transaction?.atMostProduceVersion ?? Infinity);
     const options = { atMostVersion };
+    this.counters.requests++;
     if (this.#options.acks === 0) {
       try {
         connection.send(produce, body, options);
@@ -349,7 +350,6 @@ export class Sender {
       return;
     }
     broker.requests++;
-    this.counters.requests++;
     const sentMs = this.#nowMs;
     connection.request(produce, body, options).then(
       (response) => {
