@@ -431,7 +431,8 @@ class BrokerChannel implements Channel {
     for (const { apiName, sentMs, timeoutMs, silenceMs } of this.#pending) {
       const atMs = Math.min(sentMs + timeoutMs, Math.max(sentMs, this.#lastReceivedMs) + silenceMs);
       if (atMs <= nowMs) {
-        const what = `did not answer ${apiName} within ${Math.min(timeoutMs, silenceMs)} ms`;
+        const limitMs = atMs === sentMs + timeoutMs ? timeoutMs : silenceMs;
+        const what = `did not answer ${apiName} within ${limitMs} ms`;
         this.#fail(this.#error('REQUEST_TIMED_OUT', what, true));
         return;
       }
