@@ -35,7 +35,7 @@ const PROBLEMS: Readonly<Record<string, Problem>> = {
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
   CERT_SIGNATURE_FAILURE: UNTRUSTED,
   ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: {
-    what: 'requires a certificate of the client',
+    what: 'requires a client certificate',
     remedy: 'Give one: the options tls.cert and tls.key, or ssl.keystore.location in client.properties.',
   },
   ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE: REJECTED,
@@ -62,7 +62,7 @@ function problemOf(cause: Error, { host }: Endpoint): Problem | undefined {
   if (code !== 'ERR_TLS_CERT_ALTNAME_INVALID') return Object.hasOwn(PROBLEMS, code) ? PROBLEMS[code] : undefined;
   const names = (cause as { readonly cert?: { readonly subjectaltname?: string } }).cert?.subjectaltname;
   return {
-    what: `has a certificate for other hosts than ${host}${names === undefined ? '' : ` (${names})`}`,
+    what: `has a certificate that is not valid for ${host}${names === undefined ? '' : ` (${names})`}`,
     remedy: 'Connect with a name in the certificate, or create a certificate with this name.',
   };
 }

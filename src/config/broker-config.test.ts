@@ -70,7 +70,7 @@ test('the error for an unknown name suggests a similar option', () => {
   ]);
   assert.match(problems(file('advertised.host.name=x'))[0]!, /use advertised.listeners/);
   assert.match(problems(file('remote.log.storage.system.enable=true'))[0]!, /tiered storage/);
-  assert.match(problems(file('qqqq=1'))[0]!, /unknown option; see sluice config/);
+  assert.match(problems(file('qqqq=1'))[0]!, /unknown option; sluice config lists/);
 });
 
 test('all errors are reported at once', () => {

@@ -34,7 +34,7 @@ export function explainUnknownOption(name: string): string {
   if (synonym !== undefined) return `a config of topics; for the broker it is ${synonym}`;
   const nearest = nearestWithEffect(name, brokerOptionNames, brokerOptions);
   return nearest === undefined
-    ? 'unknown option; see sluice config for all'
+    ? 'unknown option; sluice config lists all options'
     : `unknown option; did you mean ${nearest}?`;
 }
 

@@ -190,7 +190,7 @@ class Session implements ZooKeeper {
     }
     if (nowMs - this.#disconnectedSinceMs < MIN_UNREACHABLE_MS) return undefined;
     const reasons = [...this.#reasons].map(([server, reason]) => `${server}: ${reason}`).join('; ');
-    const reason = `no majority of ZooKeeper servers (${this.#options.connect}) serves${reasons === '' ? '' : ` (${reasons})`}`;
+    const reason = `no majority of ZooKeeper servers (${this.#options.connect}) is available${reasons === '' ? '' : ` (${reasons})`}`;
     return { kind: 'unreachable', sinceMs: this.#disconnectedSinceMs, reason };
   }
 

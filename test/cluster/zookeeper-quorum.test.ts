@@ -319,7 +319,7 @@ describe('an ensemble that lost its data', { skip }, () => {
       const [node] = ensembleWithoutData.nodes;
       await node!.kill();
       await waitUntil(() => quorum.obstacle !== undefined);
-      assert.match(quorum.obstacle!, /no majority of ZooKeeper servers .* serves \(.*ECONNREFUSED/);
+      assert.match(quorum.obstacle!, /no majority of ZooKeeper servers .* is available \(.*ECONNREFUSED/);
       node!.wipe();
       await node!.start();
       await waitUntil(() => quorum.obstacle?.includes('wiped') === true);

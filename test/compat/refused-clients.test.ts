@@ -83,7 +83,7 @@ const FAULTS = [
     java: /No subject alternative DNS name matching localhost found/,
     franzGo: /certificate is valid for elsewhere, not localhost/,
     librdkafka: CERTIFICATE_REFUSED,
-    doctor: /certificate for other hosts than localhost \(DNS:elsewhere\)/,
+    doctor: /certificate that is not valid for localhost \(DNS:elsewhere\)/,
   },
   {
     name: 'missing right',

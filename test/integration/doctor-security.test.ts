@@ -109,7 +109,7 @@ function find({ problems }: Diagnosis, message: RegExp): Finding {
 for (const [listener, message, remedy] of [
   ['expired', /has a certificate that has expired/, /Create a new one/],
   ['future', /has a certificate that is not valid yet/, /Check the clocks/],
-  ['elsewhere', /certificate for other hosts than localhost \(DNS:kafka\.example\.com\)/, /Connect with a name/],
+  ['elsewhere', /certificate that is not valid for localhost \(DNS:kafka\.example\.com\)/, /Connect with a name/],
   ['untrusted', /certificate that no trusted authority has signed/, /ssl\.truststore\.location/],
 ] as const) {
   it(`names a certificate that clients refuse: ${listener}`, async () => {

@@ -189,7 +189,7 @@ describe('a secured broker', { skip: !hasOpenssl && 'openssl is not installed' }
     await assert.rejects(withoutCertificate, { name: 'SluiceError' });
     const client = new Client({ brokers: `localhost:${port}`, tls: { ca } });
     clients.push(client);
-    const message = /requires a certificate of the client/;
+    const message = /requires a client certificate/;
     await assert.rejects(client.admin().listTopics(), { code: 'AUTHENTICATION_FAILED', message });
   });
 

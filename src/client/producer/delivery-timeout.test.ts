@@ -205,7 +205,7 @@ for (const [state, prepare, message, requests] of [
     (fixture: Fixture) => {
       fixture.response = () => 'silence';
     },
-    /may have been written, or may still be$/,
+    /may be written anyway$/,
     1,
   ],
 ] as const) {

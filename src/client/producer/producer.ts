@@ -85,7 +85,7 @@ export class AbortableSend {
     let isSent = false;
     for (const withdraw of this.#withdrawals.splice(0)) if (!withdraw()) isSent = true;
     if (!isSent) return aborted(this.signal);
-    const message = 'the operation was aborted, but what was sent before may have been written, or may still be';
+    const message = 'the operation was aborted, but records that were already sent may be written anyway';
     return new SluiceError('ABORTED', message, { cause: this.signal.reason });
   }
 }

@@ -31,7 +31,7 @@ export function signedTokenVerifier(
 ): TokenVerifier {
   return async (text) => {
     const token = parseToken(text);
-    if (token === undefined) throw new TokenRefused('it is no JSON web token');
+    if (token === undefined) throw new TokenRefused('it is not a JSON web token');
     const shown = shownUser(token.claims, rules.userClaim);
     if (!token.isSigned || token.header['alg'] === 'none') throw new TokenRefused('the token is not signed', shown);
     const nowMs = clock.wallMs();

@@ -67,7 +67,7 @@ describe('signed tokens', () => {
       [await sign({ iat: undefined }), /iat/],
       [unsigned, /^the token is not signed$/],
       [symmetric, /alg/],
-      ['nonsense', /^it is no JSON web token$/],
+      ['nonsense', /^it is not a JSON web token$/],
     ];
     for (const [token, reason] of cases) {
       const server = new OAuthBearerServer(signedTokenVerifier(RULES, { clock, source: source() }));

@@ -20,7 +20,7 @@ export function unsecuredTokenVerifier(options: JaasOptions, { clock }: Dependen
   const requiredScopes = scopesOf(option('RequiredScope', ''))!;
   return async (text) => {
     const token = parseToken(text);
-    if (token === undefined) throw new TokenRefused('it is no JSON web token');
+    if (token === undefined) throw new TokenRefused('it is not a JSON web token');
     const { header, claims, isSigned } = token;
     const shown = shownUser(claims, userClaim);
     const refuse = (reason: string, details: RefusalDetails = {}): never => {

@@ -116,7 +116,7 @@ describe('SCRAM', () => {
     const first = (await client.next(Buffer.alloc(0)))!.toString();
     const nonce = first.slice(first.indexOf('r=') + 2);
     await client.next(Buffer.from(`r=${nonce}more,s=c2FsdA==,i=4096`));
-    await assert.rejects(client.next(Buffer.from('v=AAAA')), /not the right one/);
+    await assert.rejects(client.next(Buffer.from('v=AAAA')), /could not prove/);
   });
 });
 

@@ -68,7 +68,7 @@ export class ScramClient implements ClientExchange {
     const signature = Buffer.from(attribute(parseAttributes(serverFinal), 'v'), 'base64');
     const expected = this.#expectedSignature!;
     if (signature.length !== expected.length || !timingSafeEqual(signature, expected)) {
-      throw new SaslFailure('the broker does not know the password, so it is not the right one');
+      throw new SaslFailure('the broker could not prove that it knows the password');
     }
   }
 }

@@ -99,7 +99,7 @@ function check(config: BrokerConfig): void {
     }
     const ofCluster = `${directory}-${nodeId + 1}`;
     if (disk.exists(ofCluster)) {
-      const remedy = 'Start it with the same number again, or choose another directory.';
+      const remedy = 'Start it with the same value of --brokers, or choose another directory.';
       refuse(`${ofCluster} belongs to a cluster that was started with --brokers and a number`, remedy);
     }
   }

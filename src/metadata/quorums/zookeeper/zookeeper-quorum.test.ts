@@ -236,7 +236,10 @@ describe('ZooKeeperQuorum', () => {
     assert.equal(status, 'rejected');
     await world.run(3 * SESSION_MS);
     for (const { quorum } of world.living) {
-      assert.match(quorum.obstacle ?? '', /cannot be changed now: no majority of ZooKeeper servers \(.*\) serves/);
+      assert.match(
+        quorum.obstacle ?? '',
+        /cannot be changed now: no majority of ZooKeeper servers \(.*\) is available/,
+      );
       assert.equal(quorum.controllerId(), -1);
     }
     assert.ok(world.living.every(({ quorum }) => quorum.image().topics.byName.has('with-two')));
