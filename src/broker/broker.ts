@@ -228,12 +228,12 @@ class BrokerProcess implements Broker {
       const registerController = (): void => {
         if (controllerEndpoints.length > 0) this.#registerController(services);
       };
-      started.onMove?.(registerController);
+      started.onMigrated?.(registerController);
       if (started.usesHeartbeats()) registerController();
     }
     if (!this.#config.get('process.roles').includes('broker')) return this.#serveAsController(created);
     this.#membership = this.#createMembership(started, services);
-    started.onMove?.(() => this.#membership?.startHeartbeats());
+    started.onMigrated?.(() => this.#membership?.startHeartbeats());
     // Listen before the recovery of logs, which may take minutes. Other brokers may need this node as their controller.
     await this.#listen([...endpoints, ...(started.join === undefined ? controllerEndpoints : [])], created);
     this.#starting.check();

@@ -147,11 +147,11 @@ function createRequestHandlers(
   const { controllerGateway, servingGate, quorum, accessControl, saslAuthenticator, clientQuotas: quotas } = services;
   const handlers = createHandlers(services);
   const dependencies = { logger, failures: new HandlerFailures({ clock, logger }) };
-  const controllerObstacle = (): string | undefined => quorum.obstacle;
+  const controllerProblem = (): string | undefined => quorum.controllerProblem;
   internal.handleOwn = frameHandlerOf(createDispatch(handlers, dependencies));
   const forController = handlers.filter(({ traits }) => traits.forController);
   internal.handleEnveloped = frameHandlerOf(
-    createDispatch(forController, dependencies, { accessControl, quotas, controllerObstacle }),
+    createDispatch(forController, dependencies, { accessControl, quotas, controllerProblem }),
   );
   const dispatch = createDispatch(handlers, dependencies, {
     accessControl,
@@ -159,7 +159,7 @@ function createRequestHandlers(
     quotas,
     controllerGateway,
     servingGate,
-    controllerObstacle,
+    controllerProblem,
     interceptor,
   });
   return services.requestStatistics.measure(handlers, dispatch);

@@ -64,12 +64,12 @@ export interface StartedQuorum {
    * the other controllers may need this one to elect a leader. Undefined if the metadata is available already.
    */
   join?(): Promise<void>;
-  /** Whether brokers send heartbeats. If not, `watch` reports which brokers are alive. Can change once, see `onMove`. */
+  /** Whether brokers send heartbeats. If not, `watch` reports which brokers are alive. Can change once, see `onMigrated`. */
   usesHeartbeats(): boolean;
   /** Whether the active controller is reached at its inter-broker listener. Default: at its controller listener. */
   controllerIsBroker?(): boolean;
   /** Calls the listener when the metadata has moved to another kind of quorum. */
-  onMove?(listener: () => void): () => void;
+  onMigrated?(listener: () => void): () => void;
   readonly watch?: BrokerWatch;
   /** Lets another node become the controller. Undefined if there is only one. */
   resign?(reason: string): void;

@@ -42,12 +42,12 @@ export function createMigratingQuorum(
   return {
     quorum,
     listensAsController: choice.isController,
-    usesHeartbeats: () => quorum.hasMoved,
-    controllerIsBroker: () => !quorum.hasMoved,
+    usesHeartbeats: () => quorum.hasMigrated,
+    controllerIsBroker: () => !quorum.hasMigrated,
     watch: zooKeeper,
     resign: (reason) => quorum.resign(reason),
-    controllerSilentMs: () => (quorum.hasMoved ? undefined : zooKeeper.controllerSilentMs()),
-    onMove: (listener) => quorum.onMove(listener),
+    controllerSilentMs: () => (quorum.hasMigrated ? undefined : zooKeeper.controllerSilentMs()),
+    onMigrated: (listener) => quorum.onMigrated(listener),
     registrar: (services) => migratingRegistrar(quorum, zooKeeper, registrarThrough(quorum)(services)),
     join: async () => {
       const known = knownClusterId();
@@ -58,7 +58,7 @@ export function createMigratingQuorum(
         await zooKeeper.recordVoterDirectory(directoryId, () => forgetVotes(context, dependencies));
       }
       // A controller with new directories may have lost metadata that it acknowledged.
-      const isRestoring = known === undefined && zooKeeper.hasMoved && choice.isController;
+      const isRestoring = known === undefined && zooKeeper.hasMigrated && choice.isController;
       await quorum.start({ clusterId: claimed.clusterId, directoryId, isRestoring });
     },
   };
@@ -84,21 +84,21 @@ async function forgetVotes(
 function migratingRegistrar(quorum: MigratingQuorum, zooKeeper: ZooKeeperQuorum, withController: Registrar): Registrar {
   return {
     register: async (registration) => {
-      if (quorum.hasMoved) return withController.register(registration);
+      if (quorum.hasMigrated) return withController.register(registration);
       try {
         return await zooKeeper.registerBroker(registration);
       } catch (error) {
         // The metadata has moved meanwhile.
-        if (quorum.hasMoved) return withController.register(registration);
+        if (quorum.hasMigrated) return withController.register(registration);
         throw error;
       }
     },
     onEpoch: (listener) =>
       zooKeeper.onBrokerEpoch((brokerEpoch) => {
-        if (!quorum.hasMoved) listener(brokerEpoch);
+        if (!quorum.hasMigrated) listener(brokerEpoch);
       }),
     get needsHeartbeats() {
-      return quorum.hasMoved;
+      return quorum.hasMigrated;
     },
   };
 }

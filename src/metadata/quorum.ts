@@ -58,7 +58,7 @@ export interface MetadataQuorum {
    * Why the metadata cannot change, if that has lasted for some seconds. Undefined if it can, as far as this broker
    * knows.
    */
-  readonly obstacle?: string | undefined;
+  readonly controllerProblem?: string | undefined;
   /** Answers the other nodes of the quorum. Only KRaft quorums have this. Returns undefined before the start. */
   peers?(): PeerServer | undefined;
   /** Only the active controller knows them, and only with ZooKeeper. */

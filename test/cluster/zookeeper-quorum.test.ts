@@ -318,12 +318,12 @@ describe('an ensemble that lost its data', { skip }, () => {
       await quorum.append(topicRecords('kept', 1));
       const [node] = ensembleWithoutData.nodes;
       await node!.kill();
-      await waitUntil(() => quorum.obstacle !== undefined);
-      assert.match(quorum.obstacle!, /no majority of ZooKeeper servers .* is available \(.*ECONNREFUSED/);
+      await waitUntil(() => quorum.controllerProblem !== undefined);
+      assert.match(quorum.controllerProblem!, /no majority of ZooKeeper servers .* is available \(.*ECONNREFUSED/);
       node!.wipe();
       await node!.start();
-      await waitUntil(() => quorum.obstacle?.includes('wiped') === true);
-      assert.match(quorum.obstacle!, /has older data \(zxid 0x\w+\) than this broker has seen \(0x\w+\)/);
+      await waitUntil(() => quorum.controllerProblem?.includes('wiped') === true);
+      assert.match(quorum.controllerProblem!, /has older data \(zxid 0x\w+\) than this broker has seen \(0x\w+\)/);
       assert.equal(quorum.controllerId(), -1);
       assert.ok(quorum.image().topics.byName.has('kept'));
       const another = new ZooKeeperQuorum(options, quorumDependencies);

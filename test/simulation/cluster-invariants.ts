@@ -101,7 +101,7 @@ export class ClusterInvariants {
   /** Checks every metadata image of a new broker. */
   watch(host: SimulatedHost, { quorum }: BrokerServices): void {
     // The offsets begin again when the metadata moves to another quorum.
-    const source = (): string => (quorum instanceof MigratingQuorum && !quorum.hasMoved ? 'ZooKeeper' : 'log');
+    const source = (): string => (quorum instanceof MigratingQuorum && !quorum.hasMigrated ? 'ZooKeeper' : 'log');
     this.#checkImage(host, quorum.image(), source());
     let previous = quorum.image();
     quorum.subscribe((_delta, image) => {

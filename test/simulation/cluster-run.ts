@@ -17,8 +17,8 @@ import { ClusterWorkload } from './cluster-workload.ts';
 import { ClusterWorld, CONTROLLER_ID, type WorldOptions } from './cluster-world.ts';
 import { batchesBetween } from './committed-log.ts';
 import type { SimulatedHost } from './host.ts';
-import { ReturningDisks } from './returning-disks.ts';
 import { imageDigest } from './image-digest.ts';
+import { ReturningDisks } from './returning-disks.ts';
 
 const START_TIMEOUT_MS = 30_000;
 /** The time in which the cluster must recover after the last fault. */
@@ -427,7 +427,7 @@ export class ClusterRun {
     const digest = imageDigest(image);
     for (const { name, services } of this.world.hosts) {
       const { quorum } = services!;
-      if (quorum instanceof MigratingQuorum && !quorum.hasMoved) return `${name} still uses ZooKeeper`;
+      if (quorum instanceof MigratingQuorum && !quorum.hasMigrated) return `${name} still uses ZooKeeper`;
     }
     for (const host of this.world.hosts) {
       const { offset } = host.services!.quorum.image();

@@ -243,15 +243,15 @@ export class ClusterMembership {
     if (!hasOthers || maxHandOverMs === 0 || this.#brokerEpoch === NOT_REGISTERED) return;
     const deadlineMs = clock.monotonicMs() + maxHandOverMs;
     this.#heartbeatTimer?.cancel();
-    // While `quorum.obstacle` is set, the metadata cannot change, so the controller cannot elect other leaders.
-    while (!this.#mayShutDown && quorum.obstacle === undefined && clock.monotonicMs() < deadlineMs) {
+    // While `quorum.controllerProblem` is set, the metadata cannot change, so the controller cannot elect other leaders.
+    while (!this.#mayShutDown && quorum.controllerProblem === undefined && clock.monotonicMs() < deadlineMs) {
       await this.#sendHeartbeat(true).catch((error: unknown) => {
         logger.debug('Request for a controlled shutdown failed', { reason: messageOf(error) });
       });
       if (!this.#mayShutDown) await this.#pause(SHORT_HEARTBEAT_INTERVAL_MS);
     }
     if (this.#mayShutDown) return;
-    const reason = quorum.obstacle === undefined ? {} : { reason: quorum.obstacle };
+    const reason = quorum.controllerProblem === undefined ? {} : { reason: quorum.controllerProblem };
     logger.warn('Broker stops before all leaderships are handed over', { maxHandOverMs, ...reason });
   }
 

@@ -29,7 +29,7 @@ export interface ControllerGatewayOptions {
 export interface ControllerGatewayDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly quorum: Pick<MetadataQuorum, 'isActiveController' | 'controllerAddress' | 'obstacle'>;
+  readonly quorum: Pick<MetadataQuorum, 'isActiveController' | 'controllerAddress' | 'controllerProblem'>;
   readonly connect: (address: { readonly host: string; readonly port: number }) => Promise<Channel>;
   /** Handles a request on this node. Neither frame has a size prefix. Resolves to undefined if the request is malformed. */
   readonly handle: (frame: Buffer) => Promise<Buffer | undefined>;
@@ -78,7 +78,7 @@ export class ControllerGateway {
         this.#dependencies.logger.debug('Forwarding a request to the controller failed', { reason: messageOf(error) });
       }
       // No controller can be elected for now.
-      if (this.#dependencies.quorum.obstacle !== undefined) return undefined;
+      if (this.#dependencies.quorum.controllerProblem !== undefined) return undefined;
       await this.#pause();
     }
     return undefined;
@@ -123,7 +123,7 @@ export class ControllerGateway {
   async #open(): Promise<Channel> {
     const address = this.#dependencies.quorum.controllerAddress();
     if (address === undefined) {
-      const reason = this.#dependencies.quorum.obstacle ?? 'there is no active controller at the moment';
+      const reason = this.#dependencies.quorum.controllerProblem ?? 'there is no active controller at the moment';
       throw new SluiceError('NO_CONTROLLER', reason, { retriable: true });
     }
     const key = formatEndpoint(address);

@@ -77,7 +77,7 @@ export interface DispatchOptions {
   /** Default: requests do not wait. */
   readonly servingGate?: ServingGate;
   /** Returns why the controller cannot change metadata now. Clients get this text as the error message. */
-  readonly controllerObstacle?: () => string | undefined;
+  readonly controllerProblem?: () => string | undefined;
 }
 
 export function createDispatch(
@@ -236,7 +236,7 @@ class Dispatch {
   #handleAsController(request: DecodedRequest): Reply | Promise<Reply> {
     const { handler, header, body } = request;
     // After a retriable error, clients would retry without ever showing the reason. Brokers should retry.
-    const reason = handler.traits.interBroker === true ? undefined : this.#options.controllerObstacle?.();
+    const reason = handler.traits.interBroker === true ? undefined : this.#options.controllerProblem?.();
     if (reason === undefined) return this.#handle(request);
     const response = errorResponse(handler.api, header.apiVersion, body, ErrorCode.UNKNOWN_SERVER_ERROR, {
       message: reason,

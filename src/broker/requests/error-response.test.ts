@@ -130,8 +130,8 @@ describe('a request for the controller', () => {
       },
     };
     const failures = new HandlerFailures({ clock: new SimulatedClock(), logger });
-    const controllerObstacle = (): string => 'no majority of ZooKeeper servers (a:1)';
-    const dispatch = createDispatch(handlers, { logger, failures }, { controllerGateway, controllerObstacle });
+    const controllerProblem = (): string => 'no majority of ZooKeeper servers (a:1)';
+    const dispatch = createDispatch(handlers, { logger, failures }, { controllerGateway, controllerProblem });
     const send = async (api: Api, request: Values): Promise<Values> => {
       const version = api.request.versions.to;
       const frame = joinParts(encodeRequestFrame(api, version, { correlationId: 5, clientId: 'c' }, request));

@@ -43,7 +43,7 @@ export class MigratingQuorum implements MetadataQuorum {
   readonly #listeners = new Set<MetadataListener>();
   readonly #roleListeners = new Set<RoleListener>();
   readonly #moveListeners = new Set<() => void>();
-  #hasMoved = false;
+  #hasMigrated = false;
   #isClosing = false;
   #isMoving = false;
   #timer: Timer | undefined;
@@ -63,16 +63,16 @@ export class MigratingQuorum implements MetadataQuorum {
   }
 
   /** Whether the controllers have the metadata. */
-  get hasMoved(): boolean {
-    return this.#hasMoved;
+  get hasMigrated(): boolean {
+    return this.#hasMigrated;
   }
 
   get #current(): MetadataQuorum {
-    return this.#hasMoved ? this.#dependencies.controllers : this.#dependencies.zooKeeper;
+    return this.#hasMigrated ? this.#dependencies.controllers : this.#dependencies.zooKeeper;
   }
 
   /** Calls the listener when this broker continues with the metadata of the controllers. */
-  onMove(listener: () => void): () => void {
+  onMigrated(listener: () => void): () => void {
     return subscribeTo(this.#moveListeners, listener);
   }
 
@@ -89,11 +89,11 @@ export class MigratingQuorum implements MetadataQuorum {
 
   #continueWithControllers(): void {
     const { zooKeeper, controllers, logger } = this.#dependencies;
-    if (this.#isClosing || this.#hasMoved) return;
+    if (this.#isClosing || this.#hasMigrated) return;
     this.#timer?.cancel();
     const before = zooKeeper.image();
     if (zooKeeper.isActiveController()) this.#reportRole(false);
-    this.#hasMoved = true;
+    this.#hasMigrated = true;
     const image = controllers.image();
     logger.info('This broker uses the metadata of the controllers', { offset: image.offset });
     const delta = imageDifference(before, image);
@@ -113,10 +113,10 @@ export class MigratingQuorum implements MetadataQuorum {
   async #moveIfConfirmed(): Promise<void> {
     const { zooKeeper, controllers, logger } = this.#dependencies;
     if (this.#isMoving || this.#isClosing || !controllers.needsMetadata) return;
-    if (!zooKeeper.hasMoved && !this.#isReady(zooKeeper.image())) return;
+    if (!zooKeeper.hasMigrated && !this.#isReady(zooKeeper.image())) return;
     this.#isMoving = true;
     try {
-      const image = await zooKeeper.release();
+      const image = await zooKeeper.handOverMetadata();
       await controllers.importMetadata([...recordsOf(image)].filter((record) => !isConfirmation(record)));
       logger.info('The controllers have the metadata of the cluster', { topics: image.topics.byId.size });
     } catch (error) {
@@ -169,8 +169,8 @@ export class MigratingQuorum implements MetadataQuorum {
     return this.#dependencies.zooKeeper.stream;
   }
 
-  get obstacle(): string | undefined {
-    return this.#current.obstacle;
+  get controllerProblem(): string | undefined {
+    return this.#current.controllerProblem;
   }
 
   get unreadableTopics(): UnreadableTopics | undefined {
@@ -196,7 +196,7 @@ export class MigratingQuorum implements MetadataQuorum {
   /** Lets another broker become the controller. */
   resign(reason: string): void {
     const { zooKeeper, controllers } = this.#dependencies;
-    if (this.#hasMoved) controllers.resign(reason);
+    if (this.#hasMigrated) controllers.resign(reason);
     else zooKeeper.resign(reason);
   }
 

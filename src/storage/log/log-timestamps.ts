@@ -41,10 +41,11 @@ export async function maxTimestampOffset({ segments, offsets }: LogState): Promi
   for (const segment of segments.all) {
     if (segment.file.isRetired) continue;
     await segment.loadLargest();
-    if (latest === undefined || segment.largest().timestamp > latest.largest().timestamp) latest = segment;
+    if (latest === undefined || segment.largestTimestamp().timestamp > latest.largestTimestamp().timestamp)
+      latest = segment;
   }
   if (latest === undefined || latest.file.isRetired) return undefined;
-  const { timestamp } = latest.largest();
+  const { timestamp } = latest.largestTimestamp();
   return timestamp < 0 ? undefined : searchSegment(latest, timestamp, offsets.start);
 }
 

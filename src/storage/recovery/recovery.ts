@@ -348,6 +348,6 @@ function finish(log: LogState, options: RecoveryOptions): void {
   epochs.truncateFromStart(offsets.start);
   snapshots.removeStrays(new Set(segments.all.map((segment) => segment.baseOffset)), segments.active.baseOffset);
   // Load what an append needs from the active segment, so that it does not wait for the disk.
-  segments.active.largest();
+  segments.active.largestTimestamp();
   segments.active.timeIndex.lastTimestamp();
 }

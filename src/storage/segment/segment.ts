@@ -154,12 +154,12 @@ export class Segment {
     const timestamp = maxTimestamp(bytes, at);
     const last = lastOffset(bytes, at);
     const size = batchBytes(bytes, at);
-    const largest = this.largest();
+    const largest = this.largestTimestamp();
     if (timestamp > largest.timestamp) this.#largest = { timestamp, offset: last };
     if (this.size === 0) this.#firstTimestamp = timestamp;
     if (this.#bytesSinceIndexEntry > this.#indexIntervalBytes) {
       this.offsetIndex.append(last, this.size);
-      const newest = this.largest();
+      const newest = this.largestTimestamp();
       this.timeIndex.append(newest.timestamp, newest.offset);
       this.#bytesSinceIndexEntry = 0;
     }
@@ -168,7 +168,7 @@ export class Segment {
   }
 
   /** Largest timestamp, and the last offset of the batch that has it; (-1, base offset) if no record has one. */
-  largest(): TimestampOffset {
+  largestTimestamp(): TimestampOffset {
     if (this.#largest === undefined) {
       if (!this.#isTimeIndexChecked && !this.timeIndex.hasPlausibleEnds()) this.rebuildIndexes();
       this.#largest ??= this.timeIndex.lastEntry();
@@ -180,12 +180,12 @@ export class Segment {
   async loadLargest(): Promise<void> {
     if (this.#largest !== undefined) return;
     await this.timeIndex.file.warmEnds();
-    this.largest();
+    this.largestTimestamp();
   }
 
   /** Largest timestamp, or the modification time of the file if no record has one. */
   retentionTimestamp(): Timestamp {
-    const { timestamp } = this.largest();
+    const { timestamp } = this.largestTimestamp();
     return timestamp >= 0 ? timestamp : this.#modifiedMs();
   }
 
@@ -310,7 +310,7 @@ export class Segment {
 
   /** Completes the indexes: adds the largest timestamp, and writes all entries to the files. */
   finishIndexes(): void {
-    const { timestamp, offset } = this.largest();
+    const { timestamp, offset } = this.largestTimestamp();
     this.timeIndex.append(timestamp, offset);
     this.offsetIndex.file.flush();
     this.timeIndex.file.flush();

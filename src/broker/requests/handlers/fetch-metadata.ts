@@ -18,7 +18,7 @@ export async function fetchMetadata(
   context: RequestContext,
 ): Promise<FetchResponse> {
   const { quorum } = services;
-  if (isForLog(services, context)) return fetchLog(services, request, context);
+  if (isForRaftLog(services, context)) return fetchLog(services, request, context);
   const { clusterId, replicaState } = request;
   if (clusterId !== null && clusterId !== quorum.image().clusterId) {
     return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, sessionId: 0, responses: [] };
@@ -35,7 +35,7 @@ export async function fetchMetadata(
  * Whether the request is for the log of a KRaft quorum. While a cluster moves from ZooKeeper to controllers, brokers follow the
  * controller in ZooKeeper at its inter-broker listener, and the leader of the new quorum at its controller listener.
  */
-export function isForLog(
+export function isForRaftLog(
   { quorum, config }: BrokerServices,
   { connection }: Pick<RequestContext, 'connection'>,
 ): boolean {

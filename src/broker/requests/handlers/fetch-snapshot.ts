@@ -10,7 +10,7 @@ import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onCluster } from '../rights.ts';
-import { isForLog } from './fetch-metadata.ts';
+import { isForRaftLog } from './fetch-metadata.ts';
 
 type PartitionRequest = FetchSnapshotRequest['topics'][number]['partitions'][number];
 type PartitionResponse = FetchSnapshotResponse['topics'][number]['partitions'][number];
@@ -23,7 +23,7 @@ export const handleFetchSnapshot = (services: BrokerServices) =>
     [onCluster(Operation.clusterAction)],
     async (request, { connection }): Promise<FetchSnapshotResponse> => {
       const { clusterId } = request;
-      const peers = isForLog(services, { connection }) ? services.quorum.peers?.() : undefined;
+      const peers = isForRaftLog(services, { connection }) ? services.quorum.peers?.() : undefined;
       if (peers !== undefined) return peers.fetchSnapshot(request, connection.listenerName);
       if (clusterId !== null && clusterId !== services.quorum.image().clusterId) {
         return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, topics: [] };

@@ -22,7 +22,7 @@ import type { CoordinatorLink } from '../../coordinator-link.ts';
 import { brokerError, mayRetry } from '../../errors.ts';
 import { backoffMs, sleep } from '../../retry.ts';
 import type { PartitionCounts, PreviousAssignment } from '../assignors/assignor.ts';
-import { assignGroup, offeredProtocols } from './classic-messages.ts';
+import { offeredProtocols, prepareAssignment } from './classic-messages.ts';
 import type { GroupSettings } from './group-settings.ts';
 import {
   type GroupMembership,
@@ -291,7 +291,7 @@ export class ClassicMember implements GroupMembership {
   async #assignmentsOf(joined: JoinResponse): Promise<{ memberId: string; assignment: Buffer }[]> {
     this.#leaderInput = undefined;
     if (joined.leader !== joined.memberId) return [];
-    const { topics, assign } = assignGroup(this.#settings, joined, this.#joinedTopics);
+    const { topics, assign } = prepareAssignment(this.#settings, joined, this.#joinedTopics);
     const { counts, racks } = await topicLayout(this.#cluster, topics);
     this.#leaderInput = { topics, counts };
     return joined.skipAssignment ? [] : assign(counts, racks);

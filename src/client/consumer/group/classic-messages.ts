@@ -57,7 +57,7 @@ interface AssigningLeader {
  * Throws a SluiceError if the group chose an assignor that this member does not have, or if a subscription cannot be
  * decoded.
  */
-export function assignGroup(
+export function prepareAssignment(
   { assignors, groupId }: GroupSettings,
   { protocolName, members }: JoinResult,
   leaderTopics: readonly string[],

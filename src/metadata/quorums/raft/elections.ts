@@ -94,8 +94,8 @@ function isSelf(turn: Turn, receiver: ReplicaKey | undefined): boolean {
 }
 
 function grantsVote(turn: Turn, { candidate, end, preVote }: VoteRequest): boolean {
-  const { role, vote, leader, log, maySupportLeaders } = turn.state;
-  if (!maySupportLeaders || !isAtLeast(end, durableEnd(log))) return false;
+  const { role, vote, leader, log, mayVote } = turn.state;
+  if (!mayVote || !isAtLeast(end, durableEnd(log))) return false;
   switch (role.kind) {
     case 'leader':
       return false;

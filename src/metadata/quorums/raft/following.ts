@@ -64,13 +64,13 @@ function raiseHighWatermark(turn: Turn, leaderHighWatermark: Offset): void {
 
 /** A node that has lost its log may vote again when it has everything that it may have acknowledged before. */
 export function endRestoring(turn: Turn): void {
-  const { role, log, history, maySupportLeaders } = turn.state;
-  if (maySupportLeaders || role.kind !== 'follower') return;
+  const { role, log, history, mayVote } = turn.state;
+  if (mayVote || role.kind !== 'follower') return;
   const { committedEnd } = role;
   const hasAllCommitted = committedEnd >= 0 && log.flushedOffset >= committedEnd;
   // The voters in a log have directory ids. So this directory is a voter only if it was added with its current log.
   const hasDirectories = latestKraftVersion(withoutNewer(history, log.flushedOffset)) > 0;
-  if (hasAllCommitted || hasDirectories) turn.update({ maySupportLeaders: true });
+  if (hasAllCommitted || hasDirectories) turn.update({ mayVote: true });
 }
 
 function recordLeaderContact(turn: Turn): void {

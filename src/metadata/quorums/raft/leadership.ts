@@ -90,7 +90,7 @@ export function resign(turn: Turn): void {
   const successors = [...turn.otherVoters]
     .sort((left, right) => endOf(right) - endOf(left) || left.id - right.id)
     .map(({ id, directoryId }) => ({ id, directoryId }));
-  failChange(turn, role, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  answerChange(turn, role, ErrorCode.NOT_LEADER_OR_FOLLOWER);
   turn.enter(
     { kind: 'resigned', electionAtMs: turn.randomElectionAt(), successors, acknowledged: new Set() },
     turn.state,
@@ -98,7 +98,7 @@ export function resign(turn: Turn): void {
 }
 
 /** Answers the request that waits for a change of the voters. */
-export function failChange(turn: Turn, { change }: LeaderRole, errorCode: ErrorCode): void {
+export function answerChange(turn: Turn, { change }: LeaderRole, errorCode: ErrorCode): void {
   if (change?.requestId === undefined) return;
   turn.outputs.push({ kind: 'changed', requestId: change.requestId, errorCode, errorMessage: null });
 }
@@ -184,7 +184,7 @@ export function advanceHighWatermark(turn: Turn): void {
 function completeChange(turn: Turn, role: LeaderRole, committed: Offset): void {
   const { change } = role;
   if (change !== undefined && change.offset >= 0 && change.offset < committed) {
-    failChange(turn, role, ErrorCode.NONE);
+    answerChange(turn, role, ErrorCode.NONE);
     turn.update({ role: { ...role, change: undefined } });
   }
   const votersOffset = offsetOfVoters(turn.state.history) ?? -1;

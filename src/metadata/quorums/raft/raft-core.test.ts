@@ -121,7 +121,7 @@ test('a single voter stays the leader while other voters join, and they can vote
       world.append();
       world.clock.advance(10);
     }
-    assert.equal(node.raft!.state.maySupportLeaders, true);
+    assert.equal(node.raft!.state.mayVote, true);
     const results: unknown[] = [];
     const request = { replica: node.key, endpoints: endpoints(node.key.id), waitsForCommit: true };
     leader.raft!.changeVoters({ kind: 'addVoter', ...request }, (reply) => results.push(reply?.errorCode));

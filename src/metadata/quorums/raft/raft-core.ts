@@ -37,14 +37,14 @@ export interface StoredState {
   readonly election: Election | undefined;
   readonly log: LogSummary;
   readonly history: QuorumHistory;
-  /** See `RaftState.maySupportLeaders`. */
-  readonly maySupportLeaders: boolean;
+  /** See `RaftState.mayVote`. */
+  readonly mayVote: boolean;
   /** See `RaftState.asksToVote`. */
   readonly asksToVote: boolean;
 }
 
 /** The state before the event `start`. */
-export function initialState({ election, log, history, maySupportLeaders, asksToVote }: StoredState): RaftState {
+export function initialState({ election, log, history, mayVote, asksToVote }: StoredState): RaftState {
   return {
     epoch: election?.epoch ?? 0,
     vote: election?.vote,
@@ -53,7 +53,7 @@ export function initialState({ election, log, history, maySupportLeaders, asksTo
     log,
     history,
     highWatermark: log.snapshots[0]?.offset ?? -1,
-    maySupportLeaders,
+    mayVote,
     asksToVote,
     failedElections: 0,
     peers: new Map(),

@@ -164,7 +164,7 @@ export class RaftLog implements RaftStorage {
       election,
       log: this.#summary(),
       history: this.#history,
-      maySupportLeaders: this.#mayVote,
+      mayVote: this.#mayVote,
       asksToVote: fileSystem.exists(joiningPath),
     };
   }

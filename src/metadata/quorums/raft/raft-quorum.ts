@@ -194,7 +194,7 @@ export class RaftQuorum implements MetadataQuorum {
 
   #changed(state: RaftState, before: RaftState): void {
     const { log, snapshots } = this.#running!;
-    if (state.maySupportLeaders && !before.maySupportLeaders) log.endRestoring();
+    if (state.mayVote && !before.mayVote) log.endRestoring();
     if (before.asksToVote && !state.asksToVote) log.endJoining();
     if (state.highWatermark !== before.highWatermark) {
       log.log.updateHighWatermark(state.highWatermark);
@@ -334,7 +334,7 @@ export class RaftQuorum implements MetadataQuorum {
     return leader.endpoints.find(({ name }) => name === this.#options.raft.listener) ?? leader.endpoints[0];
   }
 
-  get obstacle(): string | undefined {
+  get controllerProblem(): string | undefined {
     const sinceMs = this.#leaderLostMs;
     if (sinceMs === undefined || this.#dependencies.clock.monotonicMs() - sinceMs < MAX_ELECTION_MS) return undefined;
     const voters = latestVoters(this.#running!.node.state.history).map(({ id }) => id);

@@ -113,7 +113,7 @@ export interface RaftState extends Election {
    * Whether the node may vote. False for a voter whose log was lost until it has all committed records again, because
    * it may have acknowledged some of them.
    */
-  readonly maySupportLeaders: boolean;
+  readonly mayVote: boolean;
   /**
    * Whether the node asks the leader to become a voter. True for one in `controller.quorum.voters` that joins a cluster which
    * exists, until it is a voter. Later, an administrator may remove it.

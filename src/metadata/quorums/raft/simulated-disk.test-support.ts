@@ -136,7 +136,7 @@ export class SimulatedDisk implements RaftStorage {
       election: this.election,
       log: snapshot === undefined ? log : startingAt(log, snapshot.id.offset, [snapshot.id]),
       history: this.#historyOf(this.batches),
-      maySupportLeaders: !this.isRestoring,
+      mayVote: !this.isRestoring,
       asksToVote: false,
     };
   }

@@ -33,7 +33,7 @@ export class Turn {
   /** Whether this node is a voter that may try to become the leader. */
   get isVoter(): boolean {
     const { isController, self } = this.options;
-    return isController && this.state.maySupportLeaders && isVoter(this.voters, self);
+    return isController && this.state.mayVote && isVoter(this.voters, self);
   }
 
   update(changes: Partial<RaftState>): void {

@@ -237,7 +237,7 @@ describe('ZooKeeperQuorum', () => {
     await world.run(3 * SESSION_MS);
     for (const { quorum } of world.living) {
       assert.match(
-        quorum.obstacle ?? '',
+        quorum.controllerProblem ?? '',
         /cannot be changed now: no majority of ZooKeeper servers \(.*\) is available/,
       );
       assert.equal(quorum.controllerId(), -1);
@@ -248,7 +248,7 @@ describe('ZooKeeperQuorum', () => {
     const after = await world.leader();
     await world.value(after.quorum.append(topicRecords('back')));
     await assertAgreement(world);
-    assert.ok(world.living.every(({ quorum }) => quorum.obstacle === undefined));
+    assert.ok(world.living.every(({ quorum }) => quorum.controllerProblem === undefined));
     assert.ok(world.living.every(({ failures }) => failures.length === 0));
     assert.ok(leader.alive);
   });
@@ -416,9 +416,9 @@ it('after the metadata has moved to other controllers, no broker changes the zno
   const leader = await world.leader();
   await world.until(() => world.living.every(({ brokerEpoch }) => brokerEpoch > 0), 'all brokers are registered');
   const other = world.living.find((node) => node !== leader)!;
-  await assert.rejects(world.value(other.quorum.release()), { code: 'NOT_CONTROLLER' });
+  await assert.rejects(world.value(other.quorum.handOverMetadata()), { code: 'NOT_CONTROLLER' });
   const next = await world.leader();
-  const { topics } = await world.value(next.quorum.release());
+  const { topics } = await world.value(next.quorum.handOverMetadata());
   assert.equal(topics, next.quorum.image().topics);
   for (const node of world.living) node.kill();
   const refused = await world.settled(world.start(1).started);

@@ -131,7 +131,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
   #woken = false;
   #endPause: () => void = () => undefined;
   #closing = false;
-  #hasMoved = false;
+  #hasMigrated = false;
   readonly #wake = (): void => {
     this.#woken = true;
     this.#endPause();
@@ -225,16 +225,16 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
   }
 
   /** Whether the controllers of a KRaft quorum have the metadata. Then no broker changes the znodes any more. */
-  get hasMoved(): boolean {
-    return this.#hasMoved;
+  get hasMigrated(): boolean {
+    return this.#hasMigrated;
   }
 
   /**
    * Ends the use of the znodes, and resolves with the final metadata, which the caller must store elsewhere. Can be repeated.
    * Rejects with NOT_CONTROLLER if this broker is not the controller. The broker then tries to take over.
    */
-  async release(): Promise<MetadataImage> {
-    if (this.#hasMoved) return this.#loadFinalImage();
+  async handOverMetadata(): Promise<MetadataImage> {
+    if (this.#hasMigrated) return this.#loadFinalImage();
     const [writes, term] = [this.#writes, this.#term];
     if (writes === undefined || term === undefined || !this.#isActive) {
       this.#replaceableCzxid = this.#controller?.registered.czxid;
@@ -253,7 +253,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
         ],
         image.offset,
       );
-      this.#hasMoved = true;
+      this.#hasMigrated = true;
     } finally {
       // If the outcome is unknown, the next attempt finds it in the znode.
       this.#resign('the metadata moves to the controllers');
@@ -271,7 +271,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
     return (await loadImage(session, options)).image;
   }
 
-  get obstacle(): string | undefined {
+  get controllerProblem(): string | undefined {
     const problem = this.#session?.problem;
     if (problem === undefined || (this.#writes === undefined && this.#follower?.isFollowing === true)) return undefined;
     return `the cluster cannot be changed now: ${problem.reason}`;
@@ -279,7 +279,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
 
   controllerId(): BrokerId {
     if (this.#writes !== undefined) return this.#options.brokerId;
-    if (this.obstacle !== undefined) return -1;
+    if (this.controllerProblem !== undefined) return -1;
     return this.#controller?.registered.brokerId ?? -1;
   }
 
@@ -455,8 +455,8 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
   async #prepare(session: ZooKeeper): Promise<void> {
     const known = this.#knownClusterId;
     await checkStoredClusterId(session, known, this.#options.connect);
-    this.#hasMoved = await hasMoved(session);
-    if (this.#hasMoved && this.#options.mayMove !== true) throw metadataMoved();
+    this.#hasMigrated = await hasMigrated(session);
+    if (this.#hasMigrated && this.#options.mayMove !== true) throw metadataMoved();
     // A running member stays in its cluster even if a Kafka broker registers there by mistake.
     if (!this.#hasJoined) await checkNoKafkaMembers(session, this.#options);
     await createPersistentZnodes(session);
@@ -518,7 +518,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
   }
 
   async #stopUsingZnodes(): Promise<void> {
-    this.#hasMoved = true;
+    this.#hasMigrated = true;
     this.#resign('the metadata has moved to the controllers');
     this.#controller = undefined;
     await this.#stopFollowing();
@@ -704,7 +704,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
 }
 
 /** Returns false if the znode is unreadable, because that only prevents elections. */
-async function hasMoved(session: ZooKeeper): Promise<boolean> {
+async function hasMigrated(session: ZooKeeper): Promise<boolean> {
   try {
     return (await readRegisteredController(session))?.brokerId === MOVED;
   } catch (error) {
