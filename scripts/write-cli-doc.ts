@@ -13,6 +13,7 @@ import { TOKENS, writtenAs } from '../src/cli/output/record-format.ts';
 import { commandsOf, createProgram, pathOf } from '../src/cli/program.ts';
 
 const CONNECTION_OPTIONS = ['--brokers', '--profile', '--command-config', '--timeout'];
+const RUNS_BROKERS = ['start', 'demo'];
 
 const MAX_TYPE_LENGTH = 100;
 
@@ -193,7 +194,7 @@ function section(command: Command): string {
   const outputs = Object.entries(JSON_OUTPUT).filter(([name]) => name === path || name.startsWith(`${path} --`));
   return [
     `### ${pathOf(command)}\n`,
-    `${sentence(command.description())}${connects ? '' : ' It does not connect to a cluster.'}\n`,
+    `${sentence(command.description())}${connects || RUNS_BROKERS.includes(path) ? '' : ' It does not connect to a cluster.'}\n`,
     codeBlock('', usage),
     ...(rows.length === 0 ? [] : [`| option | meaning |\n|---|---|\n${rows.join('\n')}\n`]),
     ...outputs.map(([name, { kind, shape }]) => {
@@ -224,7 +225,11 @@ function codeBlock(language: string, text: string): string {
 /** The shape as a type in TypeScript. Objects that do not fit on a line have one field per line. */
 function typeText(shape: Shape, indent = ''): string {
   if (typeof shape === 'string') return TYPES[shape] ?? shape;
-  if (Array.isArray(shape)) return `${typeText((shape as readonly [Shape])[0], indent)}[]`;
+  if (Array.isArray(shape)) {
+    const [element] = shape as readonly [Shape];
+    const text = typeText(element, indent);
+    return typeof element === 'string' && text.includes(' | ') ? `(${text})[]` : `${text}[]`;
+  }
   if (shape instanceof Alternatives) {
     const each = Object.entries(shape.byType).map(([type, fields]) =>
       typeText({ type: `'${type}'` as Shape, ...fields }, `${indent}  `),

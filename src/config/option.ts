@@ -253,7 +253,7 @@ const TYPE_WORDS: Record<OptionType, string> = {
 export function describeAllowed(option: Option): string {
   if (option.check !== undefined) return option.check.allowed;
   if (option.allowed !== undefined) {
-    const words = option.allowed.join(', ');
+    const words = option.allowed.map((word) => (word === '' ? '(empty)' : word)).join(', ');
     return option.type === 'list' ? `a list of: ${words}` : `one of: ${words}`;
   }
   const words = TYPE_WORDS[option.type];

@@ -48,7 +48,7 @@ export const logOptions = {
         { option: 'log.retention.hours', times: HOUR_MS },
       ],
     },
-    'Age at which segments are deleted. -1 disables this limit.',
+    'Age at which segments are deleted. -1 disables this limit, and 0 is not allowed.',
   ),
   'log.retention.minutes': int({ default: null }, 'log.retention.ms in minutes. Used if log.retention.ms is unset.'),
   'log.retention.hours': int(
@@ -143,7 +143,11 @@ export const logOptions = {
     'Whether topics can use tiered storage.',
   ),
   'log.dir.failure.timeout.ms': long(
-    { default: 30000, min: 1, effect: ignored('a broker repeats the report until the controller has it') },
+    {
+      default: 30000,
+      min: 1,
+      effect: ignored('a broker reports a failed log directory until the controller acknowledges it'),
+    },
     'How long a broker tries to report a failed log directory.',
   ),
   'num.recovery.threads.per.data.dir': int(

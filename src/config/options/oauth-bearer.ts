@@ -111,7 +111,7 @@ const login = {
   ),
   'sasl.login.read.timeout.ms': int(
     { ...OAUTH, default: null },
-    'Time for the response of the identity provider. If both are unset, requests have 10 seconds.',
+    'Time for the response of the identity provider. If neither this nor sasl.login.connect.timeout.ms is set, a request times out after 10 seconds.',
   ),
   'sasl.login.retry.backoff.ms': long(
     { ...OAUTH, default: 100 },

@@ -8,7 +8,7 @@ const SASL = { mode: 'per-broker', perListener: true } as const;
 const javaLogin = (accepted: readonly string[] = []) =>
   refused({
     accepted: ['', ...accepted],
-    why: 'Sluice cannot run Java classes, so it would check other credentials',
+    why: 'Sluice cannot run Java classes, and ignoring this one would change who can log in',
     remedy: 'Remove it. Use PLAIN, SCRAM or OAUTHBEARER with the users of Sluice.',
   });
 const OAUTH = 'org.apache.kafka.common.security.oauthbearer';

@@ -148,7 +148,11 @@ export const serverOptions = {
     'Time that the metadata log and its snapshots are kept.',
   ),
   'metadata.max.idle.interval.ms': int(
-    { default: 500, min: 0, effect: ignoredYet('brokers receive the committed offset without empty records') },
+    {
+      default: 500,
+      min: 0,
+      effect: ignoredYet('brokers learn the committed offset from fetch responses, so no empty records are needed'),
+    },
     'Interval at which an idle controller writes an empty record.',
   ),
 
@@ -178,7 +182,7 @@ export const serverOptions = {
   ),
   'sluice.zookeeper.take.over': string(
     { default: null },
-    'Cluster id of an Apache Kafka cluster in ZooKeeper. This broker joins it even if some of its brokers still run.',
+    'Cluster id of an Apache Kafka cluster in ZooKeeper. If its brokers still run, this broker starts and waits until they have stopped.',
   ),
 
   'zookeeper.metadata.migration.enable': bool(

@@ -56,7 +56,7 @@ function addOffsetCommands(command: AddCommand): void {
     .option('--to-current', 'keep the committed offset, or move it into the log if it is out of range', false)
     .option('--to-offset <offset>', 'reset to this offset')
     .option('--to-datetime <time>', 'reset to the first record at or after this time (ISO 8601 or epoch milliseconds)')
-    .option('--by-duration <duration>', 'reset to the first record of the last PT1H30M, 90m, 2d, ...')
+    .option('--by-duration <duration>', 'reset to the first record that is at most this old: 90m, 2d, PT1H30M, ...')
     .option('--shift-by <count>', 'move the committed offset by this many records; negative numbers move it back')
     .option(
       '--from-file <file>',

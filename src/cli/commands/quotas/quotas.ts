@@ -9,7 +9,7 @@ the time of a CPU core) and controller_mutation_rate (partitions created or dele
 connection_creation_rate (connections per second).`;
 
 export function addQuotasCommand(program: Command): void {
-  const quotas = program.command('quotas').description('limit what clients use');
+  const quotas = program.command('quotas').description('limit the throughput and request rates of clients');
   const command = (usage: string, description: string): Command =>
     addClientOptions(quotas.command(usage).description(description))
       .option('--user <name>', 'a user')

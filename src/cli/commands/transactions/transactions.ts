@@ -41,7 +41,7 @@ export function addTransactionsCommand(program: Command): void {
       'find open transactions that no coordinator will end, and that block read_committed consumers',
     ),
   )
-    .option('--min-age <duration>', 'ignore transactions with a newer record than this', '15m')
+    .option('--min-age <duration>', 'ignore transactions whose last record is younger than this', '15m')
     .action(async (options: FindHangingOptions) => {
       const { findHangingTransactions } = await import('./find-hanging.ts');
       await findHangingTransactions(options);
