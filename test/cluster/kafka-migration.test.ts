@@ -56,7 +56,6 @@ test(`${NODES} of 3 nodes move from Apache Kafka to Sluice and back while client
   await workload.waitForTransactions(TIMEOUT_MS);
   await workload.waitForProducers(TIMEOUT_MS);
   await workload.waitForReaders(TIMEOUT_MS);
-
   context.diagnostic(`cluster and clients were ready after ${(performance.now() - startedAt).toFixed(0)} ms`);
 
   const replace = async (broker: Broker, name: string, command: BrokerCommand): Promise<void> => {

@@ -11,7 +11,7 @@ import { Client } from '../../src/index.ts';
 import type { Invocation } from '../compat/harness/toolchain.ts';
 import { requireToolchain } from '../compat/harness/toolchain.ts';
 import { describeAnomalies } from './checker/anomalies.ts';
-import { startCluster } from './harness/cluster.ts';
+import { type Cluster, startCluster } from './harness/cluster.ts';
 import { CONTROLLER_PORT } from './harness/sluice-system.ts';
 import type { PropertyChanges } from './harness/system.ts';
 import { findWorkloadClient, type WorkloadClient } from './workload/programs.ts';
@@ -42,22 +42,7 @@ test('the metadata moves from ZooKeeper to controllers while clients write and r
   await workload.waitForProducers(TIMEOUT_MS);
   await workload.waitForReaders(TIMEOUT_MS);
 
-  const voters = cluster.brokers.map(({ id, environment: { host } }) => `${id}@${host.address}:${CONTROLLER_PORT}`);
-  const restartAll = async (changes: PropertyChanges): Promise<void> => {
-    for (const broker of cluster.brokers) {
-      const { host, port } = broker.environment;
-      await broker.stop();
-      await cluster.startBroker(broker, {
-        listeners: `PLAINTEXT://${host.address}:${port},CONTROLLER://${host.address}:${CONTROLLER_PORT}`,
-        'controller.listener.names': 'CONTROLLER',
-        'controller.quorum.voters': voters.join(','),
-        ...changes,
-      });
-      await cluster.waitUntilInSync(TOPIC, TIMEOUT_MS);
-    }
-  };
-
-  await restartAll({ 'zookeeper.metadata.migration.enable': 'true' });
+  await restartAll(cluster, { 'zookeeper.metadata.migration.enable': 'true' });
   const client = new Client({ brokers: cluster.bootstrap });
   context.after(() => client.close());
   // Until the confirmation, the cluster can return to ZooKeeper alone.
@@ -67,7 +52,7 @@ test('the metadata moves from ZooKeeper to controllers while clients write and r
     await cluster.waitUntilInSync(TOPIC, TIMEOUT_MS);
   }
   await client.admin().createTopic({ name: 'after-return', partitions: 1, replicationFactor: 3 });
-  await restartAll({ 'zookeeper.metadata.migration.enable': 'true' });
+  await restartAll(cluster, { 'zookeeper.metadata.migration.enable': 'true' });
   const from = monotonicMicroseconds();
   await client
     .admin()
@@ -80,7 +65,7 @@ test('the metadata moves from ZooKeeper to controllers while clients write and r
   context.diagnostic(`longest time without writes during the move: ${gapMs.toFixed(0)} ms`);
   assert.ok(gapMs < MAX_MOVE_GAP_MS, `no writes for ${gapMs} ms`);
 
-  await restartAll({ 'zookeeper.connect': undefined });
+  await restartAll(cluster, { 'zookeeper.connect': undefined });
   await cluster.system.close();
   await client.admin().createTopic({ name: 'new', partitions: 1, replicationFactor: 3 });
   await cluster.waitUntilInSync('after-return', TIMEOUT_MS);
@@ -90,3 +75,18 @@ test('the metadata moves from ZooKeeper to controllers while clients write and r
   assert.equal(check.acknowledged, check.sent, 'no write failed');
   rmSync(directory, { recursive: true });
 });
+
+async function restartAll(cluster: Cluster, changes: PropertyChanges): Promise<void> {
+  const voters = cluster.brokers.map(({ id, environment: { host } }) => `${id}@${host.address}:${CONTROLLER_PORT}`);
+  for (const broker of cluster.brokers) {
+    const { host, port } = broker.environment;
+    await broker.stop();
+    await cluster.startBroker(broker, {
+      listeners: `PLAINTEXT://${host.address}:${port},CONTROLLER://${host.address}:${CONTROLLER_PORT}`,
+      'controller.listener.names': 'CONTROLLER',
+      'controller.quorum.voters': voters.join(','),
+      ...changes,
+    });
+    await cluster.waitUntilInSync(TOPIC, TIMEOUT_MS);
+  }
+}

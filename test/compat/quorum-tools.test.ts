@@ -20,27 +20,7 @@ test("Kafka's tools work with a quorum of Sluice", async (context) => {
   if (java === undefined) return;
   const home = makeTemporaryDirectory('quorum-tools');
   const ports = await unusedPorts(7);
-  const start = (id: number, controllerPort = ports[id + 2]) => {
-    const dataDirectory = join(home, String(id));
-    const config = {
-      'node.id': String(id),
-      'process.roles': 'broker,controller',
-      listeners: `PLAINTEXT://127.0.0.1:${ports[id - 1]},CONTROLLER://127.0.0.1:${controllerPort}`,
-      'controller.listener.names': 'CONTROLLER',
-      'controller.quorum.voters': NODES.map(
-        (each) => `${each}@127.0.0.1:${each === id ? controllerPort : ports[each + 2]}`,
-      ).join(),
-      'controlled.shutdown.enable': 'false',
-      'log.dirs': dataDirectory,
-    };
-    writeFileSync(
-      `${dataDirectory}.properties`,
-      Object.entries(config)
-        .map((entry) => entry.join('='))
-        .join('\n'),
-    );
-    return startTestBroker({ dataDirectory, config });
-  };
+  const start = (id: number, controllerPort = ports[id + 2]) => startNode(home, ports, id, controllerPort);
   const brokers = await Promise.all(NODES.map((id) => start(id)));
   context.after(async () => {
     await Promise.all(brokers.map((broker) => broker.close()));
@@ -92,3 +72,25 @@ test("Kafka's tools work with a quorum of Sluice", async (context) => {
     /REGISTER_BROKER_RECORD[\s\S]*KRaftVoters/,
   );
 });
+
+function startNode(home: string, ports: readonly number[], id: number, controllerPort: number | undefined) {
+  const dataDirectory = join(home, String(id));
+  const config = {
+    'node.id': String(id),
+    'process.roles': 'broker,controller',
+    listeners: `PLAINTEXT://127.0.0.1:${ports[id - 1]},CONTROLLER://127.0.0.1:${controllerPort}`,
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.voters': NODES.map(
+      (each) => `${each}@127.0.0.1:${each === id ? controllerPort : ports[each + 2]}`,
+    ).join(),
+    'controlled.shutdown.enable': 'false',
+    'log.dirs': dataDirectory,
+  };
+  writeFileSync(
+    `${dataDirectory}.properties`,
+    Object.entries(config)
+      .map((entry) => entry.join('='))
+      .join('\n'),
+  );
+  return startTestBroker({ dataDirectory, config });
+}
