@@ -43,6 +43,8 @@ export class RecordSearch {
   /** What has changed since the page was last rendered. */
   #changes: Partial<SearchState> = {};
   #found: BrowsedRecord[] = [];
+  /** The number of records in the pages that were read to their end. */
+  #completeRecords = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(topic: string, query: Query) {
@@ -56,10 +58,12 @@ export class RecordSearch {
 
   /** Reads the first page, or continues after the last one. */
   async read(): Promise<void> {
-    const { next } = this.state.peek();
+    const { next, records } = this.state.peek();
     this.#abort = new AbortController();
     const { signal } = this.#abort;
-    this.state.value = { ...this.state.peek(), status: 'running', error: undefined };
+    // A page that was stopped or has failed is read again from its beginning.
+    const kept = records.slice(0, this.#completeRecords);
+    this.state.value = { ...this.state.peek(), records: kept, status: 'running', error: undefined };
     const query = next === null ? this.#query : { ...this.#query, from: next };
     try {
       const response = await open(buildUrl(['api', 'topics', this.#topic, 'records'], query), { signal });
@@ -80,8 +84,10 @@ export class RecordSearch {
 
   #take(event: RecordsEvent): void {
     if (event.type === 'record') this.#found.push(event.record);
-    else if (event.type === 'end') this.#changes = { ...this.#changes, next: event.next };
-    else if (event.type === 'error') {
+    else if (event.type === 'end') {
+      this.#changes = { ...this.#changes, next: event.next };
+      this.#completeRecords = this.state.peek().records.length + this.#found.length;
+    } else if (event.type === 'error') {
       const { code, message, remedy } = event.error;
       this.#changes = { ...this.#changes, error: new ApiError(200, code, message, remedy ?? undefined) };
     } else {
