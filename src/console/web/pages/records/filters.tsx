@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { setQuery } from '../../browser/location.ts';
 import { Button, Check, Select, TextField } from '../../components/controls.tsx';
 import type { Query } from '../../model/url.ts';
@@ -11,12 +11,16 @@ interface FiltersProps {
 
 /** Choices apply at once, texts when the user presses Enter or Search. */
 export function Filters({ query, partitions }: FiltersProps) {
-  const [texts, setTexts] = useState({
+  const applied = {
     key: query['key'] ?? '',
     value: query['value'] ?? '',
     header: query['header'] ?? '',
-  });
+  };
+  const [texts, setTexts] = useState(applied);
   const [{ start, position }, setStart] = useState(() => startOf(query['from']));
+  // Links and the browser's history change the URL too.
+  useLayoutEffect(() => setTexts(applied), Object.values(applied));
+  useLayoutEffect(() => setStart(startOf(query['from'])), [query['from']]);
   const search = (event: Event): void => {
     event.preventDefault();
     setQuery({ ...texts, from: formatStart(start, position), record: undefined });
