@@ -1,13 +1,14 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Session } from '../../api/api-types.ts';
+import { type ApiError, asApiError } from '../browser/api.ts';
 import { location } from '../browser/location.ts';
 import type { Route } from '../browser/route.ts';
 import { logOut } from '../browser/session.ts';
 import { theme } from '../browser/theme.ts';
 import { Button, Segments } from './controls.tsx';
 import { Icon } from './icon.tsx';
-import { Notices } from './messages.tsx';
+import { Message, Notices } from './messages.tsx';
 import { SearchDialog } from './search.tsx';
 import { firstAddress, Link, Name } from './text.tsx';
 
@@ -96,19 +97,33 @@ function Navigation({ session, routes }: { session: Session; routes: readonly Ro
   );
 }
 
+function LogOut() {
+  const [error, setError] = useState<ApiError>();
+  return (
+    <div>
+      <button
+        type="button"
+        class="text-button"
+        onClick={() => void logOut().catch((reason) => setError(asApiError(reason)))}
+      >
+        Log out
+      </button>
+      {error !== undefined && (
+        <Message tone="bad">
+          <p>You are still logged in. {error.message}</p>
+        </Message>
+      )}
+    </div>
+  );
+}
+
 function SideEnd({ session: { user, login, cluster, version } }: { session: Session }) {
   return (
     <div class="side-end">
       {user !== null && (
         <div>
           Logged in as <Name>{user}</Name>
-          {login === 'done' && (
-            <div>
-              <button type="button" class="text-button" onClick={() => void logOut()}>
-                Log out
-              </button>
-            </div>
-          )}
+          {login === 'done' && <LogOut />}
         </div>
       )}
       <Name>{firstAddress(cluster.bootstrap)}</Name>
