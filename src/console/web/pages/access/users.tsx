@@ -14,7 +14,7 @@ const COLUMNS: readonly Column<User>[] = [
   {
     id: 'mechanism',
     title: 'Mechanism',
-    width: '12rem',
+    width: '9.5rem',
     sortBy: ({ mechanism }) => mechanism,
     render: ({ mechanism }) => mechanism,
   },
