@@ -1,6 +1,5 @@
 import '@preact/signals';
 import { render } from 'preact';
-import { useEffect } from 'preact/hooks';
 import { location, setPages } from './browser/location.ts';
 import { loadSession, session, sessionError } from './browser/session.ts';
 import { Empty, ErrorMessage, Loading } from './components/messages.tsx';
@@ -12,7 +11,6 @@ import { LoginPage } from './pages/login.tsx';
 import { routes } from './routes.tsx';
 
 function Console() {
-  useEffect(() => void loadSession(), []);
   if (session.value === undefined) {
     const error = sessionError.value;
     return (
@@ -45,5 +43,6 @@ function CurrentPage() {
   );
 }
 
+void loadSession();
 setPages(routes.map(({ path }) => path));
 render(<Console />, document.getElementById('console')!);

@@ -32,8 +32,12 @@ async function listGroups({ snapshots, cluster }: ApiRequest): Promise<JsonText>
 
 function summaryOf(group: GroupState): GroupSummary {
   const { id, type, state, coordinator, members, partitions } = group;
+  // No spread: V8 is slow to add fields after one, and this runs for each group.
   return {
-    ...{ id, type, state, coordinator },
+    id,
+    type,
+    state,
+    coordinator,
     members: members?.length ?? null,
     topics: topicsOf(group),
     lag: sumOf(partitions.map(({ lag }) => lag)) ?? null,

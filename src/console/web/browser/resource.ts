@@ -1,5 +1,5 @@
 import { type Signal, signal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
+import { useLayoutEffect } from 'preact/hooks';
 import { type ApiError, asApiError, request } from './api.ts';
 
 export interface Resource<T> {
@@ -105,7 +105,8 @@ function entryOf(url: string): Entry {
 /** Loads data from the API and refreshes it while the component is on a visible page. `Infinity` loads it once. */
 export function useResource<T>(url: string, refreshMs = DEFAULT_REFRESH_MS): Resource<T> {
   const entry = entryOf(url);
-  useEffect(() => entry.use(refreshMs), [entry, refreshMs]);
+  // With useEffect, the request would wait until the browser has painted the empty page.
+  useLayoutEffect(() => entry.use(refreshMs), [entry, refreshMs]);
   return { ...(entry.state.value as Omit<Resource<T>, 'reload'>), reload: () => entry.load() };
 }
 
