@@ -135,3 +135,22 @@ export function testQuotas(context: Context): void {
     assert.deepEqual(await admin.describeQuotas(), []);
   });
 }
+
+export function testLogout(context: Context): void {
+  it('ends the session at a logout, and says so if it cannot', async () => {
+    const { secure, page } = context();
+    await page.page.context().clearCookies();
+    await page.open(secure, '/users');
+    await page.logIn(ADMIN);
+    const cookie = (await page.page.context().cookies()).map(({ name, value }) => `${name}=${value}`).join('; ');
+    const status = async () => (await fetch(`${secure.url}/api/users`, { method: 'HEAD', headers: { cookie } })).status;
+    await page.page.route('**/api/session', (route) => route.abort(), { times: 1 });
+    await page.button('Log out').click();
+    await page.page.getByRole('alert').getByText('You are still logged in.').waitFor();
+    assert.equal(await status(), 200);
+    await page.button('Log out').click();
+    await page.button('Log in').waitFor();
+    assert.equal(await status(), 401);
+    assert.deepEqual(await page.page.context().cookies(), []);
+  });
+}

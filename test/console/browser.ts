@@ -73,6 +73,9 @@ export async function serveSecureConsole(): Promise<SecureConsole> {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'super.users': `User:${username}`,
       'connection.failed.authentication.delay.ms': '0',
+      'group.initial.rebalance.delay.ms': '0',
+      'offsets.topic.num.partitions': '1',
+      'transaction.state.log.num.partitions': '1',
     },
   });
   const brokers = `localhost:${broker.port}`;
@@ -107,6 +110,19 @@ export async function serveConsole(
       await close();
       await client.close();
       await broker.close();
+    },
+  };
+}
+
+/** The console of brokers that a test has started for itself. */
+export async function serveConsoleOf(brokers: string): Promise<AnyConsole> {
+  const client = new Client({ brokers });
+  const served = await openConsole({ bootstrapServers: brokers }, PAGES, { version: VERSION });
+  return {
+    ...{ url: served.url, client },
+    [Symbol.asyncDispose]: async () => {
+      await served[Symbol.asyncDispose]();
+      await client.close();
     },
   };
 }
@@ -146,6 +162,8 @@ export class ConsolePage implements AsyncDisposable {
 
   /** Opens a view by its URL. */
   async open({ url }: Pick<AnyConsole, 'url'>, path: string): Promise<void> {
+    // The page of the previous console would continue to send its requests.
+    if (url !== this.#url) await this.page.goto('about:blank');
     this.#url = url;
     await this.page.goto(`${url}${path}`);
     await this.page.locator('main h1').waitFor();
@@ -170,10 +188,23 @@ export class ConsolePage implements AsyncDisposable {
     return this.page.locator('tbody tr', { hasText: text });
   }
 
-  /** Makes the change of the open dialog, and returns the equivalent command that the dialog has shown before. */
+  async logIn({ username, password }: typeof ADMIN): Promise<void> {
+    await this.field('User').fill(username);
+    await this.field('Password').fill(password);
+    await this.button('Log in').click();
+    await this.page.locator('.shell').waitFor();
+  }
+
+  /** Chooses an item from the menu of a topic. */
+  async otherAction(name: string): Promise<void> {
+    await this.button('Other actions').click();
+    await this.page.getByRole('menuitem', { name }).click();
+  }
+
+  /** Makes the change of the open dialog. Returns the equivalent command that it has shown before, or the note that there is none. */
   async apply(action: string): Promise<string> {
     const dialog = this.page.locator('dialog');
-    const command = await dialog.locator('.command pre').textContent();
+    const command = await dialog.locator('.command pre').or(dialog.getByText('has no equivalent')).textContent();
     await dialog.getByRole('button', { name: action, exact: true }).click();
     await dialog.waitFor({ state: 'detached' });
     return command ?? '';
@@ -181,16 +212,26 @@ export class ConsolePage implements AsyncDisposable {
 
   /** Saves the view in both themes if SLUICE_SCREENSHOTS names a directory. */
   async photograph(name: string): Promise<void> {
-    const directory = SCREENSHOTS;
-    if (directory === undefined) return;
-    mkdirSync(directory, { recursive: true });
+    if (SCREENSHOTS === undefined) return;
     for (const [colorScheme, suffix] of [
       ['dark', '-dark'],
       ['light', ''],
     ] as const) {
       await this.page.emulateMedia({ colorScheme });
-      await this.page.screenshot({ path: join(directory, `${name}${suffix}.png`) });
+      await this.screenshot(`${name}${suffix}`);
     }
+  }
+
+  /** Like `photograph`, but only in the current theme. */
+  async screenshot(name: string): Promise<void> {
+    if (SCREENSHOTS === undefined) return;
+    mkdirSync(SCREENSHOTS, { recursive: true });
+    await this.page.screenshot({ path: join(SCREENSHOTS, `${name}.png`) });
+  }
+
+  /** Makes `checkFaults` fail. */
+  addFault(fault: string): void {
+    this.#faults.push(fault);
   }
 
   /** Fails if a page had an exception, ran a foreign script or asked another host. */

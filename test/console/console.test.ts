@@ -1,6 +1,6 @@
 /** Drives the web console as a user does. Another client checks each result in the cluster. */
 import { after, afterEach, before, describe } from 'node:test';
-import { testAcls, testQuotas, testUsers } from './access.ts';
+import { testAcls, testLogout, testQuotas, testUsers } from './access.ts';
 import { testBrokers } from './brokers.ts';
 import {
   ConsolePage,
@@ -12,12 +12,17 @@ import {
   skipReason,
 } from './browser.ts';
 import { testClients } from './clients.ts';
+import { testControls } from './controls.ts';
 import { fillCluster } from './example-data.ts';
 import { commitForeignGroups, testForeignText } from './foreign-text.ts';
-import { testGroups, testRebalances } from './groups.ts';
+import { testGroups, testGroupTabs, testRebalances, testResetTargets } from './groups.ts';
 import { testOverview } from './overview.ts';
-import { testRecordSearch, testSending } from './records.ts';
-import { testTopicChanges, testTopicList } from './topics.ts';
+import { testPhone } from './phone.ts';
+import { testReassignments } from './reassignments.ts';
+import { testRecordStarts, testStoppedSearch } from './record-browsing.ts';
+import { testExport, testImport } from './record-files.ts';
+import { testBinaryValues, testRecordSearch, testSending } from './records.ts';
+import { testRecordDeletion, testTopicChanges, testTopicList } from './topics.ts';
 import { testHangingTransactions, testTransactions } from './transactions.ts';
 
 describe('the web console in a browser', { skip: skipReason }, () => {
@@ -67,4 +72,16 @@ describe('the web console in a browser', { skip: skipReason }, () => {
   testUsers(context);
   testAcls(context);
   testQuotas(context);
+  testLogout(context);
+  testRecordStarts(context);
+  testStoppedSearch(context);
+  testBinaryValues(context);
+  testExport(context);
+  testImport(context);
+  testRecordDeletion(context);
+  testGroupTabs(context);
+  testResetTargets(context);
+  testReassignments(context);
+  testControls(context);
+  testPhone(context);
 });

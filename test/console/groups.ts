@@ -72,3 +72,61 @@ export function testRebalances(context: Context): void {
     await page.page.getByText(/: member \S+ joined/).waitFor();
   });
 }
+
+export function testGroupTabs(context: Context): void {
+  it('shows the members of a group with their partitions', async () => {
+    const { served, page } = context();
+    await using consumer = served.client.consumer({ groupId: 'packing', topics: ['orders'], offsetReset: 'earliest' });
+    for await (const _ of consumer) break;
+    const [member] = (await served.client.admin().describeGroup('packing')).members;
+    await page.open(served, '/groups/packing');
+    await page.page.getByRole('link', { name: 'Members' }).click();
+    const row = page.page.getByRole('table', { name: 'Members' }).locator('tbody tr');
+    await row.getByText(member!.id).waitFor();
+    const [, host, partitions] = await row.locator('td').allTextContents();
+    assert.equal(host, member!.host.replace('/', ''));
+    assert.match(partitions!, /^orders 0.2$/);
+    await consumer.close();
+    await page.page.reload();
+    await page.page.getByRole('heading', { name: 'The group has no members' }).waitFor();
+  });
+
+  it('changes a config of a group', async () => {
+    const { served, page } = context();
+    const config = 'consumer.session.timeout.ms';
+    await page.open(served, '/groups/billing/config');
+    await page.button(config).click();
+    await page.field('Value').fill('50000');
+    assert.match(await page.apply('Save'), /^sluice config alter group billing --set consumer\S+=50000 /);
+    const [group] = await served.client
+      .admin()
+      .describeConfigs([{ type: 'group', name: 'billing', options: [config] }]);
+    assert.equal(group?.entries[0]?.value, '50000');
+    await page.field('Only changed').check();
+    await page.page.getByText('1 config', { exact: true }).waitFor();
+  });
+}
+
+export function testResetTargets(context: Context): void {
+  it('resets offsets to the end, by a number of records, to a time and to the oldest record', async () => {
+    const { served, page } = context();
+    const [admin, topic] = [served.client.admin(), 'rewound'];
+    await admin.createTopic({ name: topic, configs: { 'retention.ms': '-1' } });
+    const times = [0, 1, 2, 3, 4].map((minute) => new Date(2024, 0, 15, 12, minute).getTime());
+    await served.client.producer().sendAll(times.map((timestamp) => ({ topic, value: 'x', timestamp })));
+    await admin.commitGroupOffsets('rewinding', [{ topic, partition: 0, offset: 2n }]);
+    await page.open(served, '/groups/rewinding');
+    const reset = async (target: string, preview: string, fields: Readonly<Record<string, string>> = {}) => {
+      await page.button('Reset offsets').click();
+      await page.field('Continue at').selectOption(target);
+      for (const [label, text] of Object.entries(fields)) await page.field(label).fill(text);
+      await page.page.getByText(`The consumers will ${preview}.`).waitFor();
+      await page.apply('Reset offsets');
+      return (await admin.groupOffsets('rewinding'))[0]?.offset;
+    };
+    assert.equal(await reset('latest', 'skip 3 records'), 5n);
+    assert.equal(await reset('shift', 'read 2 records again', { Records: '-2' }), 3n);
+    assert.equal(await reset('time', 'read 2 records again', { Time: '2024-01-15T12:01' }), 1n);
+    assert.equal(await reset('earliest', 'read 1 record again'), 0n);
+  });
+}

@@ -1,6 +1,7 @@
 /** The record browser: search, details, and sending records. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { buffer } from '../../src/client/public/serializers.ts';
 import type { Context } from './browser.ts';
 
 export function testRecordSearch(context: Context): void {
@@ -76,5 +77,32 @@ export function testSending(context: Context): void {
     await page.apply('Send');
     const sent = (await served.broker.records('stock-levels')).at(-1)!;
     assert.deepEqual([sent.key, sent.value], ['clock', '47']);
+  });
+}
+
+export function testBinaryValues(context: Context): void {
+  it('sends a binary value, shows its bytes, and sends them again unchanged', async () => {
+    const { served, page } = context();
+    const value = Buffer.from('\x89PNG\x00\xff', 'latin1');
+    await served.client.admin().createTopic({ name: 'images', partitions: 2 });
+    await page.open(served, '/topics/images/records');
+    await page.button('Send record').click();
+    await page.field('Form').last().selectOption('base64');
+    await page.field('Value').fill('?');
+    await page.page.getByText('This is not base64.').waitFor();
+    await page.field('Value').fill(value.toString('base64'));
+    await page.page.locator('dialog').getByLabel('Partition').selectOption('1');
+    await page.apply('Send');
+    await page.row('89 50 4e 47 00 ff').getByRole('button').click();
+    assert.equal((await served.broker.records('images', { value: buffer }))[0]?.partition, 1);
+    await page.page.getByText('Binary, 6 B').waitFor();
+    assert.match((await page.page.locator('.payload').textContent())!, /^000000 +89 50 4e 47 00 ff +\.PNG\.\.$/);
+    await page.button('Edit and send again').click();
+    await page.apply('Send');
+    const sent = await served.broker.records('images', { value: buffer });
+    assert.deepEqual(
+      sent.map((record) => record.value),
+      [value, value],
+    );
   });
 }

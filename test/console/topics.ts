@@ -69,8 +69,7 @@ export function testTopicChanges(context: Context): void {
   it('adds partitions', async () => {
     const { served, page } = context();
     await page.open(served, '/topics/clicks');
-    await page.button('Other actions').click();
-    await page.page.getByRole('menuitem', { name: 'Add partitions' }).click();
+    await page.otherAction('Add partitions');
     await page.field('Partitions').fill('8');
     await page.apply('Add partitions');
     const [topic] = await served.client.admin().describeTopics(['clicks']);
@@ -81,8 +80,7 @@ export function testTopicChanges(context: Context): void {
     const { served, page } = context();
     await served.client.admin().createTopic({ name: 'obsolete' });
     await page.open(served, '/topics/obsolete');
-    await page.button('Other actions').click();
-    await page.page.getByRole('menuitem', { name: 'Delete topic' }).click();
+    await page.otherAction('Delete topic');
     const confirm = page.page.locator('dialog').getByRole('button', { name: 'Delete topic' });
     assert.ok(await confirm.isDisabled());
     assert.ok((await topicNames(served.client)).includes('obsolete'));
@@ -91,5 +89,21 @@ export function testTopicChanges(context: Context): void {
     await page.page.getByRole('heading', { name: 'Topics' }).waitFor();
     assert.equal(page.view, '/topics');
     assert.ok(!(await topicNames(served.client)).includes('obsolete'));
+  });
+}
+
+export function testRecordDeletion(context: Context): void {
+  it('deletes all records of a topic, and keeps the topic', async () => {
+    const { served, page } = context();
+    await served.client.admin().createTopic({ name: 'drafts', partitions: 2 });
+    await served.client.producer().sendAll([0, 1].map((partition) => ({ topic: 'drafts', partition, value: 'x' })));
+    await page.open(served, '/topics/drafts/records');
+    await page.otherAction('Delete all records');
+    await page.page.getByText('This deletes 2 records').waitFor();
+    assert.ok(await page.button('Delete records').isDisabled());
+    await page.field('Type "drafts" to confirm').fill('drafts');
+    assert.match(await page.apply('Delete records'), /^sluice topics delete-records drafts --before end --brokers /);
+    await page.page.getByRole('heading', { name: 'No records found' }).waitFor();
+    assert.deepEqual(await served.broker.records('drafts'), []);
   });
 }

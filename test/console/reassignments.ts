@@ -1,0 +1,98 @@
+/** Replicas that move from broker 2 to broker 1. Broker 2 holds the fetches back, so a move lasts until the test lets it end. */
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import type { Client } from '../../src/client/public/client.ts';
+import { startTestBroker } from '../support/test-broker.ts';
+import { type ConsolePage, type Context, serveConsoleOf } from './browser.ts';
+import { startHeldBroker, until } from './held-broker.ts';
+import { checkFitsPhone, onPhone } from './phone.ts';
+
+const TOPIC = 'moving';
+/** Each fetch copies one. */
+const BATCHES = 4;
+
+export function testReassignments(context: Context): void {
+  it('moves replicas, shows the progress, and stops moves', async () => {
+    const { page } = context();
+    await using target = await startTestBroker({
+      config: { 'replica.fetch.max.bytes': '1', 'broker.session.timeout.ms': '600000' },
+    });
+    const address = `127.0.0.1:${target.port}`;
+    await using source = await startHeldBroker({
+      'node.id': '2',
+      'process.roles': 'broker',
+      'controller.quorum.voters': `1@${address}`,
+    });
+    await using served = await serveConsoleOf(address);
+    const { client } = served;
+    await fillTopic(client);
+
+    source.hold('Fetch');
+    await page.open(served, '/brokers');
+    await moveAll(page);
+    assert.deepEqual(await moving(client), [0, 1, 2]);
+    while ((await copiedBytes(client)) === 0) await source.step();
+    await page.open(served, '/brokers');
+    await page
+      .row(TOPIC)
+      .filter({ hasText: 'to 1, from 2' })
+      .getByText(/^25 %$/)
+      .first()
+      .waitFor();
+    await page.photograph('reassignments');
+    await onPhone(page, () => checkFitsPhone(page, 'reassignments'));
+
+    await page
+      .row(TOPIC)
+      .filter({ has: page.field(`Copied of ${TOPIC} 1`) })
+      .getByRole('button')
+      .click();
+    await page.apply('Stop moving');
+    assert.deepEqual(await moving(client), [0, 2]);
+    await page.field(`Copied of ${TOPIC} 1`).waitFor({ state: 'detached' });
+    await page.button('Cancel all').click();
+    assert.match(await page.apply('Stop moving'), /^sluice cluster rebalance --cancel --brokers /);
+    await page.page.getByText('No replica is moving to another broker.').waitFor();
+    await untilReplicas(client, '2 2 2');
+
+    source.release();
+    await page.open(served, '/brokers/2/partitions');
+    await page.button('Move').first().click();
+    assert.match(await page.apply('Move replicas'), /\[\{"topic":"moving","partition":0,"replicas":\[1\]\}\]/);
+    await untilReplicas(client, '1 2 2');
+    const [end] = await client.admin().listOffsets([{ topic: TOPIC, partition: 0, at: 'latest' }]);
+    assert.equal(end?.offset, BigInt(BATCHES));
+  });
+}
+
+async function fillTopic(client: Client): Promise<void> {
+  await client.admin().createTopic({ name: TOPIC, assignments: [[2], [2], [2]] });
+  const producer = client.producer({ compression: 'none' });
+  const records = [0, 1, 2].map((partition) => ({ topic: TOPIC, partition, value: 'x'.repeat(1000) }));
+  for (let batch = 0; batch < BATCHES; batch++) await producer.sendAll(records);
+}
+
+async function moveAll(page: ConsolePage): Promise<void> {
+  await page.button('Move replicas').click();
+  await page.field('Topic').fill(TOPIC);
+  await page.button('Continue').click();
+  await page.field('2 (127.0.0.1)').uncheck();
+  await page.page.getByText(/^3 partitions will change. The brokers copy 1[\d.]+ KiB/).waitFor();
+  assert.match(await page.apply('Move replicas'), /\| sluice cluster reassign --from-file[ =]- --execute --brokers /);
+}
+
+async function moving(client: Client): Promise<number[]> {
+  return (await client.admin().ongoingReassignments()).map(({ partition }) => partition).sort();
+}
+
+async function copiedBytes(client: Client): Promise<number> {
+  const directories = await client.admin().describeLogDirectories({ brokers: [1], topics: [TOPIC] });
+  return directories.flatMap(({ replicas }) => replicas).reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+function untilReplicas(client: Client, expected: string): Promise<void> {
+  return until(`the replicas are ${expected}`, async () => {
+    const [topic] = await client.admin().describeTopics([TOPIC]);
+    return topic!.partitions.map(({ replicas }) => replicas.join()).join(' ') === expected;
+  });
+}
