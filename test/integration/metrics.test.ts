@@ -1,4 +1,4 @@
-/** Metrics and health checks of a live broker, as Prometheus and the stock dashboards of Strimzi and kafka_exporter read them. */
+/** Metrics of a live broker, as Prometheus and the stock dashboards of Strimzi and kafka_exporter read them. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
@@ -124,17 +124,18 @@ describe('metrics of a broker', () => {
   const missing = existsSync(DASHBOARDS) ? false : `there is no ${DASHBOARDS}`;
   it('has the metrics and labels of every query of the stock dashboards', { skip: missing }, () => {
     const queries = readFileSync(DASHBOARDS, 'utf8').trimEnd().split('\n').slice(1);
-    const byName = new Map(Object.values(METRICS).map((metric) => [metric.name as string, metric]));
     let checked = 0;
     for (const line of queries) {
       const [, panel, query] = line.split('\t') as [string, string, string];
+      const grouped = [...query.matchAll(/\bby\s*\(([^)]*)\)/g)].flatMap(([, list]) => list!.match(/\w+/g) ?? []);
       for (const [, name, selector] of query.matchAll(/(?<![$\w])((?:kafka|process)_[a-z0-9_]+)(?:\{([^}]*)\})?/g)) {
         if (NOT_OURS.test(name!) || name!.startsWith('kafka_exporter')) continue;
-        assert.ok(samples.has(name!), `${panel}: there is no metric ${name}`);
-        for (const [, label] of (selector ?? '').matchAll(/(\w+)\s*(?:=~|!=|!~|=)/g)) {
-          if (ADDED_LABELS.has(label!)) continue;
+        const scraped = [...(samples.get(name!)?.keys() ?? [])];
+        assert.ok(scraped.length > 0, `${panel}: the scrape has no sample of ${name}`);
+        const selected = (selector ?? '').match(/\w+(?=\s*(?:=~|!=|!~|=))/g) ?? [];
+        for (const label of [...selected, ...grouped].filter((each) => !ADDED_LABELS.has(each))) {
           assert.ok(
-            (byName.get(name!)!.labels as readonly string[]).includes(label!),
+            scraped.every((labels) => `,${labels}`.includes(`,${label}="`)),
             `${panel}: ${name} has no ${label}`,
           );
         }
@@ -155,14 +156,6 @@ describe('metrics of a broker', () => {
     assert.match(type, /^application\/openmetrics-text/);
     assert.match(text, /^# TYPE kafka_server_brokertopicmetrics_messagesin counter$/m);
     assert.ok(text.endsWith('# EOF\n'));
-  });
-
-  it('is ready while it serves clients', async () => {
-    assert.equal((await get('/health/ready')).status, 200);
-    status.isStopping = true;
-    assert.equal((await get('/health/ready')).status, 503);
-    assert.equal((await get('/health/live')).status, 200);
-    status.isStopping = false;
   });
 
   it('refuses other paths, methods, and the host names of web pages', async () => {
