@@ -37,6 +37,11 @@ export async function runBroker(
   const config = loadConfiguration(options);
   const onFailure = (): void => {
     process.exitCode = ExitCode.FAILED;
+    // The HTTP listener would keep the process alive, and no supervisor would restart it. The caller reports a failed start.
+    void starting.then(
+      () => exitAfter(stop),
+      () => undefined,
+    );
   };
   const logger = loggerOf(config, options);
   exitOnUncaughtException();
@@ -122,15 +127,7 @@ function followsOneController(config: BrokerConfig): boolean {
  * gone. Returns a function that removes the handlers.
  */
 function stopOnSignals(stop: () => Promise<void>, onParentGone: () => void): () => void {
-  const stopAndExit = (): void => {
-    stop().then(
-      () => process.exit(process.exitCode ?? ExitCode.OK),
-      (error: unknown) => {
-        reportError(error);
-        process.exit(ExitCode.FAILED);
-      },
-    );
-  };
+  const stopAndExit = (): void => exitAfter(stop);
   const onDisconnect = (): void => {
     printMessage('the process that started this broker has ended: stopping the broker');
     onParentGone();
@@ -149,4 +146,14 @@ function stopOnSignals(stop: () => Promise<void>, onParentGone: () => void): () 
     process.off('message', onMessage);
     process.off('disconnect', onDisconnect);
   };
+}
+
+function exitAfter(stop: () => Promise<void>): void {
+  stop().then(
+    () => process.exit(process.exitCode ?? ExitCode.OK),
+    (error: unknown) => {
+      reportError(error);
+      process.exit(ExitCode.FAILED);
+    },
+  );
 }
