@@ -58,7 +58,8 @@ async function startBroker(dataDirectory: string): Promise<Broker> {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
   endWithThisProcess(child);
-  await waitUntilServing({ child, port, timeoutMs: START_TIMEOUT_MS });
+  // The first message says that the broker is ready.
+  await Promise.all([once(child, 'message'), waitUntilServing({ child, port, timeoutMs: START_TIMEOUT_MS })]);
   return { child, pid: child.pid!, bootstrap: `localhost:${port}`, url: `http://localhost:${httpPort}` };
 }
 

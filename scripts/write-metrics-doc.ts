@@ -18,7 +18,7 @@ curl localhost:8092/health/live     # 200 while the process responds
 \`\`\`
 
 \`sluice.http.listener\` sets another address, for example \`10.0.0.1:8092\` for a Prometheus server on another machine, or \`none\`.
-There is no authentication: let only trusted hosts reach it. On the loopback interface, requests need a host name such as
+Metrics and health checks need no login: let only trusted hosts reach them. On the loopback interface, requests need a host name such as
 \`localhost\`, so that web pages cannot read the responses.
 
 \`\`\`yaml
@@ -30,7 +30,7 @@ scrape_configs:
 
 The names are those of Strimzi's rules for Kafka's JMX metrics, and of kafka_exporter, so their Grafana dashboards work. You need no
 exporter. The leader of a partition reports its offsets and replicas, and the coordinator of a group reports its lag, so sums over
-all brokers are right.
+all brokers are right. The panels about the JVM (heap, garbage collection, threads) stay empty.
 
 ## Metrics of clients
 
@@ -42,7 +42,7 @@ sluice config alter client-metrics producers --set metrics=org.apache.kafka.prod
 curl -s localhost:8092/metrics | grep producer.request.latency.avg
 \`\`\`
 
-The page Clients of the [web console](console.md) says what limits each of them, the slowest first.
+The page Clients of the [web console](console.md) shows the bottleneck of each, the slowest first.
 
 \`match\` selects clients, as in \`--set match=client_id=billing.*\`. Apache Kafka's \`kafka-client-metrics.sh\` works too. A broker has the
 values of the clients that send theirs to it, up to 100 for each.

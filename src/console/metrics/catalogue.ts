@@ -134,7 +134,7 @@ export const METRICS = {
     'gauge',
     'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent',
     [],
-    'The same: one thread reads and handles requests.',
+    'Share of the time that the event loop is idle. One thread reads and handles requests.',
   ),
   connections: metric(
     'gauge',
@@ -163,12 +163,7 @@ export const METRICS = {
   ),
   openFiles: metric('gauge', 'process_open_fds', [], 'Open file descriptors.'),
   cpuSeconds: metric('counter', 'process_cpu_seconds_total', [], 'User and system CPU time in seconds.'),
-  residentMemory: metric(
-    'gauge',
-    'process_resident_memory_bytes',
-    [],
-    'Resident memory in bytes. There is no JVM, so the JVM panels of stock dashboards (memory, garbage collection, threads) stay empty.',
-  ),
+  residentMemory: metric('gauge', 'process_resident_memory_bytes', [], 'Resident memory in bytes.'),
   startTime: metric('gauge', 'process_start_time_seconds', [], 'Start time in seconds since the Unix epoch.'),
 
   brokers: metric('gauge', 'kafka_brokers', [], 'Brokers in the cluster. From the active controller.'),
