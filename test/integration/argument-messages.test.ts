@@ -176,6 +176,7 @@ test('the producer names a wrong argument', () => {
     ],
     sendAll: [[[5], 'records must be a list, not 5']],
     write: [[[record, 'done'], 'callback must be a function, not "done"']],
+    process: [[[{}, 5], 'handle must be a function, not 5']],
     transaction: [[[record], 'run must be a function, not an object']],
     close: [[[{ timeoutMs: 'a' }], 'options.timeoutMs must be a number of at least 0, not "a"']],
   });
