@@ -27,10 +27,19 @@ const MIN_VERSION_WITH_GROUP_LIST = 8;
 const MAX_VERSION_WITH_TOPIC_NAMES = 9;
 
 /** Sorted by id. Leaves out the groups of brokers that do not respond. Rejects if no broker responds. */
-export async function allGroups(cluster: Cluster): Promise<GroupOverview[]> {
+export function allGroups(cluster: Cluster): Promise<GroupOverview[]> {
+  return fromAllBrokers(cluster, groupsOf);
+}
+
+/** Like `allGroups`, but without members and offsets, which take much longer. */
+export function listedGroups(cluster: Cluster): Promise<GroupOverview[]> {
+  return fromAllBrokers(cluster, listedGroupsOf);
+}
+
+async function fromAllBrokers(cluster: Cluster, read: typeof groupsOf): Promise<GroupOverview[]> {
   await cluster.fetchMetadata([]);
   const results = await Promise.allSettled(
-    cluster.brokers.map(async ({ id }) => groupsOf(await cluster.connection(id), id)),
+    cluster.brokers.map(async ({ id }) => read(await cluster.connection(id), id)),
   );
   const found = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   const failure = results.find((result) => result.status === 'rejected');
@@ -41,24 +50,28 @@ export async function allGroups(cluster: Cluster): Promise<GroupOverview[]> {
 type Members = Map<string, readonly GroupMember[]>;
 type Offsets = Map<string, GroupOverview['offsets']>;
 
-async function groupsOf(connection: BrokerConnection, coordinator: BrokerId): Promise<GroupOverview[]> {
+async function listedGroupsOf(connection: BrokerConnection, coordinator: BrokerId): Promise<GroupOverview[]> {
   const response = await connection.request(listGroups, { statesFilter: [], typesFilter: [] });
   if (response.errorCode !== ErrorCode.NONE)
     throw brokerError(response.errorCode, `the groups of broker ${coordinator}`);
+  return response.groups.map(({ groupId: id, groupType, groupState: state, protocolType }) => {
+    return { id, type: groupType || 'classic', state, protocolType, coordinator, members: undefined, offsets: [] };
+  });
+}
+
+async function groupsOf(connection: BrokerConnection, coordinator: BrokerId): Promise<GroupOverview[]> {
+  const listed = await listedGroupsOf(connection, coordinator);
   const members: Members = new Map();
   const offsets: Offsets = new Map();
-  const idsOf = (type: string): string[] =>
-    response.groups.filter(({ groupType }) => (groupType || 'classic') === type).map(({ groupId }) => groupId);
+  const idsOf = (type: string): string[] => listed.filter((group) => group.type === type).map(({ id }) => id);
   for (const ids of batchesOf(idsOf('classic'))) await describeClassic(connection, ids, members);
   for (const ids of batchesOf(idsOf('consumer'))) await describeConsumer(connection, ids, members);
   for (const ids of batchesOf(idsOf('share'))) await describeShare(connection, ids, { members, offsets });
-  const withOffsets = response.groups.filter(({ groupType }) => groupType !== 'share').map(({ groupId }) => groupId);
+  const withOffsets = listed.filter(({ type }) => type !== 'share').map(({ id }) => id);
   for (const ids of batchesOf(withOffsets)) await readOffsets(connection, ids, offsets);
-  return response.groups.map(({ groupId: id, groupType, groupState: state, protocolType }) => ({
-    ...{ id, type: groupType || 'classic', state, protocolType, coordinator },
-    members: members.get(id),
-    offsets: offsets.get(id) ?? [],
-  }));
+  return listed.map(({ id, type, state, protocolType }) => {
+    return { id, type, state, protocolType, coordinator, members: members.get(id), offsets: offsets.get(id) ?? [] };
+  });
 }
 
 function batchesOf(ids: readonly string[]): string[][] {

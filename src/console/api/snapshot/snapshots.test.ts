@@ -58,6 +58,18 @@ describe('snapshots', () => {
     snapshots.close();
   });
 
+  it('can be prepared for a later request', async () => {
+    const clock = new SimulatedClock();
+    const snapshots = new Snapshots(new Reader(), clock);
+    snapshots.prepare();
+    assert.equal(snapshots.isCurrent, false);
+    await pass(clock, 1500);
+    assert.equal(snapshots.isCurrent, true);
+    snapshots.changed();
+    assert.equal(snapshots.isCurrent, false);
+    snapshots.close();
+  });
+
   it('include the changes of the console', async () => {
     const snapshots = new Snapshots(new Reader(), new SimulatedClock());
     assert.equal((await snapshots.read()).readAtMs, 1);

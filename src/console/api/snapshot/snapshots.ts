@@ -69,10 +69,22 @@ export class Snapshots {
     }
   }
 
+  /** Whether `readComplete` resolves at once. */
+  get isCurrent(): boolean {
+    const isRefreshed = this.#timer !== undefined || this.#refreshing !== undefined;
+    return this.#complete !== undefined && isRefreshed && this.#included === this.#changes;
+  }
+
+  /** Prepares a snapshot for the next request, when the browser has the current response. That request reports a failure. */
+  prepare(): void {
+    this.#clock.after(DETAILS_DELAY_MS, () => void this.readComplete().catch(() => undefined), {
+      keepsProcessAlive: false,
+    });
+  }
+
   async #read({ waits }: { readonly waits: boolean }): Promise<ClusterSnapshot> {
     this.#usedAtMs = this.#clock.monotonicMs();
-    const isRefreshed = this.#timer !== undefined || this.#refreshing !== undefined;
-    if (this.#complete !== undefined && isRefreshed && this.#included === this.#changes) return this.#complete;
+    if (this.isCurrent) return this.#complete!;
     const changes = this.#changes;
     while (!this.#isClosed && (this.#included < changes || this.#timer === undefined)) {
       const refreshing = this.#refresh();

@@ -1,6 +1,6 @@
 /** Groups: list, details, reset of offsets, delete. */
 import { partitionName, type TopicPartition } from '../../../base/units.ts';
-import { allGroups } from '../../../client/admin/all-groups.ts';
+import { allGroups, listedGroups } from '../../../client/admin/all-groups.ts';
 import type { PartitionLag } from '../../../client/admin/group-lag.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { recordTimes } from '../../../client/admin/record-times.ts';
@@ -23,7 +23,17 @@ export const groupRoutes: readonly Route[] = [
 
 const listOf = perSnapshot(({ groups }): readonly GroupSummary[] => Array.from(groups?.values() ?? [], summaryOf));
 
-async function listGroups({ snapshots, cluster }: ApiRequest): Promise<JsonText> {
+/** The members and offsets of so many groups would delay the first list, so they follow with its next refresh. */
+const MANY_GROUPS = 1000;
+
+async function listGroups({ snapshots, cluster }: ApiRequest): Promise<JsonText | GroupSummary[]> {
+  const listed = snapshots.isCurrent ? [] : await listedGroups(cluster);
+  if (listed.length >= MANY_GROUPS) {
+    snapshots.prepare();
+    return listed.map(({ id, type, state, coordinator }) => {
+      return { id, type, state, coordinator, members: null, topics: [], lag: null, lagSeconds: null };
+    });
+  }
   const snapshot = await snapshots.readComplete();
   // Reports why the groups are missing.
   if (snapshot.groups === undefined) await allGroups(cluster);
