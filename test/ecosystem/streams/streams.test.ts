@@ -38,6 +38,7 @@ const WORDS = [
 ];
 const WORDS_PER_LINE = 4;
 const LINE_INTERVAL_MS = 20;
+const KILLS_PER_CHECK = 8;
 const MAX_PAUSE_MS = 3000;
 const IN_SYNC_TIMEOUT_MS = 60_000;
 const RESULT_TIMEOUT_MS = 120_000;
@@ -72,6 +73,7 @@ test('Kafka Streams counts every word exactly once while brokers and instances a
   const writer = writeLines(client, random.below);
   await waitForCounts(command, (counts) => counts.size === WORDS.length);
   for (let kill = 0; kill < KILLS; kill++) {
+    if (kill > 0 && kill % KILLS_PER_CHECK === 0) await waitForProgress(client, cluster);
     await pause(random.below(MAX_PAUSE_MS));
     if (kill % 2 === 0) await restartBroker(cluster, random.below(cluster.brokers.length));
     else {
@@ -83,6 +85,20 @@ test('Kafka Streams counts every word exactly once while brokers and instances a
   await writer.stop();
   await expectExactCounts(context, command);
 });
+
+/** On a slow machine, all instances could otherwise be killed before they have processed anything. */
+async function waitForProgress(client: Client, cluster: Cluster): Promise<void> {
+  const admin = client.admin();
+  const committed = async (): Promise<bigint> => {
+    const offsets = await admin.groupOffsets('word-count');
+    return offsets.reduce((sum, { offset }) => sum + offset, 0n);
+  };
+  const before = await committed();
+  await cluster.waitUntil('the application commits', RESULT_TIMEOUT_MS, async () => {
+    await pause(POLL_MS);
+    return (await committed()) > before;
+  });
+}
 
 /** Kills a broker and starts it again. Waits for its replicas first, because each partition survives only one loss. */
 async function restartBroker(cluster: Cluster, index: number): Promise<void> {
@@ -137,7 +153,8 @@ async function readAll(
 async function readCounts(command: SluiceCommand): Promise<Map<string, number[]>> {
   const counts = new Map<string, number[]>();
   for (const { key, value } of await readAll(command, OUTPUT)) {
-    counts.set(key, [...(counts.get(key) ?? []), Number(value)]);
+    if (!counts.has(key)) counts.set(key, []);
+    counts.get(key)!.push(Number(value));
   }
   return counts;
 }
