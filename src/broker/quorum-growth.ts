@@ -38,7 +38,8 @@ export async function startGrowing(
   };
   await quorum.start({ ...identity, onLogWithoutVoters });
   if (!logHadNoVoters) return;
-  // Another controller may have started at the same time. By now, at least one of the two sees the other.
+  // Another controller may have started at the same time. Check again: now that this one runs, at least one of the two
+  // sees the other.
   await check();
   const upgraded = await quorum.peers()?.upgrade(OWN_KRAFT_VERSIONS.max, { validateOnly: false });
   if (upgraded === undefined) return;

@@ -1,4 +1,4 @@
-/** TLS and SASL for connections to other brokers and controllers, by the settings of the listener that they use there. */
+/** TLS and SASL for connections to other brokers and controllers, from the settings of the target listener. */
 
 import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';

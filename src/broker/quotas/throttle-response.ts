@@ -14,15 +14,16 @@ export interface CountedRequest {
 }
 
 /**
- * Counts the request. The response leaves at once and contains the throttle time (KIP-219). Until that has passed, no further
- * request of the connection is read.
+ * Records the request against the client's quotas. The response is sent at once and contains the throttle time
+ * (KIP-219). Until that has passed, no further request of the connection is read.
  */
 export function throttleResponse(request: CountedRequest, outcome: Outcome<unknown>): Outcome<unknown> {
   if (outcome === CLOSE) return outcome;
   const { api, frameBytes, usage, connection } = request;
-  const ownMs = outcome === NO_REPLY ? 0 : ((outcome as { readonly throttleTimeMs?: number }).throttleTimeMs ?? 0);
+  const handlerThrottleMs =
+    outcome === NO_REPLY ? 0 : ((outcome as { readonly throttleTimeMs?: number }).throttleTimeMs ?? 0);
   const throttleTimeMs = Math.max(
-    ownMs,
+    handlerThrottleMs,
     api.key === produce.key ? usage.countProduced(frameBytes) : 0,
     // As in Kafka, the time of requests without a response does not count.
     outcome === NO_REPLY ? 0 : usage.countTime(),

@@ -39,7 +39,7 @@ export const handleInitProducerId = (services: BrokerServices) =>
     },
   );
 
-/** An idempotent producer needs the right to write to some topic, or a right on the cluster. */
+/** An idempotent producer needs Write on at least one topic, or IdempotentWrite on the cluster. */
 function deniedErrorOf(transactionalId: string | null, access: Access): ErrorCode | undefined {
   if (transactionalId !== null) {
     return access.allows(Operation.write, ResourceType.transactionalId, transactionalId)
