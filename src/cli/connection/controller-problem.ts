@@ -2,8 +2,8 @@ import { messageOf } from '../../base/errors.ts';
 import type { Admin } from '../../client/admin/admin.ts';
 
 /**
- * Why the cluster has no working controller, or undefined if it has one. Most error codes have no message, so this sends a
- * request whose response has one and that only a controller can answer.
+ * Why the cluster has no working controller, or undefined if it has one. Most responses carry only an error code, so
+ * this sends ListPartitionReassignments, which only a controller can answer and whose response has an error message.
  */
 export async function controllerProblem(admin: Admin): Promise<string | undefined> {
   try {

@@ -13,7 +13,7 @@ export function addCertificatesCommand(program: Command): void {
     .command('certificates')
     .description('create certificates for trying out TLS')
     .command('create')
-    .description('create an authority and certificates for brokers and a client, and show the options that use them')
+    .description('create a CA and certificates for brokers and a client, and show the options that use them')
     .option('--dir <dir>', 'directory for the files', 'certificates')
     .option(
       '--host <host>',

@@ -19,7 +19,7 @@ export function addConsoleCommand(program: Command): void {
       'localhost',
     )
     .option('--port <port>', 'port to listen on; 0 for any free port', '8090')
-    .option('--login', 'let everybody log in, even if a file or profile names a user', false)
+    .option('--login', 'require each user to log in, even if a file or profile names a user', false)
     .addHelpText('after', HELP)
     .action(async (options: ConsoleOptions) => {
       const { runConsole } = await import('./run-console.ts');

@@ -97,10 +97,10 @@ function check(config: BrokerConfig): void {
       const remedy = `Use a directory in it, such as ${directory}/data, because the other brokers store their data beside it.`;
       refuse(`a volume is mounted at ${directory}`, remedy);
     }
-    const ofCluster = `${directory}-${nodeId + 1}`;
-    if (disk.exists(ofCluster)) {
+    const localClusterDirectory = `${directory}-${nodeId + 1}`;
+    if (disk.exists(localClusterDirectory)) {
       const remedy = 'Start it with the same value of --brokers, or choose another directory.';
-      refuse(`${ofCluster} belongs to a cluster that was started with --brokers and a number`, remedy);
+      refuse(`${localClusterDirectory} belongs to a cluster that was started with --brokers and a number`, remedy);
     }
   }
 }
