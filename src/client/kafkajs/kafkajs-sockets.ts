@@ -10,7 +10,7 @@ export function transportOf(socketFactory: ISocketFactory): Transport {
       // kafkajs passes null without TLS, although its type says otherwise.
       const args = { host, port, ssl: tls ?? null!, onConnect: () => listener.onConnect() };
       const socket = socketFactory(args);
-      // Factories that open a tunnel first report a failure with this event alone.
+      // Factories that connect through a tunnel emit only 'error' on a failure, without closing the socket.
       socket.once('error', (error) => socket.destroy(error));
       return useSocket(socket, listener);
     },
