@@ -39,7 +39,7 @@ export const networkOptions = {
   'socket.send.buffer.bytes': int(
     // Not Kafka's 100 KiB: with 160 to 384 KiB, the broker waits for the socket less often, and the bytes in it stay in the CPU cache.
     { perListener: true, default: 327680, min: -1 },
-    'Size of the send buffer of a connection (SO_SNDBUF). -1 leaves it to the system, which is better for links with high latency. Needs koffi.',
+    'Size of the send buffer of a connection (SO_SNDBUF). -1 leaves it to the system, which is better for links with high latency. Needs the native module koffi.',
   ),
   'socket.receive.buffer.bytes': int(
     { default: 102400, effect: ignored('the system sizes these buffers by itself') },
@@ -133,25 +133,19 @@ export const networkOptions = {
 
   'quota.window.num': int({ default: 11, min: 1 }, 'Number of samples for client quotas.'),
   'quota.window.size.seconds': int({ default: 1, min: 1 }, 'Length of a sample for client quotas.'),
-  'controller.quota.window.num': int(
-    { default: 11, min: 1 },
-    'Number of samples for quotas on changes of the cluster.',
-  ),
+  'controller.quota.window.num': int({ default: 11, min: 1 }, 'Number of samples for controller mutation quotas.'),
   'controller.quota.window.size.seconds': int(
     { default: 1, min: 1 },
-    'Length of a sample for quotas on changes of the cluster.',
+    'Length of a sample for controller mutation quotas.',
   ),
-  'replication.quota.window.num': int({ default: 11, min: 1 }, 'Number of samples for the limits of replication.'),
-  'replication.quota.window.size.seconds': int(
-    { default: 1, min: 1 },
-    'Length of a sample for the limits of replication.',
-  ),
+  'replication.quota.window.num': int({ default: 11, min: 1 }, 'Number of samples for replication throttles.'),
+  'replication.quota.window.size.seconds': int({ default: 1, min: 1 }, 'Length of a sample for replication throttles.'),
   'alter.log.dirs.replication.quota.window.num': int(
-    { default: 11, min: 1, effect: ignored('moves between disks keep to their limit without windows') },
+    { default: 11, min: 1, effect: ignored('the throttle for moves between disks uses no sample windows') },
     'Number of samples for the limit of moves between log directories.',
   ),
   'alter.log.dirs.replication.quota.window.size.seconds': int(
-    { default: 1, min: 1, effect: ignored('moves between disks keep to their limit without windows') },
+    { default: 1, min: 1, effect: ignored('the throttle for moves between disks uses no sample windows') },
     'Length of a sample for the limit of moves between log directories.',
   ),
   'client.quota.callback.class': className(

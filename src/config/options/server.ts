@@ -200,7 +200,7 @@ export const serverOptions = {
   ),
   'controller.quorum.voters': list(
     { default: '', mayBeEmpty: true },
-    'The controllers, as id@host:port, separated by commas. A node with another id is a broker of these controllers.',
+    'The controllers, as id@host:port, separated by commas. A node whose id is not listed joins as a broker only.',
   ),
   'controller.quorum.bootstrap.servers': list(
     { default: '', mayBeEmpty: true },
