@@ -37,7 +37,7 @@ function listenerForUsers(endpoints: readonly Endpoint[], config: BrokerConfig):
   );
 }
 
-/** Without the broker's own key: the broker would take the user for another broker. */
+/** Omits the broker's private key, which would authenticate the console's user as a broker. */
 function tlsOptions(
   config: BrokerConfig,
   { listener }: Endpoint,

@@ -1,4 +1,4 @@
-/** Where a broker is between its start and its end, for health checks. */
+/** The lifecycle phase of a broker, for health checks. */
 import type { Broker } from '../broker/broker.ts';
 import type { BrokerServices } from '../broker/services.ts';
 

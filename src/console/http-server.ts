@@ -16,7 +16,7 @@ export interface HttpServer {
 }
 
 const MAX_CONNECTIONS = 100;
-/** The console reads the bodies of its requests with limits of its own, because a user can send a large file. */
+/** Only headers have a timeout here, because a file import can take long. The API limits JSON bodies itself. */
 const HEADERS_TIMEOUT_MS = 10_000;
 
 /** Rejects with SluiceError LISTENER_PORT_IN_USE or LISTENER_FAILED, with this remedy. */

@@ -14,7 +14,7 @@ export interface Access {
   readonly mechanisms: readonly string[];
 }
 
-/** A password is sent as it is only if the broker accepts nothing better. */
+/** In order of preference. PLAIN is last because it sends the password itself. */
 const PASSWORD_MECHANISMS = ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN'];
 
 /** Asks the first broker that responds whether it needs a login. Rejects if none responds. */

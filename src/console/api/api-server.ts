@@ -53,11 +53,11 @@ export class ApiServer {
   /** Throws a RequestError if this client may not use the console at all. */
   async checkClient(request: IncomingMessage): Promise<Access> {
     const access = await this.#findAccess();
-    if (!access.needsLogin) checkLocal(guarded(request));
+    if (!access.needsLogin) checkLocal(toGuardedRequest(request));
     return access;
   }
 
-  /** Reads what the first page shows while the browser still loads the page. With a login, that starts with the session. */
+  /** Prefetches the cluster snapshot while the browser loads the page. With a login, `/api/session` does that. */
   prepare(access: Access): void {
     if (!access.needsLogin && !this.#isClosed)
       void this.#sharedConnection(access)
@@ -67,7 +67,7 @@ export class ApiServer {
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     try {
-      checkOrigin(guarded(request));
+      checkOrigin(toGuardedRequest(request));
       const access = await this.checkClient(request);
       const [path = '', query = ''] = (request.url ?? '').split('?', 2);
       if (path === '/api/session') await this.#handleSession(access, request, response);
@@ -117,7 +117,7 @@ export class ApiServer {
     const { version, hasHistory } = this.#options;
     const connection = access.needsLogin ? session?.connection : this.#sharedConnection(access);
     const parts = await connection?.parts();
-    // While the page loads, the lists that it asks for next are read. If that fails, the next request reports it.
+    // Prefetch the lists that the page requests next. If that fails, the next request reports it.
     connection?.snapshots.read().catch(() => undefined);
     return {
       login: access.needsLogin ? (session === undefined ? 'required' : 'done') : 'none',
@@ -222,7 +222,7 @@ export class ApiServer {
   }
 }
 
-function guarded({ method = '', headers, socket }: IncomingMessage) {
+function toGuardedRequest({ method = '', headers, socket }: IncomingMessage) {
   return { method, headers, localAddress: socket.localAddress };
 }
 

@@ -14,7 +14,7 @@ export interface ErrorResponse {
   readonly error: {
     /**
      * A stable name, such as `TOPIC_ALREADY_EXISTS`. `LOGIN_REQUIRED` (401): show the page for the login. `UNSUPPORTED_VERSION`
-     * and `SECURITY_DISABLED` (404): the cluster does not have this part, and the message says why.
+     * and `SECURITY_DISABLED` (404): the cluster does not have this feature, and the message says why.
      */
     readonly code: string;
     readonly message: string;
@@ -48,7 +48,7 @@ export interface Session {
   };
   /** Version of the console. */
   readonly version: string;
-  /** Parts that not every cluster has. All are false before the login. */
+  /** Features that not every cluster has. All are false before the login. */
   readonly parts: {
     readonly transactions: boolean;
     readonly users: boolean;
@@ -399,7 +399,7 @@ export interface Reassignment extends TopicPartition {
   readonly replicas: readonly number[];
   readonly adding: readonly number[];
   readonly removing: readonly number[];
-  /** Size of the new replicas so far, and when they are complete. */
+  /** Current size of the replicas being added. `totalBytes` is their size once they have caught up. */
   readonly copiedBytes: number | null;
   readonly totalBytes: number | null;
 }
@@ -524,7 +524,7 @@ export interface DeleteQuotaRequest extends QuotaEntity {
 export interface ClientList {
   /** Those that send their metrics to the brokers (KIP-714). Null if the brokers do not return them. */
   readonly clients: readonly ClientSummary[] | null;
-  /** Whether the other brokers have further clients. */
+  /** Whether the list has only the clients that send their metrics to this console's broker. */
   readonly isOfOneBroker: boolean;
 }
 

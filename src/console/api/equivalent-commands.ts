@@ -30,8 +30,8 @@ export class EquivalentCommands {
 
   createTopic({ name, partitions, replicationFactor, configs = {} }: CreateTopicRequest): string {
     return this.#command('topics create', name, [
-      ...given('--partitions', partitions),
-      ...given('--replication-factor', replicationFactor),
+      ...optionIfSet('--partitions', partitions),
+      ...optionIfSet('--replication-factor', replicationFactor),
       ...assignments('--config', configs),
     ]);
   }
@@ -63,7 +63,7 @@ export class EquivalentCommands {
     return `${input(lines)} | ${this.#command('produce', topic, options)}`;
   }
 
-  /** A null offset cannot be shifted, so the console refuses that, and so does the command. */
+  /** Both the console and the command refuse to shift a partition that has no committed offset. */
   resetOffsets(group: string, { to, topics }: Omit<ResetOffsetsRequest, 'dryRun'>): string {
     const selections = topics.map(({ topic, partitions }): Option => {
       return ['--topic', partitions === undefined ? topic : `${topic}:${partitions.join(',')}`];
@@ -110,11 +110,11 @@ export class EquivalentCommands {
 
   /** The command reads the password from its input, so that it does not stay in the history of the shell. */
   saveUser({ name, mechanism }: DeleteUserRequest): string {
-    return this.#command('users create', name, [...given('--mechanism', mechanism), ['--password-file', '-']]);
+    return this.#command('users create', name, [...optionIfSet('--mechanism', mechanism), ['--password-file', '-']]);
   }
 
   deleteUser({ name, mechanism }: DeleteUserRequest): string {
-    return this.#command('users delete', name, given('--mechanism', mechanism));
+    return this.#command('users delete', name, optionIfSet('--mechanism', mechanism));
   }
 
   createAcl(acl: Acl): string {
@@ -144,7 +144,7 @@ export class EquivalentCommands {
   }
 }
 
-function given(name: string, value: string | number | undefined): Option[] {
+function optionIfSet(name: string, value: string | number | undefined): Option[] {
   return value === undefined ? [] : [[name, value]];
 }
 
@@ -182,7 +182,7 @@ function aclOptions({
     ['--operation', operation.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)],
     resource === undefined ? '--cluster' : [resource, resourceName],
     ...(patternType === 'prefixed' ? ['--prefixed'] : []),
-    ...given('--host', host === '*' ? undefined : host),
+    ...optionIfSet('--host', host === '*' ? undefined : host),
   ];
 }
 
@@ -198,7 +198,7 @@ function input(lines: readonly string[]): string {
   return `printf '%s\\n' ${lines.map(quote).join(' ')}`;
 }
 
-/** Characters that do not print, and those that change the direction of the text, so that a command looks like what it does. */
+/** Non-printing and text-direction characters. `quote` escapes them so that they cannot disguise a command. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
 
 /** Quotes an argument for bash and zsh, if it needs that. */

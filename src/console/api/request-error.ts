@@ -33,7 +33,7 @@ const STATUSES: Readonly<Record<string, number>> = {
   TRANSACTIONAL_ID_NOT_FOUND: NOT_FOUND,
   RESOURCE_NOT_FOUND: NOT_FOUND,
   BROKER_NOT_AVAILABLE: NOT_FOUND,
-  // The cluster does not have this part.
+  // The cluster does not have this feature.
   UNSUPPORTED_VERSION: NOT_FOUND,
   SECURITY_DISABLED: NOT_FOUND,
   TOPIC_ALREADY_EXISTS: CONFLICT,

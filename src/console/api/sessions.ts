@@ -77,7 +77,9 @@ export class Sessions {
     }
   }
 
-  /** Undefined if the cluster refuses the user. A user can have a password for only one of the mechanisms. */
+  /**
+   * Undefined if the cluster refuses the user. Tries each mechanism, because the user may have a password for only one.
+   */
   async #connect(
     mechanisms: readonly string[],
     credentials: { readonly username: string; readonly password: string },

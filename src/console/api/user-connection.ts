@@ -12,7 +12,7 @@ import type { Session } from './api-types.ts';
 import { SnapshotReader } from './snapshot/snapshot-reader.ts';
 import { Snapshots } from './snapshot/snapshots.ts';
 
-/** A user waits for the page, so it reports sooner than a program that a broker does not respond. */
+/** Short timeouts, because a user is waiting for the page and should soon learn that a broker does not respond. */
 const TIMEOUTS = { connectTimeoutMs: 4000, requestTimeoutMs: 15_000, operationTimeoutMs: 15_000, connectRetries: 1 };
 
 export type Parts = Omit<Session['parts'], 'history'>;
@@ -29,13 +29,13 @@ export class UserConnection {
     this.snapshots = new Snapshots(new SnapshotReader(this.cluster, this.admin), dependencies.clock);
   }
 
-  /** Which optional parts the cluster has. Rejects if it does not respond. */
+  /** Which optional features the cluster has. Rejects if it does not respond. */
   async parts(): Promise<Parts> {
     if (this.#parts !== undefined) return this.#parts;
-    // The cluster then knows its id.
+    // The response sets `cluster.clusterId`.
     await this.cluster.retrying(undefined, () => this.cluster.fetchMetadata([]));
     const { versions } = await this.cluster.connection('any');
-    // An ACL cannot have this name, so the response is empty.
+    // Probe for an authorizer. No ACL can have this principal, so the response is empty.
     const acls = await this.admin.describeAcls({ principal: 'none' }).then(
       () => true,
       (error: unknown) => error instanceof SluiceError && error.code === 'CLUSTER_AUTHORIZATION_FAILED',

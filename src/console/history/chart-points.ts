@@ -8,7 +8,7 @@ export interface ChartRange {
   readonly to: Timestamp;
   /** Points that are further apart are not connected. */
   readonly maxGapMs: number;
-  /** How several points become one: rates are averaged, and of a lag the highest counts. */
+  /** How several points become one: rates are averaged, and lags use the maximum. */
   readonly combine: 'average' | 'highest';
 }
 

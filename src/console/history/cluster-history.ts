@@ -44,14 +44,14 @@ export function brokerHistory(
   if (endpoint === undefined || directory === undefined) return undefined;
   const security = outgoingSecurity(config, listener, { ...dependencies, tokenSources: new Map() });
   const connect: ClientDependencies['connect'] = (options) => dependencies.connect({ ...options, ...security });
-  // Not in a folder: Kafka takes each folder in this directory for a partition.
+  // The history files go directly into the log directory, because Kafka treats each subdirectory as a partition.
   const options = { clientId: 'sluice-history', bootstrapServers: formatEndpoint(endpoint) };
   const cluster = new Cluster(options, { ...dependencies, connect });
   const sampler = sharedSampler(cluster, services);
   return new History({ directory, readSample: () => sampler.read(), onClose: () => cluster.close(0) }, dependencies);
 }
 
-/** Other systems ignore the question for a sample, so a cluster may have some of their brokers. */
+/** Brokers other than Sluice ignore the tagged field `wantsConsoleSample`, so this also works in a mixed cluster. */
 function sharedSampler(cluster: Cluster, services: BrokerServices): SharedSampler {
   return new SharedSampler({
     brokerId: services.brokerId,

@@ -55,9 +55,9 @@ interface ChangedRow {
 const APPEARANCE = 2;
 
 export interface FrameOptions {
-  /** Begins a new file, or continues one that another process has written. */
+  /** Whether the frame has all series. Required to begin a file, or to continue one that another process wrote. */
   readonly isComplete: boolean;
-  /** For the values that were known before and still are. Default: no limit. */
+  /** Size budget. Rows in which a value becomes known or unknown are always written. Default: no limit. */
   readonly targetBytes?: number;
 }
 

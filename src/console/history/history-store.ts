@@ -16,7 +16,7 @@ export interface HistoryStoreDependencies {
   readonly maxFileBytes?: number | undefined;
 }
 
-/** Names that end in a hyphen and a number belong to the directories of partitions. */
+/** A dot precedes the number, because `NAME-0` could collide with a partition directory. */
 export const FILE_NAMES = ['console-history.0', 'console-history.1'];
 export const MAX_FILE_BYTES = 8 * 1024 * 1024;
 export const DAY_MS = 24 * 60 * 60 * 1000;
@@ -60,7 +60,7 @@ export class HistoryStore {
         const handle = fileSystem.open(join(directory, name));
         files.push({ handle, length: 0, firstTime: undefined, lastTime: undefined });
         const size = handle.size();
-        // Only another program makes it so large.
+        // This store never exceeds the limit, so a larger file counts as damaged.
         const content = examine(size > maxFileBytes ? Buffer.alloc(0) : await readWhole(handle, size));
         if (content.length < size) {
           isDamaged = true;
@@ -81,7 +81,7 @@ export class HistoryStore {
     }
   }
 
-  /** What a frame may take, so that those of a day fit into the file. */
+  /** The size budget of the next frame, so that a day of frames fits into the file. */
   #targetBytes(time: Timestamp): number {
     const { length, firstTime = time } = this.#current;
     const samplesLeft = (firstTime + DAY_MS - time) / SAMPLE_INTERVAL_MS;

@@ -40,7 +40,7 @@ class Fixture implements Disposable {
   }
 }
 
-test('no topic can have a directory with the name of a file', () => {
+test('the names of the history files cannot collide with partition directories', () => {
   for (const name of FILE_NAMES) assert.equal(parsePartitionDirectory(name), undefined);
   assert.notEqual(parsePartitionDirectory('console-history-0'), undefined);
 });

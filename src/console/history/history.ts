@@ -25,7 +25,9 @@ export interface HistoryRange {
   readonly to?: Timestamp | undefined;
 }
 
-/** The first sample lets the page that opened the console load first. The second one has the first rates, so it follows soon. */
+/**
+ * The first sample is delayed so that the first page can load. The second one has the first rates, so it follows soon.
+ */
 const FIRST_INTERVALS_MS = [5000, 10_000];
 /** More than 5000 topics and groups are measured less often, so that it takes at most about 1 % of a core. */
 const MS_PER_SERIES = 12;
@@ -65,7 +67,7 @@ export class History {
       this.#samples++;
       intervalMs = Math.min(MAX_INTERVAL_MS, Math.max(SAMPLE_INTERVAL_MS, sample.size * MS_PER_SERIES));
     } catch (error) {
-      // Whoever uses the cluster notices that it is not available.
+      // Debug level only, because users notice an unavailable cluster anyway.
       logger.debug('The history of the console has a gap', { reason: String(error) });
     }
     this.#schedule(FIRST_INTERVALS_MS[this.#samples] ?? intervalMs);

@@ -37,7 +37,7 @@ async function subjectOf({ query, cluster, admin, signal }: ApiRequest): Promise
   return groupSeries(group);
 }
 
-/** The totals include topics that the user may not see, like the sizes of all logs, so they need the same right. */
+/** The totals include topics that the user may not see, so they require the same permission as DescribeLogDirs. */
 async function checkMayDescribe(cluster: Cluster, signal: AbortSignal): Promise<void> {
   const { errorCode, results } = await cluster.call('any', describeLogDirs, { topics: [] }, { signal });
   // Older brokers return no directories instead of an error.

@@ -20,7 +20,7 @@ export interface SharedSamplerOptions {
   readonly publish: (encode: (() => Buffer) | undefined) => void;
 }
 
-/** Brokers without a console are asked in vain. */
+/** Limits the requests wasted on brokers that have no console and therefore no sample. */
 const MAX_ASKED_BROKERS = 5;
 /** Rates need two measurements. */
 const BASELINE_MS = 10_000;

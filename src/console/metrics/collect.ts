@@ -42,7 +42,7 @@ export class MetricsCollector {
     this.#unsubscribe();
   }
 
-  /** The samples are read while they are written. */
+  /** Most samples are lazy: their values are read while the response is written. */
   async collect(): Promise<Iterable<Family>> {
     const lags = await this.#lags.read();
     return [

@@ -33,7 +33,10 @@ export class EndOffsetHistory {
     return last === undefined ? undefined : Math.max(0, last.endOffset - offset);
   }
 
-  /** The age of the record at `offset` in seconds; 0 if there is none. At least that age if it was there from the beginning. */
+  /**
+   * The age of the record at `offset` in seconds; 0 if there is none. A lower bound if the record predates the first
+   * observation.
+   */
   ageOf(topic: string, partition: number, offset: Offset, nowMs: Timestamp): number | undefined {
     const known = this.#observations.get(`${topic}-${partition}`);
     if (known === undefined) return undefined;

@@ -4,7 +4,7 @@ import type { Metric } from './catalogue.ts';
 /** The text of the labels, from `labelText`, and a value. */
 export type Sample = readonly [labels: string, value: number];
 
-/** All samples of a metric. They are read only when they are written. */
+/** All samples of a metric. They are evaluated lazily, while the response is written. */
 export interface Family {
   readonly metric: Metric;
   readonly samples: Iterable<Sample>;

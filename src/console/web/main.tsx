@@ -31,7 +31,7 @@ function CurrentPage() {
   const { path } = location.value;
   for (const { path: pattern, page: PageOfRoute } of routes) {
     const params = matchPath(pattern, path);
-    // The key makes a new page, with its own state, for each thing.
+    // The key resets the state of the page when the URL names another topic, group, broker or transaction.
     if (params !== undefined) return <PageOfRoute key={path.slice(0, 2).join('/')} params={params} />;
   }
   return (

@@ -20,7 +20,7 @@ type Column = (typeof COLUMNS)[number];
 /** The first line. Excel recognizes UTF-8 by the byte-order mark. */
 export const CSV_HEADER = `\ufeff${COLUMNS.join(',')}\r\n`;
 
-/** The full-width forms of the signs begin a formula in some languages. */
+/** Includes the full-width forms of = + - @, which begin a formula in some locales. */
 const NEEDS_APOSTROPHE = /^(?:['=+\-@\t\r\n\uff1d\uff0b\uff0d\uff20]|base64:|null$)/;
 const NEEDS_QUOTES = /[",;\r\n\t]|^\s|\s$/;
 const BASE64 = 'base64:';

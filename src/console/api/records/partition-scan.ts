@@ -49,7 +49,7 @@ export class PartitionScan<T> {
       : { partition, from: position, before: Math.min(this.end, position + size) };
   }
 
-  /** Takes over what was found in a window, in the order of the offsets. Keeps at most `max` records. */
+  /** Stores the matches of a window, given in offset order. A backward scan keeps only the newest `max`. */
   fill(window: OffsetRange, found: readonly Found<T>[], max: number): void {
     if (this.direction === 'forward') {
       this.found = [...found];

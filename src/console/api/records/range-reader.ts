@@ -27,7 +27,7 @@ export interface RangeReaderOptions {
 }
 
 const MAX_BUFFERED_BYTES = 8 * 1024 * 1024;
-/** Of one partition in one response. */
+/** Limit for one partition in one Fetch response. */
 const MAX_PARTITION_BYTES = 4 * 1024 * 1024;
 /** Brokers skip partitions whose next batch is larger, until they are the first of a request. */
 const MIN_PARTITION_BYTES = 128 * 1024;

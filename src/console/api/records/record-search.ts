@@ -60,7 +60,10 @@ const PROGRESS_INTERVAL_MS = 250;
 const LIVE_INTERVAL_MS = 500;
 /** New records of one partition that a live view without a filter returns at a time. */
 const MAX_LIVE_RECORDS = 100;
-/** The position of each partition is part of the next page's URL. With more partitions, only those that were read are. */
+/**
+ * The position of each partition is part of the next page's URL. Above this many partitions, the URL omits those that
+ * have not advanced.
+ */
 const MAX_PINNED_PARTITIONS = 500;
 
 /** Rejects if the topic or a partition cannot be read. */
@@ -85,14 +88,14 @@ class SearchRun<T> {
   #scannedRecords = 0;
   #scannedBytes = 0;
   #nextProgressMs: number;
-  #left: number;
+  #recordsLeft: number;
 
   constructor(search: RecordSearch<T>, reader: RangeReader, scans: readonly PartitionScan<T>[]) {
     this.#search = search;
     this.#reader = reader;
     this.#scans = scans;
     this.#totalRecords = scans.reduce((sum, { remaining }) => sum + remaining, 0);
-    this.#left = search.limit;
+    this.#recordsLeft = search.limit;
     this.#nextProgressMs = search.clock.monotonicMs() + PROGRESS_INTERVAL_MS;
   }
 
@@ -108,12 +111,12 @@ class SearchRun<T> {
   async *#readPages(): AsyncGenerator<SearchEvent<T>, void, void> {
     const { filter, limit } = this.#search;
     let size = Math.max(MIN_WINDOW, Math.ceil((2 * limit) / this.#scans.length));
-    while (this.#left > 0) {
+    while (this.#recordsLeft > 0) {
       const open = this.#scans.filter(({ found, remaining }) => found.length === 0 && remaining > 0);
       if (open.length > 0) yield* this.#fill(open, size);
       // With a filter, a partition may have no other match for a long time.
-      const records = takeInOrder(this.#scans, this.#left, filter.isEmpty);
-      this.#left -= records.length;
+      const records = takeInOrder(this.#scans, this.#recordsLeft, filter.isEmpty);
+      this.#recordsLeft -= records.length;
       if (records.length > 0) yield { type: 'records', records };
       else if (open.length === 0) return;
       if (!filter.isEmpty || records.length === 0) size = this.#largerWindow(size);
@@ -148,16 +151,16 @@ class SearchRun<T> {
   async *#readForward(): AsyncGenerator<SearchEvent<T>, void, void> {
     const byPartition = new Map(this.#scans.map((scan) => [scan.partition, scan]));
     const ranges = this.#scans.filter(({ remaining }) => remaining > 0).map((scan) => scan.window(Infinity));
-    if (ranges.length === 0 || this.#left === 0) return;
-    for await (const each of this.#scan(ranges, () => this.#left)) {
+    if (ranges.length === 0 || this.#recordsLeft === 0) return;
+    for await (const each of this.#scan(ranges, () => this.#recordsLeft)) {
       if (each.type !== 'batch') {
         yield each;
         continue;
       }
       byPartition.get(each.partition)!.position = each.next;
-      this.#left -= each.found.length;
+      this.#recordsLeft -= each.found.length;
       if (each.found.length > 0) yield { type: 'records', records: each.found.map(({ item }) => item) };
-      if (this.#left === 0) return;
+      if (this.#recordsLeft === 0) return;
     }
     // The last offsets may have no records.
     for (const scan of this.#scans) scan.position = scan.end;

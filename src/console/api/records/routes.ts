@@ -27,7 +27,7 @@ const DEFAULT_LIMIT = 100;
 const MAX_LIMIT = 1000;
 /** How much of a key, value or header a list shows. */
 const MAX_SHOWN_BYTES = 16 * 1024;
-/** A single record is shown with all of it, so that it can be edited and sent again. */
+/** The limit is higher for a single record, so that it can be edited and sent again. */
 const MAX_SINGLE_BYTES = 1024 * 1024;
 /** Each search buffers up to 8 MiB, and takes time that the clients of the broker need. */
 const MAX_SEARCHES = 12;
@@ -47,7 +47,7 @@ async function browseRecords(request: ApiRequest): Promise<Download> {
 /** One line per event. An error after the first line cannot change the status of the response, so it is an event too. */
 async function* eventLines(search: RecordSearch<BrowsedRecord>): AsyncGenerator<string, void, void> {
   try {
-    for await (const event of limited(search)) yield toLines(event);
+    for await (const event of runCountedSearch(search)) yield toLines(event);
   } catch (error) {
     if (!search.signal.aborted) yield toLines({ type: 'damage', error });
   }
@@ -69,7 +69,7 @@ async function exportRecords(request: ApiRequest): Promise<Download> {
   const format = oneOf(query, 'format', ['jsonl', 'csv']);
   const limit = numberOf(query, 'limit', { byDefault: Infinity, max: Infinity });
   const asked = query.get('from') ?? 'oldest';
-  // All records are the same from both ends.
+  // Without a limit both directions export every record, so read forward.
   const from = asked === 'newest' && limit === Infinity ? 'oldest' : asked;
   if (from.startsWith('newest') && limit > MAX_SORTED_RECORDS) {
     throw new SluiceError('INVALID_ARGUMENT', `limit=${limit} is too high for the newest records`, {
@@ -89,7 +89,7 @@ async function exportRecords(request: ApiRequest): Promise<Download> {
 /** Rejects if a batch is damaged, so that an incomplete file is not taken for a complete one. */
 async function* exportedLines(search: RecordSearch<string>, header: string): AsyncGenerator<string, void, void> {
   if (header !== '') yield header;
-  for await (const event of limited(search)) {
+  for await (const event of runCountedSearch(search)) {
     if (event.type === 'records') yield event.records.join('');
     else if (event.type === 'damage') throw event.error;
   }
@@ -127,7 +127,7 @@ async function searchOf<T>(
   return { cluster, topic, partitions, start, filter, limit, isLive, render, signal, clock };
 }
 
-async function* limited<T>(search: RecordSearch<T>): AsyncGenerator<SearchEvent<T>, void, void> {
+async function* runCountedSearch<T>(search: RecordSearch<T>): AsyncGenerator<SearchEvent<T>, void, void> {
   searches++;
   try {
     yield* searchRecords(search);

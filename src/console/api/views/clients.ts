@@ -45,7 +45,7 @@ async function listAll({ cluster, signal }: ApiRequest): Promise<ClientList> {
 /** The clients of the broker that this console belongs to. */
 export function clientRoutes(readClients: () => readonly MeasuredClient[]): readonly Route[] {
   const handle = async ({ admin, signal }: ApiRequest): Promise<ClientList> => {
-    // The broker checks the right to see the subscriptions, which includes what they collect.
+    // Authorization check: a user who may list the client metrics subscriptions may also see the metrics.
     await admin.listConfigResources(['client-metrics'], { signal });
     const clients = readClients().map(({ software, measuredAt = null, ...client }) => {
       return { ...client, measuredAt, software: software?.name ?? null, version: software?.version ?? null };

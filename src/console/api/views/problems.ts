@@ -7,14 +7,14 @@ import type { ApiRequest, Route } from '../route.ts';
 
 export const problemRoutes: readonly Route[] = [{ method: 'GET', path: '/api/problems', handle: readProblems }];
 
-interface Checked {
+interface CachedProblems {
   readonly atMs: number;
   readonly problems: Promise<readonly Problem[]>;
 }
 
 /** The checks connect to every broker and read the configs of every topic. */
 const MAX_AGE_MS = 20_000;
-const checked = new WeakMap<Cluster, Checked>();
+const checked = new WeakMap<Cluster, CachedProblems>();
 
 const ORDER: readonly Severity[] = ['error', 'warning', 'note'];
 

@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals';
 
-/** An error that the API reports, or that the browser had on the way there. */
+/** An error that the API reports, or a failure to reach the API. */
 export class ApiError extends Error {
   readonly status: number;
   readonly code: string;

@@ -16,8 +16,8 @@ type State = Omit<Resource<unknown>, 'reload'>;
 /** Keeps data of views that were left, so that going back shows them at once. */
 const MAX_ENTRIES = 40;
 const DEFAULT_REFRESH_MS = 5000;
-/** Long lists cost the brokers time, so they are refreshed less often. */
-const MIN_PAUSE_PER_REQUEST = 100;
+/** Slow requests cost the brokers time, so the pause before a refresh is this multiple of the request's duration. */
+const PAUSE_FACTOR = 100;
 const MAX_REFRESH_MS = 60_000;
 
 class Entry {
@@ -78,7 +78,7 @@ class Entry {
     const refreshMs = Math.min(...this.#intervals);
     // A hidden page costs the brokers nothing.
     if (!Number.isFinite(refreshMs) || document.hidden) return;
-    const pauseMs = Math.min(this.#requestMs * MIN_PAUSE_PER_REQUEST, MAX_REFRESH_MS);
+    const pauseMs = Math.min(this.#requestMs * PAUSE_FACTOR, MAX_REFRESH_MS);
     this.#timer = setTimeout(() => void this.load(), Math.max(refreshMs, pauseMs));
   }
 }

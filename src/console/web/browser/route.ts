@@ -8,6 +8,6 @@ export interface Route {
   readonly page: (props: { readonly params: Query }) => ComponentChildren;
   /** The title in the navigation. Pages without one are reached from others. */
   readonly navigation?: string;
-  /** Hides the page from the navigation if the cluster does not have this part. */
+  /** Hides the page from the navigation if the cluster does not have this feature. */
   readonly part?: keyof Session['parts'];
 }

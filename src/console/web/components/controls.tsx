@@ -95,7 +95,7 @@ export function TextField(props: TextFieldProps) {
             {...attributes}
             ref={input}
             class="input"
-            // The types allow only single types of input here.
+            // The JSX typings do not accept a union of input types.
             type={type as 'text'}
             value={value}
             min={props.min}

@@ -5,7 +5,7 @@ import { Empty } from './messages.tsx';
 
 export type PartName = keyof Session['parts'];
 
-/** Why a cluster does not have a part, and what changes that. */
+/** Why a cluster does not have a feature, and how to enable it. */
 const MISSING: Readonly<Record<PartName, readonly [title: string, reason: string]>> = {
   transactions: ['This cluster does not list its transactions', 'Its brokers are older than Kafka 3.0.'],
   users: ['This cluster does not list its users', 'Its brokers are older than Kafka 2.7.'],
@@ -24,7 +24,7 @@ export function hasPart(part: PartName): boolean {
   return session.value?.parts[part] ?? false;
 }
 
-/** Shows a part of the cluster, or explains why the cluster does not have it. */
+/** Shows the content for an optional feature, or explains why the cluster does not have it. */
 export function Part({ name, children }: { name: PartName; children: ComponentChildren }) {
   if (hasPart(name)) return <>{children}</>;
   const [title, reason] = MISSING[name];

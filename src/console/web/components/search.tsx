@@ -24,9 +24,9 @@ function findHits(topics: readonly TopicSummary[], groups: readonly GroupSummary
     ...groups.map(({ id }) => ({ kind: 'Group' as const, name: id, href: buildUrl(['groups', id]) })),
   ];
   const start = text.trim().toLowerCase();
-  const isExact = ({ name }: Hit): boolean => name.toLowerCase().startsWith(start);
+  const isPrefixMatch = ({ name }: Hit): boolean => name.toLowerCase().startsWith(start);
   const found = all.filter(({ name, href }) => matchesFilter(name, text.trim()) && hasPage(href));
-  return [...found.filter(isExact), ...found.filter((hit) => !isExact(hit))];
+  return [...found.filter(isPrefixMatch), ...found.filter((hit) => !isPrefixMatch(hit))];
 }
 
 export function SearchDialog({ onClose }: { onClose: () => void }) {

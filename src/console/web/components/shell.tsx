@@ -64,7 +64,7 @@ export function Shell({ session, routes, children }: ShellProps) {
           <kbd>/</kbd>
         </button>
         <Navigation session={session} routes={routes} />
-        <SideEnd session={session} />
+        <SidebarFooter session={session} />
       </div>
       {children}
       {isSearching && <SearchDialog onClose={() => setSearching(false)} />}
@@ -117,7 +117,7 @@ function LogOut() {
   );
 }
 
-function SideEnd({ session: { user, login, cluster, version } }: { session: Session }) {
+function SidebarFooter({ session: { user, login, cluster, version } }: { session: Session }) {
   return (
     <div class="side-end">
       {user !== null && (

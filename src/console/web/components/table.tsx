@@ -19,7 +19,7 @@ export interface Column<Row> {
   readonly render: (row: Row) => ComponentChildren;
   /** The column can be sorted if this is set. */
   readonly sortBy?: (row: Row) => SortValue;
-  /** Numbers are at the end of the column, and the largest comes first. */
+  /** Numbers are right-aligned, and the first click sorts them in descending order. */
   readonly isNumber?: boolean;
   /** Such as `6rem`. Columns without a width share the rest. */
   readonly width?: string;

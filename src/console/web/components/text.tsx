@@ -3,7 +3,10 @@ import { hasPage, navigate } from '../browser/location.ts';
 import { formatAge, formatTime, UNKNOWN } from '../model/format.ts';
 import { visibleLine } from '../model/visible-text.ts';
 
-/** A name that users chose. It keeps its direction to itself, and shows control characters. */
+/**
+ * A name that users chose. Right-to-left text in it does not reorder its surroundings, and control characters are made
+ * visible.
+ */
 export function Name({ children }: { children: string }) {
   return (
     <bdi class="name" title={visibleLine(children)}>
@@ -53,7 +56,7 @@ export function Age({ time }: { time: number | null }) {
 
 export type Tone = 'good' | 'warning' | 'bad' | 'quiet';
 
-/** A state. The text says what the colour says. */
+/** A status label. Its text must convey the status without the colour. */
 export function Badge({ tone, children }: { tone: Tone; children: ComponentChildren }) {
   return (
     <span class={`badge ${tone}`}>

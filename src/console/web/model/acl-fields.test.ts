@@ -8,7 +8,7 @@ const acl: Acl = {
   ...{ resourceType: 'topic', patternType: 'literal', resourceName: 'orders' },
 };
 
-test('an ACL says what it is about', () => {
+test('the text of an ACL names its operation and resource', () => {
   assert.equal(ruleText(acl), 'read on topic orders');
   assert.equal(ruleText({ ...acl, resourceName: '*' }), 'read on all topics');
   assert.equal(ruleText({ ...acl, patternType: 'prefixed', resourceName: 'or' }), 'read on topics that begin with or');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatAge, formatBytes, formatCount, formatDuration, formatRate, formatShort, UNKNOWN } from './format.ts';
 
-test('sizes have the largest unit that leaves a whole part', () => {
+test('sizes use the largest unit in which they are at least 1', () => {
   assert.deepEqual([0, 1023, 1024, 1536, 10_240, 1_048_575, 5 * 2 ** 40].map(formatBytes), [
     ...['0 B', '1,023 B', '1 KiB', '1.5 KiB', '10 KiB', '1 MiB', '5 TiB'],
   ]);

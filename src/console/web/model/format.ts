@@ -8,9 +8,9 @@ const ONE_DECIMAL = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 const COUNT_UNITS = ['', ' k', ' M', ' G', ' T'];
 
-type Known = number | null | undefined;
+type OptionalNumber = number | null | undefined;
 
-export function formatCount(value: Known): string {
+export function formatCount(value: OptionalNumber): string {
   return value === null || value === undefined ? UNKNOWN : WHOLE.format(value);
 }
 
@@ -26,25 +26,25 @@ function scale(value: number, base: number, units: readonly string[]): [string, 
   return [(Math.abs(scaled) < 10 && unit > 0 ? ONE_DECIMAL : WHOLE).format(scaled), units[unit]!];
 }
 
-export function formatBytes(bytes: Known): string {
+export function formatBytes(bytes: OptionalNumber): string {
   return bytes === null || bytes === undefined ? UNKNOWN : scale(bytes, 1024, BYTE_UNITS).join(' ');
 }
 
 /** For large figures and axes: 12,345 becomes 12 k. */
-export function formatShort(value: Known): string {
+export function formatShort(value: OptionalNumber): string {
   return value === null || value === undefined ? UNKNOWN : scale(value, 1000, COUNT_UNITS).join('');
 }
 
-export function formatRate(perSecond: Known): string {
+export function formatRate(perSecond: OptionalNumber): string {
   if (perSecond === null || perSecond === undefined) return UNKNOWN;
   return `${(perSecond > 0 && perSecond < 10 ? ONE_DECIMAL : WHOLE).format(perSecond)}/s`;
 }
 
-export function formatByteRate(perSecond: Known): string {
+export function formatByteRate(perSecond: OptionalNumber): string {
   return perSecond === null || perSecond === undefined ? UNKNOWN : `${formatBytes(perSecond)}/s`;
 }
 
-export function formatMilliseconds(ms: Known): string {
+export function formatMilliseconds(ms: OptionalNumber): string {
   if (ms === null || ms === undefined) return UNKNOWN;
   if (ms >= 999.5) return `${ONE_DECIMAL.format(ms / 1000)} s`;
   return `${(ms > 0 && ms < 10 ? ONE_DECIMAL : WHOLE).format(ms)} ms`;
@@ -57,7 +57,7 @@ const DURATIONS: readonly (readonly [number, string, string])[] = [
   [1, 's', 's'],
 ];
 
-export function formatDuration(seconds: Known): string {
+export function formatDuration(seconds: OptionalNumber): string {
   if (seconds === null || seconds === undefined) return UNKNOWN;
   const whole = Math.max(0, Math.round(seconds));
   for (const [size, one, many] of DURATIONS) {
@@ -67,7 +67,7 @@ export function formatDuration(seconds: Known): string {
   return '0 s';
 }
 
-export function formatAge(time: Known, now: number): string {
+export function formatAge(time: OptionalNumber, now: number): string {
   if (time === null || time === undefined) return UNKNOWN;
   const seconds = (now - time) / 1000;
   if (seconds < -1) return formatTime(time);
@@ -75,7 +75,7 @@ export function formatAge(time: Known, now: number): string {
 }
 
 /** Local time as 2026-01-31 09:05:00. */
-export function formatTime(time: Known, { hasMilliseconds = false } = {}): string {
+export function formatTime(time: OptionalNumber, { hasMilliseconds = false } = {}): string {
   if (time === null || time === undefined) return UNKNOWN;
   const date = new Date(time);
   if (Number.isNaN(date.getTime())) return UNKNOWN;

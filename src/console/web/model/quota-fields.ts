@@ -1,4 +1,4 @@
-/** Which quotas exist, and how they read. */
+/** Which quotas exist, and their text in the console. */
 import type { Quota, QuotaEntity } from '../../api/api-types.ts';
 import { formatByteRate, formatCount, formatRate } from './format.ts';
 

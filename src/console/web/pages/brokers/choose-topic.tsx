@@ -13,7 +13,7 @@ interface ChooseTopicDialogProps {
   readonly onClose: () => void;
 }
 
-/** The first step of a change to a topic from a page that belongs to none. */
+/** Asks which topic to change, on pages that are not about one topic. */
 export function ChooseTopicDialog({ title, onChoose, onClose }: ChooseTopicDialogProps) {
   const topics = useResource<TopicSummary[]>('/api/topics', Number.POSITIVE_INFINITY).data;
   const [name, setName] = useState('');

@@ -126,7 +126,7 @@ function CancelDialog({ moves, isAll, onClose }: CancelDialogProps) {
     try {
       await request('/api/reassignments', { method: 'POST', body });
     } catch (error) {
-      // A replica may have arrived in the meantime. The list then says so.
+      // The reassignment may have completed in the meantime, so refresh the list.
       void reloadAll();
       throw error;
     }

@@ -24,10 +24,10 @@ function keyOf({ partition, offset }: BrowsedRecord): string {
 export function RecordBrowser({ topic, partitions }: RecordsProps) {
   const { query } = location.value;
   const [runs, setRuns] = useState(0);
-  const asked = recordsQuery(query);
+  const searchQuery = recordsQuery(query);
   const search = useMemo(
-    () => new RecordSearch(topic, asked),
-    [topic, JSON.stringify(asked), runs, asked['live'] === '1' ? 0 : changes.value],
+    () => new RecordSearch(topic, searchQuery),
+    [topic, JSON.stringify(searchQuery), runs, searchQuery['live'] === '1' ? 0 : changes.value],
   );
   useEffect(() => {
     void search.read();

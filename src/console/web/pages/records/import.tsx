@@ -21,7 +21,7 @@ function formatOf(name: string): Format {
   return /\.csv$/i.test(name) ? 'csv' : 'lines';
 }
 
-/** The records of a file. Its name determines the format, which the user can change. */
+/** Imports records from a file. The file name determines the format, which the user can change. */
 export function ImportDialog({ topic, onClose }: { topic: string; onClose: () => void }) {
   const [file, setFile] = useState<File>();
   const [format, setFormat] = useState<Format>('lines');

@@ -66,7 +66,7 @@ export function SendDialog({ topic, partitions, record, onClose }: SendDialogPro
   );
   const draft: NewRecord = {
     partition: partition === '' ? undefined : Number(partition),
-    // An empty key would be a key, which hardly anybody wants.
+    // An empty field means a null key, because users rarely want a zero-length key.
     key: record === undefined && key.text === '' ? null : inputOf(key),
     value: inputOf(value),
     headers: headers.map((header) => ({ key: header.key, value: inputOf(header) })),
