@@ -51,7 +51,7 @@ const replicasOf = (image: MetadataImage) =>
 const configsOf = (image: MetadataImage, name = OFFSETS) => [...topicConfigsOf(image, name)].sort();
 
 describe('an internal topic', () => {
-  it('has its own settings if the request does not set them', () => {
+  it('gets the defaults for internal topics if the request sets nothing', () => {
     const image = create(imageOf({ brokers: [1, 2, 3, 4] }), { name: OFFSETS });
     assert.deepEqual(configsOf(image), OFFSETS_CONFIGS);
     assert.deepEqual(
@@ -64,7 +64,7 @@ describe('an internal topic', () => {
     assert.deepEqual(new Map(shares).get('retention.ms'), '-1');
   });
 
-  it('has the counts and configs that the request names', () => {
+  it('has the partition count, replication factor and configs of the request', () => {
     const configs = [{ name: 'segment.bytes', value: '1048576' }];
     const request = { name: OFFSETS, numPartitions: 2, replicationFactor: 1, configs };
     const image = create(imageOf({ brokers: [1, 2, 3] }), request);
