@@ -97,14 +97,14 @@ export class GroupCoordinator {
     this.#runtime.followTopic(this.#dependencies.image());
   }
 
-  /** Applies a change of the cluster metadata. The hosted partitions must have applied it before. */
+  /** Applies a change of the cluster metadata. Call it after this broker's replicas have applied the change. */
   onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
     this.#runtime.onMetadataUpdate(delta, image);
     for (const shard of this.#runtime.shards()) shard.state.onMetadataUpdate(delta, image);
     const deleted = delta.deletedTopics.filter(({ name }) => name !== OFFSETS_TOPIC);
     if (deleted.length === 0) return;
     for (const shard of this.#runtime.shards()) {
-      // A shard that is loading rejects this. It loads these offsets, and they expire like any others.
+      // A shard that is loading rejects this. It keeps the offsets of the deleted topics until they expire normally.
       void shard.write<void>(
         (state) => state.onTopicsDeleted(deleted),
         () => undefined,

@@ -83,8 +83,8 @@ export function joinGroup(
 }
 
 /**
- * Keeps the response to the first member of a group until the group is written. If that fails, a member id would be unknown
- * when the client joins with it, and many clients then ask for the next id at once.
+ * Delays the response to the first member of a group until the group's record is written. Otherwise a failed write
+ * would leave the client with an unknown member id, and many clients then ask for a new id without a backoff.
  */
 class HeldResponse {
   #response: JoinGroupResponse | undefined;
