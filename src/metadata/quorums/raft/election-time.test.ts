@@ -30,7 +30,7 @@ function appendAlways(world: RaftWorld): void {
   world.clock.after(APPEND_MS, () => appendAlways(world));
 }
 
-/** Returns the time from the end of one leader to the next. */
+/** Returns the time from killing the leader until a new one is elected. */
 function measureElection(seed: number): number {
   const world = new RaftWorld({ seed, nodes: 3, voters: 3, kraftVersion: 0, timeouts: DEFAULT_TIMEOUTS });
   world.slowRate = 0;

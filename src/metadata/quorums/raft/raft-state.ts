@@ -89,7 +89,9 @@ export interface LeaderRole {
   /** When the leader resigns, because it no longer reaches a majority. */
   readonly resignAtMs: number;
   readonly change: VoterChange | undefined;
-  /** What the voters have reported about themselves. `kraft.version` 0 has no place for that in the log. */
+  /**
+   * The endpoints and versions that voters sent in UpdateRaftVoter. With `kraft.version` 0 the log cannot store them.
+   */
   readonly reportedVoters: VoterSet;
 }
 
@@ -115,8 +117,8 @@ export interface RaftState extends Election {
    */
   readonly mayVote: boolean;
   /**
-   * Whether the node asks the leader to become a voter. True for one in `controller.quorum.voters` that joins a cluster which
-   * exists, until it is a voter. Later, an administrator may remove it.
+   * Whether the node asks the leader to become a voter. True for a node in `controller.quorum.voters` that joins an
+   * existing cluster. Cleared once it is a voter, so that it does not ask again if an administrator removes it.
    */
   readonly asksToVote: boolean;
   /** Elections since the last leader that did not have a winner. */

@@ -25,9 +25,9 @@ export async function findKafkaMembers(zooKeeper: ZooKeeper): Promise<KafkaMembe
 }
 
 /**
- * Describes why Apache Kafka runs the cluster at the moment: it has the controller, or it had the last one and still
- * has brokers, which `ignoresBrokers` disregards. Undefined if it does not. The watcher is called when that may have
- * changed.
+ * Returns a message if Apache Kafka runs the cluster, otherwise undefined. Kafka runs it if it has the controller, or
+ * if it had the last controller and still has brokers. `ignoresBrokers` skips the second check. The watcher is called
+ * when that may have changed.
  */
 export async function findRunningKafka(
   zooKeeper: ZooKeeper,
@@ -38,7 +38,7 @@ export async function findRunningKafka(
     if (!(await isKafkaController(zooKeeper, controller))) return undefined;
     return `the Apache Kafka broker ${controller.brokerId} is the controller of this cluster`;
   }
-  if (ignoresBrokers || (await isLastControllerOwn(zooKeeper))) return undefined;
+  if (ignoresBrokers || (await wasLastControllerSluice(zooKeeper))) return undefined;
   const brokerIds = await kafkaBrokers(zooKeeper, watcher);
   if (brokerIds.length === 0) return undefined;
   return `this cluster belongs to Apache Kafka, which still has ${describeMembers({ brokerIds })}`;
@@ -51,7 +51,7 @@ async function isKafkaController(zooKeeper: ZooKeeper, controller: RegisteredCon
 }
 
 /** Each controller of Sluice writes its epoch to /sluice/commit. Both epochs are 0 in a new cluster. */
-async function isLastControllerOwn(zooKeeper: ZooKeeper): Promise<boolean> {
+async function wasLastControllerSluice(zooKeeper: ZooKeeper): Promise<boolean> {
   const [{ epoch }, committed] = await Promise.all([readEpoch(zooKeeper), zooKeeper.getData(COMMIT)]);
   return epoch === (readCommitEpoch(committed.data) ?? 0);
 }

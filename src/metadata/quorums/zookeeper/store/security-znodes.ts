@@ -143,7 +143,7 @@ function aclPath({ resourceType, resourceName, patternType }: AccessControlEntry
   return `${folder?.path ?? LITERAL_ACLS}/${isZnodeName(resourceName) ? resourceName : entityZnode(resourceName)}`;
 }
 
-/** Reverses the encoding of `aclPath`, for a znode whose data cannot name the resource. */
+/** Reverses the encoding of `aclPath`, for a znode whose data is unreadable. */
 function aclResourceName(znodeName: string): string {
   const decoded = configResource(znodeName);
   return decoded !== undefined && !isZnodeName(decoded) && entityZnode(decoded) === znodeName ? decoded : znodeName;
