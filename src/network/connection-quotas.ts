@@ -40,7 +40,10 @@ export interface NewConnection {
   readonly maxWaiting: number;
   /** The connection counts as open from now on, until `release`. */
   accept(): void;
-  /** Kafka lets clients above `connection_creation_rate` wait for `afterMs`, so that they do not try again at once. */
+  /**
+   * Closes the connection after `afterMs`. As in Kafka, the delay keeps clients above `connection_creation_rate` from
+   * reconnecting at once.
+   */
   refuse(reason: string, afterMs?: number): void;
 }
 

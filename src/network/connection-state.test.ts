@@ -11,7 +11,7 @@ test('no transition goes back to an earlier state, and every state leads to clos
       assert.ok(ORDER.indexOf(to) >= ORDER.indexOf(from as ConnectionState), label);
       if (event === 'gone' || event === 'fail') assert.equal(to, 'closed', label);
       assert.equal(actions.includes('clean'), to === 'closed' && from !== 'closed', `${label} cleans once`);
-      assert.equal(actions.includes('end'), from === 'draining' && to === 'lingering', `${label} says goodbye once`);
+      assert.equal(actions.includes('end'), from === 'draining' && to === 'lingering', `${label} sends FIN once`);
       assert.equal(actions.includes('destroy'), event === 'fail' && from !== 'closed', label);
     }
   }

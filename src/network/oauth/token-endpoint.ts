@@ -40,7 +40,7 @@ const ASSERTION_TYPE = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer';
 export class TokenEndpoint {
   readonly #options: TokenEndpointOptions;
   readonly #dependencies: TokenEndpointDependencies;
-  #known: { readonly token: string; readonly useUntilMs: number } | undefined;
+  #cachedToken: { readonly token: string; readonly useUntilMs: number } | undefined;
   #request: Promise<string> | undefined;
 
   constructor(options: TokenEndpointOptions, dependencies: TokenEndpointDependencies) {
@@ -50,8 +50,8 @@ export class TokenEndpoint {
 
   /** All connections share a token while it is fresh. Rejects with SluiceError AUTHENTICATION_FAILED. */
   token(): Promise<string> {
-    if (this.#known !== undefined && this.#dependencies.clock.wallMs() < this.#known.useUntilMs) {
-      return Promise.resolve(this.#known.token);
+    if (this.#cachedToken !== undefined && this.#dependencies.clock.wallMs() < this.#cachedToken.useUntilMs) {
+      return Promise.resolve(this.#cachedToken.token);
     }
     this.#request ??= this.#getWithRetries().finally(() => {
       this.#request = undefined;
@@ -86,7 +86,7 @@ export class TokenEndpoint {
     });
     const { token, expiresInSeconds } = this.#parse(response);
     const lifetimeMs = expiresInSeconds === undefined ? (expiryOf(token) ?? 0) - startedMs : expiresInSeconds * 1000;
-    this.#known = { token, useUntilMs: startedMs + REFRESH_WINDOW_FACTOR * lifetimeMs };
+    this.#cachedToken = { token, useUntilMs: startedMs + REFRESH_WINDOW_FACTOR * lifetimeMs };
     return token;
   }
 
