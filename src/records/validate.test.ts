@@ -56,7 +56,7 @@ const INVALID: readonly [title: string, code: ErrorCode, bytes: () => Buffer, ru
   ['a batch that is cut short', ErrorCode.INVALID_RECORD, () => valid().subarray(0, -1)],
   ['two batches', ErrorCode.INVALID_RECORD, () => Buffer.concat([valid(), valid()])],
   ['bytes after the batch', ErrorCode.INVALID_RECORD, () => Buffer.concat([valid(), Buffer.alloc(5)])],
-  ['a length below any record', ErrorCode.CORRUPT_MESSAGE, () => changed((bytes) => bytes.writeInt32BE(13, 8))],
+  ['a length too small for any format', ErrorCode.CORRUPT_MESSAGE, () => changed((bytes) => bytes.writeInt32BE(13, 8))],
   ['a negative length', ErrorCode.CORRUPT_MESSAGE, () => changed((bytes) => bytes.writeInt32BE(-5, 8))],
   ['a length below a header', ErrorCode.CORRUPT_MESSAGE, () => changed((bytes) => bytes.writeInt32BE(48, 8))],
   ['the message format 0', ErrorCode.INVALID_RECORD, () => changed((bytes) => bytes.writeInt8(0, 16))],
@@ -64,7 +64,7 @@ const INVALID: readonly [title: string, code: ErrorCode, bytes: () => Buffer, ru
   ['an unknown format', ErrorCode.CORRUPT_MESSAGE, () => changed((bytes) => bytes.writeInt8(3, 16))],
   ['a base offset other than 0', ErrorCode.INVALID_RECORD, () => valid({ baseOffset: 7 })],
   ['a batch beyond max.message.bytes', ErrorCode.MESSAGE_TOO_LARGE, () => valid(), { maxMessageBytes: 80 }],
-  ['a batch beyond the segment', ErrorCode.RECORD_LIST_TOO_LARGE, () => valid(), { segmentBytes: 80 }],
+  ['a batch beyond segment.bytes', ErrorCode.RECORD_LIST_TOO_LARGE, () => valid(), { segmentBytes: 80 }],
   ['an unknown codec', ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, () => changed((bytes) => bytes.writeInt16BE(5, 21))],
   [
     'zstd before produce version 7',
@@ -86,7 +86,7 @@ const INVALID: readonly [title: string, code: ErrorCode, bytes: () => Buffer, ru
   ['a transaction without a producer', ErrorCode.INVALID_RECORD, () => valid({ transactional: true })],
   ['a producer without a sequence', ErrorCode.INVALID_RECORD, () => valid({ producerId: 4, producerEpoch: 0 })],
   ['a producer without an epoch', ErrorCode.INVALID_RECORD, () => valid({ producerId: 4, baseSequence: 0 })],
-  ['an impossible producer', ErrorCode.INVALID_RECORD, () => valid({ producerId: -2 })],
+  ['a producer id below -1', ErrorCode.INVALID_RECORD, () => valid({ producerId: -2 })],
   ['append time from a producer', ErrorCode.INVALID_TIMESTAMP, () => valid({ timestampType: 'LogAppendTime' })],
   [
     'append time from a producer if the topic uses LogAppendTime',

@@ -40,9 +40,9 @@ export function compressLz4(bytes: Buffer): Buffer {
       block.writeUInt32LE(size, 0);
       parts.push(block);
     } else {
-      const mark = Buffer.allocUnsafe(4);
-      mark.writeUInt32LE((plain.length | STORED_BIT) >>> 0, 0);
-      parts.push(mark, plain);
+      const sizeField = Buffer.allocUnsafe(4);
+      sizeField.writeUInt32LE((plain.length | STORED_BIT) >>> 0, 0);
+      parts.push(sizeField, plain);
     }
   }
   parts.push(END_MARK);
@@ -81,17 +81,17 @@ function readFrame(bytes: Buffer, from: number, output: Output): number {
   const firstPart = output.parts.length;
   let at = header.end;
   for (;;) {
-    const mark = uint32(bytes, at);
+    const sizeField = uint32(bytes, at);
     at += 4;
-    if (mark === 0) break;
-    const size = mark & ~STORED_BIT;
+    if (sizeField === 0) break;
+    const size = sizeField & ~STORED_BIT;
     const end = checkedPosition(bytes, at + size);
     if (size > header.maxBlockBytes) throw new CorruptRecords('an LZ4 block is larger than its frame allows');
     if (header.blockHash && xxhash32(bytes, at, end) !== uint32(bytes, end)) {
       throw new CorruptRecords('an LZ4 block does not match its checksum');
     }
     const block = bytes.subarray(at, end);
-    const stored = (mark & STORED_BIT) !== 0;
+    const stored = (sizeField & STORED_BIT) !== 0;
     add(output, stored ? block : inflate(block, header, header.independent ? undefined : window(output, firstPart)));
     at = header.blockHash ? end + 4 : end;
   }
