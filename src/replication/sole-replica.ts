@@ -2,7 +2,7 @@ import { systemClock } from '../base/clock.ts';
 import { silentLogger } from '../base/logger.ts';
 import type { LeaderEnvironment } from './leadership.ts';
 
-/** The environment of partitions without followers. */
+/** Stub dependencies for the leader of a partition without followers, whose ISR never changes. */
 export const SOLE_REPLICA: LeaderEnvironment = {
   clock: systemClock,
   logger: silentLogger,
