@@ -119,7 +119,7 @@ export class LogDirectory {
     this.properties = identity;
   }
 
-  /** Gives the directory a new id, because its logs do not have the records that belong to the old id in the cluster's metadata. */
+  /** Gives an outdated copy, such as a restored backup, a new id, so that its replicas do not count as complete. */
   replaceId(directoryId: Uuid): void {
     const { clusterId, nodeId } = this.properties ?? {};
     if (clusterId === undefined || nodeId === undefined) return;
@@ -330,8 +330,8 @@ export class LogDirectory {
 }
 
 /**
- * Like Kafka, writes only start offsets that the next start cannot find from the name of the first segment. That
- * includes one after deleted segments whose removal is not durable yet, because they may come back.
+ * Like Kafka, writes only start offsets that the next start cannot find from the name of the first segment. The offset
+ * is also written while the removal of segments is not durable yet, because they may reappear after a crash.
  */
 function startOffsetToWrite(log: Log): Offset | undefined {
   const { startOffset } = log;

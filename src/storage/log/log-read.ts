@@ -1,7 +1,7 @@
 /**
  * Finds the bytes in a segment file that answer a fetch. A read is synchronous and takes a few microseconds: it copies
- * no record, and for consumers at the end of the log it needs no file. `warm` loads cold data on the thread pool before
- * a read, so that the read does not block the event loop.
+ * no record, and for consumers at the end of the log it reads nothing from disk. `warm` loads cold data on the thread
+ * pool before a read, so that the read does not block the event loop.
  */
 import type { FileRegion } from '../../base/file-region.ts';
 import type { FileHandle } from '../../base/file-system.ts';

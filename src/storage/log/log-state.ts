@@ -33,7 +33,7 @@ export interface LogDependencies {
   /** Shared by all logs of a process. The log creates its own if undefined. */
   readonly files?: OpenFiles;
   readonly indexes?: IndexMemory;
-  /** Space on the log's disk; undefined to try every append. */
+  /** Free space on the log's disk. If undefined, appends do not check for space first. */
   readonly diskSpace?: DiskSpace;
 }
 
