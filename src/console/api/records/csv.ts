@@ -120,8 +120,9 @@ function splitRow(row: string, separator: string): string[] {
   for (;;) {
     if (row[at] === '"') {
       let end = row.indexOf('"', at + 1);
-      while (row[end + 1] === '"') end = row.indexOf('"', end + 2);
-      if (end < 0 || (end + 1 < row.length && row[end + 1] !== separator)) {
+      while (end >= 0 && row[end + 1] === '"') end = row.indexOf('"', end + 2);
+      if (end < 0) throw badInput('a quoted cell has no closing quote', 'Write a quote in a cell as two quotes.');
+      if (end + 1 < row.length && row[end + 1] !== separator) {
         throw badInput('a quoted cell has text after its closing quote', 'Write a quote in a cell as two quotes.');
       }
       cells.push(row.slice(at + 1, end).replaceAll('""', '"'));
