@@ -69,7 +69,7 @@ export class ApiServer {
     try {
       checkOrigin(toGuardedRequest(request));
       const access = await this.checkClient(request);
-      const [path = '', query = ''] = (request.url ?? '').split('?', 2);
+      const [path = '', query = ''] = (request.url ?? '').split(/\?(.*)/s, 2);
       if (path === '/api/session') await this.#handleSession(access, request, response);
       else await this.#handleRoute(access, { request, response, path, query });
     } catch (error) {

@@ -3,6 +3,8 @@ import type { Clock } from '../../base/clock.ts';
 
 interface Failures {
   count: number;
+  /** Undefined if the attempts named several users, or one with a very long name. */
+  user: string | undefined;
   /** No further attempt before this time. */
   blockedUntilMs: number;
 }
@@ -11,6 +13,7 @@ const FREE_ATTEMPTS = 3;
 const MAX_WAIT_MS = 60_000;
 /** After this time without a failure, an address starts anew. */
 const FORGET_MS = 15 * 60_000;
+const MAX_USER_LENGTH = 256;
 const MAX_ADDRESSES = 10_000;
 
 export class LoginLimits {
@@ -29,17 +32,19 @@ export class LoginLimits {
   }
 
   /** After a few attempts, each failure doubles the wait. */
-  failed(address: string): void {
+  failed(address: string, user: string): void {
     const nowMs = this.#clock.monotonicMs();
     const before = this.#failures.get(address);
     const count = before === undefined || nowMs - before.blockedUntilMs > FORGET_MS ? 1 : before.count + 1;
     const waitMs = count < FREE_ATTEMPTS ? 0 : Math.min(MAX_WAIT_MS, 1000 * 2 ** (count - FREE_ATTEMPTS));
     this.#failures.delete(address);
-    this.#failures.set(address, { count, blockedUntilMs: nowMs + waitMs });
+    const isOneUser = (count === 1 || before?.user === user) && user.length <= MAX_USER_LENGTH;
+    this.#failures.set(address, { count, user: isOneUser ? user : undefined, blockedUntilMs: nowMs + waitMs });
     if (this.#failures.size > MAX_ADDRESSES) this.#failures.delete(this.#failures.keys().next().value!);
   }
 
-  succeeded(address: string): void {
-    this.#failures.delete(address);
+  /** Keeps the failures with other users. Otherwise a user could guess their passwords between logins of its own. */
+  succeeded(address: string, user: string): void {
+    if (this.#failures.get(address)?.user === user) this.#failures.delete(address);
   }
 }

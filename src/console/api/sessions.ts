@@ -67,10 +67,10 @@ export class Sessions {
       const mechanisms = mechanism === undefined ? this.#access.mechanisms : [mechanism];
       const connection = await this.#connect(mechanisms, { username: user, password });
       if (connection === undefined) {
-        this.#limits.failed(address);
+        this.#limits.failed(address, user);
         throw new RequestError(401, 'LOGIN_FAILED', 'The cluster does not accept this user and password.');
       }
-      this.#limits.succeeded(address);
+      this.#limits.succeeded(address, user);
       return this.#add(user, connection);
     } finally {
       this.#logins--;
