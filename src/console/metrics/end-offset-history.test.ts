@@ -30,3 +30,10 @@ test('old observations become sparse, and their number stays limited', () => {
     assert.ok(age > 0.8 * ageSeconds && age <= ageSeconds, `a record of ${ageSeconds} s seems to be ${age} s old`);
   }
 });
+
+test('forgets only deleted topics', () => {
+  const history = new EndOffsetHistory();
+  for (const topic of ['a', 'a-1']) history.record(topic, 1, 5, 0);
+  history.forgetDeletedTopics((topic) => topic === 'a-1');
+  assert.deepEqual([history.recordsAfter('a', 1, 0), history.recordsAfter('a-1', 1, 0)], [undefined, 5]);
+});

@@ -27,6 +27,12 @@ export class EndOffsetHistory {
     if (known.length > MAX_OBSERVATIONS) known.splice(leastUseful(known), 1);
   }
 
+  forgetDeletedTopics(exists: (topic: string) => boolean): void {
+    for (const key of this.#observations.keys()) {
+      if (!exists(key.slice(0, key.lastIndexOf('-')))) this.#observations.delete(key);
+    }
+  }
+
   /** Undefined if the end is unknown. */
   recordsAfter(topic: string, partition: number, offset: Offset): number | undefined {
     const last = this.#observations.get(`${topic}-${partition}`)?.at(-1);

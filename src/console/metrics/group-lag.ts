@@ -72,6 +72,7 @@ export class GroupLags {
   async #readRemoteEnds(groups: readonly GroupProgress[]): Promise<void> {
     const { replicas, quorum } = this.#services;
     const { topics } = quorum.image();
+    this.#remote.forgetDeletedTopics((topic) => topics.byName.has(topic));
     const byLeader = new Map<BrokerId, Map<string, Set<number>>>();
     for (const { topic, partition } of groups.flatMap(({ partitions }) => partitions)) {
       const leader = topics.byName.get(topic)?.partitions[partition]?.leader ?? NO_LEADER;
