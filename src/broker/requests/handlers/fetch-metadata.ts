@@ -1,4 +1,10 @@
-/** Fetch (1) for `__cluster_metadata-0`. Brokers follow the metadata with it. There are no fetch sessions for this partition. */
+/**
+ * Fetch (1) for `__cluster_metadata-0`. Brokers follow the metadata with it. There are no fetch sessions for this
+ * partition.
+ *
+ * In a KRaft quorum, `quorum.peers` answers from the Raft log. Otherwise the records come from `quorum.stream`, which
+ * keeps the recent ones in memory and is open only on the active controller.
+ */
 import { METADATA_TOPIC_UUID } from '../../../base/uuid.ts';
 import type { MetadataQuorum } from '../../../metadata/quorum.ts';
 import type { FetchRequest, FetchResponse } from '../../../protocol/apis/fetch.ts';
