@@ -20,7 +20,8 @@ export function addLogCommand(program: Command): void {
     .command('dump')
     .argument(
       '<files...>',
-      'segments (.log), indexes (.index, .timeindex, .txnindex), .snapshot, .checkpoint, checkpoints, meta.properties',
+      'segments (.log), indexes (.index, .timeindex, .txnindex), producer snapshots (.snapshot), ' +
+        'metadata snapshots (.checkpoint), *-checkpoint files, meta.properties',
     )
     .description('print the contents of files in a data directory, one entry per line')
     .option('--records', 'print the records of each batch too', false)

@@ -18,6 +18,7 @@ export async function startBrokers(options: StartOptions): Promise<void> {
   const config = loadConfiguration(options);
   const brokers = brokersOfHost(config, availableCores());
   const logger = createLogger(options.logLevel);
+  // `set` has config overrides in the form of `--set`: first those of the user, then those for this broker.
   const [first, ...others] = brokers.map(
     ({ brokerId, set }) =>
       new SupervisedBroker(() => startBrokerProcess(brokerId, [...options.set, ...set], options), logger),
