@@ -116,7 +116,10 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
       void this.#loadInitialPartitions(this.#subscription, () => membership.subscriptionChanged());
   }
 
-  /** Records which partitions exist before the group can assign others. */
+  /**
+   * Records which partitions exist now, before the group assigns any. Partitions that are created later are read from
+   * their start, whatever `offsetReset` says.
+   */
   async #loadInitialPartitions(subscription: Subscription, next: () => void): Promise<void> {
     try {
       await this.#initial.load(subscription, this.#stop.signal);
@@ -175,7 +178,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
     this.#fetcher.wakeReader();
   }
 
-  /** See `RecordDelivery.handOver`. */
+  /** Passes the last delivered record to a handler, so that the program can ask for records of other partitions. */
   handOver(): HandledRecord {
     return this.#delivery.handOver();
   }
@@ -410,7 +413,10 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
     await this.#offsetManager.commit(offsets ?? this.#delivery.deliveredOffsets(), this.#stop.signal);
   }
 
-  /** See `TransactionalConsumer`. */
+  /**
+   * The offsets for a transaction to commit (`TransactionalConsumer`): those after all delivered records. A delivered
+   * record is called open until its transaction has ended.
+   */
   consumedOffsets(): ConsumedOffsets {
     const group = this.#link;
     if (group === undefined) {
@@ -440,6 +446,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
     }
   }
 
+  /** Seeks back to the `checkpoint` of each partition: its start position, or the end of the last transaction. */
   rewind(): void {
     this.#assigned.closeRecords();
     for (const { topic, partition, checkpoint, delivered, isRevoked } of this.#assigned.all) {
@@ -447,6 +454,7 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
     }
   }
 
+  /** The transaction may have committed. Reads its records again unless the group has these offsets. */
   onUnknownOutcome({ offsets }: ConsumedOffsets): void {
     this.rewind();
     this.#assignmentManager.continueAfterTransaction(offsets);

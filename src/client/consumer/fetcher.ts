@@ -116,7 +116,10 @@ export class Fetcher {
     return this.#failure;
   }
 
-  /** Takes the next entry, in the order of arrival, that does not belong to a paused or held partition. */
+  /**
+   * Takes the next entry, in the order of arrival. Skips partitions that are paused, or held because a handler of the
+   * program is still processing one of their records.
+   */
   take(): Fetched | undefined {
     const at = this.#fetched.findIndex(({ position }) => !position.paused && !position.isHeld);
     if (at < 0) return undefined;
@@ -298,9 +301,9 @@ export class Fetcher {
   }
 
   /**
-   * Ends partitions in which no record is left before their end: compaction may have removed the last ones, and a
-   * truncated log is shorter than it was. One response does not prove it, because a broker also answers without
-   * records if remote storage is slow.
+   * Finishes reading partitions that have no record left below `position.before`, the offset at which reading should
+   * stop: compaction may have removed the last ones, and a truncated log is shorter than it was. One response does not
+   * prove it, because a broker also answers without records if remote storage is slow.
    */
   #onNoRecords(positions: readonly ReadPosition[]): void {
     const shorter: ReadPosition[] = [];

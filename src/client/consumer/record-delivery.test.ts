@@ -36,7 +36,7 @@ test('the clock is read once for many records if the program is fast, and for ea
   assert.equal(clock.readings, 20);
 });
 
-test('the time for a record counts from the first check if the clock was not read when it was delivered', async () => {
+test('processingMs counts from its first call if the clock was not read when the record was delivered', async () => {
   const clock = new CountingClock();
   const records = delivery(clock);
   for (let record = 0; record < 5; record++) records.onNextCall();

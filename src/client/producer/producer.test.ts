@@ -103,7 +103,7 @@ for (const idempotent of [true, false]) {
         assert.deepEqual([acknowledgedRecords, bufferedBytes], [401, 0]);
         for (const value of values) producer.write({ topic: 'orders', key: 'k', value, headers });
         await producer.flush();
-        assert.equal(producer.metrics.splitBatches, splitBatches, 'later batches are no larger than what was taken');
+        assert.equal(producer.metrics.splitBatches, splitBatches, 'later batches are small enough to need no split');
       }));
   }
 }
@@ -167,6 +167,7 @@ test('a batch that may have been written keeps its sequence number, also if anot
     { lingerMs: 0 },
     async ({ producer, log }) => {
       await producer.send({ topic: 'orders', partition: 0, value: 'first' });
+      // The connection is lost after the broker has appended the batch.
       log.failure = () => 'lost after';
       const uncertain = producer.send({ topic: 'orders', partition: 0, value: 'once' });
       while (log.partitions[0]!.length < 2) await new Promise((resolve) => setImmediate(resolve));
@@ -377,10 +378,10 @@ test('an invalid record is refused without affecting others', () =>
       { topic: 'orders', value: 'x', headers: [{ key: 'h', value: 1 }] },
       { topic: 'orders', value: 'x', headers: [{ value: 'x' }] },
     ];
-    for (const unrouted of [true, false]) {
+    for (const isBeforeMetadata of [true, false]) {
       for (const record of wrong) {
         const sent = producer.send(record as Parameters<Producer['send']>[0]);
-        await assert.rejects(sent, failsWith('UNSENDABLE_RECORD'), `${unrouted} ${JSON.stringify(record)}`);
+        await assert.rejects(sent, failsWith('UNSENDABLE_RECORD'), `${isBeforeMetadata} ${JSON.stringify(record)}`);
       }
       await producer.send({ topic: 'orders', value: null, headers: [{ key: 'h', value: null }] });
     }

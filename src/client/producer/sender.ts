@@ -76,7 +76,7 @@ interface BrokerState {
   nextCheckMs: number;
 }
 
-const PRODUCE_LANE = 'produce';
+const PRODUCE_CONNECTION_NAME = 'produce';
 /** Upper bound of the size of a request without its batches. */
 const REQUEST_OVERHEAD_BYTES = 1024;
 /**
@@ -638,7 +638,7 @@ export class Sender {
   #open(broker: BrokerState, nowMs: number): void {
     if (broker.opening || broker.notBeforeMs > nowMs) return;
     broker.opening = true;
-    this.#cluster.connection(broker.leader, PRODUCE_LANE).then(
+    this.#cluster.connection(broker.leader, PRODUCE_CONNECTION_NAME).then(
       (connection) => {
         broker.opening = false;
         broker.connection = connection;
