@@ -25,6 +25,7 @@ export interface WebConsoleOptions {
   readonly version: string;
   /** The directory with the built pages. */
   readonly pagesDirectory: string;
+  /** Finds out how the console connects to the cluster, and whether its users have to log in. */
   readonly findAccess: () => Promise<Access>;
   /** Throughput and lag of the last 24 hours. */
   readonly history?: History | undefined;
@@ -73,6 +74,7 @@ export class WebConsole {
     // If the cluster does not respond, the page shows that.
     const refusal = await this.#api.checkClient(request).then(
       (access) => {
+        // Prefetches the state of the cluster while the browser loads the page.
         if (request.method === 'GET' && !path.startsWith('/assets/')) this.#api.prepare(access);
       },
       (error: unknown) => (error instanceof RequestError && error.status === 403 ? error : undefined),

@@ -5,7 +5,10 @@ import { recordTimes } from '../../../client/admin/record-times.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { GroupState, PartitionProgress, TopicState } from './cluster-snapshot.ts';
 
-/** Each one costs the transfer of a batch. The others keep their time or get one with a later snapshot. */
+/**
+ * How many record timestamps one call of `addLags` reads. Each costs the transfer of a batch. Other partitions keep
+ * the timestamp that is known for their committed offset, or get one in a later call.
+ */
 const MAX_READ_TIMES = 50;
 
 interface KnownTime {

@@ -1,5 +1,5 @@
 export interface ImportOptions {
-  /** `cluster.bootstrap` of the session. */
+  /** The bootstrap servers of the cluster that the console shows. */
   readonly brokers: string;
   readonly topic: string;
   /** The browser does not tell the folder. */

@@ -59,7 +59,7 @@ function selectedPartitions({ partitions }: Proposal, topic: TopicDetails): numb
   return partitions.trim() === '' ? known : parseNumbers(partitions, known);
 }
 
-/** Spreads the replicas of a topic over the chosen brokers. */
+/** Spreads the replicas of a topic over the chosen brokers, and shows the `sluice` command that does the same. */
 export function ReassignDialog({ topic, partition, from, onClose }: ReassignDialogProps) {
   const details = useResource<TopicDetails>(buildUrl(['api', 'topics', topic]), Number.POSITIVE_INFINITY);
   const brokers = useResource<Broker[]>('/api/brokers', Number.POSITIVE_INFINITY);
