@@ -112,8 +112,8 @@ function createTopic(
   if (overload !== undefined) return overload;
   const excess = checkPartitionQuota(quota, assignments.length);
   if (excess !== undefined) return excess;
-  const shared = metricName(topic.name);
-  if (shared !== undefined) granted.metricNames.set(shared, topic.name);
+  const nameInMetrics = metricName(topic.name);
+  if (nameInMetrics !== undefined) granted.metricNames.set(nameInMetrics, topic.name);
   const topicId = newUuid(random);
   const overrides = new Map(configs.changes.map(({ name, value }) => [name, value ?? '']));
   const described = describeTopicConfigs(config, overrides).sort((left, right) => (left.name < right.name ? -1 : 1));
@@ -150,9 +150,9 @@ function checkName(image: MetadataImage, name: string, granted: AddedTopics): Ap
   const problem = topicNameProblem(name);
   if (problem !== undefined) return apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, problem);
   if (image.topics.byName.has(name)) return apiError(ErrorCode.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`);
-  const shared = metricName(name);
-  if (shared === undefined) return undefined;
-  const other = granted.metricNames.get(shared) ?? image.topics.byMetricName.get(shared);
+  const nameInMetrics = metricName(name);
+  if (nameInMetrics === undefined) return undefined;
+  const other = granted.metricNames.get(nameInMetrics) ?? image.topics.byMetricName.get(nameInMetrics);
   if (other === undefined) return undefined;
   return apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, `Topic '${name}' collides with existing topic: ${other}`);
 }
