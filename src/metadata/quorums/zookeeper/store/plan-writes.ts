@@ -120,6 +120,7 @@ function* groupsOf({ before, after, delta }: PlannedChange, epoch: LeaderEpoch):
   for (const id of delta.changedBrokers) yield* changeBroker({ before, after }, id);
 }
 
+/** Writes the levels both to Kafka's znode, /feature, and to Sluice's own, /sluice/features. */
 export function changeFeatures(levels: FeatureLevels): OperationGroup {
   return [
     { kind: 'setData', path: FEATURES, data: featuresData(levels) },
