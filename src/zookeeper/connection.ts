@@ -104,6 +104,7 @@ export class Connection {
         this.#handle(new JuteReader(frame));
         if (this.#isClosed) return;
       }
+      // Copies the unread rest of the chunk, because the socket reuses its memory.
       this.#reader.settle();
     } catch (error) {
       if (!isInvalidReply(error)) throw error;
