@@ -1,9 +1,9 @@
 /**
  * Measures what an open page of the web console costs a broker: its CPU time under a steady load, in intervals without a page and with
  * one in headless Chromium, which stays on the overview or on the page of a topic. With --minutes, a page stays open for that long, and
- * the memory of the broker is printed every minute.
+ * the memory of the broker is printed every minute. Use a low --rate for that, because the indexes of growing logs take memory too.
  *
- * usage: node dist/bench/console.js [--rounds 5] [--minutes 60] [--smoke]
+ * usage: node dist/bench/console.js [--rounds 5] [--minutes 60] [--rate RECORDS_PER_SECOND] [--smoke]
  *
  * It needs Chromium (Debian: apt install chromium). Intervals alternate, so other programs on the machine disturb both alike.
  */
@@ -23,7 +23,6 @@ import { quantile } from './report.ts';
 
 const TOPICS = 100;
 const PARTITIONS = 3;
-const RECORDS_PER_SECOND = 10_000;
 const VALUE = Buffer.alloc(200, 'x');
 const SEND_EVERY_MS = 50;
 const MAX_LATE_MS = 200;
@@ -64,12 +63,12 @@ async function startBroker(dataDirectory: string): Promise<Broker> {
 }
 
 /** Sends and reads records at a constant rate until the returned function is called. */
-async function startLoad({ bootstrap }: Broker): Promise<() => Promise<void>> {
+async function startLoad({ bootstrap }: Broker, rate: number): Promise<() => Promise<void>> {
   const client = new Client({ brokers: bootstrap });
   const topics = Array.from({ length: TOPICS }, (_, index) => `bench-${index}`);
   await client.admin().createTopics(topics.map((name) => ({ name, partitions: PARTITIONS })));
   const stopping = new AbortController();
-  const sending = send(client, topics, stopping.signal);
+  const sending = send(client, topics, rate, stopping.signal);
   const consumer = client.consumer({ groupId: 'bench', topics });
   const consuming = consumer.run(() => undefined);
   return async () => {
@@ -81,7 +80,7 @@ async function startLoad({ bootstrap }: Broker): Promise<() => Promise<void>> {
   };
 }
 
-async function send(client: Client, topics: readonly string[], signal: AbortSignal): Promise<void> {
+async function send(client: Client, topics: readonly string[], rate: number, signal: AbortSignal): Promise<void> {
   const producer = client.producer();
   let lastMs = performance.now();
   for (let sent = 0; !signal.aborted; ) {
@@ -90,7 +89,7 @@ async function send(client: Client, topics: readonly string[], signal: AbortSign
     // On a busy machine, some records are left out instead of sent later in a burst.
     const passedMs = Math.min(nowMs - lastMs, MAX_LATE_MS);
     lastMs = nowMs;
-    for (const end = sent + (passedMs * RECORDS_PER_SECOND) / 1000; sent < end; sent++) {
+    for (const end = sent + (passedMs * rate) / 1000; sent < end; sent++) {
       if (!producer.write({ topic: topics[sent % topics.length]!, value: VALUE })) await producer.drained();
     }
   }
@@ -156,6 +155,7 @@ async function main(): Promise<void> {
     options: {
       rounds: { type: 'string' },
       minutes: { type: 'string', default: '0' },
+      rate: { type: 'string', default: '10000' },
       smoke: { type: 'boolean', default: false },
     },
   });
@@ -165,7 +165,7 @@ async function main(): Promise<void> {
   const home = makeTemporaryDirectory('sluice-bench-console');
   const broker = await startBroker(home);
   try {
-    const stopLoad = await startLoad(broker);
+    const stopLoad = await startLoad(broker, Number(values.rate));
     if (!values.smoke) await sleep(WARM_UP_MS);
     if (minutes > 0) await watchMemory(broker, minutes);
     else await compare(broker, { rounds, intervalMs: values.smoke ? 2000 : 20_000 });

@@ -89,6 +89,10 @@ export async function runBroker(
   });
   http.onReady(broker);
   letHeapGrow();
+  return describeReady(broker, stop);
+}
+
+function describeReady(broker: Broker, stop: () => Promise<void>): ForegroundBroker {
   const addresses = broker.advertised.map(formatEndpoint).join(',');
   const { dataDirectories } = broker;
   const readyMs = processAgeMs();
