@@ -190,12 +190,20 @@ export class RaftLog implements RaftStorage {
   endRestoring(): void {
     if (this.#mayVote) return;
     this.#mayVote = true;
-    this.#dependencies.fileSystem.remove(join(this.#options.directory, RESTORING_FILE));
+    this.#removeMarker(RESTORING_FILE);
   }
 
   /** The node is a voter. */
   endJoining(): void {
-    this.#dependencies.fileSystem.remove(join(this.#options.directory, JOINING_FILE));
+    this.#removeMarker(JOINING_FILE);
+  }
+
+  #removeMarker(name: string): void {
+    try {
+      this.#dependencies.fileSystem.remove(join(this.#options.directory, name));
+    } catch (error) {
+      this.#dependencies.onFailure(error as Error);
+    }
   }
 
   storeElection({ epoch, vote, leader }: Election): void {

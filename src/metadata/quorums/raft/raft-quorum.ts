@@ -367,6 +367,8 @@ export class RaftQuorum implements MetadataQuorum {
       node.handle({ kind: 'resign' });
       return Promise.reject(error);
     }
+    // A leader that was stalled resigns in the same step. Its successor may commit other records at these offsets.
+    if (node.state.role.kind !== 'leader' || node.state.epoch !== epoch) return Promise.reject(notActive());
     return new Promise((resolve, reject) => {
       this.#appends.push({ lastOffset: batches.at(-1)!.lastOffset, resolve, reject });
     });
