@@ -30,7 +30,7 @@ import { type FetchedBatch, splitFetch } from './fetched-batch.ts';
 import type { FetchOptions } from './options.ts';
 import { isFinished, isOfDeletedTopic, type ReadPosition } from './read-position.ts';
 import { type OutOfRangePolicy, resolveReset } from './start-position.ts';
-import { checkPositions, type Divergence, needsValidation } from './truncation-check.ts';
+import { checkPositions, type Divergence, distrustDenial, leaderEpochOf, needsValidation } from './truncation-check.ts';
 
 /**
  * What a consumer takes from the buffer for one partition, in order: a batch, a reset of the position, or the reason
@@ -338,6 +338,7 @@ export class Fetcher {
   }
 
   #onRecords({ position, topic: view }: FetchTarget, response: PartitionResponse): void {
+    position.staleDenials = 0;
     position.highWatermark = response.highWatermark;
     position.endOffset =
       this.#options.isolation === 'read_committed' ? response.lastStableOffset : response.highWatermark;
@@ -426,7 +427,9 @@ export class Fetcher {
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
       // A follower may not have the offset yet, or may have deleted it already. The response is reliable only if it
       // comes from the leader.
-      if (fromLeader) this.#onOffsetOutOfRange(position);
+      if (!fromLeader) return;
+      if (distrustDenial(position, leaderEpochOf({ position, topic }))) this.#retryLater(position, true);
+      else this.#onOffsetOutOfRange(position);
       return;
     }
     const { leaderId: leader, leaderEpoch } = currentLeader;
@@ -446,6 +449,7 @@ export class Fetcher {
           position.isFetching = false;
           if (divergence === 'unknown') this.#retryLater(position, true);
           else if (divergence === undefined) position.validatedEpoch = leaderEpoch;
+          else if (distrustDenial(position, leaderEpoch)) this.#retryLater(position, true);
           else this.#onTruncation(position, leaderEpoch, divergence);
         }
         this.wakeUp();

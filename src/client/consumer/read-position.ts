@@ -21,6 +21,8 @@ export interface ReadPosition extends TopicPartition {
   before: Offset;
   /** Successive responses without records, if there is an end. */
   emptyResponses: number;
+  /** How often in a row a former leader has denied that the position exists. */
+  staleDenials: number;
   /** Size of the batches that are fetched but not taken yet. */
   bufferedBytes: number;
   /** High watermark in the last response; -1 before the first one. */
@@ -64,6 +66,7 @@ export function readPosition(
     hasPendingFailure: false,
     before,
     emptyResponses: 0,
+    staleDenials: 0,
     bufferedBytes: 0,
     highWatermark: -1,
     endOffset: -1,

@@ -33,6 +33,19 @@ export function needsValidation(position: ReadPosition, topic: FetchTarget['topi
   return position.epoch >= 0 && leaderEpochOf({ position, topic }) > position.validatedEpoch;
 }
 
+/** With the default backoff, these attempts take much longer than a former leader needs to notice that it was replaced. */
+const MAX_STALE_DENIALS = 30;
+
+/**
+ * Call it when a leader says that the position is not in its log. Returns true if that proves nothing, because the records came
+ * from a later leader: a broker that was stalled or isolated still names itself in its metadata. A reset would repeat or skip
+ * records. The attempts are limited, because an offset that was committed for another cluster can have any epoch.
+ */
+export function distrustDenial(position: ReadPosition, leaderEpoch: LeaderEpoch): boolean {
+  const isFormerLeader = leaderEpoch >= 0 && leaderEpoch < Math.max(position.epoch, position.validatedEpoch);
+  return isFormerLeader && position.staleDenials++ < MAX_STALE_DENIALS;
+}
+
 /** Checks positions with the leaders of their partitions. Rejects with errors that a retry cannot solve. */
 export async function checkPositions(
   cluster: Cluster,
@@ -90,6 +103,6 @@ function checked({ position, topic }: FetchTarget, divergence: CheckedPosition['
   return { position, leaderEpoch: leaderEpochOf({ position, topic }), divergence };
 }
 
-function leaderEpochOf({ position, topic }: FetchTarget): LeaderEpoch {
+export function leaderEpochOf({ position, topic }: FetchTarget): LeaderEpoch {
   return topic.partitions[position.partition]?.leaderEpoch ?? -1;
 }

@@ -1,0 +1,11 @@
+/** Seeds that lead to rare situations. A change of any timing can make them miss these, so they do not replace long series. */
+import { test } from 'node:test';
+import { simulateCluster } from './simulate-cluster.ts';
+
+const SEEDS = [
+  [7966, 'raft', 'a controller that resigns during an append does not report it as committed'],
+  [3468, 'raft', 'a controller stops in order if its disk fails when it becomes a voter'],
+  [20060, 'migrating', 'a consumer keeps its position if a former leader does not have it'],
+] as const;
+
+for (const [seed, quorum, title] of SEEDS) test(title, async () => void (await simulateCluster(seed, quorum)));
