@@ -111,15 +111,3 @@ test('the configs of a new topic must be known, valid and unique', () => {
   });
   assert.match(refusal(checkNewTopicConfigs(broker, [{ name: 'retention.ms', value: null }])), /^INVALID_CONFIG/);
 });
-
-test('elements are added to the lists of client metrics and groups', () => {
-  for (const [kind, name] of [
-    ['client metrics', 'metrics'],
-    ['group', 'streams.rack.aware.assignment.tags'],
-  ] as const) {
-    const result = alterIncrementally({ kind, broker }, new Map([[name, 'a']]), [
-      { name, operation: APPEND, value: 'b' },
-    ]);
-    assert.deepEqual(changes(result), { [name]: 'a,b' });
-  }
-});

@@ -6,9 +6,9 @@
 import type { BrokerConfig } from './broker-config.ts';
 import { findBrokerOption, isBrokerOption, listenerValueProblem } from './broker-options.ts';
 import { brokerRuleViolations } from './broker-rules.ts';
-import { clientMetricsOptions, clientMetricsProblem } from './client-metrics-config.ts';
+import { clientMetricsProblem } from './client-metrics-config.ts';
 import { refusalOf } from './effect.ts';
-import { unservedGroupOption, validateGroupConfigs } from './group-config.ts';
+import { validateGroupConfigs } from './group-config.ts';
 import { shownValue } from './hidden-values.ts';
 import { explainUnknownOption } from './hints.ts';
 import { type Option, parseValue } from './option.ts';
@@ -133,9 +133,7 @@ function applyOperation(
 
 function listOption({ kind }: AlterTarget, name: string): Option | undefined {
   if (kind === 'topic') return findTopicOption(name);
-  if (kind === 'broker') return findBrokerOption(name);
-  if (kind === 'group') return unservedGroupOption(name)?.option;
-  return Object.hasOwn(clientMetricsOptions, name) ? clientMetricsOptions[name] : undefined;
+  return kind === 'broker' ? findBrokerOption(name) : undefined;
 }
 
 function elements(text: string): string[] {
