@@ -1,7 +1,7 @@
 /** Sluice and Apache Kafka complete the transactions that the other one has left in a data directory. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync, rmSync, truncateSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,10 +9,11 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { CoordinatorLink } from '../../src/client/coordinator-link.ts';
+import { listOffsets } from '../../src/client/list-offsets.ts';
 import { Client } from '../../src/index.ts';
 import { txnOffsetCommit } from '../../src/protocol/apis/txn-offset-commit.ts';
 import * as batch from '../../src/records/batch.ts';
-import { unusedPorts } from './harness/broker-process.ts';
+import { type RunningBroker, unusedPorts } from './harness/broker-process.ts';
 import { kafkaClassPath } from './harness/kafka-jars.ts';
 import { startTarget, type Target } from './harness/target.ts';
 import { requireToolchain } from './harness/toolchain.ts';
@@ -69,20 +70,38 @@ for (const [from, to] of [
         removeLastBatch(join(dataDirectory, log));
       }
       // A single Sluice node writes no voters to its metadata log.
-      broker = await start(to, to === 'kafka' ? { 'controller.quorum.voters': `1@127.0.0.1:${controllerPort}` } : {});
+      const voters = to === 'kafka' ? { 'controller.quorum.voters': `1@127.0.0.1:${controllerPort}` } : {};
+      if (to === 'kafka') await fenceBroker(dataDirectory, () => start(to, voters));
+      broker = await start(to, voters);
     });
 
     await untilStates(cluster, 'CompleteCommit,CompleteAbort,CompleteCommit');
+    // Each log has a record and its marker.
+    await until(() => stableOffsets(cluster), '2,2,2');
     await using consumer = client.consumer({ until: 'end', isolation: 'read_committed', offsetReset: 'earliest' });
     const partitions = TOPICS.map((topic) => ({ topic, partition: 0 }));
     consumer.assign(partitions);
     const values: string[] = [];
     for await (const { value } of consumer) values.push(String(value));
     assert.deepEqual(values.sort(), [COMMITTING, ONGOING]);
-    for (const partition of partitions) assert.equal(consumer.position(partition), 2n, 'a record and its marker');
     const [committed] = await client.admin().groupOffsets('readers');
     assert.deepEqual([committed?.topic, committed?.offset], [ONGOING, 7n]);
   });
+}
+
+/**
+ * Lets the metadata log say that the broker has stopped, and leaves all other logs as they are. After a crash, a single Kafka
+ * node is the coordinator for a moment before it fences its former registration. It drops the markers that it sends while the
+ * partitions have no leader, also in a directory that Kafka wrote.
+ */
+async function fenceBroker(dataDirectory: string, startKafka: () => Promise<RunningBroker>): Promise<void> {
+  const original = `${dataDirectory}-original`;
+  const metadataLog = '__cluster_metadata-0';
+  cpSync(dataDirectory, original, { recursive: true, filter: (path) => !path.endsWith(metadataLog) });
+  await (await startKafka()).remove();
+  renameSync(join(dataDirectory, metadataLog), join(original, metadataLog));
+  rmSync(dataDirectory, { recursive: true });
+  renameSync(original, dataDirectory);
 }
 
 async function untilStates(cluster: Cluster, expected: string): Promise<void> {
@@ -90,7 +109,17 @@ async function untilStates(cluster: Cluster, expected: string): Promise<void> {
     (await Promise.all(TOPICS.map((id) => new Admin(cluster).describeTransaction(id))))
       .map(({ state }) => state)
       .join();
-  while ((await states()) !== expected) await sleep(50);
+  await until(states, expected);
+}
+
+async function stableOffsets(cluster: Cluster): Promise<string> {
+  const partitions = TOPICS.map((topic) => ({ topic, partition: 0, at: 'latest' as const }));
+  return (await listOffsets(cluster, partitions, { isolation: 'read_committed' })).map(({ offset }) => offset).join();
+}
+
+async function until(read: () => Promise<string>, expected: string): Promise<void> {
+  for (let attempt = 0; attempt < 300 && (await read()) !== expected; attempt++) await sleep(100);
+  assert.equal(await read(), expected);
 }
 
 /** The newest version of TxnOffsetCommit names topics only by their ids. */
