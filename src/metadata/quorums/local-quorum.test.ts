@@ -85,6 +85,22 @@ test('appended records exist after a restart, which starts a new epoch', async (
   });
 });
 
+test('a quorum that closes commits the appends in flight and rejects later ones', async () => {
+  await withDirectory(async (directory) => {
+    const failures: Error[] = [];
+    let quorum = await open(directory, { onFailure: (error) => failures.push(error) });
+    await Promise.all([
+      quorum.append([topic('a')]),
+      quorum.close(),
+      assert.rejects(quorum.append([topic('b')]), { code: 'NOT_CONTROLLER' }),
+    ]);
+    assert.deepEqual(failures, []);
+    quorum = await open(directory);
+    assert.deepEqual(names(quorum), ['a']);
+    await quorum.close();
+  });
+});
+
 test('overlapping appends commit in order, and listeners are called before each one resolves', async () => {
   await withDirectory(async (directory) => {
     const quorum = await open(directory);

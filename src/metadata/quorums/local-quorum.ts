@@ -81,6 +81,7 @@ export class LocalQuorum implements MetadataQuorum {
    */
   #appendError: SluiceError | undefined;
   #failed = false;
+  #isClosing = false;
   #lastCommit: Promise<unknown> = Promise.resolve();
   #lastTimestamp: Timestamp = 0;
   readonly #snapshots: SnapshotWriter;
@@ -243,7 +244,7 @@ export class LocalQuorum implements MetadataQuorum {
     assert(records.length > 0, 'an append has records');
     if (this.#appendError !== undefined) return this.#rejectInOrder(this.#appendError);
     const log = this.#log;
-    if (log === undefined) return Promise.reject(notStarted());
+    if (log === undefined || this.#isClosing) return this.#rejectInOrder(notStarted());
     const timestamp = this.#dependencies.clock.wallMs();
     const position = { baseOffset: log.endOffset, epoch: this.#epoch, timestamp };
     let bytes: Buffer;
@@ -337,9 +338,11 @@ export class LocalQuorum implements MetadataQuorum {
     this.#onFailure(error);
   }
 
+  /** Appends in flight still commit, and later ones are rejected. */
   async close(): Promise<void> {
-    this.stream.close();
+    this.#isClosing = true;
     await this.#lastCommit;
+    this.stream.close();
     await this.#snapshots.close();
     const log = this.#log;
     this.#log = undefined;
