@@ -72,6 +72,8 @@ export interface ConnectionDependencies {
   readonly statistics: SendStatistics;
   readonly limits: ConnectionLimits;
   readonly handler: RequestHandler;
+  /** The connection of the listener that has received bytes last. */
+  readonly lastRead: { connectionId: number };
 }
 
 /** API key, API version and correlation id: the shortest request header. */
@@ -215,8 +217,11 @@ export class ServedConnection implements Connection {
     this.#events++;
     this.#reader.push(chunk);
     this.#serveCompleteRequests();
-    if (chunk.length < LARGE_READ_BYTES) this.#sendReady();
-    else this.#sendAfterTurn();
+    const { lastRead } = this.#deps;
+    const areOthersActive = lastRead.connectionId !== this.id;
+    lastRead.connectionId = this.id;
+    if (chunk.length >= LARGE_READ_BYTES || (areOthersActive && this.#replies.readyBytes > 0)) this.#sendAfterTurn();
+    else this.#sendReady();
     this.#reader.settle();
     this.#waitForBudget();
   }
@@ -262,7 +267,10 @@ export class ServedConnection implements Connection {
     this.#updateReading();
   }
 
-  /** The responses to several large requests are sent with one system call, after all have been handled. */
+  /**
+   * Sends when all requests of this turn of the event loop have been handled. Several large requests then need one system call
+   * for their responses. With many connections, handling all and then answering all is a fifth faster than taking turns.
+   */
   #sendAfterTurn(): void {
     this.#updateReading();
     if (this.#sendScheduled) return;

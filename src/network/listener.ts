@@ -128,6 +128,7 @@ class SocketAcceptor implements Listener {
       statistics: this.statistics,
       limits: { ...DEFAULT_CONNECTION_LIMITS, ...options.limits },
       handler: options.handler,
+      lastRead: { connectionId: -1 },
     };
     this.#unauthenticated = new UnauthenticatedConnections(this.#deps.limits.maxUnauthenticatedPerAddress);
     this.#refusals = new RateLimitedLog(deps.clock, deps.logger, 'Connection refused');
