@@ -145,9 +145,9 @@ async function suspendBrokers({ fixture, report }: FaultTest): Promise<number> {
   const longestMs = Math.max(...stalls, ...failovers);
   if (fixture.cluster.system.name === 'sluice-local') return longestMs;
   const { gapMs, othersGapMs } = await suspendController(fixture);
-  const controllerMs = Math.max(gapMs, othersGapMs);
-  report('gap in acknowledged writes that a suspended controller causes', [controllerMs]);
-  return Math.max(longestMs, controllerMs);
+  report('gap in acknowledged writes of partitions that a suspended controller leads', [gapMs]);
+  report('the same, of partitions that it follows', [othersGapMs]);
+  return Math.max(longestMs, gapMs, othersGapMs);
 }
 
 async function checkHistoryAndReplicas({ context, fixture: { workload } }: FaultTest): Promise<void> {

@@ -9,7 +9,7 @@ export const replicationOptions = {
     'Time after which a follower that has not caught up is removed from the ISR.',
   ),
   'sluice.replica.silence.max.ms': long(
-    { default: 2500, min: 0 },
+    { default: 2250, min: 0 },
     'Time without a fetch after which a follower that is behind is removed from the ISR. 0 disables this limit.',
   ),
   'replica.fetch.max.bytes': int(
