@@ -2,7 +2,8 @@
  * Measures how fast the web console of a broker is with much data, in headless Chromium:
  *
  * - topics, groups: the time until a list of 10,000 is on the screen. The first visit is the first use of the console. Later visits
- *   open the URL again, or click the link on another page, so the browser never has the list yet.
+ *   open the URL again, or click the link on another page, so the browser never has the list yet. The list of one broker shows
+ *   what the browser needs for any page.
  * - search: a search without a match in 1 GB of 1 KB records, beside a plain read of the segment files. Both read from the page cache.
  *
  * usage: node dist/bench/console-lists.js [topics] [groups] [search] [--smoke]
@@ -32,6 +33,7 @@ const VISITS = flags.smoke ? 1 : 5;
 const SEARCHES = flags.smoke ? 1 : 3;
 const RECORD_BYTES = 1000;
 const CREATED_AT_ONCE = 500;
+const READING_MS = 5000;
 const IDLE_CHECK_MS = 500;
 const MAX_IDLE_CHECKS = 60;
 const TOPIC = 'orders';
@@ -47,7 +49,7 @@ const STOPWATCH = `{
   let startMs = 0;
   addEventListener('click', (event) => { startMs = event.timeStamp; }, true);
   window.shown = new Promise((resolve) => {
-    const result = '[aria-label=Topics] tbody tr, [aria-label=Groups] tbody tr, .search-status ~ * .empty';
+    const result = ':is([aria-label=Topics], [aria-label=Groups], [aria-label=Brokers]) tbody tr, .search-status ~ * .empty';
     new MutationObserver((_, observer) => {
       if (document.querySelector(result) === null) return;
       observer.disconnect();
@@ -97,8 +99,11 @@ async function measureList(setup: Setup, title: string): Promise<void> {
   await untilIdle(setup);
   const first = await visit();
   assert.equal(await page.page.locator('table').getAttribute('aria-rowcount'), String(ROWS + 1));
-  const [visits, clicks]: [Timing[], Timing[]] = [[], []];
+  // Meanwhile, the console reads offsets and sizes for the first time.
+  await sleep(READING_MS);
+  const [visits, clicks, shortLists]: [Timing[], Timing[], Timing[]] = [[], [], []];
   for (let round = 0; round < VISITS; round++) {
+    shortLists.push(await untilShown(setup, () => page.page.goto(`${setup.url}/brokers`)));
     visits.push(await visit());
     await page.open(setup, '/clients');
     clicks.push(await untilShown(setup, () => page.page.getByRole('link', { name: title }).click()));
@@ -107,6 +112,7 @@ async function measureList(setup: Setup, title: string): Promise<void> {
   report(`${ROWS} ${name}, first visit`, [first], format);
   report(`${ROWS} ${name}, later by URL`, visits, format);
   report(`${ROWS} ${name}, later by click`, clicks, format);
+  report('one broker, later by URL', shortLists, format);
 }
 
 async function measureSearch(setup: Setup): Promise<void> {

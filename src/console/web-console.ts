@@ -74,8 +74,8 @@ export class WebConsole {
     // If the cluster does not respond, the page shows that.
     const refusal = await this.#api.checkClient(request).then(
       (access) => {
-        // Prefetches the state of the cluster while the browser loads the page.
-        if (request.method === 'GET' && !path.startsWith('/assets/')) this.#api.prepare(access);
+        // Prefetches the state of the cluster while the browser loads the page. That would delay a long list of groups.
+        if (request.method === 'GET' && !path.startsWith('/assets/') && path !== '/groups') this.#api.prepare(access);
       },
       (error: unknown) => (error instanceof RequestError && error.status === 403 ? error : undefined),
     );

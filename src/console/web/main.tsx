@@ -1,6 +1,7 @@
 import '@preact/signals';
 import { render } from 'preact';
 import { location, setPages } from './browser/location.ts';
+import { preload } from './browser/resource.ts';
 import { loadSession, session, sessionError } from './browser/session.ts';
 import { Empty, ErrorMessage, Loading } from './components/messages.tsx';
 import { Page } from './components/page.tsx';
@@ -44,5 +45,7 @@ function CurrentPage() {
 }
 
 void loadSession();
+const firstList = routes.find(({ path }) => matchPath(path, location.value.path) !== undefined)?.list;
+if (firstList !== undefined) preload(firstList);
 setPages(routes.map(({ path }) => path));
 render(<Console />, document.getElementById('console')!);

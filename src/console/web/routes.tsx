@@ -8,7 +8,7 @@ import { TopicsPage } from './pages/topics/list.tsx';
 /** All pages, in the order of the navigation. The first that matches the URL is shown. */
 export const routes: readonly Route[] = [
   { path: '/', navigation: 'Overview', page: OverviewPage },
-  { path: '/topics', navigation: 'Topics', page: TopicsPage },
+  { path: '/topics', navigation: 'Topics', page: TopicsPage, list: '/api/topics' },
   { path: '/topics/:name/:tab?', page: TopicPage },
   ...clusterRoutes,
   ...accessRoutes,

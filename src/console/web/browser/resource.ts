@@ -28,7 +28,9 @@ class Entry {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #loading: Promise<void> | undefined;
   #isRepeating = false;
-  #requestMs = 0;
+  #isPreloaded = false;
+  /** Durations of the last two requests. One slow request, such as the first, does not delay the refresh. */
+  #requestMs: readonly [number, number] = [0, 0];
 
   constructor(url: string) {
     this.#url = url;
@@ -38,10 +40,17 @@ class Entry {
     return this.#intervals.length > 0;
   }
 
+  preload(): void {
+    this.#isPreloaded = true;
+    void this.load();
+  }
+
   /** Loads and refreshes until the returned function is called. */
   use(refreshMs: number): () => void {
     this.#intervals.push(refreshMs);
-    void this.load();
+    if (!this.#isPreloaded) void this.load();
+    else if (this.#loading === undefined) this.#schedule();
+    this.#isPreloaded = false;
     return () => {
       this.#intervals.splice(this.#intervals.indexOf(refreshMs), 1);
       if (!this.isUsed) clearTimeout(this.#timer);
@@ -68,7 +77,7 @@ class Entry {
       } catch (error) {
         this.state.value = { ...this.state.peek(), error: asApiError(error) };
       }
-      this.#requestMs = performance.now() - startedAt;
+      this.#requestMs = [this.#requestMs[1], performance.now() - startedAt];
     } while (this.#isRepeating);
     this.#loading = undefined;
     this.#schedule();
@@ -78,7 +87,7 @@ class Entry {
     const refreshMs = Math.min(...this.#intervals);
     // A hidden page costs the brokers nothing.
     if (!Number.isFinite(refreshMs) || document.hidden) return;
-    const pauseMs = Math.min(this.#requestMs * PAUSE_FACTOR, MAX_REFRESH_MS);
+    const pauseMs = Math.min(Math.min(...this.#requestMs) * PAUSE_FACTOR, MAX_REFRESH_MS);
     this.#timer = setTimeout(() => void this.load(), Math.max(refreshMs, pauseMs));
   }
 }
@@ -100,6 +109,11 @@ function entryOf(url: string): Entry {
     if (!isUsed && old !== url) entries.delete(old);
   }
   return entry;
+}
+
+/** Starts the request for a component that is about to appear. */
+export function preload(url: string): void {
+  entryOf(url).preload();
 }
 
 /** Loads data from the API and refreshes it while the component is on a visible page. `Infinity` loads it once. */

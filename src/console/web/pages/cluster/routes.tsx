@@ -7,7 +7,7 @@ import { GroupsPage } from '../groups/list.tsx';
 
 /** Groups, clients and brokers. */
 export const clusterRoutes: readonly Route[] = [
-  { path: '/groups', navigation: 'Groups', page: GroupsPage },
+  { path: '/groups', navigation: 'Groups', page: GroupsPage, list: '/api/groups' },
   { path: '/groups/:id/:tab?', page: GroupPage },
   { path: '/clients', navigation: 'Clients', page: ClientsPage },
   { path: '/brokers', navigation: 'Brokers', page: BrokersPage },
