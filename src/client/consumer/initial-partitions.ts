@@ -101,10 +101,11 @@ export class InitialPartitions {
       return;
     }
     publish('missing', { groupId, topics, isCreated });
-    const which = `${topics.length === 1 ? 'topic' : 'topics'} ${topics.join(', ')}`;
+    const isOne = topics.length === 1;
+    const which = `${isOne ? 'topic' : 'topics'} ${topics.join(', ')}`;
     const what = isCreated
-      ? 'which did not exist and was created automatically'
-      : 'which does not exist. The consumer waits until it is created';
+      ? `which did not exist and ${isOne ? 'was' : 'were'} created automatically`
+      : `which ${isOne ? 'does' : 'do'} not exist. The consumer waits until ${isOne ? 'it is' : 'they are'} created`;
     warn(`a consumer${groupId === undefined ? '' : ` of group ${groupId}`} reads ${which}, ${what}`);
   }
 
