@@ -25,7 +25,15 @@ export async function replayToLeaders(
       const only = [...leaders.keys()].filter((partition) => leaders[partition] === leader);
       const frames = writeFrames(join(home, 'frames'), { ...load, partitions, only, acks: -1 });
       const requests = requestsPerPartition * only.length;
-      const { requestsPerSecond } = await replay({ host: host.address, port, frames, requests, warmUpRequests: 0 });
+      const target = { host: host.address, port, frames, warmUpRequests: 0 };
+      // Apache Kafka names a leader before that broker has created the log.
+      await cluster.waitUntil(`broker ${leader} accepts records`, LEADERS_TIMEOUT_MS, () =>
+        replay({ ...target, requests: only.length }).then(
+          () => true,
+          () => false,
+        ),
+      );
+      const { requestsPerSecond } = await replay({ ...target, requests });
       return requests / requestsPerSecond;
     }),
   );

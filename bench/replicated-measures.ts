@@ -8,7 +8,7 @@ import type { Cluster } from '../test/cluster/harness/cluster.ts';
 import { startCluster } from '../test/cluster/harness/cluster.ts';
 import type { SystemName } from '../test/cluster/harness/system.ts';
 import { produce } from './generators.ts';
-import { touchFreeMemory } from './page-cache.ts';
+import { flushPageCache, touchFreeMemory } from './page-cache.ts';
 import { cpuSeconds, residentMebibytes } from './process-usage.ts';
 import { type RecordedLoad, replayToLeaders } from './replay-to-leaders.ts';
 import type { Sample } from './report.ts';
@@ -217,6 +217,8 @@ async function measureCatchUp(context: RoundContext): Promise<void> {
   await follower.stop();
   await replayToLeaders(cluster, { topic, ...inLargeBatches(size.catchUpBytes, LARGE_BYTES) });
   const { dataDirectory } = follower.environment;
+  await flushPageCache();
+  await touchFreeMemory(2 * size.catchUpBytes);
   const started = performance.now();
   await cluster.startBroker(follower);
   await cluster.waitUntil(

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { compileProgram, runForNumbers } from './native-program.ts';
 import { createTopic } from './new-topic.ts';
-import { flushPageCache } from './page-cache.ts';
+import { flushPageCache, touchFreeMemory } from './page-cache.ts';
 import { cpuSeconds } from './process-usage.ts';
 import { type Frames, type FramesSpec, replay, writeFrames } from './recorded-frames.ts';
 import { median } from './results.ts';
@@ -101,6 +101,7 @@ async function measureWrites(value: number, setting: Setting, load: WriteLoad): 
   const frames = writeFrames(join(home, 'frames'), spec);
   const requests = limitRequests(Math.ceil((scale.megabytes * MEGABYTE) / frames.valueBytes), connections * inFlight);
   const warmUpRequests = Math.max(spec.partitions, Math.ceil(requests * WARM_UP_SHARE));
+  await touchFreeMemory(2 * requests * frames.valueBytes);
   const cpuBefore = cpuSeconds(pid);
   const fast = await replay({ port, frames, requests, warmUpRequests, connections, inFlight });
   const cpuSecondsPerGigabyte = (cpuSeconds(pid) - cpuBefore) / (fast.bytes / GIGABYTE);
