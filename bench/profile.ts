@@ -16,6 +16,8 @@ const SAMPLES_PER_SECOND = 499;
 const MAX_OUTPUT_BYTES = 500_000_000;
 /** Programs and activities with a smaller share are left out. */
 const MIN_SHARE = 0.02;
+/** A process with this many samples, such as each broker of a cluster, is not counted with others of its program. */
+const OWN_ROW_SAMPLES = 1.5 * SAMPLES_PER_SECOND;
 
 /** The first pattern that matches a call stack names its activity. The innermost frame is the first line. */
 const ACTIVITIES: readonly (readonly [pattern: RegExp, name: string])[] = [
@@ -41,10 +43,12 @@ function countSamples(script: string): Map<string, Map<string, number>> {
   // Threads have names of their own, and a new process has the name of its parent until it starts its program.
   const names = new Map(samples.filter(([, , pid, thread]) => pid === thread).map(([, name, pid]) => [pid, name!]));
   names.set(samples[0]?.[2], 'benchmark');
+  const sizes = new Map<string | undefined, number>();
+  for (const [, , pid] of samples) sizes.set(pid, (sizes.get(pid) ?? 0) + 1);
   const programs = new Map<string, Map<string, number>>();
   for (const [, thread, pid, , stack] of samples) {
-    const name = names.get(pid) ?? (stack!.includes('libjvm') ? 'java' : thread!);
-    names.set(pid, name);
+    if (!names.has(pid)) names.set(pid, thread!);
+    const name = sizes.get(pid)! >= OWN_ROW_SAMPLES ? `${names.get(pid)} (${pid})` : names.get(pid)!;
     const counts = programs.get(name) ?? new Map<string, number>();
     const activity = activityOf(stack!);
     programs.set(name, counts.set(activity, (counts.get(activity) ?? 0) + 1));

@@ -7,6 +7,7 @@
  * usage: node dist/bench/scaling.js [--only message,batch,partitions,connections,consumers,stored] [--rounds 1] [--megabytes 400]
  *          [--seconds 3] [--max-partitions 10000] [--max-connections 5000] [--max-gigabytes 2] [--smoke] [--out DIRECTORY]
  *
+ * --at 10,1000 measures only these points of a curve.
  * --max-gigabytes 20 measures the whole curve of stored data and needs 25 GB of disk. 5,000 connections need `ulimit -n 12000`.
  */
 import { rmSync } from 'node:fs';
@@ -21,14 +22,14 @@ function selectedValues(curve: Curve, scale: Scale): number[] {
   return curve.values(scale).filter((value) => value <= curve.max(scale));
 }
 
-async function measureCurve(curve: Curve, scale: Scale): Promise<Point[]> {
+async function measureCurve(curve: Curve, scale: Scale, values: readonly number[]): Promise<Point[]> {
   const home = makeTemporaryDirectory('sluice-bench-scaling');
   const broker = await startSluice();
   const points: Point[] = [];
   try {
     const stored = { records: 0, bytes: 0 };
     const setting = { port: broker.port, pid: broker.child.pid!, home, scale, stored };
-    for (const value of selectedValues(curve, scale)) {
+    for (const value of values) {
       const point = await curve.measure(value, setting);
       points.push(point);
       console.error(`  ${value}: ${formatNumber(point.megabytesPerSecond)} MB/s, p99 ${formatNumber(point.p99Ms)} ms`);
@@ -101,6 +102,7 @@ function parse() {
   const { values } = parseArgs({
     options: {
       only: { type: 'string', default: CURVES.map(({ name }) => name).join() },
+      at: { type: 'string' },
       rounds: { type: 'string', default: '1' },
       megabytes: { type: 'string' },
       seconds: { type: 'string' },
@@ -126,11 +128,11 @@ function parse() {
     maxConsumers: base.maxConsumers,
     maxGigabytes: Number(values['max-gigabytes'] ?? base.maxGigabytes),
   };
-  return { curves, scale, rounds: Number(values.rounds), out: values.out };
+  return { curves, scale, at: values.at?.split(',').map(Number), rounds: Number(values.rounds), out: values.out };
 }
 
 async function main(): Promise<void> {
-  const { curves, scale, rounds, out } = parse();
+  const { curves, scale, at, rounds, out } = parse();
   const tables: string[] = [];
   const drawn: Record<string, string> = {};
   const json: Record<string, readonly Point[]> = {};
@@ -138,7 +140,7 @@ async function main(): Promise<void> {
     const measured: Point[][] = [];
     for (let round = 0; round < rounds; round++) {
       console.error(`${curve.title}, round ${round + 1} of ${rounds}`);
-      measured.push(await measureCurve(curve, scale));
+      measured.push(await measureCurve(curve, scale, at ?? selectedValues(curve, scale)));
     }
     const points = mergeRounds(measured);
     json[curve.name] = points;
