@@ -51,11 +51,16 @@ const sourceRoot =
   extension === '.js' && existsSync(join(codeRoot, '..', 'package.json')) ? dirname(codeRoot) : codeRoot;
 
 /**
- * With the default of 16 MB, the collection of short-lived objects takes a seventh of the CPU time of the quick suites. The runner
- * passes the option to the processes of the test files.
+ * Garbage is collected less often and without helper threads, because the tests use all cores themselves. That saves about a quarter
+ * of the CPU time of the quick suites. The runner passes the options to the processes of the test files.
  */
-const YOUNG_GENERATION_MB = 64;
-const NODE_TEST = [process.execPath, `--max-semi-space-size=${YOUNG_GENERATION_MB}`, '--test', '--test-reporter=spec'];
+const GARBAGE_COLLECTION = [
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=64',
+  '--initial-old-space-size=512',
+  '--single-threaded-gc',
+];
+const NODE_TEST = [process.execPath, ...GARBAGE_COLLECTION, '--test', '--test-reporter=spec'];
 
 interface Roots {
   readonly code: string;
