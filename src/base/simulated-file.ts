@@ -3,6 +3,7 @@
  * and the changes between the two in order. `survivor` decides which of these changes survive a power loss. Names belong
  * to simulated-directory.ts.
  */
+import { PagedBytes } from './paged-bytes.ts';
 import type { Random } from './random.ts';
 
 /**
@@ -21,60 +22,24 @@ interface Change {
 }
 
 const SECTOR_BYTES = 512;
-const EMPTY: Buffer = Buffer.alloc(0);
 /** Beyond these limits the older half of the changes becomes durable, like the write-back of a kernel. */
 const MAX_PENDING_BYTES = 4 * 2 ** 20;
 const MAX_PENDING_CHANGES = 65_536;
 
-/** A growing buffer that doubles its capacity, so that appends rarely copy. */
-class Content {
-  bytes: Buffer;
-  length: number;
-
-  constructor(bytes: Buffer) {
-    this.bytes = bytes;
-    this.length = bytes.length;
-  }
-
-  apply({ at, bytes }: Change): void {
-    if (bytes === undefined) this.resize(at);
-    else this.write(bytes, at);
-  }
-
-  write(bytes: Uint8Array, at: number): void {
-    if (at + bytes.length > this.length) this.resize(at + bytes.length);
-    this.bytes.set(bytes, at);
-  }
-
-  resize(length: number): void {
-    if (length > this.bytes.length) {
-      const larger = Buffer.alloc(Math.max(length, this.bytes.length * 2, 256));
-      this.bytes.copy(larger, 0, 0, this.length);
-      this.bytes = larger;
-    } else if (length < this.length) {
-      this.bytes.fill(0, length, this.length);
-    }
-    this.length = length;
-  }
-
-  get whole(): Buffer {
-    return this.bytes.subarray(0, this.length);
-  }
-}
-
 export class SimulatedFile {
   modifiedMs: number;
-  readonly #cached: Content;
-  readonly #durable: Content;
+  readonly #cached: PagedBytes;
+  readonly #durable: PagedBytes;
   #pending: Change[] = [];
   #pendingBytes = 0;
   /** The number of changes that have left `#pending`; the `upTo` of `settle` counts from the first change ever. */
   #settled = 0;
 
-  constructor(modifiedMs: number, content: Buffer = EMPTY) {
+  /** `content` must not change afterwards. */
+  constructor(modifiedMs: number, content?: Buffer) {
     this.modifiedMs = modifiedMs;
-    this.#cached = new Content(content);
-    this.#durable = new Content(content.length === 0 ? content : Buffer.from(content));
+    this.#cached = new PagedBytes(content);
+    this.#durable = new PagedBytes(content);
   }
 
   get length(): number {
@@ -86,8 +51,9 @@ export class SimulatedFile {
   }
 
   write(bytes: Uint8Array, at: number): void {
-    this.#cached.write(bytes, at);
-    this.#note({ at, bytes: Buffer.from(bytes) });
+    const copy = Buffer.from(bytes);
+    this.#cached.write(copy, at);
+    this.#note({ at, bytes: copy });
   }
 
   truncate(length: number): void {
@@ -106,14 +72,12 @@ export class SimulatedFile {
 
   /** Reads into `target` from `at` on; returns the number of bytes read. */
   read(target: Uint8Array, at: number): number {
-    const count = Math.max(0, Math.min(target.length, this.#cached.length - at));
-    if (count > 0) target.set(this.#cached.bytes.subarray(at, at + count));
-    return count;
+    return this.#cached.read(target, at);
   }
 
   /** A copy of the content that processes see. */
   content(): Buffer {
-    return Buffer.from(this.#cached.whole);
+    return this.#cached.toBuffer();
   }
 
   /** The number of changes so far, as an argument for `settle` and `drop`. */
@@ -123,7 +87,7 @@ export class SimulatedFile {
 
   /** Makes the first `upTo` changes durable. */
   settle(upTo: number): void {
-    for (const change of this.#take(upTo)) this.#durable.apply(change);
+    for (const change of this.#take(upTo)) apply(this.#durable, change);
   }
 
   /** A failed sync: the first `upTo` changes never become durable, but stay visible until the power fails. */
@@ -141,30 +105,35 @@ export class SimulatedFile {
 
   /** The content after a power loss. */
   survivor(random: Random, mode: CrashMode): Buffer {
-    const survivor = new Content(Buffer.from(this.#durable.whole));
+    const survivor = new PagedBytes(this.#durable.toBuffer());
     if (mode === 'journal') keepPrefix(survivor, this.#pending, random);
     else for (const change of this.#pending) keepSome(survivor, change, random);
-    return survivor.whole;
+    return survivor.toBuffer();
   }
 }
 
-function keepPrefix(survivor: Content, changes: readonly Change[], random: Random): void {
+function apply(content: PagedBytes, { at, bytes }: Change): void {
+  if (bytes === undefined) content.resize(at);
+  else content.write(bytes, at);
+}
+
+function keepPrefix(survivor: PagedBytes, changes: readonly Change[], random: Random): void {
   // Real disks mostly lose all unsynced changes or none, so these two cases are more likely than a prefix.
   const whole = [0, changes.length, random.below(changes.length + 1), random.below(changes.length + 1)][
     random.below(4)
   ]!;
-  for (const change of changes.slice(0, whole)) survivor.apply(change);
+  for (const change of changes.slice(0, whole)) apply(survivor, change);
   const torn = changes[whole];
   if (torn?.bytes === undefined) return;
   survivor.write(torn.bytes.subarray(0, random.below(torn.bytes.length + 1)), torn.at);
 }
 
-function keepSome(survivor: Content, change: Change, random: Random): void {
+function keepSome(survivor: PagedBytes, change: Change, random: Random): void {
   const { at, bytes } = change;
   const fate = random.below(4);
   if (fate === 0) return;
   if (fate === 1 || bytes === undefined) {
-    survivor.apply(change);
+    apply(survivor, change);
   } else if (fate === 2) {
     survivor.write(bytes.subarray(0, random.below(bytes.length + 1)), at);
   } else {
