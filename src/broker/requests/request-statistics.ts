@@ -24,9 +24,10 @@ export class RequestStatistics {
 
   /** Measures all requests for `handlers` that pass through `handle`. */
   measure(handlers: readonly Handler[], handle: RequestHandler): RequestHandler {
-    for (const { api } of handlers) this.#byKey[api.key] = { name: api.name, latency: new LatencyHistogram() };
+    const names = new Map(handlers.map(({ api }) => [api.key, api.name]));
     return (frame, connection) => {
-      const api = this.#byKey[frame.length >= 2 ? frame.readInt16BE(0) : -1];
+      const key = frame.length >= 2 ? frame.readInt16BE(0) : -1;
+      const api = this.#byKey[key] ?? this.#addApi(key, names.get(key));
       if (api === undefined) return handle(frame, connection);
       const startMs = this.#clock.monotonicMs();
       const record = (): void => {
@@ -38,5 +39,11 @@ export class RequestStatistics {
       else record();
       return reply;
     };
+  }
+
+  /** Most APIs are never requested, so each gets its histogram with its first request. */
+  #addApi(key: number, name: string | undefined): ApiStatistics | undefined {
+    if (name !== undefined) this.#byKey[key] = { name, latency: new LatencyHistogram() };
+    return this.#byKey[key];
   }
 }
