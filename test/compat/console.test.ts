@@ -81,8 +81,8 @@ async function checkGroups(api: string): Promise<void> {
 }
 
 async function checkCluster(api: string, port: number): Promise<void> {
-  const parts = { transactions: true, users: true, acls: true, quotas: true, history: true };
-  checkFields(await get<Api.Session>(`${api}/session`), { login: 'none', parts });
+  const features = { transactions: true, users: true, acls: true, quotas: true, history: true };
+  checkFields(await get<Api.Session>(`${api}/session`), { login: 'none', features });
   checkFields(await get<Api.Overview>(`${api}/overview`), { controller: 1, groups: 2, offlinePartitions: 0 });
   const [broker] = await get<Api.Broker[]>(`${api}/brokers`);
   checkFields(broker, { id: 1, port, leaders: 4, isFenced: false });

@@ -7,7 +7,7 @@ import { ADMIN, type ConsolePage, type Context, serveSecureConsole } from './bro
 const PHONE = { width: 390, height: 844 };
 const LONG = 'com.example.warehouse.inventory.reservations.confirmed.europe.v2';
 
-/** The secure console has all parts. The buttons open dialogs and menus. */
+/** The secure console has all features. The buttons open dialogs and menus. */
 const VIEWS: Readonly<Record<string, readonly string[]>> = {
   '/topics': ['Create topic'],
   [`/topics/${LONG}`]: ['Send record', 'Other actions'],

@@ -53,7 +53,7 @@ it('lets users log in, and measures the cluster only with a user of its own', as
   const sluice = new SluiceCommand({ brokers: `localhost:${broker.port}` });
   const withoutUser = await begin(sluice);
   assert.equal(withoutUser.login, true);
-  assert.equal((await logIn(withoutUser.url, 'alice', 'first')).session.parts.history, false);
+  assert.equal((await logIn(withoutUser.url, 'alice', 'first')).session.features.history, false);
   withoutUser.command.signal('SIGTERM');
   assert.equal((await withoutUser.command.ended).code, 0);
 
@@ -65,7 +65,7 @@ it('lets users log in, and measures the cluster only with a user of its own', as
   assert.equal(login, true);
   assert.equal((await fetch(`${url}/api/history?series=records`)).status, 401);
   const alice = await logIn(url, 'alice', 'first');
-  assert.equal(alice.session.parts.history, true);
+  assert.equal(alice.session.features.history, true);
   assert.equal((await alice.get('/api/history?series=records')).status, 403, 'alice may not describe the cluster');
   const admin = await logIn(url, 'admin', 'right');
   assert.equal((await admin.get('/api/history?series=records')).status, 200);

@@ -81,7 +81,7 @@ describe('a console with users', () => {
 
   it('manages users, ACLs and quotas', async () => {
     const session = await logIn('admin', 'right');
-    assert.deepEqual(session.parts, {
+    assert.deepEqual(session.features, {
       transactions: true,
       users: true,
       acls: true,

@@ -44,8 +44,8 @@ describe('the API of the console', () => {
     assert.equal(session.login, 'none');
     assert.equal(session.cluster.bootstrap, broker.bootstrapServers);
     assert.equal(session.version, '1.2.3');
-    assert.equal(session.parts.transactions, true);
-    assert.equal(session.parts.acls, false, 'the broker has no authorizer');
+    assert.equal(session.features.transactions, true);
+    assert.equal(session.features.acls, false, 'the broker has no authorizer');
     assert.equal(await page.failure('POST', '/api/session', { user: 'a', password: 'b' }), 'NO_LOGIN');
   });
 

@@ -116,7 +116,7 @@ export class ApiServer {
     const bootstrap = typeof bootstrapServers === 'string' ? bootstrapServers : bootstrapServers.join(',');
     const { version, hasHistory } = this.#options;
     const connection = access.needsLogin ? session?.connection : this.#sharedConnection(access);
-    const parts = await connection?.parts();
+    const features = await connection?.features();
     // Prefetch the lists that the page requests next. If that fails, the next request reports it.
     connection?.snapshots.read().catch(() => undefined);
     return {
@@ -125,8 +125,8 @@ export class ApiServer {
       mechanisms: access.mechanisms,
       cluster: { id: connection?.cluster.clusterId ?? null, bootstrap },
       version,
-      parts: {
-        ...(parts ?? { transactions: false, users: false, acls: false, quotas: false }),
+      features: {
+        ...(features ?? { transactions: false, users: false, acls: false, quotas: false }),
         history: connection !== undefined && hasHistory,
       },
     };

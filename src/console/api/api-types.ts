@@ -49,7 +49,7 @@ export interface Session {
   /** Version of the console. */
   readonly version: string;
   /** Features that not every cluster has. All are false before the login. */
-  readonly parts: {
+  readonly features: {
     readonly transactions: boolean;
     readonly users: boolean;
     readonly acls: boolean;

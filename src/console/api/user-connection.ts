@@ -15,13 +15,13 @@ import { Snapshots } from './snapshot/snapshots.ts';
 /** Short timeouts, because a user is waiting for the page and should soon learn that a broker does not respond. */
 const TIMEOUTS = { connectTimeoutMs: 4000, requestTimeoutMs: 15_000, operationTimeoutMs: 15_000, connectRetries: 1 };
 
-export type Parts = Omit<Session['parts'], 'history'>;
+export type Features = Omit<Session['features'], 'history'>;
 
 export class UserConnection {
   readonly cluster: Cluster;
   readonly admin: Admin;
   readonly snapshots: Snapshots;
-  #parts: Parts | undefined;
+  #features: Features | undefined;
 
   constructor(options: ClusterOptions, dependencies: ClientDependencies) {
     this.cluster = new Cluster({ ...TIMEOUTS, clientId: 'sluice-console', ...options }, dependencies);
@@ -30,8 +30,8 @@ export class UserConnection {
   }
 
   /** Which optional features the cluster has. Rejects if it does not respond. */
-  async parts(): Promise<Parts> {
-    if (this.#parts !== undefined) return this.#parts;
+  async features(): Promise<Features> {
+    if (this.#features !== undefined) return this.#features;
     // The response sets `cluster.clusterId`.
     await this.cluster.retrying(undefined, () => this.cluster.fetchMetadata([]));
     const { versions } = await this.cluster.connection('any');
@@ -40,13 +40,13 @@ export class UserConnection {
       () => true,
       (error: unknown) => error instanceof SluiceError && error.code === 'CLUSTER_AUTHORIZATION_FAILED',
     );
-    this.#parts = {
+    this.#features = {
       transactions: versions.serves(listTransactions),
       users: versions.serves(describeUserScramCredentials),
       acls,
       quotas: versions.serves(describeClientQuotas),
     };
-    return this.#parts;
+    return this.#features;
   }
 
   async close(): Promise<void> {

@@ -11,5 +11,5 @@ export interface Route {
   /** The title in the navigation. Pages without one are reached from others. */
   readonly navigation?: string;
   /** Hides the page from the navigation if the cluster does not have this feature. */
-  readonly part?: keyof Session['parts'];
+  readonly feature?: keyof Session['features'];
 }

@@ -6,9 +6,9 @@ import { formatCount, plural } from '../model/format.ts';
 import { matchesFilter } from '../model/rows.ts';
 import { visibleLine } from '../model/visible-text.ts';
 import { Button, SearchInput } from './controls.tsx';
+import { Feature, type FeatureName, hasFeature } from './feature.tsx';
 import { Empty, Loaded } from './messages.tsx';
 import { Page, Toolbar } from './page.tsx';
-import { hasPart, Part, type PartName } from './part.tsx';
 import { type Column, Table } from './table.tsx';
 import { Name } from './text.tsx';
 
@@ -25,7 +25,7 @@ export interface DeleteProps<Row> {
 
 interface EditableListProps<Row> {
   readonly title: string;
-  readonly part: PartName;
+  readonly feature: FeatureName;
   /** What a row is, such as `user`. */
   readonly noun: string;
   /** Says what the list is for while it is empty. */
@@ -42,19 +42,19 @@ type Open<Row> = { readonly kind: 'form'; readonly row?: Row } | { readonly kind
 
 /** A page with a list whose rows can be created, changed and deleted. */
 export function EditableList<Row extends object>(props: EditableListProps<Row>) {
-  const { title, part, noun, form: Form, deletion: Deletion } = props;
+  const { title, feature, noun, form: Form, deletion: Deletion } = props;
   const [open, setOpen] = useState<Open<Row>>();
   const onClose = (): void => setOpen(undefined);
-  const create: ComponentChildren = hasPart(part) ? (
+  const create: ComponentChildren = hasFeature(feature) ? (
     <Button kind="primary" onClick={() => setOpen({ kind: 'form' })}>
       Create {noun}
     </Button>
   ) : undefined;
   return (
     <Page title={title} actions={create}>
-      <Part name={part}>
+      <Feature name={feature}>
         <LoadedRows {...props} onOpen={setOpen} />
-      </Part>
+      </Feature>
       {open?.kind === 'form' && <Form row={open.row} onClose={onClose} />}
       {open?.kind === 'delete' && <Deletion row={open.row} onClose={onClose} />}
     </Page>
@@ -101,8 +101,8 @@ function columnsOf<Row>({ first, others, noun, onOpen }: RowsProps<Row>, count: 
 }
 
 function LoadedRows<Row extends object>(props: RowsProps<Row>) {
-  const { title, part, noun, purpose, rowKey } = props;
-  const all = useResource<Row[]>(`/api/${part}`);
+  const { title, feature, noun, purpose, rowKey } = props;
+  const all = useResource<Row[]>(`/api/${feature}`);
   const { filter = '' } = location.value.query;
   return (
     <Loaded resource={all}>

@@ -3,9 +3,9 @@ import type { History, HistoryQuery } from '../../api/api-types.ts';
 import { useResource } from '../browser/resource.ts';
 import { buildUrl } from '../model/url.ts';
 import { Chart } from './chart.tsx';
+import { Feature } from './feature.tsx';
 import { Loading } from './messages.tsx';
 import { Columns } from './page.tsx';
-import { Part } from './part.tsx';
 
 interface HistoryChartProps extends HistoryQuery {
   readonly title: string;
@@ -17,9 +17,9 @@ const REFRESH_MS = 60_000;
 /** Charts beside each other, or why this console has none. */
 export function HistoryCharts({ children }: { children: ComponentChildren }) {
   return (
-    <Part name="history">
+    <Feature name="history">
       <Columns>{children}</Columns>
-    </Part>
+    </Feature>
   );
 }
 

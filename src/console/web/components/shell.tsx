@@ -87,7 +87,9 @@ function Navigation({ session, routes }: { session: Session; routes: readonly Ro
   return (
     <nav class="navigation" aria-label="Pages">
       {routes
-        .filter(({ navigation, part }) => navigation !== undefined && (part === undefined || session.parts[part]))
+        .filter(
+          ({ navigation, feature }) => navigation !== undefined && (feature === undefined || session.features[feature]),
+        )
         .map(({ path, navigation }) => (
           <Link key={path} href={path} isCurrent={path.slice(1) === section}>
             {navigation}

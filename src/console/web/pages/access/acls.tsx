@@ -53,7 +53,7 @@ export function AclsPage() {
   return (
     <EditableList<Acl>
       title="ACLs"
-      part="acls"
+      feature="acls"
       noun="ACL"
       purpose="ACLs say who may read, write and change what. Without any, only super users have access."
       first={{ title: 'Principal', text: ({ principal }) => principal }}

@@ -31,7 +31,7 @@ export function QuotasPage() {
   return (
     <EditableList<Quota>
       title="Quotas"
-      part="quotas"
+      feature="quotas"
       noun="quota"
       purpose="A quota limits how much of a broker a user, a client id or an IP address can use."
       first={{ title: 'For', text: entityText }}

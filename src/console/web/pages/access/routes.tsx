@@ -7,9 +7,9 @@ import { UsersPage } from './users.tsx';
 
 /** Features that not every cluster has. Without one, its page explains why. */
 export const accessRoutes: readonly Route[] = [
-  { path: '/transactions', navigation: 'Transactions', page: TransactionsPage, part: 'transactions' },
+  { path: '/transactions', navigation: 'Transactions', page: TransactionsPage, feature: 'transactions' },
   { path: '/transactions/:id', page: TransactionPage },
-  { path: '/users', navigation: 'Users', page: UsersPage, part: 'users' },
-  { path: '/acls', navigation: 'ACLs', page: AclsPage, part: 'acls' },
-  { path: '/quotas', navigation: 'Quotas', page: QuotasPage, part: 'quotas' },
+  { path: '/users', navigation: 'Users', page: UsersPage, feature: 'users' },
+  { path: '/acls', navigation: 'ACLs', page: AclsPage, feature: 'acls' },
+  { path: '/quotas', navigation: 'Quotas', page: QuotasPage, feature: 'quotas' },
 ];

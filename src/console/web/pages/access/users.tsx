@@ -33,7 +33,7 @@ export function UsersPage() {
   return (
     <EditableList<User>
       title="Users"
-      part="users"
+      feature="users"
       noun="user"
       purpose="Programs log in with the name and password of a user, if the brokers have a listener with SASL."
       first={{ title: 'User', text: ({ name }) => name }}

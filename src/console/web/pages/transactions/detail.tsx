@@ -5,9 +5,9 @@ import { useResource } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
+import { Feature, hasFeature } from '../../components/feature.tsx';
 import { Empty, Loaded, Message } from '../../components/messages.tsx';
 import { Facts, Page, Section } from '../../components/page.tsx';
-import { hasPart, Part } from '../../components/part.tsx';
 import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Age, Link } from '../../components/text.tsx';
@@ -16,10 +16,10 @@ import { buildUrl, type Query } from '../../model/url.ts';
 import { isOpen, TransactionState } from './state.tsx';
 
 export function TransactionPage({ params: { id = '' } }: { params: Query }) {
-  if (hasPart('transactions')) return <Transaction id={id} />;
+  if (hasFeature('transactions')) return <Transaction id={id} />;
   return (
     <Page title={id}>
-      <Part name="transactions">{null}</Part>
+      <Feature name="transactions">{null}</Feature>
     </Page>
   );
 }

@@ -2,9 +2,9 @@ import type { TransactionSummary } from '../../../api/api-types.ts';
 import { location, setQuery } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { Check, SearchInput } from '../../components/controls.tsx';
+import { Feature } from '../../components/feature.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { Page, Toolbar } from '../../components/page.tsx';
-import { Part } from '../../components/part.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Link, Name } from '../../components/text.tsx';
 import { formatCount, plural } from '../../model/format.ts';
@@ -54,9 +54,9 @@ const COLUMNS: readonly Column<TransactionSummary>[] = [
 export function TransactionsPage() {
   return (
     <Page title="Transactions">
-      <Part name="transactions">
+      <Feature name="transactions">
         <Transactions />
-      </Part>
+      </Feature>
     </Page>
   );
 }

@@ -3,10 +3,10 @@ import type { Session } from '../../api/api-types.ts';
 import { session } from '../browser/session.ts';
 import { Empty } from './messages.tsx';
 
-export type PartName = keyof Session['parts'];
+export type FeatureName = keyof Session['features'];
 
 /** Why a cluster does not have a feature, and how to enable it. */
-const MISSING: Readonly<Record<PartName, readonly [title: string, reason: string]>> = {
+const MISSING: Readonly<Record<FeatureName, readonly [title: string, reason: string]>> = {
   transactions: ['This cluster does not list its transactions', 'Its brokers are older than Kafka 3.0.'],
   users: ['This cluster does not list its users', 'Its brokers are older than Kafka 2.7.'],
   acls: [
@@ -20,13 +20,13 @@ const MISSING: Readonly<Record<PartName, readonly [title: string, reason: string
   ],
 };
 
-export function hasPart(part: PartName): boolean {
-  return session.value?.parts[part] ?? false;
+export function hasFeature(feature: FeatureName): boolean {
+  return session.value?.features[feature] ?? false;
 }
 
 /** Shows the content for an optional feature, or explains why the cluster does not have it. */
-export function Part({ name, children }: { name: PartName; children: ComponentChildren }) {
-  if (hasPart(name)) return <>{children}</>;
+export function Feature({ name, children }: { name: FeatureName; children: ComponentChildren }) {
+  if (hasFeature(name)) return <>{children}</>;
   const [title, reason] = MISSING[name];
   return (
     <Empty title={title}>
