@@ -10,6 +10,7 @@ import { connect } from '../../src/network/channel.ts';
 import { forgetAllCopyBuffers } from '../../src/network/copy-buffers.ts';
 import { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
 import { BROKER_PORT, SimulatedHost } from './host.ts';
+import { microtasks } from './microtasks.ts';
 import { SimulatedNetwork } from './network.ts';
 import { SimulatedProcess } from './process.ts';
 import { Trace } from './trace.ts';
@@ -222,9 +223,4 @@ export class ClusterWorld {
     this.clock.clear();
     process.off('unhandledRejection', this.#onUnhandled);
   }
-}
-
-/** Runs all microtasks. Nothing else can be pending, because time, network and disks are simulated. */
-function microtasks(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
 }

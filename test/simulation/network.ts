@@ -47,7 +47,9 @@ export class SimulatedNetwork implements SocketNetwork {
   readonly clock: SimulatedClock;
   readonly random: Random;
   readonly onArrival: (from: string, to: string, bytes: Buffer) => void;
-  readonly #links = new Map<string, Link>();
+  readonly #links: Link[] = [];
+  /** By sender and receiver. */
+  readonly #linksByHost = new Map<string, Map<string, Link>>();
   readonly #hosts = new Set<string>();
   readonly #disconnectedHosts = new Set<string>();
   readonly #portListeners = new Map<string, PortListener>();
@@ -66,12 +68,12 @@ export class SimulatedNetwork implements SocketNetwork {
   }
 
   link(from: string, to: string): Link {
-    const key = `${from}>${to}`;
-    let link = this.#links.get(key);
+    let link = this.#linksByHost.get(from)?.get(to);
     if (link === undefined) {
       const latencyMs = from === to ? 0.02 : 0.05 + 0.5 * this.random.fraction();
       link = { from, to, latencyMs, blocked: false, extraMs: 0, bytesPerMs: FAST_BYTES_PER_MS, stalled: new Set() };
-      this.#links.set(key, link);
+      this.#links.push(link);
+      this.#linksByHost.set(from, (this.#linksByHost.get(from) ?? new Map()).set(to, link));
     }
     return link;
   }
@@ -102,7 +104,7 @@ export class SimulatedNetwork implements SocketNetwork {
 
   /** Restores all links. Disconnected hosts stay disconnected. */
   heal(): void {
-    for (const link of this.#links.values()) {
+    for (const link of this.#links) {
       link.extraMs = 0;
       link.bytesPerMs = FAST_BYTES_PER_MS;
       if (link.blocked) this.unblock(link.from, link.to);
@@ -135,7 +137,7 @@ export class SimulatedNetwork implements SocketNetwork {
   /** Connects a host again. It does not know its earlier connections. */
   connectHost(host: string): void {
     this.#disconnectedHosts.delete(host);
-    for (const link of this.#links.values()) if (link.from === host || link.to === host) this.#resend(link);
+    for (const link of this.#links) if (link.from === host || link.to === host) this.#resend(link);
   }
 
   /** Resets one connection of a host, as a firewall would. Returns false if there is none. */
