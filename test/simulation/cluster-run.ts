@@ -389,9 +389,9 @@ export class ClusterRun {
     const incomplete = this.invariants.transactions.findIncomplete();
     if (incomplete !== undefined) return incomplete;
     for (const { services } of this.world.hosts) {
-      for (const { isLeader, topic, partition, lastStableOffset, highWatermark } of services?.replicas.partitions() ??
-        []) {
-        if (isLeader && lastStableOffset < highWatermark)
+      // Followers count too, because no replica leads for a moment when a preferred leader is elected.
+      for (const { topic, partition, lastStableOffset, highWatermark } of services?.replicas.partitions() ?? []) {
+        if (lastStableOffset < highWatermark)
           return `a transaction in ${topic}-${partition} never ends: its last stable offset is ${lastStableOffset}, its high watermark ${highWatermark}`;
       }
     }

@@ -5,6 +5,7 @@ import { simulateCluster } from './simulate-cluster.ts';
 const SEEDS = [
   [7966, 'raft', 'a controller that resigns during an append does not report it as committed'],
   [3468, 'raft', 'a controller stops in order if its disk fails when it becomes a voter'],
+  [1000920, 'raft', 'a transaction is still open while its partition changes its leader'],
   [20060, 'migrating', 'a consumer keeps its position if a former leader does not have it'],
 ] as const;
 
