@@ -21,6 +21,7 @@ import { findWordCount, WordCountInstance } from './word-count.ts';
 const KILLS = Number(process.env['SLUICE_STREAMS_KILLS'] ?? 8);
 const INPUT = 'lines';
 const OUTPUT = 'counts';
+const GROUP = 'word-count';
 const PARTITIONS = 3;
 const INSTANCES = 2;
 const WORDS = [
@@ -38,11 +39,14 @@ const WORDS = [
 ];
 const WORDS_PER_LINE = 4;
 const LINE_INTERVAL_MS = 20;
+const LINES_PER_CHECK = 100;
 const KILLS_PER_CHECK = 8;
 const MAX_PAUSE_MS = 3000;
 const IN_SYNC_TIMEOUT_MS = 60_000;
 const RESULT_TIMEOUT_MS = 120_000;
 const POLL_MS = 500;
+/** No more lines are written while this many records wait, because a slow machine would need minutes for them at the end. */
+const MAX_LAG = 2000;
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -90,7 +94,7 @@ test('Kafka Streams counts every word exactly once while brokers and instances a
 async function waitForProgress(client: Client, cluster: Cluster): Promise<void> {
   const admin = client.admin();
   const committed = async (): Promise<bigint> => {
-    const offsets = await admin.groupOffsets('word-count');
+    const offsets = await admin.groupOffsets(GROUP);
     return offsets.reduce((sum, { offset }) => sum + offset, 0n);
   };
   const before = await committed();
@@ -113,10 +117,11 @@ function writeLines(client: Client, below: (limit: number) => number): { readonl
   const producer = client.producer({ value: string });
   let isStopped = false;
   const written = (async () => {
-    while (!isStopped) {
+    for (let line = 0; !isStopped; line++) {
       const words = Array.from({ length: WORDS_PER_LINE }, () => WORDS[below(WORDS.length)]);
       producer.write({ topic: INPUT, value: words.join(' '), partition: below(PARTITIONS) });
       await pause(LINE_INTERVAL_MS);
+      if (line % LINES_PER_CHECK === 0) while (!isStopped && (await lagOf(client)) > MAX_LAG) await pause(POLL_MS);
     }
     await producer.flush();
   })();
@@ -125,6 +130,15 @@ function writeLines(client: Client, below: (limit: number) => number): { readonl
     await written;
   };
   return { stop };
+}
+
+/** The records that the application has not processed yet; 0 if the brokers cannot say that now. */
+async function lagOf(client: Client): Promise<number> {
+  const partitions = await client
+    .admin()
+    .groupLag(GROUP)
+    .catch(() => []);
+  return partitions.reduce((sum, { lag }) => sum + (lag ?? 0), 0);
 }
 
 /** Reads all committed records of a topic. */
@@ -159,14 +173,17 @@ async function readCounts(command: SluiceCommand): Promise<Map<string, number[]>
   return counts;
 }
 
+/** Gives up only if the output has stopped growing. */
 async function waitForCounts(
   command: SluiceCommand,
   isReached: (counts: ReadonlyMap<string, readonly number[]>) => boolean,
 ): Promise<Map<string, number[]>> {
-  const deadline = performance.now() + RESULT_TIMEOUT_MS;
+  let progress = { total: -1, atMs: 0 };
   for (;;) {
     const counts = await readCounts(command);
-    if (isReached(counts) || performance.now() > deadline) return counts;
+    const total = [...counts.values()].reduce((sum, { length }) => sum + length, 0);
+    if (total > progress.total) progress = { total, atMs: performance.now() };
+    if (isReached(counts) || performance.now() > progress.atMs + RESULT_TIMEOUT_MS) return counts;
     await pause(POLL_MS);
   }
 }
