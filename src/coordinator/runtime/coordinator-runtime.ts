@@ -7,6 +7,7 @@ import type { MetadataDelta } from '../../metadata/delta.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
+import { ReplayBudget } from './replay-budget.ts';
 import { Shard, type ShardDependencies, type ShardOptions } from './shard.ts';
 import type { RecordFormat, ShardState, ShardTimers } from './shard-state.ts';
 
@@ -27,11 +28,13 @@ export class CoordinatorRuntime<State extends ShardState<Rec>, Rec> {
   readonly #options: RuntimeOptions<State, Rec>;
   readonly #dependencies: RuntimeDependencies;
   readonly #shards = new Map<number, Shard<State, Rec>>();
+  readonly #replayBudget: ReplayBudget;
   #closed = false;
 
   constructor(options: RuntimeOptions<State, Rec>, dependencies: RuntimeDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
+    this.#replayBudget = new ReplayBudget(dependencies.clock);
   }
 
   /** Loads the partitions that this broker leads from now on, and unloads the others. */
@@ -66,7 +69,7 @@ export class CoordinatorRuntime<State extends ShardState<Rec>, Rec> {
     const { format, createState, brokerId: _, topic: __, ...options } = this.#options;
     const shard = new Shard({ ...options, partition }, format, createState, this.#dependencies);
     this.#shards.set(partition.partition, shard);
-    return shard.load();
+    return shard.load(this.#replayBudget);
   }
 
   /** Closes the shard of a partition that this broker does not lead any more. */

@@ -8,8 +8,9 @@ import * as batch from '../../records/batch.ts';
 import { PARTIAL, wholeBatchBytes } from '../../records/bounds.ts';
 import { ControlType, controlTypeOf } from '../../records/control.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
-import { readRecords } from '../../records/reader.ts';
+import { type RecordView, readRecords } from '../../records/reader.ts';
 import type { Log } from '../../storage/log/log.ts';
+import type { ReplayBudget } from './replay-budget.ts';
 import type { RecordPosition } from './shard-state.ts';
 
 export interface LogVisitor {
@@ -20,14 +21,10 @@ export interface LogVisitor {
 export interface ReplayOptions {
   /** Bytes to read at a time; a larger batch is read completely. */
   readonly chunkBytes: number;
-  /** Called between slices; the replay stops if it returns false. */
+  /** Called after each wait; the replay stops if it returns false. */
   readonly shouldContinue: () => boolean;
-  /** Resolves when the events that are ready have been handled. */
-  readonly pause: () => Promise<void>;
+  readonly budget: ReplayBudget;
 }
-
-/** Records to replay between two pauses, which takes some milliseconds. */
-const RECORDS_PER_SLICE = 1000;
 
 /**
  * Passes every record of `log` to `visitor`. Returns the number of records, or undefined if the caller stopped the
@@ -48,18 +45,20 @@ export async function replayLog(log: Log, visitor: LogVisitor, options: ReplayOp
       // The last batch of a chunk may be incomplete. The next chunk then starts with it.
       if (size === PARTIAL && at > 0) break;
       if (size <= 0) throw new CorruptRecords(`no complete batch at offset ${offset}`);
-      let inSlice = 0;
-      for (const count of visitedRecords(chunk, at, offset, visitor)) {
-        records += count;
-        inSlice += count;
-        if (inSlice % RECORDS_PER_SLICE !== 0) continue;
-        await options.pause();
-        if (!options.shouldContinue()) return undefined;
+      for (const record of readRecords(chunk, at)) {
+        // The first batch may start before the requested offset.
+        if (record.offset < offset) continue;
+        while (!options.budget.take()) {
+          await options.budget.nextTurn();
+          if (!options.shouldContinue()) return undefined;
+        }
+        visit(visitor, record, chunk, at);
+        records++;
       }
       offset = Math.max(offset, batch.lastOffset(chunk, at) + 1);
       at += size;
     }
-    await options.pause();
+    await options.budget.nextTurn();
     if (!options.shouldContinue()) return undefined;
   }
   return records;
@@ -75,21 +74,16 @@ async function readRegion(region: FileRegion): Promise<Buffer> {
   }
 }
 
-/** Passes the records of one batch from offset `from` on to `visitor`, and yields 1 for each. */
-function* visitedRecords(bytes: Buffer, at: number, from: Offset, visitor: LogVisitor): Generator<1, void, void> {
+/** Passes a record of the batch at `at` to `visitor`. */
+function visit(visitor: LogVisitor, { offset, key, value }: RecordView, bytes: Buffer, at: number): void {
   const bits = batch.attributes(bytes, at);
-  const producerId = batch.isTransactional(bits) ? batch.producerId(bytes, at) : batch.NO_PRODUCER_ID;
-  for (const { offset, key, value } of readRecords(bytes, at)) {
-    // The first batch may start before the requested offset.
-    if (offset < from) continue;
-    if (batch.isControl(bits)) {
-      const type = controlTypeOf(key);
-      if (type === ControlType.COMMIT || type === ControlType.ABORT) {
-        visitor.endTransaction(batch.producerId(bytes, at), type === ControlType.COMMIT);
-      }
-    } else {
-      visitor.record(key, value, { offset, producerId });
-    }
-    yield 1;
+  if (!batch.isControl(bits)) {
+    const producerId = batch.isTransactional(bits) ? batch.producerId(bytes, at) : batch.NO_PRODUCER_ID;
+    visitor.record(key, value, { offset, producerId });
+    return;
+  }
+  const type = controlTypeOf(key);
+  if (type === ControlType.COMMIT || type === ControlType.ABORT) {
+    visitor.endTransaction(batch.producerId(bytes, at), type === ControlType.COMMIT);
   }
 }

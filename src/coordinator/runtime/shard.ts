@@ -22,6 +22,7 @@ import { CommitQueue } from './commit-queue.ts';
 import { toCoordinatorError } from './coordinator-error.ts';
 import type { CoordinatorResult } from './coordinator-result.ts';
 import { KeyedTimers } from './keyed-timers.ts';
+import type { ReplayBudget } from './replay-budget.ts';
 import { replayLog } from './replay-log.ts';
 import type { RecordFormat, ShardState, ShardTimers } from './shard-state.ts';
 
@@ -92,7 +93,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   }
 
   /** Replays the log. Resolves when the shard is active or closed; never rejects. */
-  async load(): Promise<void> {
+  async load(budget: ReplayBudget): Promise<void> {
     const startedMs = this.#clock.monotonicMs();
     try {
       const records = await replayLog(
@@ -107,7 +108,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
         {
           chunkBytes: this.#options.loadChunkBytes(),
           shouldContinue: () => this.#phase === 'loading',
-          pause: () => new Promise((resolve) => this.#clock.afterTurn(resolve)),
+          budget,
         },
       );
       if (records === undefined) return;
