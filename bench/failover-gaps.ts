@@ -22,6 +22,8 @@ export interface FailoverOptions {
   readonly kills: number;
   /** Partitions with three replicas in the cluster. Clients write to six of them, which are created last. */
   readonly partitions: number;
+  /** Adds six transactional clients. On a small machine, they take the processor from the brokers when they reconnect. */
+  readonly hasTransactions: boolean;
 }
 
 export interface FailoverGap {
@@ -30,7 +32,8 @@ export interface FailoverGap {
   readonly wasController: boolean;
 }
 
-export async function failoverGaps(system: SystemName, { kills, partitions }: FailoverOptions): Promise<FailoverGap[]> {
+export async function failoverGaps(system: SystemName, options: FailoverOptions): Promise<FailoverGap[]> {
+  const { kills, partitions, hasTransactions } = options;
   const directory = mkdtempSync(join(tmpdir(), 'failover-'));
   const cluster = await startCluster({ system });
   try {
@@ -38,7 +41,7 @@ export async function failoverGaps(system: SystemName, { kills, partitions }: Fa
     if (idle.partitions > 0) await cluster.createTopic(idle);
     await cluster.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
     const file = join(directory, 'history.jsonl');
-    const workload = await startWorkload({ cluster, topic: TOPIC, partitions: PARTITIONS, file });
+    const workload = await startWorkload({ cluster, topic: TOPIC, partitions: PARTITIONS, file, hasTransactions });
     try {
       await workload.waitForWrites(FIRST_WRITES_MS);
       const gaps: FailoverGap[] = [];

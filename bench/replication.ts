@@ -4,11 +4,11 @@
  * (`kafka`). Rounds alternate on the same machine with the same load. Prints a table and all samples as JSON.
  *
  * usage: node dist/bench/replication.js [--systems sluice,sluice-local,kafka] [--rounds 3] [--only NAME,...] [--smoke]
- *                                       [--kills N] [--partitions N]
+ *                                       [--kills N] [--partitions N] [--transactions]
  *
  * All replicas share one disk, which can limit all systems alike. TMPDIR=/dev/shm avoids that.
  * --kills N kills N leaders of each system instead, and measures how long writes are interrupted. --partitions N
- * adds partitions for that, whose leaders must change too.
+ * adds partitions for that, whose leaders must change too, and --transactions adds transactional clients.
  */
 import { cpus, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
@@ -41,6 +41,7 @@ function parse(): Options {
       only: { type: 'string', default: '' },
       smoke: { type: 'boolean', default: false },
       partitions: { type: 'string', default: '6' },
+      transactions: { type: 'boolean', default: false },
       kills: { type: 'string', default: '0' },
     },
   });
@@ -60,7 +61,15 @@ function parse(): Options {
   const unknown = only.find((name) => !MEASURES.some((measure) => measure.name === name));
   if (unknown !== undefined)
     throw new Error(`--only ${unknown}: must be one of ${MEASURES.map(({ name }) => name).join(', ')}`);
-  return { systems, rounds, only, size: values.smoke ? SMOKE : FULL, kills, partitions };
+  return {
+    systems,
+    rounds,
+    only,
+    size: values.smoke ? SMOKE : FULL,
+    kills,
+    partitions,
+    hasTransactions: values.transactions,
+  };
 }
 
 async function killRound(system: SystemName, round: number, options: FailoverOptions): Promise<Sample[]> {
@@ -82,7 +91,7 @@ function describeGaps(samples: readonly Sample[], systems: readonly SystemName[]
 }
 
 async function main(): Promise<void> {
-  const { systems, rounds, only, size, kills, partitions } = parse();
+  const { systems, rounds, only, size, kills, ...failover } = parse();
   const classPath = await kafkaClassPath();
   if (classPath.value === undefined) throw new Error(`the load generator needs Apache Kafka: ${classPath.reason}`);
   const samples: Sample[] = [];
@@ -92,7 +101,7 @@ async function main(): Promise<void> {
     for (const system of order) {
       console.error(`round ${round + 1} of ${rounds}: ${system}`);
       const share = Math.floor(kills / rounds) + (round < kills % rounds ? 1 : 0);
-      if (kills > 0) samples.push(...(await killRound(system, round, { kills: share, partitions })));
+      if (kills > 0) samples.push(...(await killRound(system, round, { ...failover, kills: share })));
       else samples.push(...(await measureRound({ system, round, size, only, classPath: classPath.value })));
     }
   }

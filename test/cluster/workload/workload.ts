@@ -38,6 +38,8 @@ export interface WorkloadOptions {
   readonly members?: number;
   /** Values per second that each transactional producer writes. Each group of processors writes as many for each of them. */
   readonly transactionalRate?: number;
+  /** Whether transactional producers and their processors run too. Default: true. */
+  readonly hasTransactions?: boolean;
 }
 
 export interface RunReport {
@@ -374,7 +376,7 @@ export async function startWorkload(options: WorkloadOptions): Promise<Workload>
   for (let count = 0; count < (options.members ?? 2); count++) {
     workload.startClient('confluent-kafka', 'member', { group: 'readers' });
   }
-  for (const client of ['franz-go', 'sluice']) {
+  for (const client of options.hasTransactions === false ? [] : ['franz-go', 'sluice']) {
     workload.startClient(client, 'transact', { rate: options.transactionalRate ?? 20 });
     for (let member = 0; member < 2; member++)
       workload.startClient(client, 'process', { group: `${client}-processors` });
