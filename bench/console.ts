@@ -1,15 +1,16 @@
 /**
- * Measures what an open page of the web console costs a broker: its CPU time under a steady load, in intervals without a page and with
- * one in headless Chromium, which stays on the overview or on the page of a topic. With --minutes, a page stays open for that long, and
+ * Measures what an open page of the web console costs a broker. Two brokers have the same steady load, and headless Chromium shows
+ * the overview or the page of a topic of one of them. With --minutes, a page of a single broker stays open for that long, and
  * the memory of the broker is printed every minute. Use a low --rate for that, because the indexes of growing logs take memory too.
  *
- * usage: node dist/bench/console.js [--rounds 5] [--minutes 60] [--rate RECORDS_PER_SECOND] [--smoke]
+ * usage: node dist/bench/console.js [--rounds 3] [--minutes 60] [--rate RECORDS_PER_SECOND] [--smoke]
  *
- * It needs Chromium (Debian: apt install chromium). Intervals alternate, so other programs on the machine disturb both alike.
+ * It needs Chromium (Debian: apt install chromium). Both brokers are measured at the same time, so other programs disturb them alike.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
@@ -31,8 +32,7 @@ const STOP_GRACE_MS = 10_000;
 const MINUTE_MS = 60_000;
 /** The console continues to refresh what it knows for 30 seconds after the last request. */
 const UNUSED_AFTER_MS = 35_000;
-/** The first view of a page costs more, and so does everything in a broker that has just started. */
-const SETTLE_MS = 15_000;
+/** Everything costs more in a broker that has just started. */
 const WARM_UP_MS = 40_000;
 const VIEWS = { overview: '/', 'page of a topic': '/topics/bench-0' } as const;
 
@@ -46,6 +46,11 @@ interface Broker {
   readonly pid: number;
   readonly bootstrap: string;
   readonly url: string;
+}
+
+interface Intervals {
+  readonly rounds: number;
+  readonly intervalMs: number;
 }
 
 async function startBroker(dataDirectory: string): Promise<Broker> {
@@ -102,35 +107,36 @@ async function busyPercent({ pid }: Broker, ms: number): Promise<number> {
   return ((cpuSeconds(pid) - before) / (performance.now() - startedMs)) * 100_000;
 }
 
-async function compare(broker: Broker, { rounds, intervalMs }: { rounds: number; intervalMs: number }): Promise<void> {
+/** In each round, the page is open on one broker and then on the other, because no two brokers need exactly the same time. */
+async function compare(brokers: readonly Broker[], { rounds, intervalMs }: Intervals): Promise<void> {
   const page = await ConsolePage.open();
   // Loads the code of the console.
-  await page.open(broker, VIEWS.overview);
-  await page.page.goto('about:blank');
-  await sleep(UNUSED_AFTER_MS);
+  for (const broker of brokers) await page.open(broker, VIEWS.overview);
   const costs = new Map<string, number[]>();
   const unused: number[] = [];
   for (let round = 0; round < rounds; round++) {
     for (const [view, path] of Object.entries(VIEWS)) {
-      const without = await busyPercent(broker, intervalMs);
-      await page.open(broker, path);
-      await sleep(SETTLE_MS);
-      const cost = (await busyPercent(broker, intervalMs)) - without;
-      unused.push(without);
+      let cost = 0;
+      for (const pair of [brokers, brokers.toReversed()]) {
+        await page.open(pair[0]!, path);
+        await sleep(UNUSED_AFTER_MS);
+        const [shown, other] = (await Promise.all(pair.map((each) => busyPercent(each, intervalMs)))) as [
+          number,
+          number,
+        ];
+        console.error(
+          `round ${round + 1} of ${rounds}: ${shown.toFixed(1)} % with the ${view}, ${other.toFixed(1)} % without`,
+        );
+        unused.push(other);
+        cost += (shown - other) / brokers.length;
+      }
       costs.set(view, [...(costs.get(view) ?? []), cost]);
-      console.error(
-        `round ${round + 1} of ${rounds}: ${without.toFixed(1)} % without a page, ${view} ${cost.toFixed(1)} %`,
-      );
-      await page.page.goto('about:blank');
-      await sleep(UNUSED_AFTER_MS);
     }
   }
   await page[Symbol.asyncDispose]();
   report('broker without an open page', `${quantile(unused, 0.5).toFixed(1)} % of a core`);
-  for (const [view, values] of costs) {
-    const [low, median, high] = [0.25, 0.5, 0.75].map((share) => quantile(values, share).toFixed(1));
-    report(`more with the ${view}`, `${median} % of a core (quartiles ${low} and ${high})`);
-  }
+  for (const [view, values] of costs)
+    report(`more with the ${view}`, `${quantile(values, 0.5).toFixed(1)} % of a core`);
 }
 
 async function watchMemory(broker: Broker, minutes: number): Promise<void> {
@@ -160,18 +166,19 @@ async function main(): Promise<void> {
     },
   });
   if (skipReason !== false) throw new Error(skipReason);
-  const rounds = Number(values.rounds ?? (values.smoke ? 1 : 5));
+  const rounds = Number(values.rounds ?? (values.smoke ? 1 : 3));
   const minutes = Number(values.minutes);
   const home = makeTemporaryDirectory('sluice-bench-console');
-  const broker = await startBroker(home);
+  const brokers: Broker[] = [];
   try {
-    const stopLoad = await startLoad(broker, Number(values.rate));
+    for (const name of minutes > 0 ? ['a'] : ['a', 'b']) brokers.push(await startBroker(join(home, name)));
+    const loads = await Promise.all(brokers.map((broker) => startLoad(broker, Number(values.rate))));
     if (!values.smoke) await sleep(WARM_UP_MS);
-    if (minutes > 0) await watchMemory(broker, minutes);
-    else await compare(broker, { rounds, intervalMs: values.smoke ? 2000 : 20_000 });
-    await stopLoad();
+    if (minutes > 0) await watchMemory(brokers[0]!, minutes);
+    else await compare(brokers, { rounds, intervalMs: values.smoke ? 2000 : 30_000 });
+    await Promise.all(loads.map((stop) => stop()));
   } finally {
-    await endChild(broker.child, STOP_GRACE_MS);
+    await Promise.all(brokers.map(({ child }) => endChild(child, STOP_GRACE_MS)));
     rmSync(home, { recursive: true, force: true });
   }
 }
