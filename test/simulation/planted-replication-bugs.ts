@@ -108,6 +108,7 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'brokers do not check the leader epoch of requests (KIP-320)',
+    firstSeed: 161,
     expectedMessage: /./,
     install: () => [replace(Partition.prototype, 'checkLeaderEpoch', { value: () => 0 })],
   },
