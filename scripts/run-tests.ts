@@ -51,8 +51,8 @@ const sourceRoot =
   extension === '.js' && existsSync(join(codeRoot, '..', 'package.json')) ? dirname(codeRoot) : codeRoot;
 
 /**
- * Garbage is collected less often and without helper threads, because the tests use all cores themselves. That saves about a quarter
- * of the CPU time of the quick suites. The runner passes the options to the processes of the test files.
+ * Garbage is collected less often and without helper threads, because the tests use all cores themselves.
+ * The runner passes the options to the processes of the test files.
  */
 const GARBAGE_COLLECTION = [
   '--min-semi-space-size=32',
