@@ -24,6 +24,8 @@ export interface FetchDependencies {
   readonly clock: Clock;
   readonly cancellation: Cancellation;
   readonly earlyCompletion?: EarlyCompletion;
+  /** Calls `listener` when the fetch session has added a partition to the end of `fetches`, until the returned function is called. */
+  readonly onAdded?: ((listener: () => void) => () => void) | undefined;
   /** Returns the hosted partition, or the error to respond with. */
   readonly findPartition: (fetch: PartitionFetch) => Partition | ErrorCode;
 }
@@ -45,13 +47,17 @@ export async function fetchPartitions(
   for (let isRetry = false; ; isRetry = true) {
     const loading = loadFromDisk(fetches, partitions);
     if (loading.length > 0) await Promise.all(loading);
+    while (partitions.length < fetches.length) partitions.push(findPartition(fetches[partitions.length]!));
     const { results, bytes, isUrgent } = readAll(fetches, partitions, params, isRetry);
     const remainingMs = deadlineMs - clock.monotonicMs();
-    const isComplete = fetches.length === 0 || isUrgent || bytes >= params.minBytes || remainingMs <= 0;
+    const isEmpty = fetches.length === 0 && dependencies.onAdded === undefined;
+    const isComplete = isEmpty || isUrgent || bytes >= params.minBytes || remainingMs <= 0;
     if (isComplete || cancellation.cancelled || cancellation.stopping || earlyCompletion?.isRequested === true) {
       return results;
     }
     releaseAll(results);
+    // A read can commit records, and whoever waited for them can append to an idle partition.
+    if (partitions.length < fetches.length) continue;
     const uncommitted = params.follower !== undefined;
     await untilReadable(partitions, { missingBytes: params.minBytes - bytes, remainingMs, uncommitted }, dependencies);
   }
@@ -65,7 +71,7 @@ export function releaseAll(results: readonly ReadResult[]): void {
 /** Loads old records into the page cache first, so that a read from disk does not block the event loop. */
 function loadFromDisk(fetches: readonly PartitionFetch[], partitions: FoundPartitions): Promise<void>[] {
   const pending: Promise<void>[] = [];
-  for (let index = 0; index < fetches.length; index++) {
+  for (let index = 0; index < partitions.length; index++) {
     const partition = partitions[index]!;
     const loading = typeof partition === 'number' ? undefined : partition.log.warm(fetches[index]!.offset);
     if (loading !== undefined) pending.push(loading);
@@ -82,7 +88,7 @@ function readAll(
   const results: ReadResult[] = [];
   let bytes = 0;
   let isUrgent = false;
-  for (let index = 0; index < fetches.length; index++) {
+  for (let index = 0; index < partitions.length; index++) {
     const fetch = fetches[index]!;
     const partition = partitions[index]!;
     const maxBytes = Math.max(0, Math.min(fetch.maxBytes, params.maxBytes - bytes));
@@ -105,7 +111,7 @@ function needsImmediateResponse({ errorCode, divergingEpoch, preferredReadReplic
 function untilReadable(
   partitions: FoundPartitions,
   wait: { readonly missingBytes: number; readonly remainingMs: number; readonly uncommitted: boolean },
-  { clock, cancellation, earlyCompletion }: FetchDependencies,
+  { clock, cancellation, earlyCompletion, onAdded }: FetchDependencies,
 ): Promise<void> {
   return new Promise((resolve) => {
     const stops: (() => void)[] = [];
@@ -125,6 +131,8 @@ function untilReadable(
       // arrived.
       if (wasWaiting && missingBytes <= 0) clock.afterTurn(finish);
     };
+    // The request does not listen to an added partition yet, so it must read again even if bytes are still missing.
+    if (onAdded !== undefined) stops.push(onAdded(() => onReadable(Number.POSITIVE_INFINITY)));
     for (const partition of partitions) {
       if (typeof partition !== 'number') stops.push(partition.onReadable(onReadable, wait));
     }

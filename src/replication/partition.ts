@@ -491,6 +491,12 @@ export class Partition {
     return () => listeners.delete(listener);
   }
 
+  /** Whether a follower with this position has all records and they are committed, so that only an append brings it news. */
+  isIdleAt({ offset, currentLeaderEpoch }: PartitionFetch): boolean {
+    const isLeader = this.checkLeaderEpoch(currentLeaderEpoch) === ErrorCode.NONE;
+    return isLeader && offset === this.log.endOffset && offset === this.highWatermark;
+  }
+
   /** The partition is no longer assigned to this broker. */
   markRemoved(): void {
     this.#isRemoved = true;
@@ -504,7 +510,8 @@ export class Partition {
   }
 
   #failWaits(errorCode: ErrorCode): void {
-    for (const waits of [this.#commitWaits, this.#deletionWaits]) waits?.failAll(errorCode);
+    this.#commitWaits?.failAll(errorCode);
+    this.#deletionWaits?.failAll(errorCode);
     this.#commitWaits = undefined;
     this.#deletionWaits = undefined;
   }

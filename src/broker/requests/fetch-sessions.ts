@@ -10,6 +10,7 @@ import type { Uuid } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { EarlyCompletion } from '../../replication/fetch-partitions.ts';
 import type { PartitionFetch, ReadResult } from '../../replication/partition-fetch.ts';
+import { type SessionPartition, SessionPartitions, type WatchIdle } from './session-partitions.ts';
 
 export interface SessionRequest {
   readonly sessionId: number;
@@ -20,6 +21,8 @@ export interface SessionRequest {
   readonly isFollower: boolean;
   readonly partitions: readonly PartitionFetch[];
   readonly forgotten: readonly ForgottenPartitions[];
+  /** If given, later requests skip partitions while they are idle. */
+  readonly watchIdle?: WatchIdle | undefined;
 }
 
 export interface ForgottenPartitions {
@@ -31,8 +34,9 @@ export interface ForgottenPartitions {
 /** The state of one fetch request, with or without a session. */
 export interface FetchContext {
   readonly errorCode: ErrorCode;
-  /** All partitions to read, including those that the session remembers. */
+  /** All partitions to read, including those that the session remembers. An idle one is added when it gets records. */
   readonly partitions: readonly PartitionFetch[];
+  readonly onAdded?: (listener: () => void) => () => void;
   /** Requested when the next request of the session arrives. */
   readonly earlyCompletion: EarlyCompletion;
   /** Which of the results the response will include. */
@@ -43,20 +47,11 @@ export interface FetchContext {
   finish(results: readonly ReadResult[]): { readonly sessionId: number; readonly included: readonly boolean[] };
 }
 
-interface SessionPartition {
-  fetch: PartitionFetch;
-  /** As last sent to the client; -1 if the client does not know them. */
-  highWatermark: Offset;
-  logStartOffset: Offset;
-  /** The number of the last request that contained the partition. */
-  lastRequest: number;
-}
-
 interface Session {
   readonly id: number;
   readonly usesTopicIds: boolean;
   readonly isFollower: boolean;
-  readonly partitions: Map<string, SessionPartition>;
+  readonly partitions: SessionPartitions;
   /** Ends the wait of the latest request when the next one arrives. */
   earlyCompletion: NextRequest;
   epoch: number;
@@ -116,7 +111,7 @@ export class FetchSessions {
 
   begin(request: SessionRequest): FetchContext {
     if (request.sessionEpoch === FINAL_EPOCH || request.sessionEpoch === INITIAL_EPOCH) {
-      this.#sessions.delete(request.sessionId);
+      this.#close(request.sessionId);
       return request.sessionEpoch === FINAL_EPOCH ? sessionless(request.partitions) : this.#beginFull(request);
     }
     const session = this.#sessions.get(request.sessionId);
@@ -145,12 +140,11 @@ export class FetchSessions {
     let id: number;
     do id = 1 + this.#random.below(2 ** 31 - 1);
     while (this.#sessions.has(id));
-    const partitions = new Map<string, SessionPartition>();
+    const partitions = new SessionPartitions();
     let index = 0;
     for (const [key, fetch] of fetches) {
       const result = results[index++]!;
-      const highWatermark = knownHighWatermark(result);
-      partitions.set(key, { fetch, highWatermark, logStartOffset: result.logStartOffset, lastRequest: 0 });
+      rememberSent(partitions.put(key, fetch, 0), result);
     }
     const { usesTopicIds, isFollower } = request;
     this.#sessions.set(id, {
@@ -166,13 +160,18 @@ export class FetchSessions {
     return id;
   }
 
+  #close(id: number): void {
+    this.#sessions.get(id)?.partitions.stopWatching();
+    this.#sessions.delete(id);
+  }
+
   /** Removes an old session if there are `maxSessions`. Returns false if none may be removed. */
   #tryEvict({ isFollower }: SessionRequest): boolean {
     if (this.#sessions.size < this.#limits.maxSessions) return true;
     for (const session of this.#sessions.values()) {
       const isIdle = this.#clock.monotonicMs() - session.lastUsedMs >= MIN_EVICTION_MS;
       if (isIdle || (isFollower && !session.isFollower)) {
-        this.#sessions.delete(session.id);
+        this.#close(session.id);
         return true;
       }
       // All later sessions were used more recently.
@@ -185,11 +184,11 @@ export class FetchSessions {
     const requestNumber = ++session.requestCount;
     updatePartitions(session, request, requestNumber);
     if (session.partitions.size > MAX_PARTITIONS_PER_SESSION) {
-      this.#sessions.delete(session.id);
+      this.#close(session.id);
       return failed(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
     }
     if (session.partitions.size === 0) {
-      this.#sessions.delete(session.id);
+      this.#close(session.id);
       return sessionless([]);
     }
     session.epoch = session.epoch === MAX_EPOCH ? 1 : session.epoch + 1;
@@ -198,57 +197,63 @@ export class FetchSessions {
     this.#sessions.set(session.id, session);
     session.earlyCompletion.request();
     session.earlyCompletion = new NextRequest();
-    const entries = [...session.partitions];
+    return this.#contextOf(session, requestNumber, request.watchIdle);
+  }
+
+  #contextOf(session: Session, requestNumber: number, watchIdle: WatchIdle | undefined): FetchContext {
+    let onAdded: (() => void) | undefined;
+    const read = session.partitions.beginRequest(session.lastUsedMs, (woken) => {
+      read.push(woken);
+      partitions.push(woken.fetch);
+      onAdded?.();
+    });
+    const partitions = read.map(({ fetch }) => fetch);
     return {
       errorCode: ErrorCode.NONE,
       earlyCompletion: session.earlyCompletion,
-      partitions: entries.map(([, { fetch }]) => fetch),
-      preview: (results) => results.map((result, index) => hasChanged(entries[index]![1], result)),
+      partitions,
+      onAdded: (listener) => {
+        onAdded = listener;
+        return () => {
+          onAdded = undefined;
+        };
+      },
+      preview: (results) => results.map((result, index) => hasChanged(read[index]!, result)),
       throttledSessionId: session.id,
-      finish: (results) => ({
-        sessionId: session.id,
-        included: results.map((result, index) => noteResult(session, entries[index]!, result, requestNumber)),
-      }),
+      finish: (results) => {
+        const included = results.map((result, index) => noteResult(session, read[index]!, result, requestNumber));
+        const isLatest = requestNumber === session.requestCount && this.#sessions.get(session.id) === session;
+        if (isLatest) session.partitions.endRequest({ read, results }, this.#clock.monotonicMs(), watchIdle);
+        return { sessionId: session.id, included };
+      },
     };
   }
 }
 
 function updatePartitions(session: Session, request: SessionRequest, requestNumber: number): void {
   for (const topic of request.forgotten) {
-    for (const partition of topic.partitions) session.partitions.delete(keyOf(topic, partition, session));
+    for (const partition of topic.partitions) session.partitions.forget(keyOf(topic, partition, session));
   }
   for (const fetch of request.partitions) {
-    const key = keyOf(fetch, fetch.partition, session);
-    const known = session.partitions.get(key);
-    if (known === undefined) {
-      session.partitions.set(key, { fetch, highWatermark: -1, logStartOffset: -1, lastRequest: requestNumber });
-      continue;
-    }
-    // A follower in a new leader epoch may ignore the response to its previous fetch.
-    if (known.fetch.currentLeaderEpoch !== fetch.currentLeaderEpoch) known.highWatermark = -1;
-    known.fetch = fetch;
-    known.lastRequest = requestNumber;
+    session.partitions.put(keyOf(fetch, fetch.partition, session), fetch, requestNumber);
   }
 }
 
 /** Returns whether the response must include the partition, and remembers what the client will know from it. */
-function noteResult(
-  session: Session,
-  [key, known]: readonly [string, SessionPartition],
-  result: ReadResult,
-  requestNumber: number,
-): boolean {
+function noteResult(session: Session, known: SessionPartition, result: ReadResult, requestNumber: number): boolean {
   const isIncluded = hasChanged(known, result);
   // The client ignores this result if it has sent another fetch offset in the meantime.
   const isSuperseded = known.lastRequest > requestNumber;
   if (!isIncluded || isSuperseded) return isIncluded;
+  rememberSent(known, result);
+  // Otherwise busy partitions could use up the byte limit in every response.
+  if (result.region !== undefined) session.partitions.readLast(known);
+  return true;
+}
+
+function rememberSent(known: SessionPartition, result: ReadResult): void {
   known.highWatermark = knownHighWatermark(result);
   known.logStartOffset = result.logStartOffset;
-  if (result.region !== undefined && session.partitions.delete(key)) {
-    // Read this partition last next time. Otherwise busy partitions could use up the byte limit in every response.
-    session.partitions.set(key, known);
-  }
-  return true;
 }
 
 function hasChanged(known: SessionPartition, result: ReadResult): boolean {

@@ -67,7 +67,8 @@ export class FetcherPool {
 
 /** Spreads the partitions of a topic over the fetchers. */
 function fetcherNumber({ topic, partition }: Partition, count: number): number {
+  if (count <= 1) return 0;
   let hash = partition;
   for (let index = 0; index < topic.length; index++) hash = (31 * hash + topic.charCodeAt(index)) >>> 0;
-  return hash % Math.max(1, count);
+  return hash % count;
 }

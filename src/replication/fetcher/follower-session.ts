@@ -11,6 +11,12 @@ export interface FollowerFetchLimits {
   readonly partitionMaxBytes: number;
 }
 
+/** The partitions whose place in the session may have changed. All others stay as they are. */
+export interface SessionChanges {
+  readonly wanted: readonly FollowedPartition[];
+  readonly unwanted: readonly FollowedPartition[];
+}
+
 export type FetchBody = Encodable<(typeof fetch)['request']>;
 type TopicBody = NonNullable<FetchBody['topics']>[number];
 type PartitionBody = NonNullable<TopicBody['partitions']>[number];
@@ -28,6 +34,7 @@ export class FollowerSession {
   #epoch = INITIAL_EPOCH;
   /** The partitions in the leader's session, by topic id and number. */
   readonly #partitions = new Map<Uuid, Map<number, FollowedPartition>>();
+  #partitionCount = 0;
   #requestCount = 0;
 
   constructor(replica: { readonly brokerId: BrokerId; readonly brokerEpoch: () => number }) {
@@ -46,6 +53,7 @@ export class FollowerSession {
       for (const followed of partitions.values()) followed.sentPosition = undefined;
     }
     this.#partitions.clear();
+    this.#partitionCount = 0;
   }
 
   /** Records the session id of a response. It is 0 if the leader did not open a session. */
@@ -60,18 +68,19 @@ export class FollowerSession {
   }
 
   /**
-   * Returns the next request for the `wanted` partitions, or undefined if there are none. Request numbers increase. They show
-   * whether a response is older than a position that was sent.
+   * Returns the next request, or undefined if the session would have no partitions. Unless the session is open, `wanted` must
+   * contain all partitions to fetch. Request numbers increase. They show whether a response is older than a position that was sent.
    */
   nextRequest(
-    wanted: ReadonlySet<FollowedPartition>,
+    { wanted, unwanted }: SessionChanges,
     limits: FollowerFetchLimits,
   ): { readonly number: number; readonly body: FetchBody } | undefined {
     if (!this.isOpen) this.reset();
-    if (wanted.size === 0) return undefined;
+    const leaving = unwanted.filter((followed) => this.#contains(followed));
+    if (wanted.length === 0 && leaving.length === this.#partitionCount) return undefined;
     const number = ++this.#requestCount;
     const topics = this.#sendPositions(wanted, limits, number);
-    const forgottenTopicsData = this.#forgetUnwanted(wanted);
+    const forgottenTopicsData = this.#forget(leaving);
     const { brokerId, brokerEpoch } = this.#replica;
     const body: FetchBody = {
       replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() },
@@ -87,7 +96,11 @@ export class FollowerSession {
     return { number, body };
   }
 
-  #sendPositions(wanted: ReadonlySet<FollowedPartition>, limits: FollowerFetchLimits, number: number): TopicBody[] {
+  #contains(followed: FollowedPartition): boolean {
+    return this.find(followed.partition.topicId, followed.partition.partition) === followed;
+  }
+
+  #sendPositions(wanted: readonly FollowedPartition[], limits: FollowerFetchLimits, number: number): TopicBody[] {
     const topics = new Map<Uuid, PartitionBody[]>();
     for (const followed of wanted) {
       if (!followed.hasNewPosition) continue;
@@ -100,6 +113,7 @@ export class FollowerSession {
         known = new Map();
         this.#partitions.set(topicId, known);
       }
+      if (!known.has(partition)) this.#partitionCount++;
       known.set(partition, followed);
       let partitions = topics.get(topicId);
       if (partitions === undefined) {
@@ -118,20 +132,20 @@ export class FollowerSession {
     return [...topics].map(([topicId, partitions]) => ({ topic: NO_NAME, topicId, partitions }));
   }
 
-  /** Removes partitions from the session that are not wanted now, or that were added in an earlier leader epoch. */
-  #forgetUnwanted(wanted: ReadonlySet<FollowedPartition>): NonNullable<FetchBody['forgottenTopicsData']> {
-    const forgotten: { topic: string; topicId: Uuid; partitions: number[] }[] = [];
-    for (const [topicId, known] of this.#partitions) {
-      const partitions: number[] = [];
-      for (const [partition, followed] of known) {
-        if (wanted.has(followed)) continue;
-        followed.sentPosition = undefined;
-        known.delete(partition);
-        partitions.push(partition);
-      }
+  /** Removes partitions from the session, unless the request has just added them in a later leader epoch. */
+  #forget(leaving: readonly FollowedPartition[]): NonNullable<FetchBody['forgottenTopicsData']> {
+    const forgotten = new Map<Uuid, number[]>();
+    for (const followed of leaving) {
+      if (!this.#contains(followed)) continue;
+      const { topicId, partition } = followed.partition;
+      const known = this.#partitions.get(topicId)!;
+      followed.sentPosition = undefined;
+      known.delete(partition);
+      this.#partitionCount--;
       if (known.size === 0) this.#partitions.delete(topicId);
-      if (partitions.length > 0) forgotten.push({ topic: NO_NAME, topicId, partitions });
+      if (!forgotten.has(topicId)) forgotten.set(topicId, []);
+      forgotten.get(topicId)!.push(partition);
     }
-    return forgotten;
+    return [...forgotten].map(([topicId, partitions]) => ({ topic: NO_NAME, topicId, partitions }));
   }
 }

@@ -11,7 +11,7 @@ import { ListOffsetsTimestamp } from '../offset-lookup.ts';
 import type { Partition } from '../partition.ts';
 import { FollowedPartition } from './followed-partition.ts';
 import { appendFetched, resetToLeader, truncateDiverged } from './follower-log.ts';
-import { type FollowerFetchLimits, FollowerSession } from './follower-session.ts';
+import { type FollowerFetchLimits, FollowerSession, type SessionChanges } from './follower-session.ts';
 import { type ResponseLease, ResponseMemory } from './response-memory.ts';
 
 export interface FetcherSettings extends FollowerFetchLimits {
@@ -66,6 +66,8 @@ export class ReplicaFetcher {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #partitions = new Map<Partition, FollowedPartition>();
+  /** The partitions that the next request must look at. So its cost does not depend on the number of idle partitions. */
+  readonly #changed = new Set<FollowedPartition>();
   readonly #session: FollowerSession;
   readonly #memory = new ResponseMemory();
   #channel: Channel | undefined;
@@ -101,13 +103,21 @@ export class ReplicaFetcher {
   add(partition: Partition): void {
     const known = this.#partitions.get(partition);
     if (known !== undefined && known.leaderEpoch === partition.state.leaderEpoch) return;
-    this.#partitions.set(partition, new FollowedPartition(partition));
+    if (known !== undefined) this.remove(partition);
+    const followed = new FollowedPartition(partition);
+    this.#partitions.set(partition, followed);
+    this.#changed.add(followed);
     this.#wake();
     this.#scheduleUpdate();
   }
 
   remove(partition: Partition): void {
+    const followed = this.#partitions.get(partition);
+    if (followed === undefined) return;
     this.#partitions.delete(partition);
+    // The leader must forget the partition only if its session contains it.
+    if (followed.sentPosition === undefined) this.#changed.delete(followed);
+    else this.#changed.add(followed);
   }
 
   stop(): void {
@@ -186,25 +196,40 @@ export class ReplicaFetcher {
 
   /** Returns false if no partition can be fetched now. */
   #sendRequest(channel: Channel): boolean {
-    const nowMs = this.#clock.monotonicMs();
     this.#hasUpdate = false;
-    const wanted = new Set<FollowedPartition>();
-    for (const [partition, followed] of this.#partitions) {
-      if (!followed.isCurrent || partition.log.failure !== undefined) continue;
-      if (followed.isReady(nowMs)) wanted.add(followed);
-      else if (followed.retryAtMs > nowMs) this.#updateAt(followed.retryAtMs);
-    }
+    const changes = this.#findChanges();
     const settings = this.#dependencies.settings();
     const { requestTimeoutMs: timeoutMs, silenceMs } = settings;
     // The first response opens the session. Until then, partitions cannot be added to a waiting request.
-    const request = this.#session.nextRequest(wanted, this.#mayWait ? settings : { ...settings, maxWaitMs: 0 });
+    const request = this.#session.nextRequest(changes, this.#mayWait ? settings : { ...settings, maxWaitMs: 0 });
     if (request === undefined) return false;
+    this.#changed.clear();
+    // Backoffs and throttles begin and end without a response.
+    for (const followed of changes.wanted) if (!followed.isCaughtUp) this.#changed.add(followed);
+    for (const followed of changes.unwanted) if (this.#isFollowed(followed)) this.#changed.add(followed);
     const memory = this.#memory.lease();
     const response = channel.request(fetch, FETCH_VERSION, request.body, { timeoutMs, silenceMs, memory });
     // `#step` handles the rejection. If an earlier request fails first, nothing awaits this one.
     response.catch(() => undefined);
     this.#inFlight.push({ number: request.number, response, memory });
     return true;
+  }
+
+  #findChanges(): SessionChanges {
+    const nowMs = this.#clock.monotonicMs();
+    const wanted: FollowedPartition[] = [];
+    const unwanted: FollowedPartition[] = [];
+    for (const followed of this.#session.isOpen ? this.#changed : this.#partitions.values()) {
+      const isUsable = this.#isFollowed(followed) && followed.partition.log.failure === undefined;
+      (isUsable && followed.isReady(nowMs) ? wanted : unwanted).push(followed);
+      if (isUsable && followed.retryAtMs > nowMs) this.#updateAt(followed.retryAtMs);
+    }
+    return { wanted, unwanted };
+  }
+
+  /** False if the partition was removed from this fetcher, or has another leader epoch now. */
+  #isFollowed(followed: FollowedPartition): boolean {
+    return this.#partitions.get(followed.partition) === followed && followed.isCurrent;
   }
 
   /** Call it when another partition can be fetched. */
@@ -264,6 +289,7 @@ export class ReplicaFetcher {
       for (const partition of partitions) {
         const followed = this.#session.find(topicId, partition.partitionIndex);
         if (followed === undefined) continue;
+        this.#changed.add(followed);
         if (!this.#isForCurrentPosition(followed, number)) {
           this.#applyOffsets(followed, partition);
           continue;
@@ -279,7 +305,7 @@ export class ReplicaFetcher {
 
   /** False if the log has changed since the request, or if a later request has sent another position. */
   #isForCurrentPosition(followed: FollowedPartition, requestNumber: number): boolean {
-    if (this.#partitions.get(followed.partition) !== followed || !followed.isCurrent) return false;
+    if (!this.#isFollowed(followed)) return false;
     if (followed.isStopped || followed.isResetting || followed.sentInRequest > requestNumber) return false;
     return followed.sentPosition?.offset === followed.partition.log.endOffset;
   }
@@ -287,7 +313,7 @@ export class ReplicaFetcher {
   /** Applies only the leader's offsets from a response for an old position, because the leader will not send them again. */
   #applyOffsets(followed: FollowedPartition, response: PartitionResponse): void {
     const { partition } = followed;
-    if (this.#partitions.get(partition) !== followed || !followed.isCurrent || !followed.matchesLeader) return;
+    if (!this.#isFollowed(followed) || !followed.matchesLeader) return;
     if (followed.isStopped || followed.isResetting || partition.log.failure !== undefined) return;
     if (response.errorCode !== ErrorCode.NONE || response.divergingEpoch.endOffset >= 0) return;
     partition.followLeaderOffsets(response.highWatermark, response.logStartOffset);
@@ -408,7 +434,7 @@ export class ReplicaFetcher {
     try {
       const endOffset = await this.#fetchLeaderOffset(followed, ListOffsetsTimestamp.latest, channel);
       const startOffset = await this.#fetchLeaderOffset(followed, ListOffsetsTimestamp.earliest, channel);
-      if (!followed.isCurrent || this.#partitions.get(followed.partition) !== followed) return;
+      if (!this.#isFollowed(followed)) return;
       if (typeof endOffset === 'string' || typeof startOffset === 'string') {
         this.#backOff(followed, String(typeof endOffset === 'string' ? endOffset : startOffset));
         return;

@@ -4,7 +4,8 @@ import { partsLength } from '../../../base/file-region.ts';
 import { type FetchRequest, type FetchResponse, fetch } from '../../../protocol/apis/fetch.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { encodeResponseFrame } from '../../../protocol/frames.ts';
-import { fetchPartitions, releaseAll } from '../../../replication/fetch-partitions.ts';
+import { type FetchDependencies, fetchPartitions, releaseAll } from '../../../replication/fetch-partitions.ts';
+import type { Partition } from '../../../replication/partition.ts';
 import type { FetchParams, PartitionFetch, ReadResult } from '../../../replication/partition-fetch.ts';
 import { replicaSelectorOf, selectReplicaInRack } from '../../../replication/replica-selector.ts';
 import { FULL_ACCESS } from '../../../security/access.ts';
@@ -53,6 +54,12 @@ async function handleRequest(
   if (mayReplicate) context.usage?.exempt();
   const canFetch = (topic: string | undefined): boolean =>
     isFollower ? mayReplicate : topic === undefined || access.allows(Operation.read, ResourceType.topic, topic);
+  const findPartition: FetchDependencies['findPartition'] = ({ topic, topicId, partition }) => {
+    const found = usesTopicIds ? replicas.findById(topicId, partition) : replicas.find(topic, partition);
+    if (access === FULL_ACCESS) return found;
+    const name = usesTopicIds ? services.topics.topicName(topicId) : topic;
+    return canFetch(name) ? found : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+  };
   const session = services.fetchSessions.begin({
     sessionId: request.sessionId,
     sessionEpoch: request.sessionEpoch,
@@ -60,19 +67,16 @@ async function handleRequest(
     isFollower,
     partitions: partitionsOf(request),
     forgotten: request.forgottenTopicsData,
+    watchIdle: mayReplicate ? (each, wake) => watchIdle(findPartition(each), each, wake) : undefined,
   });
   if (session.errorCode !== ErrorCode.NONE) return { errorCode: session.errorCode, sessionId: 0, responses: [] };
-  const { partitions, earlyCompletion } = session;
+  const { partitions, earlyCompletion, onAdded } = session;
   const results = await fetchPartitions(partitions, params, {
     clock,
     cancellation: context.cancellation,
     earlyCompletion,
-    findPartition: ({ topic, topicId, partition }) => {
-      const found = usesTopicIds ? replicas.findById(topicId, partition) : replicas.find(topic, partition);
-      if (access === FULL_ACCESS) return found;
-      const name = usesTopicIds ? services.topics.topicName(topicId) : topic;
-      return canFetch(name) ? found : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-    },
+    onAdded,
+    findPartition,
   });
   if (context.cancellation.cancelled) {
     releaseAll(results);
@@ -93,6 +97,11 @@ async function handleRequest(
   const response = responsesOf(partitions, results, included, context, services);
   // Followers know the addresses of brokers from the metadata.
   return { sessionId, ...response, ...(isFollower && { nodeEndpoints: [] }) };
+}
+
+function watchIdle(found: Partition | ErrorCode, position: PartitionFetch, wake: () => void): (() => void) | undefined {
+  if (typeof found === 'number' || !found.isIdleAt(position)) return undefined;
+  return found.onReadable(wake, { uncommitted: true });
 }
 
 function partitionsOf({ topics }: FetchRequest): PartitionFetch[] {
