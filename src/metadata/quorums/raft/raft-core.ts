@@ -198,6 +198,11 @@ function handlePeerResponse(turn: Turn, from: number | undefined, response: Peer
 
 function handleFailure(turn: Turn, { id, to, refused }: Extract<RaftEvent, { kind: 'failure' }>): void {
   if (turn.state.peers.get(keyOf(to))?.requestId !== id) return;
-  turn.setPeer(to, { requestId: undefined, retryAtMs: turn.now.ms + retryDelayMs(turn, false) });
-  if (refused && to.id !== undefined && to.id === turn.state.leader?.id) leaderIsGone(turn);
+  const { role, leader } = turn.state;
+  const isLeader = to.id !== undefined && to.id === leader?.id;
+  // The first retry is immediate, because a refused connection shows that the process of the leader is gone.
+  const isFirstFailure = isLeader && role.kind === 'follower' && role.hasFetched;
+  if (isFirstFailure) turn.update({ role: { ...role, hasFetched: false } });
+  turn.setPeer(to, { requestId: undefined, retryAtMs: turn.now.ms + (isFirstFailure ? 0 : retryDelayMs(turn, false)) });
+  if (refused && isLeader) leaderIsGone(turn);
 }

@@ -193,26 +193,32 @@ export class RaftQuorum implements MetadataQuorum {
   }
 
   #changed(state: RaftState, before: RaftState): void {
-    const { log, snapshots } = this.#running!;
+    const { log } = this.#running!;
     if (state.mayVote && !before.mayVote) log.endRestoring();
     if (before.asksToVote && !state.asksToVote) log.endJoining();
+    const isLeader = state.role.kind === 'leader';
     if (state.highWatermark !== before.highWatermark) {
       log.log.updateHighWatermark(state.highWatermark);
-      const change = log.committed.commit(state.highWatermark);
-      if (change !== undefined) {
-        snapshots.recordGrowth(change.bytes);
-        this.#publish(change);
-        snapshots.writeIfDue();
-      }
-    }
+      // The other nodes first get the new high watermark, so that all apply a large change at the same time.
+      if (isLeader && this.#isActive) this.#dependencies.clock.afterTurn(() => this.#applyCommitted());
+      else this.#applyCommitted();
+    } else if (!isLeader && before.role.kind === 'leader') this.#applyCommitted();
     if (state.leader?.id !== before.leader?.id || state.epoch !== before.epoch) this.#leaderChanged(state);
-    const isLeader = state.role.kind === 'leader';
     if (!isLeader && before.role.kind === 'leader') this.#stopLeading();
     if (isLeader) this.#prepareIfEstablished(state);
     this.#checkComplete(state);
     const { role } = state;
     const others = latestVoters(state.history).filter(({ id }) => id !== this.#options.nodeId);
     if (role.kind !== 'resigned' || others.every(({ id }) => role.acknowledged.has(id))) this.#onResigned();
+  }
+
+  #applyCommitted(): void {
+    const { log, node, snapshots } = this.#running!;
+    const change = log.committed.commit(node.state.highWatermark);
+    if (change === undefined) return;
+    snapshots.recordGrowth(change.bytes);
+    this.#publish(change);
+    snapshots.writeIfDue();
   }
 
   #leaderChanged({ leader, epoch }: RaftState): void {

@@ -26,7 +26,7 @@ interface Unattached {
 export interface Follower {
   readonly kind: 'follower';
   readonly electionAtMs: number;
-  /** Whether the leader has answered. If so, this node rejects pre-votes. */
+  /** Whether the leader has answered the last request. If so, this node rejects pre-votes. */
   readonly hasFetched: boolean;
   /** The snapshot that the node is loading, and how much of it has arrived. */
   readonly snapshot: { readonly id: SnapshotId; readonly position: number; readonly isComplete: boolean } | undefined;
