@@ -14,7 +14,7 @@ import {
 } from '../metadata/image.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import { directoryOf, isKnownDirectory, isOnlineDirectory } from './log-directories.ts';
-import { changePartition, type Election, type PartitionTarget } from './partition-change.ts';
+import { changePartition, type Election, type PartitionTarget, partitionChangeRecord } from './partition-change.ts';
 import { type PartitionRules, partitionRules } from './partition-rules.ts';
 
 /**
@@ -109,8 +109,8 @@ export function changePartitionsWhere(
     if (rules?.topic !== entry.topic) {
       rules = { topic: entry.topic, of: partitionRules(image, entry.topic, config, isUp) };
     }
-    const change = changePartition(entry.topic, entry.partitionId, targetOf(entry, rules.of), rules.of);
-    if (change !== undefined) records.push(change.record);
+    const record = partitionChangeRecord(entry.topic, entry.partitionId, targetOf(entry, rules.of), rules.of);
+    if (record !== undefined) records.push(record);
   }
   return records;
 }
@@ -118,7 +118,10 @@ export function changePartitionsWhere(
 /** All partitions of the cluster. */
 export function* allPartitions(image: MetadataImage): Generator<PartitionEntry> {
   for (const topic of image.topics.byId.values()) {
-    for (const [partitionId, partition] of topic.partitions.entries()) yield { topic, partitionId, partition };
+    const { partitions } = topic;
+    for (let partitionId = 0; partitionId < partitions.length; partitionId++) {
+      yield { topic, partitionId, partition: partitions[partitionId]! };
+    }
   }
 }
 

@@ -52,17 +52,27 @@ export interface PartitionChange {
 }
 
 /** The record that changes the partition to its target. Undefined if nothing changes. */
+export function partitionChangeRecord(
+  topic: TopicImage,
+  partitionId: number,
+  target: PartitionTarget,
+  rules: PartitionRules,
+): MetadataRecord | undefined {
+  const fields = fieldsOf(topic.partitions[partitionId]!, target, rules);
+  if (Object.keys(fields).length === 0) return undefined;
+  return newRecord('partitionChange', Object.assign(fields, { topicId: topic.id, partitionId }));
+}
+
+/** Like `partitionChangeRecord`, but also returns the changed partition. */
 export function changePartition(
   topic: TopicImage,
   partitionId: number,
   target: PartitionTarget,
   rules: PartitionRules,
 ): PartitionChange | undefined {
-  const partition = topic.partitions[partitionId]!;
-  const fields = fieldsOf(partition, target, rules);
-  if (Object.keys(fields).length === 0) return undefined;
-  const record = newRecord('partitionChange', { topicId: topic.id, partitionId, ...fields });
-  return { record, partition: mergePartition(partition, record.value as PartitionChangeRecord) };
+  const record = partitionChangeRecord(topic, partitionId, target, rules);
+  if (record === undefined) return undefined;
+  return { record, partition: mergePartition(topic.partitions[partitionId]!, record.value as PartitionChangeRecord) };
 }
 
 function fieldsOf(partition: PartitionImage, target: PartitionTarget, rules: PartitionRules): Fields {
@@ -75,7 +85,11 @@ function fieldsOf(partition: PartitionImage, target: PartitionTarget, rules: Par
   });
   let { isr } = assignment;
   let eligible = eligibleReplicas(partition, assignment, target.unclean, rules);
-  const directories = assignment.replicas.map((id) => newDirectoryOf(partition, id, target, rules));
+  const keepsDirectories =
+    assignment.replicas === partition.replicas && target.directories === undefined && partition.directories.length > 0;
+  let directories = keepsDirectories
+    ? partition.directories
+    : assignment.replicas.map((id) => newDirectoryOf(partition, id, target, rules));
   const election = target.election ?? 'online';
   const { replicas } = assignment;
   // The fields are listed explicitly: with an object spread, V8 takes ten times longer for the whole change.
@@ -105,7 +119,8 @@ function fieldsOf(partition: PartitionImage, target: PartitionTarget, rules: Par
   if ((isr.length > 0 || rules.eligibleLeaders) && !same(isr, partition.isr)) fields.isr = [...isr];
   setLastKnownLeader(partition, fields, rules);
   // A leader that starts with an empty log uses a directory that its broker has.
-  if (elected.isEmpty) directories[replicas.indexOf(elected.leader)] = rules.defaultDirectory(elected.leader);
+  if (elected.isEmpty)
+    directories = directories.with(replicas.indexOf(elected.leader), rules.defaultDirectory(elected.leader));
   setAssignment(partition, assignment, directories, fields);
   const recovery = target.leaderRecoveryState ?? partition.leaderRecoveryState;
   if (recovery !== partition.leaderRecoveryState) fields.leaderRecoveryState = recovery;
@@ -223,15 +238,15 @@ function setAssignment(
   directories: readonly Uuid[],
   fields: Fields,
 ): void {
-  const before = partition.replicas.map((id) => directoryOf(partition, id));
   // If no directory was ever recorded, the field stays empty.
-  const known = directories.some((each) => each !== ZERO_UUID) || partition.directories.length > 0;
-  if (known && !same(directories, before)) fields.directories = [...directories];
+  const known = partition.directories.length > 0 || directories.some((each) => each !== ZERO_UUID);
+  if (known && !same(directories, partition.directories)) fields.directories = [...directories];
   if (!same(replicas, partition.replicas)) fields.replicas = [...replicas];
   if (!same(removingReplicas, partition.removingReplicas)) fields.removingReplicas = [...removingReplicas];
   if (!same(addingReplicas, partition.addingReplicas)) fields.addingReplicas = [...addingReplicas];
 }
 
 function same<T>(left: readonly T[], right: readonly T[]): boolean {
+  if (left === right) return true;
   return left.length === right.length && left.every((item, at) => item === right[at]);
 }

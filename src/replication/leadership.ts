@@ -94,8 +94,8 @@ export class Leadership {
   /** Applies a state from the metadata. A higher partition epoch shows that the pending change was committed or rejected. */
   update(state: PartitionState): void {
     const isLater = state.partitionEpoch > this.#state.partitionEpoch;
+    if (state.replicas !== this.#state.replicas) this.#updateFollowers(state.replicas);
     this.#state = state;
-    this.#updateFollowers(state.replicas);
     if (isLater || this.#inSync.pending === undefined) this.#inSync.commit(state.inSyncReplicas);
   }
 
@@ -116,7 +116,11 @@ export class Leadership {
   }
 
   follower(brokerId: BrokerId): FollowerProgress | undefined {
-    return this.#followers.find((follower) => follower.brokerId === brokerId);
+    const followers = this.#followers;
+    for (let index = 0; index < followers.length; index++) {
+      if (followers[index]!.brokerId === brokerId) return followers[index];
+    }
+    return undefined;
   }
 
   /** Returns false and records nothing if the broker has registered again since it sent the fetch. */
