@@ -11,7 +11,7 @@ import { onStopSignal } from '../../stop-signals.ts';
 import { BrokerHttp } from './broker-http.ts';
 import { STOP_MESSAGE } from './broker-process.ts';
 import { type ConfigurationOptions, loadConfiguration } from './configuration.ts';
-import { letHeapGrow } from './heap-growth.ts';
+import { tuneEngine } from './engine-settings.ts';
 import { processAgeMs, type ReadyBrokers } from './ready-brokers.ts';
 
 export interface RunBrokerOptions extends ConfigurationOptions {
@@ -88,7 +88,7 @@ export async function runBroker(
     throw error;
   });
   http.onReady(broker);
-  letHeapGrow();
+  tuneEngine();
   return describeReady(broker, stop);
 }
 
