@@ -101,18 +101,26 @@ async function measureList(setup: Setup, title: string): Promise<void> {
   assert.equal(await page.page.locator('table').getAttribute('aria-rowcount'), String(ROWS + 1));
   // Meanwhile, the console reads offsets and sizes for the first time.
   await sleep(READING_MS);
-  const [visits, clicks, shortLists]: [Timing[], Timing[], Timing[]] = [[], [], []];
+  const [visits, clicks, shortLists, shortClicks]: [Timing[], Timing[], Timing[], Timing[]] = [[], [], [], []];
   for (let round = 0; round < VISITS; round++) {
     shortLists.push(await untilShown(setup, () => page.page.goto(`${setup.url}/brokers`)));
     visits.push(await visit());
-    await page.open(setup, '/clients');
-    clicks.push(await untilShown(setup, () => page.page.getByRole('link', { name: title }).click()));
+    clicks.push(await click(setup, title));
+    shortClicks.push(await click(setup, 'Brokers'));
   }
   const format = (ms: number): string => `${ms.toFixed(0)} ms`;
   report(`${ROWS} ${name}, first visit`, [first], format);
   report(`${ROWS} ${name}, later by URL`, visits, format);
   report(`${ROWS} ${name}, later by click`, clicks, format);
   report('one broker, later by URL', shortLists, format);
+  report('one broker, later by click', shortClicks, format);
+}
+
+/** Opens a list from another page. */
+async function click(setup: Setup, title: string): Promise<Timing> {
+  const { page } = setup;
+  await page.open(setup, '/clients');
+  return untilShown(setup, () => page.page.getByRole('link', { name: title }).click());
 }
 
 async function measureSearch(setup: Setup): Promise<void> {

@@ -20,6 +20,8 @@ const TYPES: Readonly<Record<string, string>> = {
   svg: 'image/svg+xml',
 };
 
+const ICON_MAX_AGE_SECONDS = 86_400;
+
 const SECURITY_HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; connect-src 'self'; " +
@@ -55,7 +57,9 @@ export class Pages {
       response.end(text);
       return;
     }
-    const headers = { ...SECURITY_HEADERS, etag: file.tag, 'cache-control': 'no-cache', vary: 'accept-encoding' };
+    // Otherwise the browser asks for the icon again whenever the view changes.
+    const caching = name === 'icon.svg' ? `max-age=${ICON_MAX_AGE_SECONDS}` : 'no-cache';
+    const headers = { ...SECURITY_HEADERS, etag: file.tag, 'cache-control': caching, vary: 'accept-encoding' };
     if (request.headers['if-none-match'] === file.tag) {
       response.writeHead(304, headers).end();
       return;

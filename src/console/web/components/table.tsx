@@ -47,6 +47,8 @@ interface TableProps<Row> {
 /** Tables with more rows render only those that are visible. */
 const MAX_RENDERED_ROWS = 200;
 const ASSUMED_ROW_HEIGHT = 36;
+/** A new table has only the rows that fill the window, so that it appears sooner. Those for scrolling follow after this time. */
+const EXTRA_ROWS_DELAY_MS = 200;
 
 function columnClass<Row>({ isNumber, from, wraps }: Column<Row>): string {
   return [isNumber && 'number', from && `from-${from}`, wraps && 'wraps'].filter(Boolean).join(' ');
@@ -178,7 +180,7 @@ interface RenderedRows extends RowRange {
 }
 
 function useVisibleRows(count: number, body: RefObject<HTMLTableSectionElement | null>): RenderedRows {
-  const [range, setRange] = useState<RowRange>(() => visibleRows(0, window.innerHeight, ASSUMED_ROW_HEIGHT, count));
+  const [range, setRange] = useState<RowRange>({ first: 0, last: Math.ceil(window.innerHeight / ASSUMED_ROW_HEIGHT) });
   const rowHeight = useRef(ASSUMED_ROW_HEIGHT);
   const isPartial = count > MAX_RENDERED_ROWS;
   useLayoutEffect(() => {
@@ -190,10 +192,12 @@ function useVisibleRows(count: number, body: RefObject<HTMLTableSectionElement |
       const next = visibleRows(-element.getBoundingClientRect().top, window.innerHeight, rowHeight.current, count);
       setRange((old) => (old.first === next.first && old.last === next.last ? old : next));
     };
-    update();
+    if (window.scrollY > 0) update();
+    const timer = setTimeout(update, EXTRA_ROWS_DELAY_MS);
     window.addEventListener('scroll', update, { passive: true });
     window.addEventListener('resize', update);
     return () => {
+      clearTimeout(timer);
       window.removeEventListener('scroll', update);
       window.removeEventListener('resize', update);
     };
