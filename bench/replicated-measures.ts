@@ -182,6 +182,8 @@ function inLargeBatches(bytes: number, recordBytes: number): Omit<RecordedLoad, 
 async function measureLatency(context: RoundContext): Promise<void> {
   const { cluster, classPath, size, record } = context;
   const topic = 'replicated-paced';
+  // Otherwise the kernel would still write the data of earlier measurements.
+  await flushPageCache();
   await createTopic(context, topic);
   const records = RECORDS_PER_SECOND * size.latencySeconds;
   const load = { classPath, bootstrap: cluster.bootstrap, topic, records, recordBytes: LARGE_BYTES } as const;

@@ -1,6 +1,7 @@
 /** Runs a broker in this process until a signal stops it. */
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { createLogger, type Logger, type LogLevel } from '../../../base/logger.ts';
+import { allowOptimizerPauses } from '../../../base/optimizer-pauses.ts';
 import { type Broker, createBroker } from '../../../broker/broker.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { controllerChoice, usesZooKeeper } from '../../../config/controller-quorum.ts';
@@ -11,7 +12,7 @@ import { onStopSignal } from '../../stop-signals.ts';
 import { BrokerHttp } from './broker-http.ts';
 import { STOP_MESSAGE } from './broker-process.ts';
 import { type ConfigurationOptions, loadConfiguration } from './configuration.ts';
-import { tuneEngine } from './engine-settings.ts';
+import { letHeapGrow } from './heap-growth.ts';
 import { processAgeMs, type ReadyBrokers } from './ready-brokers.ts';
 
 export interface RunBrokerOptions extends ConfigurationOptions {
@@ -88,7 +89,8 @@ export async function runBroker(
     throw error;
   });
   http.onReady(broker);
-  tuneEngine();
+  letHeapGrow();
+  allowOptimizerPauses();
   return describeReady(broker, stop);
 }
 
