@@ -45,21 +45,14 @@ async function handleRequest(
     return fetchMetadata(services, request, context);
   }
   if (!services.servingGate.isOpen && !(await services.servingGate.pass())) return CLOSE;
-  const { replicas, clock } = services;
+  const { clock } = services;
   const usesTopicIds = context.header.apiVersion >= MIN_TOPIC_ID_VERSION;
   const params = paramsOf(request, context, services);
   const { access } = context;
   const isFollower = params.follower !== undefined;
   const mayReplicate = isFollower && access.allows(Operation.clusterAction, ResourceType.cluster, CLUSTER_NAME);
   if (mayReplicate) context.usage?.exempt();
-  const canFetch = (topic: string | undefined): boolean =>
-    isFollower ? mayReplicate : topic === undefined || access.allows(Operation.read, ResourceType.topic, topic);
-  const findPartition: FetchDependencies['findPartition'] = ({ topic, topicId, partition }) => {
-    const found = usesTopicIds ? replicas.findById(topicId, partition) : replicas.find(topic, partition);
-    if (access === FULL_ACCESS) return found;
-    const name = usesTopicIds ? services.topics.topicName(topicId) : topic;
-    return canFetch(name) ? found : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-  };
+  const findPartition = partitionFinder(services, access, { usesTopicIds, isFollower, mayReplicate });
   const session = services.fetchSessions.begin({
     sessionId: request.sessionId,
     sessionEpoch: request.sessionEpoch,
@@ -97,6 +90,23 @@ async function handleRequest(
   const response = responsesOf(partitions, results, included, context, services);
   // Followers know the addresses of brokers from the metadata.
   return { sessionId, ...response, ...(isFollower && { nodeEndpoints: [] }) };
+}
+
+/** Finds only partitions that the client may fetch. */
+function partitionFinder(
+  { replicas, topics }: BrokerServices,
+  access: RequestContext['access'],
+  request: { readonly usesTopicIds: boolean; readonly isFollower: boolean; readonly mayReplicate: boolean },
+): FetchDependencies['findPartition'] {
+  const { usesTopicIds, isFollower, mayReplicate } = request;
+  const canFetch = (topic: string | undefined): boolean =>
+    isFollower ? mayReplicate : topic === undefined || access.allows(Operation.read, ResourceType.topic, topic);
+  return ({ topic, topicId, partition }) => {
+    const found = usesTopicIds ? replicas.findById(topicId, partition) : replicas.find(topic, partition);
+    if (access === FULL_ACCESS) return found;
+    const name = usesTopicIds ? topics.topicName(topicId) : topic;
+    return canFetch(name) ? found : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+  };
 }
 
 function watchIdle(found: Partition | ErrorCode, position: PartitionFetch, wake: () => void): (() => void) | undefined {
