@@ -2,11 +2,13 @@
  * Finds the coordinator of a group or a transactional id, and sends requests to it. Joins, heartbeats and offsets use
  * separate connections, so that a heartbeat never waits behind a join. Does not retry.
  */
+import { SluiceError } from '../base/errors.ts';
 import type { BrokerId } from '../base/units.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
 import type { BrokerConnection, RequestOptions } from './broker-connection.ts';
 import type { Cluster } from './cluster.ts';
+import { brokerError } from './errors.ts';
 import { type CoordinatedKind, findCoordinator } from './find-coordinator.ts';
 
 export type Purpose = 'join' | 'heartbeat' | 'offsets' | 'transactions';
@@ -39,7 +41,9 @@ export class CoordinatorLink {
       return await connection.request(api, typeof body === 'function' ? body(connection) : body, options);
     } catch (error) {
       this.forget();
-      throw error;
+      // After a restart, the metadata can lack the coordinator for a moment. The caller may retry then.
+      const isMissing = error instanceof SluiceError && error.code === 'BROKER_NOT_AVAILABLE';
+      throw isMissing ? brokerError(ErrorCode.COORDINATOR_NOT_AVAILABLE, `${this.#kind} ${this.key}`) : error;
     }
   }
 

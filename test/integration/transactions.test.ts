@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, it, type TestContext } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { SluiceError } from '../../src/base/errors.ts';
+import { Cluster } from '../../src/client/cluster.ts';
 import { Kafka, logLevel } from '../../src/client/kafkajs/index.ts';
 import { TransactionSession } from '../../src/client/producer/transaction-session.ts';
 import { Client } from '../../src/client/public/client.ts';
@@ -184,6 +185,46 @@ for (const isExecuted of [true, false]) {
     assert.deepEqual(await committedIn(output, 'end'), ['one', 'two']);
   });
 }
+
+for (const [code, expected] of [
+  ['BROKER_NOT_AVAILABLE', 'TRANSACTION_OUTCOME_UNKNOWN'],
+  ['CLIENT_CLOSED', 'TRANSACTION_OUTCOME_UNKNOWN'],
+  ['UNKNOWN_SERVER_ERROR', 'TRANSACTION_OUTCOME_UNKNOWN'],
+  ['INVALID_TXN_STATE', 'TRANSACTION_ABORTED'],
+] as const) {
+  it(`rejects with ${expected} if a commit fails with ${code}`, async (context) => {
+    await client.admin().createTopic({ name: code });
+    const producer = client.producer({ transactionalId: code });
+    const { end } = TransactionSession.prototype;
+    const fail = async function (this: TransactionSession): Promise<void> {
+      await end.call(this, expected !== 'TRANSACTION_ABORTED');
+      throw new SluiceError(code, 'the commit failed');
+    };
+    context.mock.method(TransactionSession.prototype, 'end', fail, { times: 1 });
+    const committing = producer.transaction((transaction) => void transaction.write({ topic: code, value: 'x' }));
+    await assert.rejects(committing, { code: expected });
+  });
+}
+
+it('commits although the metadata lacks the coordinator for a moment', async (context) => {
+  const topic = 'absent-coordinator';
+  await client.admin().createTopic({ name: topic });
+  const { connection } = Cluster.prototype;
+  let isAbsent = false;
+  context.mock.method(Cluster.prototype, 'connection', function (this: Cluster, to: number, name?: string) {
+    if (!isAbsent || name?.endsWith('-transactions') !== true) return connection.call(this, to, name);
+    isAbsent = false;
+    const unknownBrokerId = 99;
+    return connection.call(this, unknownBrokerId, name);
+  });
+  await client.producer({ transactionalId: topic }).transaction((transaction) => {
+    transaction.write({ topic, value: 'x' });
+    isAbsent = true;
+  });
+  assert.equal(isAbsent, false);
+  await client.producer().send({ topic, value: 'end' });
+  assert.deepEqual(await committedIn(topic, 'end'), ['x']);
+});
 
 it('names what is wrong: no transaction, a producer that was replaced, a timeout, a failed record', async () => {
   await client.admin().createTopic({ name: 'named' });

@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Cluster } from '../cluster.ts';
-import { aborted, mayRetry } from '../errors.ts';
+import { aborted } from '../errors.ts';
 import type { Sender } from './sender.ts';
 import { type ConsumedOffsets, TransactionSession } from './transaction-session.ts';
 
@@ -30,6 +30,12 @@ const RETRIABLE: ReadonlySet<string> = new Set([
   'STALE_MEMBER_EPOCH',
   'REBALANCE_IN_PROGRESS',
 ]);
+
+/**
+ * The coordinator has refused the commit. Any other error leaves the outcome unknown, because an earlier attempt may have
+ * succeeded without a response.
+ */
+const COMMIT_REFUSALS: ReadonlySet<string> = new Set(['INVALID_TXN_STATE', 'TRANSACTION_ABORTABLE', 'PRODUCER_FENCED']);
 
 export interface TransactionsOptions {
   readonly transactionalId: string;
@@ -149,8 +155,8 @@ export class Transactions {
   }
 
   #commitFailure(cause: unknown): unknown {
-    if (cause instanceof SluiceError && !mayRetry(cause)) return this.#aborted(cause);
-    const message = 'it is unknown whether the transaction was committed, because its coordinator did not respond';
+    if (cause instanceof SluiceError && COMMIT_REFUSALS.has(cause.code)) return this.#aborted(cause);
+    const message = 'it is unknown whether the transaction was committed, because its coordinator did not confirm it';
     const remedy = 'Read what it wrote before you repeat it, or commit the offsets of its input in the transaction.';
     return new SluiceError('TRANSACTION_OUTCOME_UNKNOWN', message, { cause, remedy });
   }
