@@ -41,18 +41,26 @@ describe('a follower with busy and idle partitions', () => {
   });
 
   it('waits at the leader when all its partitions are idle', async (test) => {
-    const cluster = await TestCluster.create({ partitions: PARTITIONS });
-    await write(cluster, 0);
+    const cluster = await TestCluster.create({
+      partitions: PARTITIONS,
+      overrides: { 'replica.fetch.wait.max.ms': '50' },
+    });
     const requests = test.mock.method(cluster.nodes.get(1)!, 'handleFrame').mock;
     await cluster.run(400);
-    assert.ok(requests.callCount() <= 10, `${requests.callCount()} requests`);
+    // Each of two followers sends a request every 50 ms.
+    assert.ok(requests.callCount() <= 18, `${requests.callCount()} requests`);
   });
 
   it('stays in the ISR of a partition that gets a record after a long time', async () => {
-    const cluster = await TestCluster.create({ partitions: PARTITIONS });
-    await keepBusy(cluster, 3000);
-    cluster.delayMs = 150;
-    await write(cluster, 3);
+    const overrides = { 'sluice.replica.silence.max.ms': '2000' };
+    const cluster = await TestCluster.create({ partitions: PARTITIONS, overrides });
+    await keepBusy(cluster, 2500);
+    const { clock } = cluster.nodes.get(3)!;
+    clock.pause();
+    const writing = cluster.produce(1, ['a'], { partition: 3 });
+    await cluster.run(1000);
+    clock.resume();
+    await cluster.finish(writing);
     assert.equal(cluster.state(3).partitionEpoch, cluster.state(6).partitionEpoch);
     assert.equal(cluster.state(3).isr.length, 3);
   });
