@@ -1,7 +1,7 @@
 /**
  * Holds back V8's optimizing compiler during a large change of the metadata. Node 20 optimizes a function after a few hundred
  * calls. If 1,000 partitions change their leader, the compiler takes as much CPU time as the change itself, for code that has
- * finished by then. Without pauses it must stay eager, or a new broker would serve records slowly for many seconds.
+ * finished by then. The pause is short, because a new broker serves records slowly until its code is optimized.
  */
 import { setFlagsFromString } from 'node:v8';
 
@@ -22,8 +22,8 @@ export function allowOptimizerPauses(): void {
   isAllowed = process.versions.v8.startsWith('11.3.');
 }
 
-/** Call it before this number of partitions or metadata records is processed. */
-export function beforeChanges(count: number): void {
+/** Call it before `count` partitions or metadata records are processed. Does nothing if they are few. */
+export function pauseOptimizerFor(count: number): void {
   if (!isAllowed || isPaused || count < MIN_CHANGES) return;
   isPaused = true;
   setFlagsFromString(PAUSED);

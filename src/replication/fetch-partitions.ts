@@ -50,13 +50,14 @@ export async function fetchPartitions(
     while (partitions.length < fetches.length) partitions.push(findPartition(fetches[partitions.length]!));
     const { results, bytes, isUrgent } = readAll(fetches, partitions, params, isRetry);
     const remainingMs = deadlineMs - clock.monotonicMs();
+    // If all partitions of a session are idle, the request waits until one is added.
     const isEmpty = fetches.length === 0 && dependencies.onAdded === undefined;
     const isComplete = isEmpty || isUrgent || bytes >= params.minBytes || remainingMs <= 0;
     if (isComplete || cancellation.cancelled || cancellation.stopping || earlyCompletion?.isRequested === true) {
       return results;
     }
     releaseAll(results);
-    // A read can commit records, and whoever waited for them can append to an idle partition.
+    // The session can add a partition during the read: if the high watermark rises, a coordinator may append at once.
     if (partitions.length < fetches.length) continue;
     const uncommitted = params.follower !== undefined;
     await untilReadable(partitions, { missingBytes: params.minBytes - bytes, remainingMs, uncommitted }, dependencies);

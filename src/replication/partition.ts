@@ -491,7 +491,7 @@ export class Partition {
     return () => listeners.delete(listener);
   }
 
-  /** Whether a follower with this position has all records and they are committed, so that only an append brings it news. */
+  /** Whether a follower at this position has all records, and all of them are committed. */
   isIdleAt({ offset, currentLeaderEpoch }: PartitionFetch): boolean {
     const isLeader = this.checkLeaderEpoch(currentLeaderEpoch) === ErrorCode.NONE;
     return isLeader && offset === this.log.endOffset && offset === this.highWatermark;

@@ -7,7 +7,6 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { PartitionFetch, ReadResult } from '../../replication/partition-fetch.ts';
 
 export interface SessionPartition {
-  readonly key: string;
   fetch: PartitionFetch;
   /** As last sent to the client; -1 if the client does not know them. */
   highWatermark: Offset;
@@ -23,7 +22,7 @@ export interface SessionPartition {
 export type WatchIdle = (fetch: PartitionFetch, wake: () => void) => (() => void) | undefined;
 
 /**
- * A request reads all partitions if none has for this time. Only a read tells the leader that the follower is alive, lets it
+ * After this time, the next request reads the idle partitions too. Only a read tells the leader that the follower is alive, lets it
  * join the ISR, and finds a new start of the log.
  */
 const FULL_READ_INTERVAL_MS = 200;
@@ -31,7 +30,7 @@ const FULL_READ_INTERVAL_MS = 200;
 export class SessionPartitions {
   readonly #all = new Map<string, SessionPartition>();
   readonly #busy = new Set<SessionPartition>();
-  /** With the function that stops watching each one. */
+  /** Maps each idle partition to the function that stops watching it. */
   readonly #idle = new Map<SessionPartition, () => void>();
   #nextFullReadMs = 0;
   #onWake: ((partition: SessionPartition) => void) | undefined;
@@ -42,7 +41,7 @@ export class SessionPartitions {
 
   /** Adds a partition, or changes its position. */
   put(key: string, fetch: PartitionFetch, requestNumber: number): SessionPartition {
-    const known = this.#all.get(key) ?? { key, fetch, highWatermark: -1, logStartOffset: -1, lastRequest: 0 };
+    const known = this.#all.get(key) ?? { fetch, highWatermark: -1, logStartOffset: -1, lastRequest: 0 };
     // A follower in a new leader epoch may ignore the response to its previous fetch.
     if (known.fetch.currentLeaderEpoch !== fetch.currentLeaderEpoch) known.highWatermark = -1;
     known.fetch = fetch;
@@ -92,7 +91,7 @@ export class SessionPartitions {
     }
   }
 
-  /** Makes all partitions busy, so that none refers to this session. */
+  /** Makes all partitions busy, and removes their listeners. */
   stopWatching(): void {
     for (const partition of this.#idle.keys()) this.#makeBusy(partition);
   }

@@ -4,7 +4,7 @@
  * BeginTransaction and EndTransaction, and count only if the end exists.
  */
 import { SluiceError } from '../../base/errors.ts';
-import { beforeChanges } from '../../base/optimizer-pauses.ts';
+import { pauseOptimizerFor } from '../../base/optimizer-pauses.ts';
 import { pushAll } from '../../base/push-all.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
@@ -94,7 +94,7 @@ export function controlRecords(
  * CORRUPT_METADATA or UNSUPPORTED_METADATA.
  */
 export function unpack(bytes: Buffer, at: number): MetadataRecord[] {
-  beforeChanges(batch.recordCount(bytes, at));
+  pauseOptimizerFor(batch.recordCount(bytes, at));
   const records: MetadataRecord[] = [];
   for (const { value, offset } of readRecords(bytes, at)) {
     if (value === null)

@@ -200,7 +200,7 @@ function handleFailure(turn: Turn, { id, to, refused }: Extract<RaftEvent, { kin
   if (turn.state.peers.get(keyOf(to))?.requestId !== id) return;
   const { role, leader } = turn.state;
   const isLeader = to.id !== undefined && to.id === leader?.id;
-  // The first retry is immediate, because a refused connection shows that the process of the leader is gone.
+  // The first retry is immediate. If the leader's host refuses that connection, the election can begin.
   const isFirstFailure = isLeader && role.kind === 'follower' && role.hasFetched;
   if (isFirstFailure) turn.update({ role: { ...role, hasFetched: false } });
   turn.setPeer(to, { requestId: undefined, retryAtMs: turn.now.ms + (isFirstFailure ? 0 : retryDelayMs(turn, false)) });

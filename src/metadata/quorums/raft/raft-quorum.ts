@@ -199,10 +199,10 @@ export class RaftQuorum implements MetadataQuorum {
     const isLeader = state.role.kind === 'leader';
     if (state.highWatermark !== before.highWatermark) {
       log.log.updateHighWatermark(state.highWatermark);
-      // The other nodes first get the new high watermark, so that all apply a large change at the same time.
+      // The active controller first sends the new high watermark, so that all nodes apply a large change at the same time.
       if (isLeader && this.#isActive) this.#dependencies.clock.afterTurn(() => this.#applyCommitted());
       else this.#applyCommitted();
-    } else if (!isLeader && before.role.kind === 'leader') this.#applyCommitted();
+    }
     if (state.leader?.id !== before.leader?.id || state.epoch !== before.epoch) this.#leaderChanged(state);
     if (!isLeader && before.role.kind === 'leader') this.#stopLeading();
     if (isLeader) this.#prepareIfEstablished(state);
@@ -298,6 +298,8 @@ export class RaftQuorum implements MetadataQuorum {
   }
 
   #stopLeading(): void {
+    // Appends that are committed must succeed, even if they are not applied yet.
+    this.#applyCommitted();
     const appends = this.#appends;
     this.#appends = [];
     for (const { reject } of appends) reject(notActive());
