@@ -108,8 +108,9 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'brokers do not check the leader epoch of requests (KIP-320)',
-    firstSeed: 161,
-    expectedMessage: /./,
+    firstSeed: 42,
+    expectedMessage: /unseen/,
+    stepKinds: ['produce', 'produce', 'produce', 'reassign', 'slow', 'electPreferred'],
     install: () => [replace(Partition.prototype, 'checkLeaderEpoch', { value: () => 0 })],
   },
 ];
