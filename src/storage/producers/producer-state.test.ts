@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { ErrorCode } from '../../protocol/error-codes.ts';
+import { setOffsetAndEpoch } from '../../records/batch.ts';
 import { buildBatch } from '../../records/builder.ts';
 import { ControlType, controlKey, endTransactionValue } from '../../records/control.ts';
 import {
@@ -16,6 +17,7 @@ import {
 import type { AppendOutcome, Log } from '../log/log.ts';
 import { openLog } from '../log/open-log.ts';
 import { isNextSequence, sequenceAfter, sequenceBefore } from './producer-entry.ts';
+import { ProducerStates } from './producer-state.ts';
 
 const MAX_SEQUENCE = 2 ** 31 - 1;
 
@@ -33,14 +35,18 @@ function send(log: Log, { sequence, count = 1, epoch = 0, id = 9, transactional 
   return log.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'client' });
 }
 
-function mark(log: Log, type: 0 | 1, { epoch = 0, id = 9, coordinatorEpoch = 0, version = 0 } = {}): AppendOutcome {
-  const bytes = buildBatch({
+function buildMarker(type: 0 | 1, { epoch = 0, id = 9, coordinatorEpoch = 0 } = {}): Buffer {
+  return buildBatch({
     producerId: id,
     producerEpoch: epoch,
     transactional: true,
     control: true,
     records: [{ key: controlKey(type), value: endTransactionValue(coordinatorEpoch), timestamp: FIRST_TIMESTAMP }],
   });
+}
+
+function mark(log: Log, type: 0 | 1, { epoch = 0, id = 9, coordinatorEpoch = 0, version = 0 } = {}): AppendOutcome {
+  const bytes = buildMarker(type, { epoch, id, coordinatorEpoch });
   return log.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'coordinator', transactionVersion: version });
 }
 
@@ -292,4 +298,29 @@ test('a follower accepts what its leader accepted, and has the same producers', 
     await leader.close();
     await follower.close();
   });
+});
+
+test('a transaction costs no more CPU time if the markers of all earlier ones are not replicated, as during recovery', () => {
+  const transactions = 30_000;
+  const data = buildRecords({ values: ['v'], producerId: 9, producerEpoch: 0, baseSequence: 0, transactional: true });
+  const marker = buildMarker(ControlType.COMMIT);
+  const replay = (highWatermarkAt: (endOffset: number) => number) => {
+    const producers = new ProducerStates();
+    const before = process.cpuUsage();
+    for (let offset = 0; offset < 2 * transactions; offset++) {
+      const bytes = offset % 2 === 0 ? data : marker;
+      setOffsetAndEpoch(bytes, 0, offset, 0);
+      producers.apply(bytes, 0);
+      producers.replicatedUpTo(highWatermarkAt(offset + 1));
+    }
+    const { user, system } = process.cpuUsage(before);
+    return { producers, cpuUs: user + system };
+  };
+  const replicated = replay((endOffset) => endOffset);
+  const { producers, cpuUs } = replay(() => 0);
+  assert.equal(replicated.producers.firstUnstableOffset, undefined);
+  assert.equal(producers.firstUnstableOffset, 0);
+  producers.replicatedUpTo(1001);
+  assert.equal(producers.firstUnstableOffset, 1000);
+  assert.ok(cpuUs < 10 * replicated.cpuUs, `${cpuUs} µs compared with ${replicated.cpuUs} µs`);
 });

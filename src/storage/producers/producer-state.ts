@@ -75,7 +75,10 @@ export class ProducerStates {
   readonly entries = new Map<ProducerId, ProducerEntry>();
   /** Open transactions by first offset, in ascending order because they are inserted in that order. */
   readonly #open = new Map<Offset, Transaction>();
-  /** Transactions that ended with a marker at or above the high watermark, which a truncation may still remove. */
+  /**
+   * Transactions that ended with a marker at or above the high watermark, which a truncation may still remove, in the order of their
+   * markers. During recovery these are all transactions since the snapshot, so applying a batch must not iterate over them.
+   */
   #unreplicated: Transaction[] = [];
   #firstUnstable: Offset | undefined;
 
@@ -203,8 +206,8 @@ export class ProducerStates {
     if (firstOffset === NO_OFFSET) return undefined;
     const lastOffset = batch.lastOffset(bytes, at);
     this.#open.delete(firstOffset);
+    // The first unstable offset stays the same until the marker is replicated.
     this.#unreplicated.push({ producerId, firstOffset, lastOffset });
-    this.#updateFirstUnstable();
     const next = this.#open.values().next().value;
     const lastStableOffset = next?.firstOffset ?? lastOffset + 1;
     return { producerId, firstOffset, lastOffset, aborted: marker.aborted, lastStableOffset };
@@ -232,7 +235,8 @@ export class ProducerStates {
 
   /** Markers below `offset` are final, because no truncation removes them. */
   replicatedUpTo(offset: Offset): void {
-    if (this.#unreplicated.length === 0) return;
+    const oldest = this.#unreplicated[0];
+    if (oldest === undefined || oldest.lastOffset >= offset) return;
     this.#unreplicated = this.#unreplicated.filter(({ lastOffset }) => lastOffset >= offset);
     this.#updateFirstUnstable();
   }
