@@ -146,9 +146,11 @@ class Plan {
         rank: ranks[index]!,
       };
     });
-    for (const draft of this.#drafts) {
-      this.#index(draft);
-      for (const id of draft.target) this.#count(draft, id, 1);
+    for (const draft of bySize.map((index) => this.#drafts[index]!)) {
+      for (const id of draft.target) {
+        this.#groupOf(draft, id)?.push(draft);
+        this.#count(draft, id, 1);
+      }
     }
   }
 
@@ -164,14 +166,11 @@ class Plan {
     return spread;
   }
 
-  #index(draft: Draft): void {
-    for (const id of draft.target) {
-      const bySpread = this.#byBroker.get(id);
-      if (bySpread === undefined) continue;
-      const alike = bySpread.get(draft.spread.key) ?? [];
-      alike.splice(positionOf(draft, alike), 0, draft);
-      bySpread.set(draft.spread.key, alike);
-    }
+  /** The partitions on the broker that have the same locations as this one. Undefined if the broker should have no replicas. */
+  #groupOf({ spread }: Draft, id: BrokerId): Draft[] | undefined {
+    const bySpread = this.#byBroker.get(id);
+    if (bySpread?.has(spread.key) === false) bySpread.set(spread.key, []);
+    return bySpread?.get(spread.key);
   }
 
   #count({ topicIndex }: Draft, id: BrokerId, change: 1 | -1): void {
@@ -183,14 +182,19 @@ class Plan {
 
   /** Without `from`, the partition gets another replica. */
   #move(draft: Draft, from: BrokerId | undefined, to: BrokerId): void {
-    for (const id of draft.target) {
-      const alike = this.#byBroker.get(id)?.get(draft.spread.key);
-      alike?.splice(positionOf(draft, alike), 1);
+    // After a move within a rack, the partition stays in the same groups on its other brokers.
+    const keepsSpread = from !== undefined && this.#locationOf(from) === this.#locationOf(to);
+    for (const id of keepsSpread ? [from] : draft.target) {
+      const group = this.#groupOf(draft, id);
+      group?.splice(positionOf(draft, group), 1);
     }
     if (from === undefined) draft.target.push(to);
     else draft.target[draft.target.indexOf(from)] = to;
-    draft.spread = this.#spreadOf(draft.target);
-    this.#index(draft);
+    if (!keepsSpread) draft.spread = this.#spreadOf(draft.target);
+    for (const id of keepsSpread ? [to] : draft.target) {
+      const group = this.#groupOf(draft, id);
+      group?.splice(positionOf(draft, group), 0, draft);
+    }
     if (from !== undefined) this.#count(draft, from, -1);
     this.#count(draft, to, 1);
   }
