@@ -17,7 +17,7 @@
  *   57 record count      int32
  *   61 records (compressed as one block)
  */
-import { readInt64, writeInt64 } from '../base/int64.ts';
+import { readInt16, readInt32, readInt64, writeInt64 } from '../base/big-endian.ts';
 import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../base/units.ts';
 
 /** Bytes of the fields base offset and length, which the length does not count. */
@@ -38,21 +38,21 @@ const DELETE_HORIZON_BIT = 0x40;
 
 export const baseOffset = (bytes: Buffer, at: number): Offset => readInt64(bytes, at);
 /** Value of the length field: bytes of the batch after the first twelve. */
-export const lengthField = (bytes: Buffer, at: number): number => bytes.readInt32BE(at + 8);
+export const lengthField = (bytes: Buffer, at: number): number => readInt32(bytes, at + 8);
 /** Size of the whole batch in bytes. */
-export const batchBytes = (bytes: Buffer, at: number): number => bytes.readInt32BE(at + 8) + LOG_OVERHEAD;
-export const leaderEpoch = (bytes: Buffer, at: number): LeaderEpoch => bytes.readInt32BE(at + 12);
+export const batchBytes = (bytes: Buffer, at: number): number => readInt32(bytes, at + 8) + LOG_OVERHEAD;
+export const leaderEpoch = (bytes: Buffer, at: number): LeaderEpoch => readInt32(bytes, at + 12);
 export const magic = (bytes: Buffer, at: number): number => bytes.readInt8(at + 16);
-export const storedCrc = (bytes: Buffer, at: number): number => bytes.readUInt32BE(at + 17);
-export const attributes = (bytes: Buffer, at: number): number => bytes.readInt16BE(at + 21);
-export const lastOffsetDelta = (bytes: Buffer, at: number): number => bytes.readInt32BE(at + 23);
+export const storedCrc = (bytes: Buffer, at: number): number => readInt32(bytes, at + 17) >>> 0;
+export const attributes = (bytes: Buffer, at: number): number => readInt16(bytes, at + 21);
+export const lastOffsetDelta = (bytes: Buffer, at: number): number => readInt32(bytes, at + 23);
 export const lastOffset = (bytes: Buffer, at: number): Offset => baseOffset(bytes, at) + lastOffsetDelta(bytes, at);
 export const baseTimestamp = (bytes: Buffer, at: number): Timestamp => readInt64(bytes, at + 27);
 export const maxTimestamp = (bytes: Buffer, at: number): Timestamp => readInt64(bytes, at + 35);
 export const producerId = (bytes: Buffer, at: number): ProducerId => readInt64(bytes, at + 43);
-export const producerEpoch = (bytes: Buffer, at: number): number => bytes.readInt16BE(at + 51);
-export const baseSequence = (bytes: Buffer, at: number): number => bytes.readInt32BE(at + 53);
-export const recordCount = (bytes: Buffer, at: number): number => bytes.readInt32BE(at + 57);
+export const producerEpoch = (bytes: Buffer, at: number): number => readInt16(bytes, at + 51);
+export const baseSequence = (bytes: Buffer, at: number): number => readInt32(bytes, at + 53);
+export const recordCount = (bytes: Buffer, at: number): number => readInt32(bytes, at + 57);
 
 /** Codec number: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd. */
 export const codecOf = (attributeBits: number): number => attributeBits & CODEC_MASK;

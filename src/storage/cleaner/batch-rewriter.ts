@@ -2,7 +2,7 @@
  * Writes a batch again with fewer records, with a delete horizon, or without records, like Kafka's cleaner. Offsets,
  * producer fields, epoch and codec stay. Base timestamp and largest timestamp come from the records that stay.
  */
-import { writeInt64 } from '../../base/int64.ts';
+import { writeInt64 } from '../../base/big-endian.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { sizeOfVarint, sizeOfVarlong, writeVarint, writeVarlong } from '../../protocol/varint.ts';
 import * as batch from '../../records/batch.ts';

@@ -5,7 +5,7 @@
  * Unlike Kafka's, index files are not preallocated.
  */
 import { assert } from '../../base/assert.ts';
-import { readInt64 } from '../../base/int64.ts';
+import { readInt64 } from '../../base/big-endian.ts';
 import type { IndexMemory } from './index-memory.ts';
 import type { FileSlot } from './open-files.ts';
 

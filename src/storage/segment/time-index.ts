@@ -5,7 +5,7 @@
  *   0 largest timestamp so far                                          int64
  *   8 last offset of the batch that has it, minus the segment's base   int32
  */
-import { readInt64, writeInt64 } from '../../base/int64.ts';
+import { readInt64, writeInt64 } from '../../base/big-endian.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
 import { NO_TIMESTAMP } from '../../records/batch.ts';
 import { EntryFile } from './entry-file.ts';

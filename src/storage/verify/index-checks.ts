@@ -3,8 +3,9 @@
  * batch, every entry of the time index must have the largest timestamp so far, and every entry of the transaction index
  * must have an abort marker.
  */
+
+import { readInt64 } from '../../base/big-endian.ts';
 import type { FileSystem } from '../../base/file-system.ts';
-import { readInt64 } from '../../base/int64.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
 import { NO_TIMESTAMP } from '../../records/batch.ts';
 import { OFFSET_INDEX_SUFFIX, offsetFileName, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../log/log-files.ts';

@@ -1,8 +1,8 @@
 /** `sluice log dump`: reads single files, without opening the log that they belong to, so it is safe while a broker runs. */
 import { basename, dirname, join, resolve } from 'node:path';
+import { readInt64 } from '../../../base/big-endian.ts';
 import { disk } from '../../../base/disk.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { readInt64 } from '../../../base/int64.ts';
 import { realPath } from '../../../base/real-path.ts';
 import { HIDDEN, shownValue } from '../../../config/hidden-values.ts';
 import { decodeRecord, type MetadataRecord, opaqueRecordName } from '../../../metadata/records.ts';

@@ -1,0 +1,28 @@
+/**
+ * Signed big-endian integers as numbers, for the record path. The methods of `Buffer` validate their arguments in further functions,
+ * which keeps V8 from inlining them where a function reads many fields. These call them only to throw their RangeError.
+ */
+
+const HIGH_WORD = 0x1_0000_0000;
+
+export function readInt16(bytes: Buffer, at: number): number {
+  if (!(at >= 0 && at + 2 <= bytes.length)) return bytes.readInt16BE(at);
+  return ((bytes[at]! << 24) >> 16) | bytes[at + 1]!;
+}
+
+export function readInt32(bytes: Buffer, at: number): number {
+  if (!(at >= 0 && at + 4 <= bytes.length)) return bytes.readInt32BE(at);
+  return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
+}
+
+/** Reads 8 bytes. The result is exact only if it is a safe integer; the caller checks that for untrusted input. */
+export function readInt64(bytes: Buffer, at: number): number {
+  return readInt32(bytes, at) * HIGH_WORD + (readInt32(bytes, at + 4) >>> 0);
+}
+
+/** Writes a safe integer. */
+export function writeInt64(bytes: Buffer, value: number, at: number): void {
+  const high = Math.floor(value / HIGH_WORD);
+  bytes.writeInt32BE(high, at);
+  bytes.writeUInt32BE(value - high * HIGH_WORD, at + 4);
+}
