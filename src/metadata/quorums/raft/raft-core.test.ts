@@ -5,7 +5,9 @@ import type { ChangeVoterReply } from './messages.ts';
 import { latestKraftVersion, latestVoters } from './quorum-history.ts';
 import { advance } from './raft-core.ts';
 import { runRaftHistory } from './raft-history.test-support.ts';
+import type { RaftState } from './raft-state.ts';
 import { RaftWorld, type SimulatedNode } from './raft-world.test-support.ts';
+import { keyOf } from './turn.ts';
 import type { ReplicaKey } from './voters.ts';
 
 const STATIC = { nodes: 3, voters: 3, kraftVersion: 0 };
@@ -236,6 +238,22 @@ test('a new leader does not report a high watermark before it knows all committe
   // After a restart, the leader knows only that the records of its snapshot are committed.
   assert.equal(reported(log.endOffset - 1), -1);
   assert.equal(reported(log.endOffset), log.endOffset);
+});
+
+test('a follower retries a failed fetch at once, and waits before further attempts', () => {
+  const world = started(9, STATIC);
+  const follower = world.nodes.find(({ isLeader }) => !isLeader)!;
+  const environment = { now: { ms: world.clock.monotonicMs(), timestamp: 0 }, random: world.random };
+  const failFetch = (state: RaftState) => {
+    const to = { id: state.leader!.id, ...endpoints(state.leader!.id)[0]! };
+    const id = state.peers.get(keyOf(to))!.requestId!;
+    const step = advance(state, { kind: 'failure', id, to, refused: false }, world.raftOptions(follower), environment);
+    const isRetried = step.outputs.some((output) => output.kind === 'send' && output.to.id === to.id);
+    return { state: step.state, isRetried };
+  };
+  const first = failFetch(follower.raft!.state);
+  assert.equal(first.isRetried, true);
+  assert.equal(failFetch(first.state).isRetried, false);
 });
 
 test('a quorum keeps its committed records under random faults', async () => {
