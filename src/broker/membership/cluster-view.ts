@@ -40,6 +40,15 @@ export function brokersOf(
   return addresses;
 }
 
+/**
+ * The brokers in a Metadata response: those that are not fenced, or all if every one is. librdkafka forgets each broker that a
+ * response does not list, and after an empty list it may never connect again.
+ */
+export function brokersForClients(image: MetadataImage, listenerName: string): BrokerAddress[] {
+  const unfenced = brokersOf(image, listenerName);
+  return unfenced.length > 0 ? unfenced : brokersOf(image, listenerName, { includeFenced: true });
+}
+
 export function partitionsOf(image: MetadataImage, topic: TopicImage): PartitionAddress[] {
   const isOffline = (id: BrokerId): boolean => image.brokers.get(id)?.fenced !== false;
   return topic.partitions.map((partition, partitionIndex) => ({

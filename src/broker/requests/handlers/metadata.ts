@@ -8,7 +8,7 @@ import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes
 import { allowedBits, clusterBits } from '../../../security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../../security/acl-types.ts';
 import { Operation, TOPIC_OPERATIONS } from '../../../security/operations.ts';
-import { brokersOf, controllerForClients, partitionsOf } from '../../membership/cluster-view.ts';
+import { brokersForClients, controllerForClients, partitionsOf } from '../../membership/cluster-view.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler, type RequestContext } from '../handler.ts';
 
@@ -30,7 +30,7 @@ export const handleMetadata = (services: BrokerServices) =>
         ? allowedBits(access, TOPIC_OPERATIONS, ResourceType.topic, name)
         : NOT_REQUESTED;
     return {
-      brokers: brokersOf(image, context.connection.listenerName).map(({ id, host, port, rack }) => {
+      brokers: brokersForClients(image, context.connection.listenerName).map(({ id, host, port, rack }) => {
         return { nodeId: id, host, port, rack };
       }),
       clusterId: image.clusterId,
