@@ -117,8 +117,8 @@ class Rounds {
   }
 
   /**
-   * Heals all faults. Then all replicas must get in sync, every partition must accept writes, and every reader and
-   * group must catch up.
+   * Heals all faults. Then all replicas must get in sync, every partition must accept writes, every producer must
+   * write again, and every reader and group must catch up.
    */
   async recover(): Promise<void> {
     while (this.#activeFaults.length > 0) await this.#healOne();
@@ -127,6 +127,7 @@ class Rounds {
     await finishReassignments(this.#context);
     await this.#options.cluster.waitUntilInSync(this.#context.topic, IN_SYNC_TIMEOUT_MS);
     await this.#options.workload.waitForWrites(LIVENESS_TIMEOUT_MS);
+    await this.#options.workload.waitForEachProducer(LIVENESS_TIMEOUT_MS);
     await this.#options.workload.waitForTransactions(LIVENESS_TIMEOUT_MS);
     await this.#options.workload.waitForReadersReplacingHung(LIVENESS_TIMEOUT_MS);
     const tookMs = Math.round(performance.now() - startedAt);

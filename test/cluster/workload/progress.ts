@@ -18,6 +18,7 @@ export class Progress {
   /** The partitions that acknowledged something to each producer. */
   readonly #partitionsByProducer = new Map<string, Set<Partition>>();
   readonly #highestRead = new Map<string, Map<Partition, number>>();
+  readonly #lastWriteTimes = new Map<string, number>();
   readonly #lastReadTimes = new Map<string, number>();
   readonly transactions = new TransactionProgress();
   /** How often each note occurred. */
@@ -48,6 +49,7 @@ export class Progress {
       raiseTo(this.#latestSendTimes, partition, this.#inFlight.get(value) ?? 0);
       this.#inFlight.delete(value);
     }
+    if (line.sends !== undefined) this.#lastWriteTimes.set(line.process, line.at);
     if (line.polls !== undefined) this.#lastReadTimes.set(line.process, line.at);
     for (const [partition, offset] of line.polls ?? []) this.#addRead(line.process, partition, offset);
   }
@@ -88,6 +90,11 @@ export class Progress {
   /** Whether each partition acknowledged something that was sent after `at`. */
   hasWrittenSince(at: number, partitions: readonly Partition[]): boolean {
     return partitions.every((partition) => (this.#latestSendTimes.get(partition) ?? 0) > at);
+  }
+
+  /** When this process last got an acknowledgement, in µs; undefined if it never did. */
+  lastWriteBy(process: string): number | undefined {
+    return this.#lastWriteTimes.get(process);
   }
 
   /** When this process last read something, in µs; undefined if it never did. */

@@ -147,6 +147,17 @@ export class Workload {
     });
   }
 
+  /** Resolves when every producer has got an acknowledgement after this call. The writes of the others would hide one that hangs. */
+  async waitForEachProducer(timeoutMs: number): Promise<void> {
+    const since = monotonicMicroseconds();
+    for (const { settings } of this.processesWithRole('produce')) {
+      await this.options.cluster.waitUntil(`${settings.process} gets an acknowledgement`, timeoutMs, async () => {
+        this.assertClientsRunning();
+        return (this.progress.lastWriteBy(settings.process) ?? 0) > since;
+      });
+    }
+  }
+
   /** Resolves when every transactional producer and group has committed a transaction that began after this call. */
   async waitForTransactions(timeoutMs: number): Promise<void> {
     const since = monotonicMicroseconds();
