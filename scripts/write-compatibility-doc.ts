@@ -58,6 +58,8 @@ const BEHAVIOUR = `- **Defaults** are Kafka's, with a few exceptions. Without \`
   member would keep its former topics in its target assignment.
 - **Killed brokers** are fenced as soon as their connections close, not after the session timeout. See
   [failures](operations.md#what-happens-when-a-broker-fails).
+- **If every broker is fenced,** a Metadata response lists all registered brokers instead of none. After an empty list, librdkafka
+  may never connect again.
 `;
 
 function table(heads: readonly string[], rows: readonly (readonly string[])[]): string {
