@@ -345,7 +345,10 @@ export class ClusterRun {
       );
     world.trace.note('--', 'recovered');
     const before = workload.acknowledged;
+    const lines = workload.history.length;
     for (let index = 0; index < 10; index++) workload.produce();
+    // Only writes with acks=all are recorded and counted, and the random producers may have sent none.
+    if (workload.history.length === lines) workload.produceTo(workload.topics[0]!.name, 0);
     for (let index = 0; index < 2; index++) workload.transactions.write();
     workload.commits.commit(workload.topics[0]!.name);
     const settled = await world.runUntil(

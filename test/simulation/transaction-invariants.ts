@@ -1,7 +1,7 @@
 /**
  * Invariants of transactions over all partitions of a cluster, checked when batches are committed: each transaction has one
  * outcome, which its coordinator decided, and a producer writes nothing to a transaction that has ended in the partition.
- * In the simulated clusters, each transaction has a producer epoch of its own (KIP-890).
+ * Each transaction has a producer epoch of its own (KIP-890), unless its client did not learn that the cluster supports this.
  */
 import { TRANSACTION_STATE_TOPIC } from '../../src/controller/topic-names.ts';
 import { transactionFormat } from '../../src/coordinator/transaction/records.ts';
@@ -16,6 +16,8 @@ interface Outcome {
   /** The partitions with a marker. */
   readonly marked: Set<string>;
 }
+
+const EPOCH_BUMPING_VERSION = 2;
 
 const format = transactionFormat(() => 1);
 
@@ -60,6 +62,7 @@ export class TransactionInvariants {
       const name = `${producerId}/${producerEpoch}`;
       if (isPrepared(transaction)) {
         this.decisions++;
+        if (sharesEpoch(transaction, this.#prepared.get(transactionalId))) this.#outcomes.delete(name);
         this.#prepared.set(transactionalId, transaction);
         this.#incomplete.add(transactionalId);
         const violation = this.#addOutcome(name, status === 'PrepareCommit', undefined);
@@ -104,4 +107,11 @@ export class TransactionInvariants {
     }
     return undefined;
   }
+}
+
+/** Whether a client without KIP-890 has ended another transaction in the epoch of its previous one. */
+function sharesEpoch(transaction: Transaction, previous: Transaction | undefined): boolean {
+  const { clientVersion, producerId, producerEpoch, startMs } = transaction;
+  if (previous === undefined || clientVersion >= EPOCH_BUMPING_VERSION) return false;
+  return previous.producerId === producerId && previous.producerEpoch === producerEpoch && previous.startMs !== startMs;
 }
