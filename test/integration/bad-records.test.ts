@@ -5,7 +5,7 @@ import { createTopics } from '../../src/protocol/apis/create-topics.ts';
 import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
-import { CODECS, compress } from '../../src/records/compression/codecs.ts';
+import { CODECS, compress, MAX_UNCOMPRESSED_BYTES } from '../../src/records/compression/codecs.ts';
 import { crc32c } from '../../src/records/crc32c.ts';
 import { batchOf, fetchFrom, produceTo, readAll } from '../support/partition-io.ts';
 import { isResponding, makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
@@ -43,20 +43,22 @@ test('topics that decompress batches reject a decompression bomb, with a bounded
     const part = compress(codec, zeros);
     return batchWithPayload(Buffer.concat(Array.from({ length: 16 }, () => part)), codec);
   });
-  const before = process.memoryUsage().rss;
   for (const topic of ['bomb-compact', 'bomb-codec']) {
     for (const bomb of bombs) {
       assert.ok(bomb.length < 1_000_000, `the compressed bomb has ${bomb.length} bytes`);
+      // Measured for each request, because the garbage of several ones adds up until V8 chooses to collect it.
+      const memoryBefore = process.memoryUsage().rss;
       const before = process.cpuUsage();
       const { errorCode } = await produceTo(connection, { topic }, bomb);
       assert.equal(errorCode, ErrorCode.INVALID_RECORD);
       const { user, system } = process.cpuUsage(before);
       assert.ok(user + system < 3e6, `rejecting the batch took ${(user + system) / 1e6} s of CPU time`);
+      const growth = process.memoryUsage().rss - memoryBefore;
+      // zlib holds its chunks and their concatenation, so twice the limit is normal.
+      assert.ok(growth < 3 * MAX_UNCOMPRESSED_BYTES, `memory grew by ${Math.round(growth / 2 ** 20)} MiB`);
     }
     assert.equal((await fetchFrom(connection, { topic }, 0)).highWatermark, 0, 'nothing is appended');
   }
-  const growth = process.memoryUsage().rss - before;
-  assert.ok(growth < 300 * 2 ** 20, `memory grew by ${Math.round(growth / 2 ** 20)} MiB`);
   assert.ok(await isResponding(connection));
 });
 
