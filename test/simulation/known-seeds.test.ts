@@ -7,6 +7,8 @@ const SEEDS = [
   [3468, 'raft', 'a controller stops in order if its disk fails when it becomes a voter'],
   [1000920, 'raft', 'a transaction is still open while its partition changes its leader'],
   [20060, 'migrating', 'a consumer keeps its position if a former leader does not have it'],
+  [4200141, 'raft', 'a client without KIP-890 commits one transaction and aborts the next one in the same epoch'],
+  [4206026, 'raft', 'a recovery is confirmed although all random writes after it have acks=1'],
 ] as const;
 
 for (const [seed, quorum, title] of SEEDS) test(title, async () => void (await simulateCluster(seed, quorum)));

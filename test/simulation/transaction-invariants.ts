@@ -27,6 +27,8 @@ export class TransactionInvariants {
   /** The epoch of the last marker of each producer in each partition. */
   readonly #endedEpochs = new Map<string, number>();
   readonly #prepared = new Map<string, Transaction>();
+  /** The transactional ids whose last transaction began without KIP-890. Its end is no evidence of that: it is being checked. */
+  readonly #withOldClient = new Set<string>();
   /** The transactional ids whose last transaction is decided, but not complete. */
   readonly #incomplete = new Set<string>();
   /** The number of decisions of all coordinators. */
@@ -60,9 +62,13 @@ export class TransactionInvariants {
       if (transaction === null || transaction === undefined) continue;
       const { transactionalId, producerId, producerEpoch, status } = transaction;
       const name = `${producerId}/${producerEpoch}`;
-      if (isPrepared(transaction)) {
+      if (status === 'Ongoing') {
+        if (transaction.clientVersion < EPOCH_BUMPING_VERSION) this.#withOldClient.add(transactionalId);
+        else this.#withOldClient.delete(transactionalId);
+      } else if (isPrepared(transaction)) {
         this.decisions++;
-        if (sharesEpoch(transaction, this.#prepared.get(transactionalId))) this.#outcomes.delete(name);
+        const hasOldClient = this.#withOldClient.has(transactionalId);
+        if (hasOldClient && sharesEpoch(transaction, this.#prepared.get(transactionalId))) this.#outcomes.delete(name);
         this.#prepared.set(transactionalId, transaction);
         this.#incomplete.add(transactionalId);
         const violation = this.#addOutcome(name, status === 'PrepareCommit', undefined);
@@ -109,9 +115,9 @@ export class TransactionInvariants {
   }
 }
 
-/** Whether a client without KIP-890 has ended another transaction in the epoch of its previous one. */
+/** Whether another transaction has ended in the epoch of the previous one. */
 function sharesEpoch(transaction: Transaction, previous: Transaction | undefined): boolean {
-  const { clientVersion, producerId, producerEpoch, startMs } = transaction;
-  if (previous === undefined || clientVersion >= EPOCH_BUMPING_VERSION) return false;
+  const { producerId, producerEpoch, startMs } = transaction;
+  if (previous === undefined) return false;
   return previous.producerId === producerId && previous.producerEpoch === producerEpoch && previous.startMs !== startMs;
 }
