@@ -449,8 +449,12 @@ class BrokerProcess implements Broker {
     // former controller.
     this.#logs.setAsideStrays();
     replication.hostAll(quorum.image());
-    replication.start();
-    groups.start();
+    replication.start(() => {
+      groups.loadPartitions();
+      transactions.loadPartitions();
+      directoryReporter.schedule();
+    });
+    groups.loadPartitions();
     transactions.start();
     directoryReporter.schedule();
     if (quorum.image().security.clientQuotas !== this.#listenerQuotas) this.#configureListeners();

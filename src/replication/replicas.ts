@@ -376,16 +376,19 @@ export class Replicas {
     }
   }
 
-  /** Tries again to create logs, for example because a full disk may have space now. */
-  retryOffline(): void {
+  /** Tries again to create logs, for example because a full disk may have space now. Returns true if it created any. */
+  retryOffline(): boolean {
+    let hasCreated = false;
     for (const partitions of this.#topics.values()) {
       for (const hosted of partitions.values()) {
         if (!(hosted instanceof OfflinePartition)) continue;
         const { pending, isNew } = hosted;
         if (pending.isInMissingDirectory || this.hasLost(pending.id)) continue;
-        if (isNew || this.#logs.isAbsent(pending.id)) this.#open(pending, { isNew: true });
+        if (!isNew && !this.#logs.isAbsent(pending.id)) continue;
+        if (this.#open(pending, { isNew: true }) instanceof Partition) hasCreated = true;
       }
     }
+    return hasCreated;
   }
 
   /**

@@ -50,6 +50,7 @@ export class Replication {
   #fetchersPerLeader: number;
   #checkTimer: Timer | undefined;
   #lastRetryMs = 0;
+  #onLogsCreated: (() => void) | undefined;
 
   constructor({ brokerId }: { readonly brokerId: BrokerId }, dependencies: ReplicationDependencies) {
     const { logs, topicLookup, clock, config, brokerEpoch, alterPartition, openChannel } = dependencies;
@@ -120,8 +121,12 @@ export class Replication {
     );
   }
 
-  /** Starts the periodic checks for lagging followers. */
-  start(): void {
+  /**
+   * Starts the periodic checks for lagging followers and for logs that could not be created. `onLogsCreated` is called when such logs
+   * exist at last, which no change of the metadata announces.
+   */
+  start(onLogsCreated?: () => void): void {
+    this.#onLogsCreated = onLogsCreated;
     this.#scheduleCheck();
   }
 
@@ -141,7 +146,7 @@ export class Replication {
     const nowMs = this.#dependencies.clock.monotonicMs();
     if (nowMs - this.#lastRetryMs < RETRY_OFFLINE_MS) return;
     this.#lastRetryMs = nowMs;
-    this.replicas.retryOffline();
+    if (this.replicas.retryOffline()) this.#onLogsCreated?.();
   }
 
   /** Fails waiting requests, so that producers look for the new leader. The broker is stopping: no follower will fetch again. */

@@ -9,6 +9,7 @@ const SEEDS = [
   [20060, 'migrating', 'a consumer keeps its position if a former leader does not have it'],
   [4200141, 'raft', 'a client without KIP-890 commits one transaction and aborts the next one in the same epoch'],
   [4206026, 'raft', 'a recovery is confirmed although all random writes after it have acks=1'],
+  [4306937, 'raft', 'a broker coordinates groups once its full disk has space for their log'],
 ] as const;
 
 for (const [seed, quorum, title] of SEEDS) test(title, async () => void (await simulateCluster(seed, quorum)));

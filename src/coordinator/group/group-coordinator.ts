@@ -92,8 +92,8 @@ export class GroupCoordinator {
     );
   }
 
-  /** Loads the partitions of the offsets topic that this broker leads. */
-  start(): void {
+  /** Loads the partitions of the offsets topic that this broker leads, unless they are loaded already. */
+  loadPartitions(): void {
     this.#runtime.followTopic(this.#dependencies.image());
   }
 

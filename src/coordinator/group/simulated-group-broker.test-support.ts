@@ -118,7 +118,7 @@ export class SimulatedGroupBroker {
         findPartition: () => this.partition,
       },
     );
-    this.coordinator.start();
+    this.coordinator.loadPartitions();
   }
 
   /** Restarts the broker; its coordinator is still loading when this resolves. */

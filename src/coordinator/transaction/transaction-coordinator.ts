@@ -132,11 +132,16 @@ export class TransactionCoordinator {
     return this.#dependencies.clock.wallMs();
   }
 
-  /** Loads the partitions that this broker leads. */
+  /** Loads the partitions that this broker leads, unless they are loaded already. */
+  loadPartitions(): void {
+    this.#runtime.followTopic(this.#dependencies.image());
+  }
+
+  /** Loads the partitions, and starts the periodic checks of transactions. */
   start(): void {
-    const { clock, image } = this.#dependencies;
+    const { clock } = this.#dependencies;
     const { timeoutCheckMs, expiryCheckMs } = this.#options;
-    this.#runtime.followTopic(image());
+    this.loadPartitions();
     const options = { keepsProcessAlive: false };
     this.#timers = [
       clock.every(timeoutCheckMs, () => this.#abortTimedOut(), options),
