@@ -213,6 +213,8 @@ class BrokerProcess implements Broker {
   async #start(): Promise<void> {
     const endpoints = endpointsOf(brokerListeners(this.#config));
     checkSaslSettings(this.#config, endpoints);
+    this.#stops.push(async () => this.#connector.close());
+    this.#starting.onCancel(() => this.#connector.stopAttempts());
     this.#starting.check();
     const started = await this.#startQuorum();
     this.#starting.check();

@@ -24,6 +24,10 @@ export class CancellableStart {
     });
     try {
       await steps();
+    } catch (error) {
+      // Cancelling closes the quorum that a step waits for.
+      const isQuorumClosed = error instanceof SluiceError && error.code === 'QUORUM_CLOSED';
+      throw this.#isCancelled && isQuorumClosed ? startCancelled() : error;
     } finally {
       this.#running = undefined;
       finish();

@@ -32,7 +32,7 @@ export interface ChannelOptions {
   readonly tls?: ConnectionOptions;
   /** How to authenticate, if the broker uses SASL. */
   readonly sasl?: SaslLogin | undefined;
-  /** Ends the attempt to connect when it fires. An open channel ignores it. */
+  /** Ends the attempt to connect and log in when it fires. An open channel ignores it. */
   readonly signal?: AbortSignal;
 }
 
@@ -112,9 +112,12 @@ const SESSION_LIFETIME_SHARE = 0.85;
  */
 export async function connect(options: ChannelOptions, dependencies: ChannelDependencies): Promise<Channel> {
   const channel = await openChannel(options, dependencies);
-  if (options.sasl === undefined) return channel;
+  const { sasl, signal } = options;
+  if (sasl === undefined) return channel;
+  signal?.addEventListener('abort', channel.stopConnecting);
+  if (signal?.aborted === true) channel.stopConnecting();
   try {
-    const lifetimeMs = await logIn(channel, options.sasl);
+    const lifetimeMs = await logIn(channel, sasl);
     if (lifetimeMs > 0) {
       const timer = dependencies.clock.after(SESSION_LIFETIME_SHARE * lifetimeMs, () => channel.retire());
       channel.onClose(() => timer.cancel());
@@ -123,6 +126,8 @@ export async function connect(options: ChannelOptions, dependencies: ChannelDepe
   } catch (error) {
     void channel.close();
     throw error;
+  } finally {
+    signal?.removeEventListener('abort', channel.stopConnecting);
   }
 }
 
@@ -156,7 +161,7 @@ class BrokerChannel implements Channel {
   readonly #received = new MemoryBudget(-1);
   readonly #reader: FrameReader;
   readonly #uncork = (): void => this.#uncorkSocket();
-  readonly #stopConnecting = (): void => this.#fail(this.#unreachable('the attempt was stopped'));
+  readonly stopConnecting = (): void => this.#fail(this.#unreachable('the attempt was stopped'));
   #settleConnect: ((error?: SluiceError) => void) | undefined;
   #connectTimer: Timer | undefined;
   #state: 'connecting' | 'open' | 'closing' | 'closed' = 'connecting';
@@ -197,8 +202,8 @@ class BrokerChannel implements Channel {
     );
     const { host, port, tls, signal } = options;
     this.#socket = (deps.transport ?? nodeTransport).connect({ host, port, tls }, this.#listener());
-    signal?.addEventListener('abort', this.#stopConnecting);
-    if (signal?.aborted === true) this.#stopConnecting();
+    signal?.addEventListener('abort', this.stopConnecting);
+    if (signal?.aborted === true) this.stopConnecting();
   }
 
   get open(): boolean {
@@ -364,7 +369,7 @@ class BrokerChannel implements Channel {
 
   #endConnecting(error?: SluiceError): void {
     this.#connectTimer?.cancel();
-    this.#options.signal?.removeEventListener('abort', this.#stopConnecting);
+    this.#options.signal?.removeEventListener('abort', this.stopConnecting);
     this.#settleConnect?.(error);
     this.#settleConnect = undefined;
   }

@@ -1,5 +1,6 @@
-/** A broker that is stopped during its start, or fails to start, leaves its data directory as it was. */
+/** A broker that is stopped during its start, or fails to start, leaves its data directory as it was and nothing open. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -106,27 +107,72 @@ test('a start that fails because its port is in use leaves the data as it was', 
   await checkRecords(dataDirectory);
 });
 
+/** A server that accepts connections and never answers, like a process that hangs. */
+async function hangingServer(context: TestContext) {
+  const closings: Promise<unknown>[] = [];
+  const server = createServer().listen(0, '127.0.0.1');
+  context.after(() => server.close());
+  const contacted = new Promise((resolve) => {
+    server.on('connection', (socket) => {
+      context.after(() => socket.destroy());
+      socket.on('data', resolve).on('error', () => undefined);
+      closings.push(new Promise((closed) => socket.once('close', closed)));
+    });
+  });
+  await once(server, 'listening');
+  const { port } = server.address() as { port: number };
+  return { address: `127.0.0.1:${port}`, contacted, disconnected: () => Promise.all(closings) };
+}
+
+const WITH_LOGIN = {
+  'controller.listener.names': 'CONTROLLER',
+  'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+  'sasl.mechanism.controller.protocol': 'PLAIN',
+  'sasl.jaas.config': 'org.apache.kafka.common.security.plain.PlainLoginModule required username="u" password="p";',
+};
+const oneController = (address: string) => ({ 'controller.quorum.voters': `1@${address}` });
+const quorum = (address: string) => ({
+  'process.roles': 'broker',
+  'controller.quorum.voters': [1, 3, 4].map((id) => `${id}@${address}`).join(),
+});
+const PEERS = {
+  'a controller': oneController,
+  'the login at a controller': (address: string) => ({ ...oneController(address), ...WITH_LOGIN }),
+  'a quorum': quorum,
+  'the login at a quorum': (address: string) => ({ ...quorum(address), ...WITH_LOGIN }),
+  ZooKeeper: (address: string) => ({ 'zookeeper.connect': address }),
+};
+
+for (const [peer, options] of Object.entries(PEERS)) {
+  test(`a start that is cancelled while it waits for ${peer} closes its connections`, async (context) => {
+    const directory = mkdtempSync(join(tmpdir(), 'sluice-cancelled-'));
+    context.after(() => rmSync(directory, { recursive: true, force: true }));
+    const server = await hangingServer(context);
+    const config = loadBrokerConfig({
+      overrides: {
+        ...{ listeners: 'PLAINTEXT://127.0.0.1:0', 'log.dirs': directory, 'node.id': '2' },
+        // The broker must not leave it to this timeout.
+        'request.timeout.ms': '3600000',
+        ...options(server.address),
+      },
+    });
+    const start = new AbortController();
+    const starting = createBroker({ config, signal: start.signal }, { logger: silentLogger });
+    await Promise.race([server.contacted, starting]);
+    start.abort();
+    await assert.rejects(starting, { code: 'START_CANCELLED' });
+    await server.disconnected();
+  });
+}
+
 test('sluice start exits with 0 at a signal while it waits for a controller', async (context) => {
   const directory = mkdtempSync(join(tmpdir(), 'sluice-cancelled-'));
   context.after(() => rmSync(directory, { recursive: true, force: true }));
-  const hangingController = createServer();
-  await new Promise<void>((resolve) => hangingController.listen(0, '127.0.0.1', resolve));
-  const { port } = hangingController.address() as { port: number };
-  const voters = ['--set', 'node.id=2', '--set', `controller.quorum.voters=1@127.0.0.1:${port}`];
-  // This server accepts connections and never answers, like a controller that hangs.
-  const contacted = new Promise<void>((resolve) => hangingController.once('connection', () => resolve()));
-  const waiting = new SluiceCommand().begin([
-    'start',
-    '--host',
-    '127.0.0.1',
-    '--port',
-    '0',
-    '--data-dir',
-    directory,
-    ...voters,
-  ]);
-  await contacted;
+  const controller = await hangingServer(context);
+  const voters = ['--set', 'node.id=2', '--set', `controller.quorum.voters=1@${controller.address}`];
+  const listener = ['--host', '127.0.0.1', '--port', '0'];
+  const waiting = new SluiceCommand().begin(['start', ...listener, '--data-dir', directory, ...voters]);
+  await controller.contacted;
   waiting.signal('SIGHUP');
   assert.equal((await waiting.ended).code, 0);
-  hangingController.close();
 });

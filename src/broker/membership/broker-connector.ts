@@ -34,6 +34,9 @@ const CONNECT_TIMEOUT_MS = 2000;
 export class BrokerConnector {
   readonly #options: BrokerConnectorOptions;
   readonly #dependencies: BrokerConnectorDependencies;
+  readonly #attempts = new Set<AbortController>();
+  readonly #channels = new Set<Channel>();
+  #isClosed = false;
 
   constructor(options: BrokerConnectorOptions, dependencies: BrokerConnectorDependencies) {
     this.#options = options;
@@ -59,20 +62,44 @@ export class BrokerConnector {
     return this.#connect(address, this.#options.controllerListener ?? this.#options.listener);
   }
 
+  /** Makes the pending calls reject. A node that hangs would keep them waiting for the login until the request timeout. */
+  stopAttempts(): void {
+    for (const attempt of this.#attempts) attempt.abort();
+  }
+
+  /** Closes the channels whose callers still wait for a response. Later calls reject with CHANNEL_CLOSED. */
+  close(): void {
+    this.#isClosed = true;
+    this.stopAttempts();
+    for (const channel of this.#channels) void channel.close();
+  }
+
   async #connect({ host, port }: Address, listener: string): Promise<Channel> {
+    if (this.#isClosed) throw new SluiceError('CHANNEL_CLOSED', 'the broker has stopped');
     const { brokerId, requestTimeoutMs } = this.#options;
     const { clock, transport, security } = this.#dependencies;
-    return connect(
-      {
-        ...security?.(listener),
-        host,
-        port,
-        clientId: `broker-${brokerId}`,
-        requestTimeoutMs,
-        connectTimeoutMs: CONNECT_TIMEOUT_MS,
-      },
-      { clock, transport },
-    );
+    const attempt = new AbortController();
+    this.#attempts.add(attempt);
+    try {
+      const channel = await connect(
+        {
+          ...security?.(listener),
+          host,
+          port,
+          clientId: `broker-${brokerId}`,
+          requestTimeoutMs,
+          connectTimeoutMs: CONNECT_TIMEOUT_MS,
+          signal: attempt.signal,
+        },
+        { clock, transport },
+      );
+      this.#channels.add(channel);
+      channel.onClose(() => this.#channels.delete(channel));
+      if (this.#isClosed) void channel.close();
+      return channel;
+    } finally {
+      this.#attempts.delete(attempt);
+    }
   }
 
   #endpointOf(brokerId: BrokerId): BrokerEndpoint | undefined {
