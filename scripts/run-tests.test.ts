@@ -69,6 +69,17 @@ test('if a test leaves a timer open, the run fails with an error that names the 
   assert.match(stderr, /Timeout.* keep the process alive. Left open by one of: src\/untidy.test/);
 });
 
+test('if a test leaves a connection open, the error names the file that opened it', (t) => {
+  const body = `const { connect, createServer } = await import('node:net');
+    const server = createServer().listen(0, '127.0.0.1');
+    await new Promise((resolve) => server.once('listening', resolve));
+    const socket = connect(server.address().port, '127.0.0.1');
+    await new Promise((resolve) => socket.write('abc', resolve));`;
+  const { status, stderr } = runShared(t, body);
+  assert.equal(status, 1);
+  assert.match(stderr, /src\/untidy.test\S* opened the connection from port \d+ to \d+: 3 bytes written, 0 read/);
+});
+
 test('if a test causes an uncaught error, the run fails and names the file', (t) => {
   for (const cause of ["setTimeout(() => { throw new Error('lost'); })", "Promise.reject(new Error('lost'))"]) {
     const { status, stderr } = runShared(t, `${cause}; await new Promise((resolve) => setTimeout(resolve, 50));`);

@@ -8,6 +8,7 @@
 import { relative } from 'node:path';
 import { after, before, describe } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { followSockets } from './open-sockets.ts';
 import { stopTracking } from './test-tracking.ts';
 
 /** A test file that takes longer hangs, even on a slow machine. */
@@ -29,6 +30,7 @@ export function describeFiles(
   const imports: Promise<unknown>[] = [];
   let running = '';
   reportUncaughtErrors(() => running);
+  const openSockets = followSockets(() => running);
   for (const [index, file] of files.entries()) {
     const name = relative(root, file);
     describe(name, { timeout: FILE_TIMEOUT_MS }, async () => {
@@ -44,7 +46,7 @@ export function describeFiles(
       after(() => {
         if (process.getActiveResourcesInfo().length > openBefore) filesWithOpenResources.push(name);
         if (index === files.length - 1)
-          setTimeout(() => failWithOpenResources(filesWithOpenResources), leftOpenMs).unref();
+          setTimeout(() => failWithOpenResources(filesWithOpenResources, openSockets()), leftOpenMs).unref();
       });
     });
   }
@@ -57,8 +59,9 @@ function reportUncaughtErrors(runningFile: () => string): void {
   process.on('unhandledRejection', report);
 }
 
-function failWithOpenResources(suspects: readonly string[]): void {
+function failWithOpenResources(suspects: readonly string[], sockets: readonly string[]): void {
   const open = process.getActiveResourcesInfo().join(', ');
   console.error(`The tests are done, but ${open} keep the process alive. Left open by one of: ${suspects.join(', ')}`);
+  for (const socket of sockets) console.error(socket);
   process.exit(1);
 }
