@@ -35,6 +35,19 @@ describe('the transaction coordinator', () => {
     assert.deepEqual(await broker.immediately(broker.coordinator.endTransaction('t', producer, COMMIT)), next);
   });
 
+  it('lets an abort right after a commit wait for the markers of the commit', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const producer = await broker.begin('t', 0);
+    broker.answer = () => ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    const next = await broker.immediately(broker.coordinator.endTransaction('t', producer, COMMIT));
+    const abort = broker.coordinator.endTransaction('t', next, ABORT);
+    await broker.advance(200);
+    broker.answer = () => ErrorCode.NONE;
+    await broker.advance(300);
+    assert.deepEqual(await abort, { ...next, producerEpoch: next.producerEpoch + 1 });
+    assert.equal(await broker.status('t'), 'CompleteAbort');
+  });
+
   it('completes a transaction after a crash between the decision and the markers', async () => {
     for (const options of [COMMIT, ABORT]) {
       const broker = await SimulatedTransactionBroker.create();

@@ -133,10 +133,10 @@ describe('EndTxn', () => {
   it('of a producer that keeps its epoch can be repeated, but not reversed', () => {
     assert.deepEqual(outcomes({ committed: true }), [
       ...['INVALID_TXN_STATE', 'PrepareCommit 7/3', 'CONCURRENT_TRANSACTIONS'],
-      ...['INVALID_TXN_STATE', 'NONE', 'INVALID_TXN_STATE'],
+      ...['CONCURRENT_TRANSACTIONS', 'NONE', 'INVALID_TXN_STATE'],
     ]);
     assert.deepEqual(outcomes({ committed: false }), [
-      ...['INVALID_TXN_STATE', 'PrepareAbort 7/3', 'INVALID_TXN_STATE'],
+      ...['INVALID_TXN_STATE', 'PrepareAbort 7/3', 'CONCURRENT_TRANSACTIONS'],
       ...['CONCURRENT_TRANSACTIONS', 'INVALID_TXN_STATE', 'NONE'],
     ]);
     assert.deepEqual(outcomes({ producerEpoch: 2 }), new Array(6).fill('PRODUCER_FENCED'));
@@ -144,12 +144,12 @@ describe('EndTxn', () => {
 
   it('of transaction version 2 with the current epoch is a new request, and bumps the epoch', () => {
     assert.deepEqual(outcomes({ clientVersion: 2, committed: true }), [
-      ...['INVALID_TXN_STATE', 'PrepareCommit 7/4', 'PRODUCER_FENCED'],
-      ...['PRODUCER_FENCED', 'INVALID_TXN_STATE', 'INVALID_TXN_STATE'],
+      ...['INVALID_TXN_STATE', 'PrepareCommit 7/4', 'CONCURRENT_TRANSACTIONS'],
+      ...['CONCURRENT_TRANSACTIONS', 'INVALID_TXN_STATE', 'INVALID_TXN_STATE'],
     ]);
     assert.deepEqual(outcomes({ clientVersion: 2, committed: false }), [
-      ...['PrepareAbort 7/4', 'PrepareAbort 7/4', 'PRODUCER_FENCED'],
-      ...['PRODUCER_FENCED', 'PrepareAbort 7/4', 'PrepareAbort 7/4'],
+      ...['PrepareAbort 7/4', 'PrepareAbort 7/4', 'CONCURRENT_TRANSACTIONS'],
+      ...['CONCURRENT_TRANSACTIONS', 'PrepareAbort 7/4', 'PrepareAbort 7/4'],
     ]);
   });
 
@@ -157,10 +157,10 @@ describe('EndTxn', () => {
     const repeated = { clientVersion: 2, producerEpoch: 2 };
     assert.deepEqual(outcomes({ ...repeated, committed: true }), [
       ...['PRODUCER_FENCED', 'PRODUCER_FENCED', 'CONCURRENT_TRANSACTIONS'],
-      ...['INVALID_TXN_STATE', 'NONE', 'INVALID_TXN_STATE'],
+      ...['CONCURRENT_TRANSACTIONS', 'NONE', 'INVALID_TXN_STATE'],
     ]);
     assert.deepEqual(outcomes({ ...repeated, committed: false }), [
-      ...['PRODUCER_FENCED', 'PRODUCER_FENCED', 'INVALID_TXN_STATE'],
+      ...['PRODUCER_FENCED', 'PRODUCER_FENCED', 'CONCURRENT_TRANSACTIONS'],
       ...['CONCURRENT_TRANSACTIONS', 'INVALID_TXN_STATE', 'NONE'],
     ]);
   });
@@ -175,6 +175,29 @@ describe('EndTxn', () => {
     assert.equal(outcome(completed), 'CompleteCommit 9/0');
     assert.equal(outcome(end(completed, request)), 'NONE');
   });
+});
+
+describe('a producer that has the response to its EndTxn before the markers are written', () => {
+  for (const producerEpoch of [3, MAX_EPOCH - 2, MAX_EPOCH - 1]) {
+    it(`waits with each request and is not refused afterwards, at epoch ${producerEpoch}`, () => {
+      for (const committed of [true, false]) {
+        const request = { clientVersion: 2, producerEpoch, committed, newProducerId: 9 };
+        const prepared = end(transaction({ status: 'Ongoing', producerEpoch }), request) as Transaction;
+        const completed = complete(prepared, 6);
+        const next = { producerId: completed.producerId, producerEpoch: completed.producerEpoch };
+        const requests: Record<string, (current: Transaction) => Change> = {
+          abort: (current) => end(current, { ...next, clientVersion: 2, committed: false, newProducerId: 10 }),
+          add: (current) => addPartitions(current, { ...next, partitions: orders, clientVersion: 2, nowMs: 7 }),
+          init: (current) => init(current, { expected: next, newProducerId: 10 }),
+          retry: (current) => end(current, request),
+        };
+        for (const [name, send] of Object.entries(requests)) {
+          assert.equal(outcome(send(prepared)), 'CONCURRENT_TRANSACTIONS', name);
+          assert.match(outcome(send(completed)), /^(NONE|\w+ \d+\/\d+)$/, name);
+        }
+      }
+    });
+  }
 });
 
 describe('a transaction that times out or is replaced', () => {

@@ -9,6 +9,9 @@
  *
  * Producers with version 2 of the protocol (KIP-890) get a new epoch with each transaction, so that late requests of the
  * previous transaction are fenced. Other producers keep their epoch until the next InitProducerId.
+ *
+ * In the prepared states a producer already has the response to its EndTxn, with its next epoch and possibly another
+ * producer id. So requests wait with CONCURRENT_TRANSACTIONS and are judged by the complete state, as in Kafka.
  */
 import type { ProducerId, Timestamp } from '../../base/units.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';
@@ -27,6 +30,8 @@ export const TRANSACTION_STATUSES = [
   'PrepareEpochFence',
 ] as const;
 export type TransactionStatus = Exclude<(typeof TRANSACTION_STATUSES)[number], 'Dead' | 'PrepareEpochFence'>;
+type PreparedStatus = 'PrepareCommit' | 'PrepareAbort';
+type SettledStatus = Exclude<TransactionStatus, PreparedStatus>;
 
 export interface Transaction {
   readonly transactionalId: string;
@@ -92,6 +97,10 @@ function changed(from: Transaction, changes: Partial<Transaction>): Transaction 
 }
 
 export function isPrepared({ status }: Transaction): boolean {
+  return isPreparedStatus(status);
+}
+
+function isPreparedStatus(status: TransactionStatus): status is PreparedStatus {
   return status === 'PrepareCommit' || status === 'PrepareAbort';
 }
 
@@ -124,8 +133,9 @@ export function initProducer(current: Transaction | undefined, request: InitRequ
     const first = { producerId: newProducerId, previousProducerId: newProducerId, producerEpoch: 0 };
     return { ...initialized, ...first, lastProducerEpoch: NO_EPOCH, clientVersion: 0 };
   }
+  if (isPrepared(current)) return ErrorCode.CONCURRENT_TRANSACTIONS;
   if (expected !== undefined && !mayContinue(current, expected)) return ErrorCode.PRODUCER_FENCED;
-  if (current.status === 'Ongoing' || isPrepared(current)) return ErrorCode.CONCURRENT_TRANSACTIONS;
+  if (current.status === 'Ongoing') return ErrorCode.CONCURRENT_TRANSACTIONS;
   const next = changed(current, { ...initialized, previousProducerId: current.producerId });
   const { producerEpoch } = current;
   if (expected !== undefined && expected.producerEpoch !== producerEpoch) {
@@ -151,6 +161,7 @@ export interface AddPartitionsRequest extends ProducerEpoch {
 
 /** Adds partitions to the transaction, and begins it if necessary. */
 export function addPartitions(current: Transaction | undefined, request: AddPartitionsRequest): Change {
+  if (current !== undefined && isPrepared(current)) return ErrorCode.CONCURRENT_TRANSACTIONS;
   const errorCode = checkProducer(current, request);
   if (current === undefined || errorCode !== ErrorCode.NONE) return errorCode;
   const isOngoing = current.status === 'Ongoing';
@@ -172,8 +183,8 @@ export function checkProducer(current: Transaction | undefined, producer: Produc
   return isPrepared(current) ? ErrorCode.CONCURRENT_TRANSACTIONS : ErrorCode.NONE;
 }
 
-/** What EndTxn does: `prepare` begins to end the transaction, `done` repeats the response, `wait` retries later. */
-type EndStep = 'prepare' | 'done' | 'wait' | 'invalid' | 'fenced';
+/** What EndTxn does: `prepare` begins to end the transaction, `done` repeats the response. */
+type EndStep = 'prepare' | 'done' | 'invalid' | 'fenced';
 interface EndSteps {
   readonly commit: EndStep;
   readonly abort: EndStep;
@@ -182,11 +193,9 @@ const INVALID: EndSteps = { commit: 'invalid', abort: 'invalid' };
 const FENCED: EndSteps = { commit: 'fenced', abort: 'fenced' };
 
 /** For producers that keep their epoch. A repeated request cannot be distinguished from the first one. */
-const END_WITH_SAME_EPOCH: Readonly<Record<TransactionStatus, EndSteps>> = {
+const END_WITH_SAME_EPOCH: Readonly<Record<SettledStatus, EndSteps>> = {
   Empty: INVALID,
   Ongoing: { commit: 'prepare', abort: 'prepare' },
-  PrepareCommit: { commit: 'wait', abort: 'invalid' },
-  PrepareAbort: { commit: 'invalid', abort: 'wait' },
   CompleteCommit: { commit: 'done', abort: 'invalid' },
   CompleteAbort: { commit: 'invalid', abort: 'done' },
 };
@@ -196,26 +205,22 @@ const END_WITH_SAME_EPOCH: Readonly<Record<TransactionStatus, EndSteps>> = {
  * a transaction without partitions, because the producer does not know whether its records have arrived. A request with
  * the previous epoch is a retry.
  */
-const END_WITH_NEW_EPOCH: Readonly<
-  Record<TransactionStatus, { readonly current: EndSteps; readonly repeated: EndSteps }>
-> = {
-  Empty: { current: { commit: 'invalid', abort: 'prepare' }, repeated: FENCED },
-  Ongoing: { current: { commit: 'prepare', abort: 'prepare' }, repeated: FENCED },
-  PrepareCommit: { current: FENCED, repeated: { commit: 'wait', abort: 'invalid' } },
-  PrepareAbort: { current: FENCED, repeated: { commit: 'invalid', abort: 'wait' } },
-  CompleteCommit: {
-    current: { commit: 'invalid', abort: 'prepare' },
-    repeated: { commit: 'done', abort: 'invalid' },
-  },
-  CompleteAbort: {
-    current: { commit: 'invalid', abort: 'prepare' },
-    repeated: { commit: 'invalid', abort: 'done' },
-  },
-};
+const END_WITH_NEW_EPOCH: Readonly<Record<SettledStatus, { readonly current: EndSteps; readonly repeated: EndSteps }>> =
+  {
+    Empty: { current: { commit: 'invalid', abort: 'prepare' }, repeated: FENCED },
+    Ongoing: { current: { commit: 'prepare', abort: 'prepare' }, repeated: FENCED },
+    CompleteCommit: {
+      current: { commit: 'invalid', abort: 'prepare' },
+      repeated: { commit: 'done', abort: 'invalid' },
+    },
+    CompleteAbort: {
+      current: { commit: 'invalid', abort: 'prepare' },
+      repeated: { commit: 'invalid', abort: 'done' },
+    },
+  };
 
 const STEP_ERRORS = {
   done: ErrorCode.NONE,
-  wait: ErrorCode.CONCURRENT_TRANSACTIONS,
   invalid: ErrorCode.INVALID_TXN_STATE,
   fenced: ErrorCode.PRODUCER_FENCED,
 } as const;
@@ -232,6 +237,10 @@ export function endTransaction(current: Transaction | undefined, request: EndReq
   const { producerId, producerEpoch, committed, clientVersion, nowMs, newProducerId } = request;
   if (current === undefined) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
   const bumpsEpoch = clientVersion >= EPOCH_BUMP_VERSION;
+  if (isPreparedStatus(current.status)) {
+    // A producer that keeps its epoch cannot be ahead of this state, so it need not wait to learn that it is fenced.
+    return bumpsEpoch ? ErrorCode.CONCURRENT_TRANSACTIONS : checkProducer(current, request);
+  }
   const isBeforeOverflow =
     bumpsEpoch &&
     producerId === current.previousProducerId &&
@@ -271,7 +280,7 @@ export function fence(current: Transaction, { version, newProducerId, nowMs }: F
 function prepare(
   current: Transaction,
   change: {
-    readonly status: 'PrepareCommit' | 'PrepareAbort';
+    readonly status: PreparedStatus;
     readonly clientVersion: number;
     readonly newProducerId: ProducerId | undefined;
     readonly nowMs: Timestamp;
