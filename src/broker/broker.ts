@@ -1,4 +1,5 @@
 /** A broker: starts its services in order, follows the metadata, and stops the services in the opposite order. */
+
 import { hostname } from 'node:os';
 import { type Clock, systemClock } from '../base/clock.ts';
 import { disk } from '../base/disk.ts';
@@ -18,7 +19,6 @@ import {
   brokerListeners,
   controllerListeners,
   type Endpoint,
-  interBrokerListener,
   SECURITY_PROTOCOL_IDS,
   unauthenticatedListeners,
 } from '../config/listeners.ts';
@@ -33,14 +33,13 @@ import { hasNativeCrc32c } from '../records/crc32c.ts';
 import type { Replication } from '../replication/replication.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import { clusterIdIn } from '../storage/directories/meta-properties.ts';
-import { outgoingSecurity } from './authentication/outgoing-security.ts';
 import { checkSaslSettings } from './authentication/sasl-settings.ts';
 import { CancellableStart, isStartCancelled, startCancelled } from './cancellable-start.ts';
 import { createLogManager } from './create-log-manager.ts';
 import { type CreatedServices, createServices } from './create-services.ts';
 import { logDirectories } from './log-options.ts';
-import { BrokerConnector } from './membership/broker-connector.ts';
 import { ClusterMembership } from './membership/cluster-membership.ts';
+import { type ClusterNodes, createClusterNodes } from './membership/cluster-nodes.ts';
 import { ControllerMonitor } from './membership/controller-monitor.ts';
 import { DirectoryReporter } from './membership/directory-reporter.ts';
 import { type OpenListeners, openListeners } from './open-listeners.ts';
@@ -123,7 +122,7 @@ class BrokerProcess implements Broker {
   /** The configuration without dynamic values. */
   readonly #staticConfig: BrokerConfig;
   readonly #logs: LogManager;
-  readonly #connector: BrokerConnector;
+  readonly #nodes: ClusterNodes;
   /** The steps of the shutdown, in the order of the start. */
   readonly #stops: (() => Promise<void>)[] = [];
   readonly #starting = new CancellableStart();
@@ -150,20 +149,11 @@ class BrokerProcess implements Broker {
     this.#dependencies = dependencies;
     this.#logger = dependencies.logger;
     this.brokerId = Math.max(0, config.get('node.id'));
-    const outgoing = { ...dependencies, tokenSources: new Map() };
-    this.#connector = new BrokerConnector(
-      {
-        brokerId: this.brokerId,
-        requestTimeoutMs: config.get('request.timeout.ms'),
-        listener: interBrokerListener(config),
-        controllerListener: config.get('controller.listener.names')[0]?.toUpperCase(),
-      },
-      {
-        ...dependencies,
-        image: () => this.#quorum?.image() ?? emptyImage(''),
-        security: (listener) => outgoingSecurity(this.#config, listener, outgoing),
-      },
-    );
+    this.#nodes = createClusterNodes(this.brokerId, {
+      ...dependencies,
+      config: () => this.#config,
+      image: () => this.#quorum?.image() ?? emptyImage(''),
+    });
     this.#logs = createLogManager(
       {
         brokerId: this.brokerId,
@@ -213,8 +203,8 @@ class BrokerProcess implements Broker {
   async #start(): Promise<void> {
     const endpoints = endpointsOf(brokerListeners(this.#config));
     checkSaslSettings(this.#config, endpoints);
-    this.#stops.push(async () => this.#connector.close());
-    this.#starting.onCancel(() => this.#connector.stopAttempts());
+    this.#stops.push(async () => this.#nodes.client.close());
+    this.#starting.onCancel(() => this.#nodes.client.stopAttempts());
     this.#starting.check();
     const started = await this.#startQuorum();
     this.#starting.check();
@@ -323,8 +313,8 @@ class BrokerProcess implements Broker {
         fileSystem,
         random,
         transport,
-        connect: (address) => this.#connector.connectToAddress(address),
-        connectToBroker: (address) => this.#connector.connectToBrokerAddress(address),
+        controllers: this.#nodes.controllers,
+        brokerAddresses: this.#nodes.brokerAddresses,
       },
     );
     this.#quorum = started.quorum;
@@ -350,7 +340,7 @@ class BrokerProcess implements Broker {
         random,
         fileSystem,
         logs: this.#logs,
-        connector: this.#connector,
+        nodes: this.#nodes,
         interceptor: this.#dependencies.interceptor,
         onStop: (stop) => this.#stops.push(stop),
       },

@@ -1,4 +1,5 @@
 /** Builds the services of a broker and connects them. Lower modules declare the interfaces that they need from higher ones. */
+
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { FileSystem } from '../base/file-system.ts';
@@ -22,9 +23,8 @@ import { SaslAuthenticator } from './authentication/sasl-authenticator.ts';
 import { ClientMetrics } from './client-metrics/client-metrics.ts';
 import { groupCoordinatorOptions } from './group-options.ts';
 import { InternalTopics } from './internal-topics.ts';
-import { BrokerChannels } from './membership/broker-channels.ts';
-import type { BrokerConnector } from './membership/broker-connector.ts';
 import { BrokerLiveness } from './membership/broker-liveness.ts';
+import type { ClusterNodes } from './membership/cluster-nodes.ts';
 import { ControllerGateway } from './membership/controller-gateway.ts';
 import { allocateProducerIdsThrough, createTopicsThrough } from './membership/controller-requests.ts';
 import { ProducerIds } from './membership/producer-ids.ts';
@@ -58,7 +58,7 @@ export interface ServiceContext {
   readonly random: Random;
   readonly fileSystem: FileSystem;
   readonly logs: LogManager;
-  readonly connector: BrokerConnector;
+  readonly nodes: ClusterNodes;
   /** Only tests of clients use it. */
   readonly interceptor: RequestInterceptor;
   /** Registers a step for the shutdown of the broker. */
@@ -73,7 +73,7 @@ export interface CreatedServices {
 }
 
 export function createServices(context: ServiceContext, started: StartedQuorum): CreatedServices {
-  const { brokerId, config, clock, random, logs } = context;
+  const { brokerId, config, clock, random, logs, nodes } = context;
   const { quorum } = started;
   const internal = new InternalRequests();
   const controller = createController(context, started);
@@ -87,13 +87,11 @@ export function createServices(context: ServiceContext, started: StartedQuorum):
   const { replicas } = replication;
   const producerIds = createProducerIds(context, gateway);
   const groups = createGroupCoordinator(context, started, replicas);
-  const channels = createBrokerChannels(context);
   const timeoutMs = context.staticConfig.get('request.timeout.ms');
   const markerWriter = new MarkerWriter({ timeoutMs }, { clock, replicas, groups });
   const transactions = createTransactionCoordinator(context, started, {
     replicas,
     producerIds,
-    channels,
     markerWriter,
   });
   const services: BrokerServices = {
@@ -116,7 +114,7 @@ export function createServices(context: ServiceContext, started: StartedQuorum):
     transactions,
     transactionVerifier: new TransactionVerifier(
       { brokerId },
-      { clock, config, image: () => quorum.image(), coordinator: transactions, channels },
+      { clock, config, image: () => quorum.image(), coordinator: transactions, brokers: nodes.brokers },
     ),
     markerWriter,
     fetchSessions: new FetchSessions(
@@ -124,7 +122,7 @@ export function createServices(context: ServiceContext, started: StartedQuorum):
       { clock, random },
     ),
     controllerGateway: gateway,
-    channels,
+    nodes,
     requestStatistics: new RequestStatistics({ clock }),
     servingGate: new ServingGate({ clock }),
     brokerLiveness: createBrokerLiveness(context, started, controller),
@@ -204,7 +202,7 @@ function createController(
 }
 
 function createGateway(
-  { staticConfig, clock, logger, connector, onStop }: ServiceContext,
+  { staticConfig, clock, logger, nodes, onStop }: ServiceContext,
   { quorum, controllerIsBroker = () => false }: StartedQuorum,
   internal: InternalRequests,
 ): ControllerGateway {
@@ -215,8 +213,7 @@ function createGateway(
       clock,
       logger,
       quorum,
-      connect: (address) =>
-        controllerIsBroker() ? connector.connectToBrokerAddress(address) : connector.connectToAddress(address),
+      controllers: () => (controllerIsBroker() ? nodes.brokerAddresses : nodes.controllers),
       handle: (frame) => internal.handleOwn(frame, connection),
     },
   );
@@ -230,7 +227,7 @@ function createReplication(
   topics: TopicLookup,
   gateway: ControllerGateway,
 ): Replication {
-  const { brokerId, staticConfig, config, brokerEpoch, clock, logger, logs, connector, onStop } = context;
+  const { brokerId, staticConfig, config, brokerEpoch, clock, logger, logs, nodes, onStop } = context;
   // Over a dead connection there is no response. The request is then repeated over a new one, which is safe.
   const timeoutMs = staticConfig.get('broker.session.timeout.ms') / 2;
   const replication = new Replication(
@@ -244,7 +241,7 @@ function createReplication(
       image: () => quorum.image(),
       brokerEpoch,
       alterPartition: (request) => gateway.request(alterPartition, request, { timeoutMs }),
-      openChannel: (id) => connector.connectToBroker(id),
+      openChannel: (id) => nodes.brokers.connect(id),
     },
   );
   onStop(async () => replication.stop());
@@ -276,20 +273,12 @@ function createGroupCoordinator(
   );
 }
 
-function createBrokerChannels({ connector, onStop }: ServiceContext): BrokerChannels {
-  const channels = new BrokerChannels({ openChannel: (id) => connector.connectToBroker(id) });
-  onStop(async () => channels.close());
-  return channels;
-}
-
-interface TransactionServices extends Pick<BrokerServices, 'replicas' | 'producerIds' | 'markerWriter'> {
-  readonly channels: BrokerChannels;
-}
+type TransactionServices = Pick<BrokerServices, 'replicas' | 'producerIds' | 'markerWriter'>;
 
 function createTransactionCoordinator(
-  { brokerId, config, clock, logger }: ServiceContext,
+  { brokerId, config, clock, logger, nodes }: ServiceContext,
   { quorum }: StartedQuorum,
-  { replicas, producerIds, channels, markerWriter }: TransactionServices,
+  { replicas, producerIds, markerWriter }: TransactionServices,
 ): TransactionCoordinator {
   return new TransactionCoordinator(
     { brokerId, ...transactionCoordinatorOptions(config) },
@@ -302,13 +291,13 @@ function createTransactionCoordinator(
       writeMarkers: (leader, markers) =>
         leader === brokerId
           ? markerWriter.write(markers)
-          : channels.request(leader, writeTxnMarkers, writeTxnMarkers.request.versions.to, { markers }),
+          : nodes.brokers.request(leader, writeTxnMarkers, { markers }, { lane: 'markers' }),
     },
   );
 }
 
 function createBrokerLiveness(
-  { brokerId, staticConfig, clock, logger, connector }: ServiceContext,
+  { brokerId, staticConfig, clock, logger, nodes }: ServiceContext,
   { quorum, resign, ...started }: StartedQuorum,
   controller: Controller,
 ): BrokerLiveness {
@@ -325,7 +314,7 @@ function createBrokerLiveness(
     {
       clock,
       quorum,
-      connect: (id) => connector.connectToBroker(id),
+      connect: nodes.brokers.connect,
       // The session of the broker would keep it registered for several more seconds.
       onStopped: (id, brokerEpoch) => fence({ brokerId: id, brokerEpoch }),
       onIsolated: () => resign?.('most of the other brokers do not reach it'),

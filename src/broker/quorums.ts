@@ -56,7 +56,7 @@ export function startQuorum(context: QuorumContext, dependencies: QuorumDependen
 function createZooKeeperQuorum(
   options: NonNullable<ReturnType<typeof zooKeeperOptions>>,
   { config, brokerId, onFailure }: QuorumContext,
-  { connectToBroker, transport, ...dependencies }: QuorumDependencies,
+  { brokerAddresses, transport, ...dependencies }: QuorumDependencies,
 ): ZooKeeperQuorum {
   const tls = zooKeeperTls(config, dependencies.fileSystem);
   return new ZooKeeperQuorum(
@@ -70,7 +70,7 @@ function createZooKeeperQuorum(
     {
       ...dependencies,
       transport: tls === undefined ? transport : withTls(transport, tls),
-      connectController: connectToBroker,
+      connectController: brokerAddresses.connect,
     },
   );
 }
@@ -148,7 +148,10 @@ async function startRemote(
 ): Promise<StartedQuorum> {
   const { config, brokerId, brokerEpoch, claimLogs } = context;
   const maxWaitMs = config.get('initial.broker.registration.timeout.ms');
-  const quorum = new RemoteQuorum({ brokerId, brokerEpoch, controller: { id, ...address }, maxWaitMs }, dependencies);
+  const quorum = new RemoteQuorum(
+    { brokerId, brokerEpoch, controller: { id, ...address }, maxWaitMs },
+    { ...dependencies, connect: dependencies.controllers.connect },
+  );
   closeWithBroker(quorum, context);
   const clusterId = await quorum.clusterId();
   if (clusterId === undefined) {

@@ -91,7 +91,9 @@ export function createRaftQuorum(
     if (only.id !== context.brokerId) return quorum.start(growing);
     const others = nodesOf(choice, voters).filter(({ id }) => id !== context.brokerId);
     const askOthers = async (): Promise<NodeAnswer[]> => {
-      const answers = await Promise.all(others.map(({ endpoints }) => askNode(endpoints[0]!, dependencies.connect)));
+      const answers = await Promise.all(
+        others.map(({ endpoints }) => askNode(endpoints[0]!, dependencies.controllers)),
+      );
       return answers.filter((answer) => answer !== undefined);
     };
     return startGrowing(quorum, growing, { logger: dependencies.logger, askOthers });
@@ -175,7 +177,7 @@ async function clusterOf(
   choice: QuorumChoice,
   voters: VoterSet,
   context: QuorumContext & { readonly isCancelled: () => boolean },
-  { clock, logger, random, connect }: QuorumDependencies,
+  { clock, logger, random, controllers }: QuorumDependencies,
 ): Promise<FoundCluster> {
   const { brokerId: nodeId, knownClusterId, isCancelled } = context;
   const clusterId = knownClusterId();
@@ -187,7 +189,7 @@ async function clusterOf(
       logger,
       isCancelled,
       newClusterId: () => newUuid(random),
-      ask: ({ endpoints }) => askNode(endpoints[0]!, connect),
+      ask: ({ endpoints }) => askNode(endpoints[0]!, controllers),
     },
   );
 }

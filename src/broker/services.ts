@@ -11,8 +11,8 @@ import type { AccessControl } from './access-control.ts';
 import type { SaslAuthenticator } from './authentication/sasl-authenticator.ts';
 import type { ClientMetrics } from './client-metrics/client-metrics.ts';
 import type { InternalTopics } from './internal-topics.ts';
-import type { BrokerChannels } from './membership/broker-channels.ts';
 import type { BrokerLiveness } from './membership/broker-liveness.ts';
+import type { ClusterNodes } from './membership/cluster-nodes.ts';
 import type { ControllerGateway } from './membership/controller-gateway.ts';
 import type { ProducerIds } from './membership/producer-ids.ts';
 import type { ClientQuotas } from './quotas/client-quotas.ts';
@@ -48,7 +48,7 @@ export interface BrokerServices {
   readonly replicas: Replicas;
   readonly fetchSessions: FetchSessions;
   readonly controllerGateway: ControllerGateway;
-  readonly channels: BrokerChannels;
+  readonly nodes: ClusterNodes;
   readonly requestStatistics: RequestStatistics;
   readonly brokerLiveness: BrokerLiveness;
   /** Encodes the last values for the charts of the web console, if this broker measures them. The other brokers copy them. */

@@ -1,4 +1,5 @@
 /** What a quorum needs from the broker that starts it, and what the broker gets. */
+
 import type { Clock } from '../base/clock.ts';
 import { SluiceError } from '../base/errors.ts';
 import type { FileSystem } from '../base/file-system.ts';
@@ -14,7 +15,8 @@ import { defaultBootstrapRecords } from '../metadata/bootstrap-records.ts';
 import type { BrokerWatch } from '../metadata/broker-registration.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
-import type { Channel } from '../network/channel.ts';
+import type { Nodes } from '../network/nodes/node-client.ts';
+import type { Address } from '../network/nodes/node-connector.ts';
 import type { Transport } from '../network/transport.ts';
 import { brokerRegistration } from '../protocol/apis/broker-registration.ts';
 import { ErrorCode, errorName, isRetriable } from '../protocol/error-codes.ts';
@@ -49,10 +51,10 @@ export interface QuorumDependencies {
   readonly random: Random;
   readonly fileSystem: FileSystem;
   readonly transport: Transport;
-  /** Connects to the controller listener of another node. */
-  readonly connect: (address: { readonly host: string; readonly port: number }) => Promise<Channel>;
-  /** Connects to the inter-broker listener of another node. */
-  readonly connectToBroker: (address: { readonly host: string; readonly port: number }) => Promise<Channel>;
+  /** The controller listeners of other nodes. */
+  readonly controllers: Nodes<Address>;
+  /** The inter-broker listeners of other nodes. */
+  readonly brokerAddresses: Nodes<Address>;
 }
 
 export interface StartedQuorum {

@@ -2,8 +2,9 @@
  * The API versions that a broker supports. The client requests them once per connection and then uses the highest
  * common ones.
  */
-import { SluiceError } from '../base/errors.ts';
+
 import type { Channel } from '../network/channel.ts';
+import { commonVersion } from '../network/common-version.ts';
 import { apiVersions } from '../protocol/apis/api-versions.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { Api } from '../protocol/schema.ts';
@@ -53,14 +54,7 @@ export class BrokerVersions {
    * UNSUPPORTED_VERSION if there is none.
    */
   choose(api: Api, atMost: number = Infinity): number {
-    const range = this.ranges.get(api.key);
-    const own = api.request.versions;
-    const version = Math.min(own.to, atMost, range?.to ?? -1);
-    if (range !== undefined && version >= Math.max(own.from, range.from)) return version;
-    const theirs = range === undefined ? 'does not serve it' : `serves versions ${range.from} to ${range.to}`;
-    throw new SluiceError('UNSUPPORTED_VERSION', `no common version of ${api.name}: the broker ${theirs}`, {
-      remedy: 'Upgrade the broker, or do not use this operation.',
-    });
+    return commonVersion(api, this.ranges.get(api.key), atMost);
   }
 
   serves(api: Api): boolean {

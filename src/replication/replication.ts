@@ -4,7 +4,7 @@ import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MetadataDelta } from '../metadata/delta.ts';
 import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';
-import type { Channel } from '../network/channel.ts';
+import type { NodeConnection } from '../network/nodes/node-connection.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import { applyDelta, applyImage } from './apply-metadata.ts';
 import { FetcherPool } from './fetcher/fetcher-pool.ts';
@@ -29,7 +29,7 @@ export interface ReplicationDependencies {
   readonly brokerEpoch: () => number;
   readonly alterPartition: AlterPartition;
   /** Rejects if the broker cannot be reached. */
-  readonly openChannel: (brokerId: BrokerId) => Promise<Channel>;
+  readonly openChannel: (brokerId: BrokerId) => Promise<NodeConnection>;
 }
 
 /** The maximum time between two checks for lagging followers. Producers wait for a follower that hangs. */

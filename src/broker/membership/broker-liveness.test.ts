@@ -7,8 +7,8 @@ import { emptyImage } from '../../metadata/image.ts';
 import { applyRecords } from '../../metadata/image-builder.ts';
 import type { RoleListener } from '../../metadata/quorum.ts';
 import { newRecord } from '../../metadata/records.ts';
-import type { Channel } from '../../network/channel.ts';
 import type { Connection } from '../../network/connection.ts';
+import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { internalConnection } from '../requests/internal-requests.ts';
 import { BrokerLiveness } from './broker-liveness.ts';
 
@@ -56,17 +56,14 @@ function setUp({ isActive = false } = {}) {
       return () => undefined;
     },
   };
-  const connect = async (brokerId: number): Promise<Channel> => {
+  const connect = async (brokerId: number): Promise<NodeConnection> => {
     const state = reactions.get(brokerId) ?? 'responds';
     const cause = (code: string) => ({ cause: Object.assign(new Error(code), { code }) });
     if (state === 'refuses') throw new SluiceError('BROKER_UNREACHABLE', 'refused', cause('ECONNREFUSED'));
     if (state === 'is silent') throw new SluiceError('BROKER_UNREACHABLE', 'no answer', cause('ETIMEDOUT'));
-    const request = async (): Promise<object> => {
-      if (state === 'responds') return {};
-      reactions.set(brokerId, 'refuses');
-      throw new SluiceError('BROKER_DISCONNECTED', 'closed', { retriable: true });
-    };
-    return { request, close: async () => undefined } as unknown as Channel;
+    if (state === 'responds') return { close: async () => undefined } as NodeConnection;
+    reactions.set(brokerId, 'refuses');
+    throw new SluiceError('BROKER_UNREACHABLE', 'the handshake failed', { retriable: true });
   };
   const liveness = new BrokerLiveness(
     { brokerId: 1, sessionTimeoutMs: () => 9000 },

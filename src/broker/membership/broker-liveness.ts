@@ -2,8 +2,9 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { BrokerImage } from '../../metadata/image.ts';
 import type { MetadataQuorum } from '../../metadata/quorum.ts';
-import type { Channel } from '../../network/channel.ts';
 import type { Connection } from '../../network/connection.ts';
+import type { ConnectOptions } from '../../network/nodes/node-client.ts';
+import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { probe } from '../../network/probe.ts';
 
 export interface BrokerLivenessOptions {
@@ -15,8 +16,8 @@ export interface BrokerLivenessOptions {
 export interface BrokerLivenessDependencies {
   readonly clock: Clock;
   readonly quorum: Pick<MetadataQuorum, 'isActiveController' | 'image' | 'onRoleChange'>;
-  /** Rejects like `connect` of `network/channel.ts`. */
-  readonly connect: (brokerId: BrokerId) => Promise<Channel>;
+  /** Rejects like `NodeClient.connect`. */
+  readonly connect: (brokerId: BrokerId, options: ConnectOptions) => Promise<NodeConnection>;
   readonly onStopped: (brokerId: BrokerId, brokerEpoch: number) => void;
   /** Most brokers neither fetch from this controller nor respond to it. Another node should be the controller. */
   readonly onIsolated: () => void;
@@ -140,7 +141,7 @@ export class BrokerLiveness {
     if (this.#probed.has(broker.id)) return;
     this.#probed.add(broker.id);
     const lastHeardMs = this.#lastHeardMs(broker.id);
-    const result = await probe(() => connect(broker.id));
+    const result = await probe((options) => connect(broker.id, options));
     this.#probed.delete(broker.id);
     const current = quorum.image().brokers.get(broker.id);
     if (!quorum.isActiveController() || current?.epoch !== broker.epoch || current.fenced) return;
@@ -169,7 +170,7 @@ export class BrokerLiveness {
     for (let attempt = 0; attempt < MAX_PROBES; attempt++) {
       const broker = quorum.image().brokers.get(brokerId);
       if (!quorum.isActiveController() || broker?.epoch !== epoch || broker?.fenced !== false) return;
-      const result = await probe(() => connect(brokerId));
+      const result = await probe((options) => connect(brokerId, options));
       if (result === 'alive' || this.#connections.has(brokerId)) return;
       if (result === 'gone' && quorum.isActiveController()) return onStopped(brokerId, broker.epoch);
       await new Promise<void>((resolve) => clock.after(PROBE_RETRY_MS, resolve));

@@ -3,8 +3,9 @@ import { describe, it } from 'node:test';
 import { SluiceError } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.ts';
-import type { Channel } from '../../network/channel.ts';
 import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
+import type { Nodes } from '../../network/nodes/node-client.ts';
+import type { Address } from '../../network/nodes/node-connector.ts';
 import { allocateProducerIds } from '../../protocol/apis/allocate-producer-ids.ts';
 import { envelope } from '../../protocol/apis/envelope.ts';
 import { joinParts } from '../../protocol/codec.ts';
@@ -30,24 +31,19 @@ async function withGateway(
   const quorum = { isActive: false, address: undefined as { host: string; port: number } | undefined };
   const nodes = new Map<number, (body: object, api: { key: number }) => object>();
   const opened: number[] = [];
-  const connect = async ({ port }: { port: number }): Promise<Channel> => {
-    const node = nodes.get(port);
-    if (node === undefined) throw new SluiceError('BROKER_UNREACHABLE', 'no such node', { retriable: true });
-    opened.push(port);
-    const channel = {
-      open: true,
-      request: async (api: { key: number }, _: number, body: object) => {
-        try {
-          return node(body, api);
-        } catch (error) {
-          channel.open = false;
-          throw error;
-        }
-      },
-      close: async () => undefined,
-    };
-    return channel as unknown as Channel;
-  };
+  let isConnected = false;
+  const controllers = {
+    request: async ({ port }: Address, api: { key: number }, body: object) => {
+      const node = nodes.get(port);
+      if (node === undefined) throw new SluiceError('BROKER_UNREACHABLE', 'no such node', { retriable: true });
+      if (!isConnected) opened.push(port);
+      isConnected = true;
+      return node(body, api);
+    },
+    disconnect: () => {
+      isConnected = false;
+    },
+  } as unknown as Nodes<Address>;
   const handle = async (frame: Buffer): Promise<Buffer | undefined> => {
     const { apiKey, correlationId } = decodeRequestHeader(frame, () => true);
     assert.equal(apiKey, allocateProducerIds.key);
@@ -61,7 +57,7 @@ async function withGateway(
       clock,
       logger: silentLogger,
       quorum: { isActiveController: () => quorum.isActive, controllerAddress: () => quorum.address },
-      connect,
+      controllers: () => controllers,
       handle,
     },
   );

@@ -9,14 +9,19 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import { addressBytes } from '../../base/ip-address.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { MetadataQuorum } from '../../metadata/quorum.ts';
-import type { Channel } from '../../network/channel.ts';
 import type { Connection } from '../../network/connection.ts';
 import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
+import type { Lane } from '../../network/nodes/lanes.ts';
+import type { NodeRequestOptions, Nodes } from '../../network/nodes/node-client.ts';
+import type { RequestBody } from '../../network/nodes/node-connection.ts';
+import type { Address } from '../../network/nodes/node-connector.ts';
+import { alterPartition } from '../../protocol/apis/alter-partition.ts';
+import { brokerHeartbeat } from '../../protocol/apis/broker-heartbeat.ts';
 import { envelope } from '../../protocol/apis/envelope.ts';
 import { joinParts } from '../../protocol/codec.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { decodeResponseFrame, encodeRequestFrame } from '../../protocol/frames.ts';
-import type { Api, DecodedFields, EncodableFields, Fields } from '../../protocol/schema.ts';
+import type { Api, DecodedFields, Fields } from '../../protocol/schema.ts';
 import { encodePrincipal } from '../../security/principal.ts';
 import { principalOf } from '../requests/connection-principal.ts';
 
@@ -30,7 +35,8 @@ export interface ControllerGatewayDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly quorum: Pick<MetadataQuorum, 'isActiveController' | 'controllerAddress' | 'controllerProblem'>;
-  readonly connect: (address: { readonly host: string; readonly port: number }) => Promise<Channel>;
+  /** The listeners at which the active controller is reached. They change when the metadata leaves ZooKeeper. */
+  readonly controllers: () => Pick<Nodes<Address>, 'request' | 'disconnect'>;
   /** Handles a request on this node. Neither frame has a size prefix. Resolves to undefined if the request is malformed. */
   readonly handle: (frame: Buffer) => Promise<Buffer | undefined>;
 }
@@ -39,12 +45,17 @@ export interface ControllerGatewayDependencies {
 export type ForwardedClient = Pick<Connection, 'state' | 'remoteAddress'>;
 
 const RETRY_MS = 50;
-const ENVELOPE_VERSION = envelope.request.versions.to;
+const LANE_BY_API: ReadonlyMap<number, Lane> = new Map([
+  [brokerHeartbeat.key, 'heartbeat'],
+  [alterPartition.key, 'isrChange'],
+]);
+const LANES: readonly Lane[] = ['heartbeat', 'isrChange', 'controller', 'forwarding'];
 
 export class ControllerGateway {
   readonly #options: ControllerGatewayOptions;
   readonly #dependencies: ControllerGatewayDependencies;
-  #channel: { readonly address: string; readonly opening: Promise<Channel> } | undefined;
+  /** The address of the last request. */
+  #address: string | undefined;
   #isStopping = false;
 
   constructor(options: ControllerGatewayOptions, dependencies: ControllerGatewayDependencies) {
@@ -70,8 +81,7 @@ export class ControllerGateway {
     const deadlineMs = this.#nowMs() + maxControllerWaitMs;
     while (!this.isActiveController && !this.#isStopping && this.#nowMs() < deadlineMs) {
       try {
-        const channel = await this.#open();
-        const response = await channel.request(envelope, ENVELOPE_VERSION, body, { timeoutMs });
+        const response = await this.#send(envelope, body, { lane: 'forwarding', timeoutMs, orderKey: client });
         if (response.errorCode === ErrorCode.NONE && response.responseData !== null) return response.responseData;
         if (response.errorCode !== ErrorCode.NOT_CONTROLLER) return undefined;
       } catch (error) {
@@ -85,22 +95,22 @@ export class ControllerGateway {
   }
 
   /**
-   * Sends a request of this broker, in the latest version. Rejects with a SluiceError if there is no controller in time, or if
+   * Sends a request of this broker. Rejects with a SluiceError if there is no controller in time, or if
    * the connection closed before the response. In the second case the controller may have executed the request.
    */
   async request<Req extends Fields, Res extends Fields>(
     api: Api<Req, Res>,
-    body: EncodableFields<Req>,
+    body: RequestBody<Req>,
     options: { readonly timeoutMs?: number } = {},
   ): Promise<DecodedFields<Res>> {
     const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs;
-    const version = api.request.versions.to;
+    const lane = LANE_BY_API.get(api.key) ?? 'controller';
+    const endMs = this.#nowMs() + timeoutMs;
     const deadlineMs = this.#nowMs() + Math.min(timeoutMs, this.#options.maxControllerWaitMs);
     for (;;) {
-      if (this.isActiveController) return this.#handleHere(api, version, body);
+      if (this.isActiveController) return this.#handleHere(api, body);
       try {
-        const channel = await this.#open();
-        return await channel.request(api, version, body, { timeoutMs });
+        return await this.#send(api, body, { lane, timeoutMs: Math.max(1, Math.round(endMs - this.#nowMs())) });
       } catch (error) {
         if (!wasNeverSent(error) || this.#isStopping || this.#nowMs() >= deadlineMs) throw error;
       }
@@ -110,34 +120,34 @@ export class ControllerGateway {
 
   async #handleHere<Req extends Fields, Res extends Fields>(
     api: Api<Req, Res>,
-    version: number,
-    body: EncodableFields<Req>,
+    request: RequestBody<Req>,
   ): Promise<DecodedFields<Res>> {
+    // This node is its own peer.
+    const version = api.request.versions.to;
+    const body = typeof request === 'function' ? request(version) : request;
     const frame = joinParts(encodeRequestFrame(api, version, { correlationId: 0, clientId: 'controller' }, body));
     const response = await this.#dependencies.handle(frame.subarray(FRAME_PREFIX_BYTES));
     if (response === undefined) throw new SluiceError('NOT_CONTROLLER', `${api.name} got no response`);
     return decodeResponseFrame(api, version, response).body;
   }
 
-  /** Returns the open channel to the active controller, or opens one. Rejects with NO_CONTROLLER if there is none. */
-  async #open(): Promise<Channel> {
+  /** Rejects with NO_CONTROLLER if there is no active controller. */
+  async #send<Req extends Fields, Res extends Fields>(
+    api: Api<Req, Res>,
+    body: RequestBody<Req>,
+    options: NodeRequestOptions,
+  ): Promise<DecodedFields<Res>> {
     const address = this.#dependencies.quorum.controllerAddress();
     if (address === undefined) {
       const reason = this.#dependencies.quorum.controllerProblem ?? 'there is no active controller at the moment';
       throw new SluiceError('NO_CONTROLLER', reason, { retriable: true });
     }
     const key = formatEndpoint(address);
-    const known = this.#channel;
-    if (known?.address === key) {
-      const channel = await known.opening.catch(() => undefined);
-      if (channel?.open === true) return channel;
-    }
-    // Another request may have replaced the channel during the await.
-    if (this.#channel === known) {
-      if (known !== undefined) closeQuietly(known.opening);
-      this.#channel = { address: key, opening: this.#dependencies.connect(address) };
-    }
-    return this.#channel!.opening;
+    const controllers = this.#dependencies.controllers();
+    // The former controller may hang. The requests that wait for it then go to the new one.
+    if (this.#address !== key) controllers.disconnect(LANES);
+    this.#address = key;
+    return controllers.request(address, api, body, options);
   }
 
   #nowMs(): number {
@@ -157,15 +167,8 @@ export class ControllerGateway {
 
   close(): void {
     this.#isStopping = true;
-    if (this.#channel !== undefined) closeQuietly(this.#channel.opening);
+    this.#dependencies.controllers().disconnect(LANES);
   }
-}
-
-function closeQuietly(opening: Promise<Channel>): void {
-  opening.then(
-    (channel) => channel.close(),
-    () => undefined,
-  );
 }
 
 /** Returns true if the controller cannot have executed the request, so that a retry is safe. */

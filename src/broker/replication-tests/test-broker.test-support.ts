@@ -11,8 +11,8 @@ import { loadBrokerConfig } from '../../config/load-broker-config.ts';
 import { resolveTopicConfig } from '../../config/topic-config.ts';
 import type { MetadataDelta } from '../../metadata/delta.ts';
 import { type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';
-import type { Channel } from '../../network/channel.ts';
 import type { Connection } from '../../network/connection.ts';
+import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { joinParts } from '../../protocol/codec.ts';
 import { decodeRequestBody, decodeRequestHeader, encodeResponseFrame } from '../../protocol/frames.ts';
 import { includesVersion } from '../../protocol/versions.ts';
@@ -79,7 +79,7 @@ export interface TestBrokerDependencies {
   readonly fileSystem: FileSystem;
   readonly image: MetadataImage;
   readonly alterPartition: AlterPartition;
-  readonly openChannel: (brokerId: BrokerId) => Promise<Channel>;
+  readonly openChannel: (brokerId: BrokerId) => Promise<NodeConnection>;
   readonly logger?: Logger;
 }
 

@@ -2,6 +2,7 @@
  * A cluster of brokers in one process, with simulated time, disks and links. Tests can cut links, kill or pause brokers, and delay
  * the metadata. The seed decides everything else, so that every run can be repeated.
  */
+
 import assert from 'node:assert/strict';
 import type { SluiceErrorCode } from '../../base/error-codes.ts';
 import { SluiceError } from '../../base/errors.ts';
@@ -12,6 +13,7 @@ import { SimulatedDisk } from '../../base/simulated-disk.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Channel } from '../../network/channel.ts';
 import type { Connection } from '../../network/connection.ts';
+import { withVersions } from '../../network/nodes/node-connection.ts';
 import { SessionSlots } from '../../network/session-slots.ts';
 import type { AlterPartitionResponse } from '../../protocol/apis/alter-partition.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
@@ -109,7 +111,7 @@ export class TestCluster {
           this.sendRequest<AlterPartitionResponse>(id, CONTROLLER, clock, () =>
             Promise.resolve(this.controller.alter(request)),
           ),
-        openChannel: (peer) => this.connect(id, peer, clock),
+        openChannel: async (peer) => withVersions(await this.connect(id, peer, clock), (api) => api.request.versions),
         ...(process.env.CLUSTER_LOG === undefined ? {} : { logger: this.#loggerFor(id) }),
       },
     );

@@ -44,8 +44,8 @@ export interface HandlerTraits {
   /** Only the active controller can handle the request. Other brokers forward it. */
   readonly forController?: boolean;
   /**
-   * Only brokers send this request. ApiVersions lists it only on KRaft controller listeners, and the broker handles it
-   * even before it serves clients.
+   * Only brokers send this request. ApiVersions lists it only to nodes and on controller listeners, and the broker
+   * handles it even before it serves clients.
    */
   readonly interBroker?: boolean;
   /** Only clusters with a KRaft quorum of several controllers have this API. */

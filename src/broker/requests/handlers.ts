@@ -1,4 +1,4 @@
-/** All request handlers. ApiVersions lists these APIs, but inter-broker ones only on KRaft controller listeners. */
+/** All request handlers. ApiVersions lists these APIs, but inter-broker ones only to nodes and on controller listeners. */
 
 import type { Api } from '../../protocol/schema.ts';
 import type { BrokerServices } from '../services.ts';
@@ -159,11 +159,11 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
 
 export function createHandlers(services: BrokerServices): Handler[] {
   const handlers = HANDLER_FACTORIES.map((create) => create(services));
-  const supportedApis = (listener: string): Api[] => {
+  const supportedApis = (listener: string, isNode: boolean): Api[] => {
     const hasRaft = services.quorum.peers !== undefined;
     // Other nodes use the controller listeners, so these also offer the APIs between nodes.
     const names = services.config().get('controller.listener.names');
-    const isForNodes = hasRaft && names.some((name) => name.toUpperCase() === listener);
+    const isForNodes = isNode || (hasRaft && names.some((name) => name.toUpperCase() === listener));
     return handlers
       .filter(({ traits }) => (isForNodes || traits.interBroker !== true) && (hasRaft || traits.onlyWithRaft !== true))
       .map(({ api }) => api);

@@ -6,6 +6,7 @@
  * With version 2 of the transaction protocol, the check also adds the partition to the transaction. Older producers have
  * added it with AddPartitionsToTxn before.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -14,12 +15,12 @@ import { partitionsByTopic } from '../../coordinator/transaction/partitions-by-t
 import { EPOCH_BUMP_VERSION, type ProducerEpoch } from '../../coordinator/transaction/transaction.ts';
 import type { TransactionCoordinator } from '../../coordinator/transaction/transaction-coordinator.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
+import type { Nodes } from '../../network/nodes/node-client.ts';
 import { addPartitionsToTxn } from '../../protocol/apis/add-partitions-to-txn.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import type { Log } from '../../storage/log/log.ts';
 import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
 import type { VerificationGuard } from '../../storage/producers/transaction-verification.ts';
-import type { BrokerChannels } from '../membership/broker-channels.ts';
 
 /** What the client supports, which depends on the version of its request. */
 export interface ClientProtocol {
@@ -44,10 +45,8 @@ export interface TransactionVerifierDependencies {
   readonly config: () => BrokerConfig;
   readonly image: () => MetadataImage;
   readonly coordinator: TransactionCoordinator;
-  readonly channels: BrokerChannels;
+  readonly brokers: Nodes<BrokerId>;
 }
-
-const ADD_PARTITIONS_VERSION = 5;
 
 /** A producer does not expect these coordinator errors. It gets NOT_ENOUGH_REPLICAS instead, and retries. */
 const UNAVAILABLE: ReadonlySet<Code> = new Set([
@@ -125,7 +124,7 @@ export class TransactionVerifier {
     writes: readonly TransactionalWrite[],
     addsPartitions: boolean,
   ): Promise<(topic: string, partition: number) => Code> {
-    const { coordinator, image, channels } = this.#dependencies;
+    const { coordinator, image, brokers } = this.#dependencies;
     const { producerId, producerEpoch } = writes[0]!;
     const producer = { producerId, producerEpoch };
     const topic = image().topics.byName.get(TRANSACTION_STATE_TOPIC);
@@ -146,8 +145,8 @@ export class TransactionVerifier {
       v3AndBelowTransactionalId: '',
       v3AndBelowTopics: [],
     };
-    const response = await channels
-      .request(leader, addPartitionsToTxn, ADD_PARTITIONS_VERSION, request)
+    const response = await brokers
+      .request(leader, addPartitionsToTxn, request, { lane: 'verification' })
       .catch(() => undefined);
     if (response === undefined) return () => ErrorCode.NETWORK_EXCEPTION;
     if (response.errorCode !== ErrorCode.NONE) return () => response.errorCode as Code;

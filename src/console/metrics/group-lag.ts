@@ -1,5 +1,4 @@
 /** How far the groups of this broker's coordinator are behind, in records and in seconds. */
-import type { Clock } from '../../base/clock.ts';
 import type { BrokerId, Offset, Timestamp } from '../../base/units.ts';
 import type { BrokerServices } from '../../broker/services.ts';
 import type { GroupProgress } from '../../coordinator/group/group-progress.ts';
@@ -27,9 +26,8 @@ export interface GroupLag {
   readonly partitions: readonly PartitionLag[];
 }
 
-type Services = Pick<BrokerServices, 'groups' | 'replicas' | 'channels' | 'quorum' | 'clock'>;
+type Services = Pick<BrokerServices, 'groups' | 'replicas' | 'nodes' | 'quorum' | 'clock'>;
 
-const LIST_OFFSETS_VERSION = 7;
 const MAX_RESPONSE_WAIT_MS = 2000;
 
 export class GroupLags {
@@ -84,7 +82,7 @@ export class GroupLags {
   }
 
   async #readEndsFrom(leader: BrokerId, partitions: ReadonlyMap<string, ReadonlySet<number>>): Promise<void> {
-    const { channels, clock } = this.#services;
+    const { nodes, clock } = this.#services;
     const topics = Array.from(partitions, ([name, indexes]) => ({
       name,
       partitions: Array.from(indexes, (partitionIndex) => ({
@@ -93,24 +91,14 @@ export class GroupLags {
       })),
     }));
     const request = { replicaId: -1, isolationLevel: 0, topics, timeoutMs: MAX_RESPONSE_WAIT_MS };
-    const response = channels.request(leader, listOffsets, LIST_OFFSETS_VERSION, request).catch(() => undefined);
-    for (const { name, partitions: ends } of (await within(clock, MAX_RESPONSE_WAIT_MS, response))?.topics ?? []) {
+    const options = { lane: 'monitoring', timeoutMs: MAX_RESPONSE_WAIT_MS } as const;
+    const response = await nodes.brokers.request(leader, listOffsets, request, options).catch(() => undefined);
+    for (const { name, partitions: ends } of response?.topics ?? []) {
       for (const { partitionIndex, errorCode, offset } of ends) {
         if (errorCode === ErrorCode.NONE) this.#remote.record(name, partitionIndex, offset, clock.wallMs());
       }
     }
   }
-}
-
-/** Resolves to undefined if the promise takes longer. */
-function within<Value>(clock: Clock, timeoutMs: number, promise: Promise<Value>): Promise<Value | undefined> {
-  return new Promise((resolve) => {
-    const timer = clock.after(timeoutMs, () => resolve(undefined), { keepsProcessAlive: false });
-    void promise.then((value) => {
-      timer.cancel();
-      resolve(value);
-    });
-  });
 }
 
 /** The time of the batch that contains `offset` or the next one after it. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../base/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.ts';
-import type { Channel } from '../../network/channel.ts';
+import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { RemoteQuorum } from './remote-quorum.ts';
 
@@ -15,11 +15,11 @@ async function clusterIdFrom(
   { isKraft = false } = {},
 ): Promise<string | undefined> {
   const clock = new SimulatedClock();
-  const request = async (_api: unknown, _version: number, { endpointType }: { readonly endpointType?: number }) =>
+  const request = async (_api: unknown, { endpointType }: { readonly endpointType?: number }) =>
     endpointType === CONTROLLERS && !isKraft
       ? { errorCode: ErrorCode.MISMATCHED_ENDPOINT_TYPE, clusterId: '' }
       : responses.shift();
-  const channel = { request, close: async () => undefined } as unknown as Channel;
+  const channel = { request, close: async () => undefined } as unknown as NodeConnection;
   const quorum = new RemoteQuorum(
     { brokerId: 2, brokerEpoch: () => -1, controller: { id: 1, host: 'localhost', port: 9092 } },
     { clock, logger: silentLogger, connect: async () => channel },

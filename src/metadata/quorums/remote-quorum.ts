@@ -2,12 +2,13 @@
  * The metadata quorum of a broker that follows one other node, which is always the controller and has a fixed address.
  * For several brokers on one machine.
  */
+
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
-import type { Channel } from '../../network/channel.ts';
+import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { describeCluster } from '../../protocol/apis/describe-cluster.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import type { MetadataDelta } from '../delta.ts';
@@ -29,7 +30,7 @@ export interface RemoteQuorumOptions {
 export interface RemoteQuorumDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly connect: (address: { readonly host: string; readonly port: number }) => Promise<Channel>;
+  readonly connect: (address: { readonly host: string; readonly port: number }) => Promise<NodeConnection>;
 }
 
 /** The endpoint type of DescribeCluster for controllers. */
@@ -93,11 +94,10 @@ export class RemoteQuorum implements MetadataQuorum {
   async #fetchClusterId(): Promise<string | undefined> {
     const channel = await this.#dependencies.connect(this.#options.controller);
     try {
-      const version = describeCluster.request.versions.to;
       // Only the controllers of a KRaft quorum describe controllers.
-      const quorum = await channel.request(describeCluster, version, { endpointType: CONTROLLERS });
+      const quorum = await channel.request(describeCluster, { endpointType: CONTROLLERS });
       if (quorum.errorCode === ErrorCode.NONE) return undefined;
-      const { errorCode, clusterId, controllerId } = await channel.request(describeCluster, version, {});
+      const { errorCode, clusterId, controllerId } = await channel.request(describeCluster, {});
       if (errorCode !== ErrorCode.NONE || clusterId === '') {
         const name = errorName(errorCode === ErrorCode.NONE ? ErrorCode.UNKNOWN_SERVER_ERROR : errorCode);
         throw new SluiceError(name, `the controller returned no cluster id: ${name}`, { retriable: true });

@@ -3,13 +3,15 @@
  * image. It never returns to an earlier epoch. The quorum finds the controller and decides what happens when it is
  * gone.
  */
+
 import type { Clock, Timer } from '../../base/clock.ts';
-import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
+import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { pushAll } from '../../base/push-all.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
 import { METADATA_TOPIC_UUID } from '../../base/uuid.ts';
-import type { Channel } from '../../network/channel.ts';
+import type { NodeConnection } from '../../network/nodes/node-connection.ts';
+import { isRefused } from '../../network/nodes/node-connector.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { fetchSnapshot } from '../../protocol/apis/fetch-snapshot.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
@@ -33,8 +35,8 @@ export interface StreamFollowerOptions {
 export interface StreamFollowerDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Connects to the active controller. Undefined if none is known. Rejects as `connect` of network/ does. */
-  readonly connect: () => Promise<Channel | undefined>;
+  /** Connects to the active controller. Undefined if none is known. Rejects like `NodeClient.connect`. */
+  readonly connect: () => Promise<NodeConnection | undefined>;
   /** Called for each new image, in order. */
   readonly onChange: (image: MetadataImage, delta: MetadataDelta) => void;
   /** Called when the controller is unreachable. `refused` means that its host answers, but the port is closed. */
@@ -48,14 +50,11 @@ const MAX_BYTES = 8 * 2 ** 20;
 const MIN_BACKOFF_MS = 20;
 const MAX_BACKOFF_MS = 500;
 
-const FETCH_VERSION = fetch.request.versions.to;
-const FETCH_SNAPSHOT_VERSION = fetchSnapshot.request.versions.to;
-
 export class StreamFollower {
   readonly #options: StreamFollowerOptions;
   readonly #dependencies: StreamFollowerDependencies;
   #image: MetadataImage;
-  #channel: Channel | undefined;
+  #channel: NodeConnection | undefined;
   #running = false;
   /** When the active controller last sent a response. Other brokers do not count. */
   #lastFetchMs = Number.NEGATIVE_INFINITY;
@@ -150,9 +149,9 @@ export class StreamFollower {
   }
 
   /** Fetches until the peer is no longer the controller. Throws if a fetch or the connection fails. */
-  async #fetchFrom(channel: Channel, onProgress: () => void): Promise<void> {
+  async #fetchFrom(channel: NodeConnection, onProgress: () => void): Promise<void> {
     while (this.#running) {
-      const { responses, errorCode } = await channel.request(fetch, FETCH_VERSION, this.#request(), {
+      const { responses, errorCode } = await channel.request(fetch, this.#request(), {
         timeoutMs: REQUEST_TIMEOUT_MS,
       });
       this.#recordContact();
@@ -214,7 +213,7 @@ export class StreamFollower {
     this.#dependencies.onChange(image, delta);
   }
 
-  async #load(channel: Channel, id: SnapshotId): Promise<void> {
+  async #load(channel: NodeConnection, id: SnapshotId): Promise<void> {
     if (id.epoch < this.#image.epoch) {
       throw new SluiceError(
         'STALE_CONTROLLER',
@@ -239,7 +238,7 @@ export class StreamFollower {
   }
 
   async #fetchSnapshotPart(
-    channel: Channel,
+    channel: NodeConnection,
     id: SnapshotId,
     position: number,
   ): Promise<{ readonly bytes: Buffer; readonly size: number }> {
@@ -252,7 +251,6 @@ export class StreamFollower {
     const { brokerId } = this.#options;
     const { topics, errorCode } = await channel.request(
       fetchSnapshot,
-      FETCH_SNAPSHOT_VERSION,
       {
         clusterId: this.#image.clusterId,
         replicaId: brokerId,
@@ -282,9 +280,4 @@ function corruptStream(what: string): SluiceError {
 function isTimeout(error: unknown): boolean {
   if (!(error instanceof SluiceError)) return false;
   return error.code === 'REQUEST_TIMED_OUT' || (error.code === 'BROKER_UNREACHABLE' && !isRefused(error));
-}
-
-/** Whether the port is closed, so the process of the controller is gone. */
-function isRefused(error: SluiceError): boolean {
-  return systemErrorCode(error.cause) === 'ECONNREFUSED';
 }

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { SluiceError } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.ts';
-import type { Channel } from '../../network/channel.ts';
+import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { fetchSnapshot } from '../../protocol/apis/fetch-snapshot.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -58,7 +58,7 @@ class Controller {
     this.stream.open(this.image, this.epoch);
   }
 
-  connect(): Promise<Channel> {
+  connect(): Promise<NodeConnection> {
     if (this.unreachable !== undefined) {
       return Promise.reject(new SluiceError('BROKER_UNREACHABLE', 'unreachable', { cause: this.unreachable }));
     }
@@ -67,9 +67,9 @@ class Controller {
       close = () => reject(new SluiceError('CHANNEL_CLOSED', 'closed'));
     });
     closed.catch(() => undefined);
-    const request = (api: { key: number }, _: number, body: never): Promise<unknown> =>
+    const request = (api: { key: number }, body: never): Promise<unknown> =>
       Promise.race([this.#answer(api, body), closed]);
-    return Promise.resolve({ request, close: async () => close() } as unknown as Channel);
+    return Promise.resolve({ request, close: async () => close() } as unknown as NodeConnection);
   }
 
   async #answer(api: { key: number }, body: never): Promise<unknown> {

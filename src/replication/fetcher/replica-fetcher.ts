@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerId } from '../../base/units.ts';
-import type { Channel } from '../../network/channel.ts';
+import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { listOffsets } from '../../protocol/apis/list-offsets.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../../protocol/error-codes.ts';
@@ -28,7 +28,7 @@ export interface FetcherDependencies {
   readonly brokerEpoch: () => number;
   readonly settings: () => FetcherSettings;
   /** Rejects if the broker cannot be reached. */
-  readonly openChannel: (brokerId: BrokerId) => Promise<Channel>;
+  readonly openChannel: (brokerId: BrokerId) => Promise<NodeConnection>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -42,8 +42,6 @@ interface RequestInFlight {
   readonly memory: ResponseLease;
 }
 
-const FETCH_VERSION = fetch.request.versions.to;
-const LIST_OFFSETS_VERSION = listOffsets.request.versions.to;
 const MIN_BACKOFF_MS = 50;
 /** Normal errors while the leader has not received the latest metadata. */
 const METADATA_DELAY_ERRORS: ReadonlySet<Code> = new Set([
@@ -70,7 +68,7 @@ export class ReplicaFetcher {
   readonly #changed = new Set<FollowedPartition>();
   readonly #session: FollowerSession;
   readonly #memory = new ResponseMemory();
-  #channel: Channel | undefined;
+  #channel: NodeConnection | undefined;
   /** The oldest request comes first. */
   #inFlight: RequestInFlight[] = [];
   /** Whether requests may wait at the leader. False until the first response, which opens the fetch session. */
@@ -179,7 +177,7 @@ export class ReplicaFetcher {
     this.#sendUpdate();
   }
 
-  async #connect(): Promise<Channel> {
+  async #connect(): Promise<NodeConnection> {
     const channel = await this.#dependencies.openChannel(this.leaderId);
     if (this.#isStopped) void channel.close();
     else this.#channel = channel;
@@ -195,7 +193,7 @@ export class ReplicaFetcher {
   }
 
   /** Returns false if no partition can be fetched now. */
-  #sendRequest(channel: Channel): boolean {
+  #sendRequest(channel: NodeConnection): boolean {
     this.#hasUpdate = false;
     const changes = this.#findChanges();
     const settings = this.#dependencies.settings();
@@ -208,7 +206,7 @@ export class ReplicaFetcher {
     for (const followed of changes.wanted) if (!followed.isCaughtUp) this.#changed.add(followed);
     for (const followed of changes.unwanted) if (this.#isFollowed(followed)) this.#changed.add(followed);
     const memory = this.#memory.lease();
-    const response = channel.request(fetch, FETCH_VERSION, request.body, { timeoutMs, silenceMs, memory });
+    const response = channel.request(fetch, request.body, { timeoutMs, silenceMs, memory });
     // `#step` handles the rejection. If an earlier request fails first, nothing awaits this one.
     response.catch(() => undefined);
     this.#inFlight.push({ number: request.number, response, memory });
@@ -276,7 +274,7 @@ export class ReplicaFetcher {
   }
 
   /** Applies a response synchronously. The next request must wait for the returned promises. */
-  #applyResponse({ number }: RequestInFlight, response: FetchResponse, channel: Channel): Promise<void>[] {
+  #applyResponse({ number }: RequestInFlight, response: FetchResponse, channel: NodeConnection): Promise<void>[] {
     if (response.errorCode !== ErrorCode.NONE) {
       this.#logger.info('Fetch session restarts', { error: errorName(response.errorCode as Code) });
       this.#session.reset();
@@ -322,7 +320,7 @@ export class ReplicaFetcher {
   #applyPartition(
     followed: FollowedPartition,
     response: PartitionResponse,
-    channel: Channel,
+    channel: NodeConnection,
   ): Promise<void> | undefined {
     const errorCode = response.errorCode as Code;
     try {
@@ -428,7 +426,7 @@ export class ReplicaFetcher {
   }
 
   /** Asks the leader for the start and end of its log, and moves the end of this log into that range. */
-  async #resetPosition(followed: FollowedPartition, channel: Channel): Promise<void> {
+  async #resetPosition(followed: FollowedPartition, channel: NodeConnection): Promise<void> {
     followed.isResetting = true;
     followed.matchesLeader = false;
     try {
@@ -456,12 +454,15 @@ export class ReplicaFetcher {
   }
 
   /** Resolves to the offset, or to the name of the error. */
-  async #fetchLeaderOffset(followed: FollowedPartition, timestamp: number, channel: Channel): Promise<number | string> {
+  async #fetchLeaderOffset(
+    followed: FollowedPartition,
+    timestamp: number,
+    channel: NodeConnection,
+  ): Promise<number | string> {
     const { topic, partition: partitionIndex } = followed.partition;
     const partitions = [{ partitionIndex, currentLeaderEpoch: followed.leaderEpoch, timestamp }];
     const { topics } = await channel.request(
       listOffsets,
-      LIST_OFFSETS_VERSION,
       {
         replicaId: this.#dependencies.brokerId,
         isolationLevel: 0,

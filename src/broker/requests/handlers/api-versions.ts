@@ -1,6 +1,8 @@
 /** ApiVersions (18), versions 0-5: the APIs and features that this broker supports. `dispatch.ts` handles unsupported versions. */
+
 import { supportedFeatures } from '../../../controller/registration.ts';
 import { KRAFT_VERSION_FEATURE, OWN_KRAFT_VERSIONS } from '../../../metadata/quorums/raft/leadership.ts';
+import { NODE_SOFTWARE } from '../../../network/nodes/node-connection.ts';
 import { type ApiVersionsRequest, type ApiVersionsResponse, apiVersions } from '../../../protocol/apis/api-versions.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { Api } from '../../../protocol/schema.ts';
@@ -17,7 +19,10 @@ const ANY_NODE = -1;
 const MIN_LEVEL_0_VERSION = 4;
 
 /** The broker handles this request even before it serves clients, because other brokers use it to check that it is alive. */
-export const handleApiVersions = (services: BrokerServices, supportedApis: (listener: string) => readonly Api[]) =>
+export const handleApiVersions = (
+  services: BrokerServices,
+  supportedApis: (listener: string, isNode: boolean) => readonly Api[],
+) =>
   handler(
     apiVersions,
     'none',
@@ -25,10 +30,12 @@ export const handleApiVersions = (services: BrokerServices, supportedApis: (list
       if (!isValid(request, context.header.apiVersion)) return errorResponse(ErrorCode.INVALID_REQUEST);
       if (isForOtherBroker(request, services)) return errorResponse(ErrorCode.REBOOTSTRAP_REQUIRED);
       const { clientSoftwareName: name, clientSoftwareVersion: version } = request;
-      if (name !== '') context.connection.state.set(CLIENT_SOFTWARE, { name, version });
+      if (name !== '' && name !== NODE_SOFTWARE.clientSoftwareName)
+        context.connection.state.set(CLIENT_SOFTWARE, { name, version });
       const image = services.quorum.image();
+      const isNode = name === NODE_SOFTWARE.clientSoftwareName;
       return {
-        apiKeys: supportedApis(context.connection.listenerName).map(({ key, advertised }) => ({
+        apiKeys: supportedApis(context.connection.listenerName, isNode).map(({ key, advertised }) => ({
           apiKey: key,
           minVersion: advertised.from,
           maxVersion: advertised.to,

@@ -1,7 +1,9 @@
 /** Asks another controller which cluster it belongs to, before this node has joined one. */
+
 import type { BrokerId, LeaderEpoch } from '../../../base/units.ts';
 import { METADATA_TOPIC_UUID } from '../../../base/uuid.ts';
-import type { Channel } from '../../../network/channel.ts';
+import type { Nodes } from '../../../network/nodes/node-client.ts';
+import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import { describeCluster } from '../../../protocol/apis/describe-cluster.ts';
 import { fetch } from '../../../protocol/apis/fetch.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
@@ -19,24 +21,20 @@ export interface NodeAnswer {
 
 /** The endpoint type of DescribeCluster for controllers. */
 const CONTROLLERS = 2;
+const CONNECT_TIMEOUT_MS = 2000;
 const TIMEOUT_MS = 1000;
 
 /** Resolves to undefined if the node does not answer, or is not a controller. */
 export async function askNode(
   address: Address,
-  connect: (address: Address) => Promise<Channel>,
+  controllers: Pick<Nodes<Address>, 'connect'>,
 ): Promise<NodeAnswer | undefined> {
-  let channel: Channel | undefined;
+  let channel: NodeConnection | undefined;
   try {
-    channel = await connect(address);
+    channel = await controllers.connect(address, { timeoutMs: CONNECT_TIMEOUT_MS });
     const request = { endpointType: CONTROLLERS };
     const options = { timeoutMs: TIMEOUT_MS };
-    const { errorCode, clusterId, brokers } = await channel.request(
-      describeCluster,
-      describeCluster.request.versions.to,
-      request,
-      options,
-    );
+    const { errorCode, clusterId, brokers } = await channel.request(describeCluster, request, options);
     if (errorCode !== ErrorCode.NONE) return undefined;
     const voters = brokers.map(({ brokerId }) => brokerId);
     return { clusterId, epoch: clusterId === '' ? 0 : await epochOf(channel), voters };
@@ -48,7 +46,7 @@ export async function askNode(
 }
 
 /** Every node answers a fetch with the epoch that it knows. */
-async function epochOf(channel: Channel): Promise<LeaderEpoch> {
+async function epochOf(channel: NodeConnection): Promise<LeaderEpoch> {
   const partition = {
     partition: 0,
     currentLeaderEpoch: 0,
@@ -59,7 +57,6 @@ async function epochOf(channel: Channel): Promise<LeaderEpoch> {
   };
   const { responses } = await channel.request(
     fetch,
-    fetch.request.versions.to,
     {
       maxWaitMs: 0,
       minBytes: 0,

@@ -1,10 +1,13 @@
 /** Sends the requests of a quorum node to others in Kafka's protocol. */
-import { assert } from '../../../base/assert.ts';
-import { messageOf, SluiceError, systemErrorCode } from '../../../base/errors.ts';
+
+import { messageOf, SluiceError } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { BrokerId } from '../../../base/units.ts';
 import { METADATA_TOPIC_UUID, ZERO_UUID } from '../../../base/uuid.ts';
-import type { Channel } from '../../../network/channel.ts';
+import type { Lane } from '../../../network/nodes/lanes.ts';
+import type { Nodes } from '../../../network/nodes/node-client.ts';
+import { NODE_SOFTWARE, type RequestBody } from '../../../network/nodes/node-connection.ts';
+import { type Address, isRefused } from '../../../network/nodes/node-connector.ts';
 import { addRaftVoter } from '../../../protocol/apis/add-raft-voter.ts';
 import { apiVersions } from '../../../protocol/apis/api-versions.ts';
 import { beginQuorumEpoch } from '../../../protocol/apis/begin-quorum-epoch.ts';
@@ -15,7 +18,7 @@ import { removeRaftVoter } from '../../../protocol/apis/remove-raft-voter.ts';
 import { updateRaftVoter } from '../../../protocol/apis/update-raft-voter.ts';
 import { vote } from '../../../protocol/apis/vote.ts';
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts';
-import type { Api, DecodedFields, EncodableFields, Fields } from '../../../protocol/schema.ts';
+import type { Api, DecodedFields, Fields } from '../../../protocol/schema.ts';
 import { METADATA_TOPIC } from '../metadata-log.ts';
 import { splitBatches } from './log-batch.ts';
 import type {
@@ -48,16 +51,24 @@ export interface PeerClientOptions {
 
 export interface PeerClientDependencies {
   readonly logger: Logger;
-  readonly connect: (address: { readonly host: string; readonly port: number }) => Promise<Channel>;
+  readonly controllers: Nodes<Address>;
 }
 
 /** How long the leader waits for new records. */
 const MAX_WAIT_MS = 500;
 
+/** The requests that wait in the peer, or whose responses are large. They must not delay an election. */
+const LANE_BY_API: ReadonlyMap<number, Lane> = new Map([
+  [fetch.key, 'metadataLog'],
+  [fetchSnapshot.key, 'metadataLog'],
+  [addRaftVoter.key, 'voterChange'],
+  [removeRaftVoter.key, 'voterChange'],
+  [updateRaftVoter.key, 'voterChange'],
+]);
+
 export class PeerClient {
   readonly #options: PeerClientOptions;
   readonly #dependencies: PeerClientDependencies;
-  readonly #channels = new Map<string, Promise<Channel>>();
   #isClosed = false;
 
   constructor(options: PeerClientOptions, dependencies: PeerClientDependencies) {
@@ -103,25 +114,15 @@ export class PeerClient {
     }
   }
 
-  /** Fetches use a separate connection, because a waiting fetch would delay all later responses on its connection. */
   async #call<Req extends Fields, Res extends Fields>(
     to: Peer,
     api: Api<Req, Res>,
-    body: EncodableFields<Req>,
+    body: RequestBody<Req>,
     { timeoutMs = this.#options.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
   ): Promise<DecodedFields<Res>> {
-    const key = `${keyOf(to)}/${api.key === fetch.key ? 'fetch' : 'other'}`;
-    const channel = await this.#open(key, to);
-    return channel.request(api, api.request.versions.to, body, { timeoutMs });
-  }
-
-  async #open(key: string, to: Peer): Promise<Channel> {
-    const known = await this.#channels.get(key)?.catch(() => undefined);
-    if (known?.open === true) return known;
     if (this.#isClosed) throw new SluiceError('CHANNEL_CLOSED', 'the quorum was closed');
-    const opening = this.#dependencies.connect(to);
-    this.#channels.set(key, opening);
-    return opening;
+    const lane = LANE_BY_API.get(api.key) ?? 'election';
+    return this.#dependencies.controllers.request(to, api, body, { lane, timeoutMs });
   }
 
   async #vote(to: Peer, { epoch, candidate, voter, end, preVote }: VoteRequest): Promise<PeerResponse> {
@@ -275,8 +276,7 @@ export class PeerClient {
   }
 
   async #versions(to: Peer): Promise<PeerResponse> {
-    const client = { clientSoftwareName: 'sluice', clientSoftwareVersion: '1' };
-    const { errorCode, supportedFeatures } = await this.#call(to, apiVersions, client);
+    const { errorCode, supportedFeatures } = await this.#call(to, apiVersions, NODE_SOFTWARE);
     const range = supportedFeatures.find(({ name }) => name === 'kraft.version');
     const kraftVersions = { min: range?.minVersion ?? 0, max: range?.maxVersion ?? 0 };
     return { kind: 'versions', errorCode: errorCode as ErrorCode, kraftVersions };
@@ -295,8 +295,7 @@ export class PeerClient {
 
   close(): void {
     this.#isClosed = true;
-    for (const opening of this.#channels.values()) opening.then((channel) => channel.close()).catch(() => undefined);
-    this.#channels.clear();
+    this.#dependencies.controllers.disconnect(['election', 'metadataLog', 'voterChange']);
   }
 }
 
@@ -325,10 +324,4 @@ function checkError(errorCode: number): void {
 
 function malformed(): SluiceError {
   return new SluiceError('MALFORMED_RESPONSE', 'the response has no metadata partition');
-}
-
-/** Whether the port is closed, so the process of the node is gone. */
-function isRefused(error: unknown): boolean {
-  assert(error instanceof Error, 'only errors are thrown');
-  return systemErrorCode(error.cause) === 'ECONNREFUSED';
 }

@@ -1,11 +1,13 @@
 /** The metadata quorum of several nodes (KRaft). The state machine decides; this class connects it to the broker. */
+
 import { assert } from '../../../base/assert.ts';
 import { diskErrorText, diskRemedy } from '../../../base/disk-remedy.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { pushAll } from '../../../base/push-all.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
-import type { Channel } from '../../../network/channel.ts';
+import type { Nodes } from '../../../network/nodes/node-client.ts';
+import type { Address } from '../../../network/nodes/node-connector.ts';
 import type { LogDependencies } from '../../../storage/log/log.ts';
 import { emptyImage, type MetadataImage } from '../../image.ts';
 import type { MetadataListener, MetadataQuorum, RoleListener } from '../../quorum.ts';
@@ -50,7 +52,7 @@ export interface RaftQuorumOptions {
 }
 
 export interface RaftQuorumDependencies extends LogDependencies {
-  readonly connect: (address: { readonly host: string; readonly port: number }) => Promise<Channel>;
+  readonly controllers: Nodes<Address>;
 }
 
 export interface RaftIdentity {
@@ -137,7 +139,7 @@ export class RaftQuorum implements MetadataQuorum {
     if (this.#isClosed) return log.close();
     const client = new PeerClient(
       { ...this.#options, clusterId, ...this.#options.raft },
-      { logger: this.#dependencies.logger, connect: this.#dependencies.connect },
+      { logger: this.#dependencies.logger, controllers: this.#dependencies.controllers },
     );
     const node = this.#createNode(identity, log, client);
     const snapshots = this.#createSnapshotWriter(log, node);

@@ -3,12 +3,14 @@
  * registration and is the same on every server. The registrar replaces a znode that an earlier session or process of this
  * broker left. It never touches the znode of another broker with the same id, but waits until that session ends.
  */
+
 import type { Clock } from '../../../base/clock.ts';
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { suppressRepeats } from '../../../base/limited-logger.ts';
 import type { Logger } from '../../../base/logger.ts';
-import type { Channel } from '../../../network/channel.ts';
+import type { ConnectOptions } from '../../../network/nodes/node-client.ts';
+import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import { probe } from '../../../network/probe.ts';
 import { failedWith } from '../../../zookeeper/errors.ts';
 import type { SessionId, Stat, Watcher, ZooKeeper } from '../../../zookeeper/zookeeper.ts';
@@ -42,7 +44,7 @@ export interface BrokerRegistrarDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Connects to the inter-broker listener of another broker. */
-  readonly connectController: (address: Address) => Promise<Channel>;
+  readonly connectController: (address: Address, options?: ConnectOptions) => Promise<NodeConnection>;
 }
 
 export class BrokerRegistrar {
@@ -137,7 +139,11 @@ export class BrokerRegistrar {
     const address = findAddress(registration?.endpoints ?? [], this.#options.interBrokerListener);
     const isOwnAddress = endpoints.some(({ host, port }) => host === address?.host && port === address.port);
     const { clock, logger, connectController } = this.#dependencies;
-    if (address !== undefined && !isOwnAddress && (await probe(() => connectController(address))) === 'alive') {
+    if (
+      address !== undefined &&
+      !isOwnAddress &&
+      (await probe((options) => connectController(address, options))) === 'alive'
+    ) {
       this.#fail(requested, `node.id=${brokerId} is used by the broker at ${formatEndpoint(address)}`);
       return;
     }

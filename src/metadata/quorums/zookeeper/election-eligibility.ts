@@ -3,8 +3,10 @@
  * elected again at once, and ZooKeeper, which it still reaches, cannot prevent that. So the broker suspends itself until
  * it reaches half of the registered brokers.
  */
+
 import type { BrokerId } from '../../../base/units.ts';
-import type { Channel } from '../../../network/channel.ts';
+import type { ConnectOptions } from '../../../network/nodes/node-client.ts';
+import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import { probe } from '../../../network/probe.ts';
 import type { ZooKeeper } from '../../../zookeeper/zookeeper.ts';
 import { type Address, addressOf } from './broker-address.ts';
@@ -17,12 +19,14 @@ export interface ElectionEligibilityOptions {
 
 export class ElectionEligibility {
   readonly #options: ElectionEligibilityOptions;
-  readonly #connect: (address: Address) => Promise<Channel>;
+  readonly #connect: (address: Address, options?: ConnectOptions) => Promise<NodeConnection>;
   #isSuspended = false;
 
   constructor(
     options: ElectionEligibilityOptions,
-    dependencies: { readonly connectController: (address: Address) => Promise<Channel> },
+    dependencies: {
+      readonly connectController: (address: Address, options?: ConnectOptions) => Promise<NodeConnection>;
+    },
   ) {
     this.#options = options;
     this.#connect = dependencies.connectController;
@@ -63,6 +67,6 @@ export class ElectionEligibility {
    */
   async #isReachable(session: ZooKeeper, brokerId: BrokerId): Promise<boolean> {
     const address = await addressOf(session, brokerId, { listener: this.#options.interBrokerListener });
-    return address === undefined || (await probe(() => this.#connect(address))) !== 'unknown';
+    return address === undefined || (await probe((options) => this.#connect(address, options))) !== 'unknown';
   }
 }

@@ -2,13 +2,13 @@
  * Several quorum instances with a simulated ZooKeeper ensemble and clock. Tests can kill and restart processes and cut
  * their connections to ZooKeeper and to each other. One seed determines everything random.
  */
+
 import assert from 'node:assert/strict';
 import type { Clock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { type Logger, silentLogger } from '../../../base/logger.ts';
 import { seededRandom } from '../../../base/random.ts';
-import type { Channel } from '../../../network/channel.ts';
-import { apiVersions } from '../../../protocol/apis/api-versions.ts';
+import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import { fetch } from '../../../protocol/apis/fetch.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { EnsembleWorld, type EnsembleWorldOptions } from '../../../zookeeper/ensemble-world.test-support.ts';
@@ -203,7 +203,7 @@ export class QuorumNode {
   }
 
   /** The port is the broker's id. */
-  async #connectTo(port: number): Promise<Channel> {
+  async #connectTo(port: number): Promise<NodeConnection> {
     const world = this.#world;
     const peer = world.nodes.get(port);
     if (!world.reaches(this.id, port)) {
@@ -230,19 +230,19 @@ export function channelTo(
   stream: RecordStream,
   clock: Clock,
   deliver: (closed: Promise<never>) => Promise<void> = async () => undefined,
-): Channel {
+): NodeConnection {
   let close = (): void => undefined;
   const closed = new Promise<never>((_, reject) => {
     close = () => reject(new SluiceError('CHANNEL_CLOSED', 'closed'));
   });
   closed.catch(() => undefined);
-  const request = async (api: { key: number }, _version: number, body: never): Promise<unknown> => {
-    const answer = api.key === apiVersions.key ? {} : answerOf(stream, clock, api.key === fetch.key, body);
+  const request = async (api: { key: number }, body: never): Promise<unknown> => {
+    const answer = answerOf(stream, clock, api.key === fetch.key, body);
     const reply = await Promise.race([answer, closed]);
     await deliver(closed);
     return reply;
   };
-  return { request, close: async () => close() } as unknown as Channel;
+  return { request, close: async () => close() } as unknown as NodeConnection;
 }
 
 /** Responds like the handlers of a broker. */

@@ -5,6 +5,7 @@
  * A write without a response, or a session that may have expired, ends the controller's term. The next term starts with
  * what the znodes hold, so an unknown outcome is never treated as a known one.
  */
+
 import type { Clock, Timer } from '../../../base/clock.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import { suppressRepeats } from '../../../base/limited-logger.ts';
@@ -12,7 +13,8 @@ import type { Logger } from '../../../base/logger.ts';
 import type { Random } from '../../../base/random.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import { newUuid, type Uuid } from '../../../base/uuid.ts';
-import type { Channel } from '../../../network/channel.ts';
+import type { ConnectOptions } from '../../../network/nodes/node-client.ts';
+import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import type { Transport } from '../../../network/transport.ts';
 import { ZooKeeperError } from '../../../zookeeper/errors.ts';
 import { openSession } from '../../../zookeeper/session.ts';
@@ -64,7 +66,7 @@ export interface ZooKeeperQuorumDependencies {
   /** Connects to ZooKeeper. */
   readonly transport: Transport;
   /** Connects to the inter-broker listener of another broker. */
-  readonly connectController: (address: Address) => Promise<Channel>;
+  readonly connectController: (address: Address, options?: ConnectOptions) => Promise<NodeConnection>;
 }
 
 const MIN_RETRY_MS = 50;

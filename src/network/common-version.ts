@@ -1,0 +1,17 @@
+import { SluiceError } from '../base/errors.ts';
+import type { Api } from '../protocol/schema.ts';
+import type { VersionRange } from '../protocol/versions.ts';
+
+/**
+ * The highest version of an API that both this side and its peer support, up to `atMost`. `range` is undefined if the peer
+ * does not serve the API. Throws a SluiceError UNSUPPORTED_VERSION if there is no such version.
+ */
+export function commonVersion(api: Api, range: VersionRange | undefined, atMost: number = Infinity): number {
+  const own = api.request.versions;
+  const version = Math.min(own.to, atMost, range?.to ?? -1);
+  if (range !== undefined && version >= Math.max(own.from, range.from)) return version;
+  const theirs = range === undefined ? 'does not serve it' : `serves versions ${range.from} to ${range.to}`;
+  throw new SluiceError('UNSUPPORTED_VERSION', `no common version of ${api.name}: the broker ${theirs}`, {
+    remedy: 'Upgrade the broker, or do not use this operation.',
+  });
+}

@@ -1,0 +1,31 @@
+/**
+ * A connection delivers its responses in order, and Kafka even handles its requests one at a time. So a request that waits in
+ * the peer delays all later ones. A lane is a set of connections for one purpose: no request stands before a request of
+ * another lane.
+ *
+ * Add a lane if a request can wait for another one, or must not wait at all.
+ */
+export const LANES = {
+  /** Votes and the begin and end of epochs. The peer answers at once. */
+  election: { maxConnections: 1 },
+  /** Fetches of the metadata log, which wait for records, and of its snapshots. */
+  metadataLog: { maxConnections: 1 },
+  /** Changes of the voters wait for the commit, which needs fetches and perhaps an election. */
+  voterChange: { maxConnections: 1 },
+  /** A broker is fenced if its heartbeats are late. */
+  heartbeat: { maxConnections: 1 },
+  /** Writes with acks=all wait until the ISR has shrunk. */
+  isrChange: { maxConnections: 1 },
+  /** All other requests of this node for the controller, such as the creation of internal topics. */
+  controller: { maxConnections: 4 },
+  /** Requests of clients for the controller. Some wait for many seconds, such as AddRaftVoter. */
+  forwarding: { maxConnections: 8 },
+  /** Transaction markers wait for the followers of their partitions. */
+  markers: { maxConnections: 8 },
+  /** AddPartitionsToTxn waits for the markers of the producer's previous transaction. */
+  verification: { maxConnections: 8 },
+  /** Requests for metrics and status, which nothing else depends on. */
+  monitoring: { maxConnections: 1 },
+} as const;
+
+export type Lane = keyof typeof LANES;
