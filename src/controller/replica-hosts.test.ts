@@ -10,6 +10,7 @@ import { after, type ImageSpec, imageOf, TOPIC } from './image.test-support.ts';
 import { repairInternalTopics } from './internal-topics.ts';
 import { createPartitions } from './partitions.ts';
 import { alterPartitionReassignments } from './reassignments.ts';
+import { withHostFeature } from './replica-hosts.ts';
 import { createTopics } from './topics.ts';
 
 const OFFSETS = '__consumer_offsets';
@@ -30,10 +31,10 @@ const hostsOf = (image: MetadataImage, topic: string) =>
     return replicas.map((id) => HOSTS[id as keyof typeof HOSTS]).sort();
   });
 
-function reassign(image: MetadataImage, replicas: number[]) {
+function reassign(image: MetadataImage, replicas: number[], settings = config) {
   const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, replicas }] }];
   const request = { topics, allowReplicationFactorChange: true, timeoutMs: 0 };
-  const { errorCode, errorMessage } = alterPartitionReassignments(image, request, config).result.responses[0]!
+  const { errorCode, errorMessage } = alterPartitionReassignments(image, request, settings).result.responses[0]!
     .partitions[0]!;
   return [errorName(errorCode ?? 0), errorMessage ?? ''] as const;
 }
@@ -88,5 +89,30 @@ describe('with one replica per host', () => {
     const grown = { ...single, brokers: imageWith().brokers };
     const repaired = after(grown, repairInternalTopics(grown, config, seededRandom(3)));
     assert.deepEqual([...new Set(hostsOf(repaired, OFFSETS).map(String))], ['a,b']);
+  });
+});
+
+describe('with a controller that lacks the option', () => {
+  const ofController = loadBrokerConfig({ overrides: {} });
+  const announcing = (image: MetadataImage, ids = BROKERS): MetadataImage => {
+    const brokers = new Map(image.brokers);
+    for (const id of ids) brokers.set(id, { ...brokers.get(id)!, features: withHostFeature([], config) });
+    return { ...image, brokers };
+  };
+
+  it('brokers that announce it get one replica per host, in new topics, internal topics and reassignments', () => {
+    const image = announcing(imageWith({ partitions: [{ replicas: [1, 2] }] }));
+    const created = create(image, { name: 'logs', numPartitions: 32, replicationFactor: 2 }, ofController).image;
+    assert.deepEqual([...new Set(hostsOf(created, 'logs').map(String))], ['a,b']);
+    const internal = create(image, { name: OFFSETS }, ofController).image;
+    assert.deepEqual([...new Set(hostsOf(internal, OFFSETS).map(String))], ['a,b']);
+    assert.equal(create(image, { name: 'logs', replicationFactor: 3 }, ofController).error, 'INVALID_REPLICATION_FACTOR');
+    assert.equal(reassign(image, [1, 1001], ofController)[0], 'INVALID_REPLICA_ASSIGNMENT');
+  });
+
+  it('brokers that do not announce it may share a host', () => {
+    assert.deepEqual(withHostFeature([], ofController), []);
+    const created = create(announcing(imageWith(), [1, 1001]), { name: 'logs', replicationFactor: 3 }, ofController);
+    assert.deepEqual(hostsOf(created.image, 'logs'), [['a', 'b', 'b']]);
   });
 });

@@ -1,11 +1,22 @@
 /**
  * Brokers on the same host fail together. With `sluice.one.replica.per.host.enable`, a partition has at most one replica on
  * each host. Brokers are on the same host if their listeners have the same host name.
+ *
+ * The option applies to all brokers if the active controller has it, and otherwise to the brokers that have it. They announce
+ * it as a supported feature, because every controller stores those, also one of Kafka, and ignores names that it does not know.
  */
 import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts';
 import type { UsableBroker } from './placement.ts';
+
+/** Its level is never raised. */
+const HOST_FEATURE = { name: 'sluice.one.replica.per.host', minSupportedVersion: 0, maxSupportedVersion: 1 };
+
+/** The features for the registration of a broker with this configuration. */
+export function withHostFeature(features: BrokerImage['features'], config: BrokerConfig): BrokerImage['features'] {
+  return config.get('sluice.one.replica.per.host.enable') ? [...features, HOST_FEATURE] : features;
+}
 
 /** Describes a broker for placement. `host` is set only with `sluice.one.replica.per.host.enable`. */
 export function withHost(broker: BrokerImage, config: BrokerConfig): UsableBroker {
@@ -13,8 +24,9 @@ export function withHost(broker: BrokerImage, config: BrokerConfig): UsableBroke
   return { id, rack, fenced, host: exclusiveHost(broker, config) };
 }
 
-function exclusiveHost({ endpoints }: BrokerImage, config: BrokerConfig): string | undefined {
-  return config.get('sluice.one.replica.per.host.enable') ? endpoints[0]?.host : undefined;
+function exclusiveHost({ endpoints, features }: BrokerImage, config: BrokerConfig): string | undefined {
+  const isAnnounced = features.some(({ name }) => name === HOST_FEATURE.name);
+  return isAnnounced || config.get('sluice.one.replica.per.host.enable') ? endpoints[0]?.host : undefined;
 }
 
 /** Returns why an assignment is refused: it adds a replica to a host that has another one. */

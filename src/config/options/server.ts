@@ -267,6 +267,6 @@ export const serverOptions = {
   ),
   'sluice.one.replica.per.host.enable': bool(
     { default: false },
-    'Whether the controller refuses to place two replicas of a partition on brokers with the same host name. `sluice start --brokers auto` sets it.',
+    'Whether two replicas of a partition must not be on brokers with the same host name. It applies to the brokers that have it, and to all if the active controller has it. `sluice start --brokers auto` sets it.',
   ),
 } as const;
