@@ -14,8 +14,11 @@ const HEAD = `# Metrics
 \`\`\`sh
 curl localhost:8092/metrics         # for Prometheus, also in the OpenMetrics format
 curl localhost:8092/health/ready    # 200 while the broker serves clients, otherwise 503 with the reason
+curl localhost:8092/health/quorum   # 200 while there is an active controller, otherwise 503 with the reason; lists the voters
 curl localhost:8092/health/live     # 200 while the process responds
 \`\`\`
+
+Use \`/health/ready\` for load balancers, and \`/health/quorum\` for alerts: brokers serve clients without a controller too.
 
 \`sluice.http.listener\` sets another address, for example \`10.0.0.1:8092\` for a Prometheus server on another machine, or \`none\`.
 Metrics and health checks need no login: let only trusted hosts reach them. On the loopback interface, requests need a host name such as
@@ -57,13 +60,15 @@ function table(metrics: readonly Metric[]): string {
 }
 
 const isAboutGroups = ({ name }: Metric): boolean => name.startsWith('kafka_consumergroup_');
+const isAboutQuorum = ({ name }: Metric): boolean => /^(sluice_quorum|kafka_server_raftmetrics)_/.test(name);
 const isAboutTopics = ({ labels }: Metric): boolean => labels[0] === 'topic';
 
 const all: readonly Metric[] = Object.values(METRICS);
 const sections = {
   'Topics and partitions': all.filter(isAboutTopics),
   'Consumer groups': all.filter(isAboutGroups),
-  Broker: all.filter((metric) => !isAboutTopics(metric) && !isAboutGroups(metric)),
+  Controllers: all.filter(isAboutQuorum),
+  Broker: all.filter((metric) => !isAboutTopics(metric) && !isAboutGroups(metric) && !isAboutQuorum(metric)),
 };
 const text = [HEAD, ...Object.entries(sections).map(([title, metrics]) => `## ${title}\n\n${table(metrics)}\n`)].join(
   '\n',

@@ -35,7 +35,10 @@ export class BrokerStatus {
   }
 
   get reason(): string {
-    return REASONS[this.phase];
+    const { phase } = this;
+    const problem = phase === 'stopping' ? undefined : this.services?.quorum.controllerProblem;
+    if (problem === undefined) return REASONS[phase];
+    return `${phase === 'recovering' ? 'The node waits for the controllers.' : REASONS[phase]} The metadata cannot change: ${problem}.`;
   }
 
   get kafkaState(): number {

@@ -4,6 +4,7 @@
  *     /metrics        for Prometheus
  *     /health/live    200 while the process responds
  *     /health/ready   200 while the broker serves clients, otherwise 503
+ *     /health/quorum  200 while the cluster has an active controller, otherwise 503
  *     /api/...        the API of the web console
  *     other paths     the pages of the web console
  */
@@ -15,6 +16,7 @@ import { type Address, type HttpServer, openHttpServer, sendPlainText as respond
 import { isAllowedHost, isLoopback } from './loopback-hosts.ts';
 import { MetricsCollector } from './metrics/collect.ts';
 import { CONTENT_TYPES, type Format, writeExposition } from './metrics/exposition.ts';
+import { quorumHealth } from './quorum-health.ts';
 import type { WebConsole } from './web-console.ts';
 
 export interface HttpListenerDependencies {
@@ -83,11 +85,17 @@ class Routes {
       case '/health/ready':
         respond(response, status.phase === 'ready' ? 200 : 503, status.reason);
         return;
+      case '/health/quorum': {
+        const { isHealthy, text } =
+          status.services === undefined ? { isHealthy: false, text: status.reason } : quorumHealth(status.services);
+        respond(response, isHealthy ? 200 : 503, text);
+        return;
+      }
       case '/metrics':
         await this.#sendMetrics(request, response);
         return;
       default:
-        respond(response, 404, 'There are /metrics, /health/live and /health/ready.');
+        respond(response, 404, 'There are /metrics, /health/live, /health/ready and /health/quorum.');
     }
   }
 

@@ -106,7 +106,10 @@ describe('with a controller that lacks the option', () => {
     assert.deepEqual([...new Set(hostsOf(created, 'logs').map(String))], ['a,b']);
     const internal = create(image, { name: OFFSETS }, ofController).image;
     assert.deepEqual([...new Set(hostsOf(internal, OFFSETS).map(String))], ['a,b']);
-    assert.equal(create(image, { name: 'logs', replicationFactor: 3 }, ofController).error, 'INVALID_REPLICATION_FACTOR');
+    assert.equal(
+      create(image, { name: 'logs', replicationFactor: 3 }, ofController).error,
+      'INVALID_REPLICATION_FACTOR',
+    );
     assert.equal(reassign(image, [1, 1001], ofController)[0], 'INVALID_REPLICA_ASSIGNMENT');
   });
 

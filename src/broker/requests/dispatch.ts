@@ -168,7 +168,7 @@ class Dispatch {
     if (servingGate?.isOpen === false && traits.interBroker !== true && traits.skipsServingGate !== true) {
       return servingGate.pass().then((isOpen) => (isOpen ? this.#route(request) : 'close'));
     }
-    if (traits.forController !== true) return this.#handle(request);
+    if (traits.forController !== true || traits.handlesLocally?.() === true) return this.#handle(request);
     if (controllerGateway === undefined || controllerGateway.isActiveController)
       return this.#handleAsController(request);
     // If no controller responds, the handler of this broker responds with NOT_CONTROLLER.
@@ -237,7 +237,7 @@ class Dispatch {
     const { handler, header, body } = request;
     // After a retriable error, clients would retry without ever showing the reason. Brokers should retry.
     const reason = handler.traits.interBroker === true ? undefined : this.#options.controllerProblem?.();
-    if (reason === undefined) return this.#handle(request);
+    if (reason === undefined || handler.traits.handlesLocally?.() === true) return this.#handle(request);
     const response = errorResponse(handler.api, header.apiVersion, body, ErrorCode.UNKNOWN_SERVER_ERROR, {
       message: reason,
     });

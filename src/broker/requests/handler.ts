@@ -43,6 +43,8 @@ export interface Handler {
 export interface HandlerTraits {
   /** Only the active controller can handle the request. Other brokers forward it. */
   readonly forController?: boolean;
+  /** With `forController`: returns true while this node responds itself, although it is not the active controller. */
+  readonly handlesLocally?: () => boolean;
   /**
    * Only brokers send this request. ApiVersions lists it only to nodes and on controller listeners, and the broker
    * handles it even before it serves clients.

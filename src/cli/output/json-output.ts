@@ -89,6 +89,16 @@ const FILTERED_PARTITIONS = Object.fromEntries(
 );
 
 const PARTITION_OFFSET = { topic: 'string', partition: 'number', offset: 'number' } as const;
+const QUORUM_REPLICA = {
+  id: 'number',
+  host: 'string?',
+  port: 'number?',
+  state: 'string',
+  logEndOffset: 'number?',
+  lag: 'number?',
+  lastFetchMs: 'number?',
+} as const;
+
 const ZOOKEEPER_SERVER = {
   host: 'string',
   port: 'number',
@@ -368,7 +378,17 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     'controllerProblem?': 'string',
     // An alias of `controllerProblem`, for scripts that read this name.
     'obstacle?': 'string',
-    quorum: { kind: 'string', 'controllers?': ['number'], 'connect?': 'string', 'ensemble?': [ZOOKEEPER_SERVER] },
+    quorum: {
+      kind: 'string',
+      'controllers?': ['number'],
+      'connect?': 'string',
+      'ensemble?': [ZOOKEEPER_SERVER],
+      'leaderId?': 'number',
+      'epoch?': 'number',
+      'highWatermark?': 'number',
+      'voters?': [QUORUM_REPLICA],
+      'observers?': [QUORUM_REPLICA],
+    },
     partitions: { total: 'number', underReplicated: 'number', underMinInSync: 'number', leaderless: 'number' },
     brokers: [
       {

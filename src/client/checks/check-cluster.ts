@@ -4,6 +4,7 @@ import type { BrokerId } from '../../base/units.ts';
 import { Admin } from '../admin/admin.ts';
 import { availableBrokers, type ClusterState, readClusterState } from '../admin/cluster-state.ts';
 import { readMinIsr } from '../admin/min-isr.ts';
+import { describeQuorum } from '../admin/quorum.ts';
 import type { Cluster } from '../cluster.ts';
 import { checkClusterRights, checkOpenListeners, checkUsedResources, type UsedResources } from './access-checks.ts';
 import { checkCertificates } from './certificate-checks.ts';
@@ -18,6 +19,7 @@ import {
 } from './cluster-checks.ts';
 import { checkAdvertisedListeners, checkBootstrapServers } from './connection-checks.ts';
 import type { Findings } from './findings.ts';
+import { checkController } from './quorum-checks.ts';
 
 /** Returns the brokers that clients can reach, or undefined if no address responds. */
 export async function checkConnections(
@@ -28,10 +30,19 @@ export async function checkConnections(
   const metadata = await checkBootstrapServers(bootstrap, connection, findings);
   const endpoints = [...bootstrap, ...(metadata?.brokers ?? [])];
   await checkCertificates(endpoints, connection, cluster.dependencies.clock.wallMs(), findings);
-  if (metadata === undefined) return undefined;
+  if (metadata === undefined) {
+    if (!findings.all.some(({ check }) => check === 'authentication')) await explainRefusal(cluster, findings);
+    return undefined;
+  }
   const brokers = await checkAdvertisedListeners(metadata, bootstrap, connection, findings);
   checkVersions(brokers, findings);
   return new Set(brokers.keys());
+}
+
+/** A node that is cut off from the controllers serves no clients, but still describes the quorum. */
+async function explainRefusal(cluster: Cluster, findings: Findings): Promise<void> {
+  const report = await describeQuorum(cluster, ['any']);
+  if (report.kind === 'leaderless' && report.isReported) checkController(-1, report, findings);
 }
 
 /** `name` is the value of `check` in the findings. */
@@ -68,9 +79,10 @@ export async function checkCluster(
     findings.error('cluster', `cannot read the metadata of the cluster: ${messageOf(error)}`, remedy);
     return;
   }
-  checkBrokers(state, findings);
   // The connection checks have reported the others, and requests to them would only time out.
   const brokers = availableBrokers(state).filter((id) => reachable.has(id));
+  const hasController = checkController(state.controllerId, await describeQuorum(cluster, brokers), findings);
+  checkBrokers(state, findings);
   const topics = [...new Set(state.partitions.map(({ topic }) => topic))];
   const checks: Check[] = [
     ['rights', () => checkClusterRights(cluster, findings)],
@@ -84,7 +96,7 @@ export async function checkCluster(
     ['clock', () => checkOffsetTimestamps(admin, cluster.dependencies.clock.wallMs(), findings)],
   ];
   // Only the controller lists reassignments.
-  if (reachable.has(state.controllerId)) {
+  if (hasController && reachable.has(state.controllerId)) {
     checks.push(['throttle', () => checkReassignments(admin, brokers, findings)]);
   }
   checks.push(...moreChecks({ admin, state, brokers, topics }));

@@ -32,11 +32,7 @@ export function checkVersions(
   if (features.length > 0) findings.ok('features', `features: ${features.join(', ')}`);
 }
 
-export function checkBrokers({ brokers, controllerId, partitions }: ClusterState, findings: Findings): void {
-  if (controllerId < 0) {
-    const remedy = 'Until there is one, leaders and topics cannot change. sluice cluster describe shows the quorum.';
-    findings.error('controller', 'the cluster has no controller', remedy);
-  } else findings.ok('controller', `broker ${controllerId} is the controller`);
+export function checkBrokers({ brokers, partitions }: ClusterState, findings: Findings): void {
   for (const { id } of brokers.filter(({ fenced }) => fenced)) {
     const remedy = `Start it. To remove it: sluice cluster drain ${id} --execute --watch, then sluice cluster unregister ${id}.`;
     findings.warning('broker', `broker ${id} is registered, but fenced`, remedy, id);

@@ -91,6 +91,26 @@ export interface Overview {
   readonly underReplicatedPartitions: number;
 }
 
+// GET /api/quorum
+
+export interface Quorum {
+  /** Why the metadata cannot change; null if it can. */
+  readonly problem: string | null;
+  /** Empty with ZooKeeper, and if the user may not describe the cluster. */
+  readonly voters: readonly Voter[];
+}
+
+export interface Voter {
+  readonly id: number;
+  readonly host: string | null;
+  readonly port: number | null;
+  readonly state: 'leader' | 'follower' | 'behind' | 'silent' | 'waiting' | 'unknown';
+  readonly logEndOffset: number | null;
+  /** In records. */
+  readonly lag: number | null;
+  readonly lastFetchMs: number | null;
+}
+
 /** `GET /api/problems` responds with a list. The worst come first. */
 export interface Problem {
   readonly severity: 'error' | 'warning' | 'note';

@@ -117,6 +117,64 @@ export const METRICS = {
     'Elections of a replica that was not in sync, while this broker was the active controller.',
   ),
 
+  quorumAvailable: metric(
+    'gauge',
+    'sluice_quorum_available',
+    [],
+    '1 if this node knows an active controller with a majority, also with ZooKeeper. Alert on 0.',
+  ),
+  voterUp: metric(
+    'gauge',
+    'sluice_quorum_voter_up',
+    ['voter'],
+    '1 if the voter has fetched in the last 3 seconds. From the leader.',
+  ),
+  voterLag: metric(
+    'gauge',
+    'sluice_quorum_voter_lag',
+    ['voter'],
+    'Metadata records that the voter lacks. From the leader.',
+  ),
+  raftState: metric(
+    'gauge',
+    'kafka_server_raftmetrics_current_state',
+    ['current_state'],
+    '1 for the state of this node, such as leader, follower, observer or prospective.',
+  ),
+  raftLeader: metric('gauge', 'kafka_server_raftmetrics_current_leader', [], 'The id of the leader, or -1.'),
+  raftVote: metric(
+    'gauge',
+    'kafka_server_raftmetrics_current_vote',
+    [],
+    'The id that this node voted for in the epoch, or -1.',
+  ),
+  raftEpoch: metric(
+    'gauge',
+    'kafka_server_raftmetrics_current_epoch',
+    [],
+    'The epoch of the quorum. Each election raises it.',
+  ),
+  raftHighWatermark: metric(
+    'gauge',
+    'kafka_server_raftmetrics_high_watermark',
+    [],
+    'The offset below which the metadata log is committed, or -1.',
+  ),
+  raftEndOffset: metric('gauge', 'kafka_server_raftmetrics_log_end_offset', [], "The end of this node's metadata log."),
+  raftEndEpoch: metric(
+    'gauge',
+    'kafka_server_raftmetrics_log_end_epoch',
+    [],
+    'The epoch of the last record in that log.',
+  ),
+  raftVoters: metric('gauge', 'kafka_server_raftmetrics_number_of_voters', [], 'Voters of the quorum.'),
+  raftObservers: metric(
+    'gauge',
+    'kafka_server_raftmetrics_number_of_observers',
+    [],
+    'Nodes that fetch the metadata log without a vote. From the leader.',
+  ),
+
   requests: metric('counter', 'kafka_network_requestmetrics_requests_total', ['request'], 'Requests by API.'),
   requestTime: metric(
     'summary',

@@ -9,8 +9,9 @@ import type { Partition } from '../../replication/partition.ts';
 import type { TopicStatistics } from '../../replication/statistics.ts';
 import type { BrokerStatus } from '../broker-status.ts';
 import { METRICS, type Metric } from './catalogue.ts';
-import { type Family, labelText, type Sample } from './exposition.ts';
+import { type Family, family, type LabelledValue, labelText, mapped, single } from './exposition.ts';
 import { type GroupLag, GroupLags } from './group-lag.ts';
+import { quorumFamilies } from './quorum-metrics.ts';
 
 const QUANTILES = [0.5, 0.95, 0.99, 0.999];
 
@@ -48,6 +49,7 @@ export class MetricsCollector {
     return [
       ...processFamilies(),
       ...this.#brokerFamilies(),
+      ...quorumFamilies(this.#services),
       ...this.#topicFamilies(),
       ...this.#partitionFamilies(),
       this.#clientFamily(),
@@ -205,8 +207,6 @@ function groupFamilies(groups: readonly GroupLag[]): Family[] {
   ];
 }
 
-type LabelledValue = readonly [labels: readonly (string | number)[], value: number];
-
 function sumsByTopic(
   groups: readonly GroupLag[],
   read: (lag: GroupLag['partitions'][number]) => number | undefined,
@@ -216,22 +216,4 @@ function sumsByTopic(
     for (const lag of partitions) sums.set(lag.topic, (sums.get(lag.topic) ?? 0) + (read(lag) ?? 0));
     return Array.from(sums, ([topic, sum]): LabelledValue => [[groupId, topic], sum]);
   });
-}
-
-function single(metric: Metric, value: number): Family {
-  return { metric, samples: [['', value]] };
-}
-
-function family<Item>(metric: Metric, items: Iterable<Item>, sampleOf: (item: Item) => LabelledValue): Family {
-  return {
-    metric,
-    samples: mapped(items, (item) => {
-      const [labels, value] = sampleOf(item);
-      return [labelText(metric.labels, labels), value];
-    }),
-  };
-}
-
-function* mapped<Item>(items: Iterable<Item>, sampleOf: (item: Item) => Sample): Generator<Sample> {
-  for (const item of items) yield sampleOf(item);
 }

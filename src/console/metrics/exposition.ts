@@ -53,3 +53,23 @@ function headOf({ name, type, help }: Metric, format: Format): string {
   const family = isCounter ? name.slice(0, -'_total'.length) : name;
   return `# TYPE ${family} ${type === 'counter' && !isCounter ? 'unknown' : type}\n# HELP ${family} ${text}\n`;
 }
+
+export type LabelledValue = readonly [labels: readonly (string | number)[], value: number];
+
+export function single(metric: Metric, value: number): Family {
+  return { metric, samples: [['', value]] };
+}
+
+export function family<Item>(metric: Metric, items: Iterable<Item>, sampleOf: (item: Item) => LabelledValue): Family {
+  return {
+    metric,
+    samples: mapped(items, (item) => {
+      const [labels, value] = sampleOf(item);
+      return [labelText(metric.labels, labels), value];
+    }),
+  };
+}
+
+export function* mapped<Item>(items: Iterable<Item>, sampleOf: (item: Item) => Sample): Generator<Sample> {
+  for (const item of items) yield sampleOf(item);
+}

@@ -48,7 +48,8 @@ function describe(
   return {
     endpointType,
     clusterId: services.quorum.image().clusterId,
-    controllerId: controllerForClients(services),
+    // A follower remembers a leader that is gone until another one is elected.
+    controllerId: services.quorum.controllerProblem === undefined ? controllerForClients(services) : -1,
     brokers: brokersOf(services.quorum.image(), context.connection.listenerName, {
       includeFenced: request.includeFencedBrokers,
     }).map(({ id, host, port, rack, fenced }) => ({ brokerId: id, host, port, rack, isFenced: fenced })),

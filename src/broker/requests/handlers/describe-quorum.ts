@@ -1,5 +1,13 @@
-/** DescribeQuorum (55), versions 0-2: the leader, voters and observers of a KRaft quorum. The controller handles it. */
-import { describeQuorum } from '../../../protocol/apis/describe-quorum.ts';
+/**
+ * DescribeQuorum (55), versions 0-2: the leader, voters and observers of a KRaft quorum. The leader handles it. Without a
+ * leader, every node responds with the reason and the voters, also while it serves no clients.
+ */
+import { describeWithoutLeader } from '../../../metadata/quorums/raft/describe-quorum.ts';
+import {
+  type DescribeQuorumRequest,
+  type DescribeQuorumResponse,
+  describeQuorum,
+} from '../../../protocol/apis/describe-quorum.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
@@ -8,18 +16,32 @@ import { onCluster } from '../rights.ts';
 
 const MIN_NODES_VERSION = 2;
 
-export const handleDescribeQuorum = ({ quorum }: BrokerServices) =>
+export const handleDescribeQuorum = (services: BrokerServices) =>
   handler(
     describeQuorum,
     [onCluster(Operation.describe)],
     (request, { header }) => {
-      const response = quorum.peers?.()?.describeQuorum(request) ?? {
-        errorCode: ErrorCode.BROKER_NOT_AVAILABLE,
-        errorMessage: 'this node is starting',
-        topics: [],
-        nodes: [],
-      };
+      const response = describe(services, request);
       return header.apiVersion < MIN_NODES_VERSION ? { ...response, nodes: [] } : response;
     },
-    { forController: true, onlyWithRaft: true },
+    {
+      forController: true,
+      // While the metadata is still in ZooKeeper, the leader need not be the active controller.
+      handlesLocally: () => isLeader(services) || services.quorum.controllerProblem !== undefined,
+      onlyWithRaft: true,
+      skipsServingGate: true,
+    },
   );
+
+function isLeader({ quorum }: BrokerServices): boolean {
+  return quorum.peers?.()?.state.role.kind === 'leader';
+}
+
+function describe(services: BrokerServices, request: DescribeQuorumRequest): DescribeQuorumResponse {
+  const { quorum, brokerId: nodeId } = services;
+  const peers = quorum.peers?.();
+  const problem = quorum.controllerProblem;
+  if (problem !== undefined && !isLeader(services)) return describeWithoutLeader(peers?.state, { nodeId, problem });
+  if (peers !== undefined) return peers.describeQuorum(request);
+  return { errorCode: ErrorCode.BROKER_NOT_AVAILABLE, errorMessage: 'this node is starting', topics: [], nodes: [] };
+}

@@ -109,10 +109,10 @@ describe('cluster checks', () => {
 
   it('find missing and fenced brokers', () => {
     const fenced = [1, 2].map((id) => ({ id, host: 'h', port: id, rack: null, fenced: id === 2 }));
-    const state = stateWith([partition({})], { brokers: fenced, controllerId: -1 });
+    const state = stateWith([partition({})], { brokers: fenced });
     assert.deepEqual(
       problems((findings) => checkBrokers(state, findings)),
-      ['error controller', 'warning broker', 'warning broker'],
+      ['warning broker', 'warning broker'],
     );
     assert.deepEqual(
       problems((findings) => checkBrokers(stateWith([partition({})]), findings)),

@@ -9,6 +9,7 @@ Checks
   - this machine: Node version, native modules, open file limit
   - addresses: those that you give, and the advertised listeners of all brokers
   - security: certificates, login, listeners without authentication, missing rights
+  - controllers: the active one, the lag of each voter, a lost majority
   - brokers: API versions, features, clocks, disk space, risky options
   - partitions: leaders, in-sync replicas, replication factor
   - with --migration: feature levels, broker options, topic configs, groups and record formats that Sluice does not support

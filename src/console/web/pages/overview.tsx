@@ -1,4 +1,4 @@
-import type { Broker, Overview, Problem } from '../../api/api-types.ts';
+import type { Broker, Overview, Problem, Quorum, Voter } from '../../api/api-types.ts';
 import { useResource } from '../browser/resource.ts';
 import { HistoryChart, HistoryCharts } from '../components/history-chart.tsx';
 import { Loaded, Message, Progress } from '../components/messages.tsx';
@@ -16,6 +16,7 @@ const TONES: Readonly<Record<Problem['severity'], Tone>> = { error: 'bad', warni
 export function OverviewPage() {
   const overview = useResource<Overview>('/api/overview');
   const problems = useResource<Problem[]>('/api/problems', PROBLEMS_REFRESH_MS);
+  const quorum = useResource<Quorum>('/api/quorum');
   return (
     <Page title="Overview">
       <Loaded resource={overview}>
@@ -31,6 +32,7 @@ export function OverviewPage() {
             <Section title="Brokers" aside={<Bootstrap addresses={cluster.bootstrap} />}>
               <Table label="Brokers" rows={cluster.brokers} columns={BROKER_COLUMNS} rowKey={({ id }) => String(id)} />
             </Section>
+            <Loaded resource={quorum}>{(found) => <Controllers quorum={found} />}</Loaded>
           </>
         )}
       </Loaded>
@@ -93,6 +95,51 @@ function Problems({ problems }: { problems: readonly Problem[] }) {
     </Section>
   );
 }
+
+function Controllers({ quorum: { problem, voters } }: { quorum: Quorum }) {
+  if (problem === null && voters.length === 0) return null;
+  return (
+    <Section title="Controllers">
+      {problem !== null && <Message tone="bad">The metadata cannot change: {visibleText(problem)}.</Message>}
+      {voters.length > 0 && (
+        <Table label="Controllers" rows={voters} columns={VOTER_COLUMNS} rowKey={({ id }) => String(id)} />
+      )}
+    </Section>
+  );
+}
+
+const VOTER_STATES: Readonly<Record<Voter['state'], readonly [Tone, string]>> = {
+  leader: ['good', 'Active'],
+  follower: ['quiet', 'Follows'],
+  behind: ['warning', 'Behind'],
+  silent: ['bad', 'Not fetching'],
+  waiting: ['warning', 'No leader'],
+  unknown: ['bad', 'Unknown'],
+};
+
+const VOTER_COLUMNS: readonly Column<Voter>[] = [
+  { id: 'id', title: 'Node', width: '5rem', render: ({ id }) => String(id) },
+  {
+    id: 'state',
+    title: 'State',
+    render: ({ state }) => <Badge tone={VOTER_STATES[state][0]}>{VOTER_STATES[state][1]}</Badge>,
+  },
+  {
+    id: 'address',
+    title: 'Address',
+    from: 'tablet',
+    render: ({ host, port }) => host !== null && <Name>{`${host}:${port}`}</Name>,
+  },
+  {
+    id: 'end',
+    title: 'End offset',
+    width: '8rem',
+    isNumber: true,
+    from: 'tablet',
+    render: ({ logEndOffset }) => formatCount(logEndOffset),
+  },
+  { id: 'lag', title: 'Lag', width: '7rem', isNumber: true, render: ({ lag }) => formatCount(lag) },
+];
 
 /** What programs use as bootstrap.servers. */
 function Bootstrap({ addresses }: { addresses: string }) {

@@ -1,5 +1,5 @@
 /** The state of the quorum as `kafka-metadata-quorum` shows it. */
-import type { Timestamp } from '../../../base/units.ts';
+import type { BrokerId, Timestamp } from '../../../base/units.ts';
 import type { DescribeQuorumRequest, DescribeQuorumResponse } from '../../../protocol/apis/describe-quorum.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { METADATA_TOPIC } from '../metadata-log.ts';
@@ -28,6 +28,37 @@ export function describeQuorum(request: DescribeQuorumRequest, state: RaftState,
     errorCode: ErrorCode.NONE,
     errorMessage: null,
     topics: [{ topicName: METADATA_TOPIC, partitions: [partitionOf(state, role, now)] }],
+    nodes: voters.map(({ id, endpoints }) => ({ nodeId: id, listeners: endpoints })),
+  };
+}
+
+/**
+ * The response of a node that has no leader: the voters, and the end of its own log if it is one of them. The error is not
+ * retriable, so that tools show the reason.
+ */
+export function describeWithoutLeader(
+  state: RaftState | undefined,
+  { nodeId, problem }: { readonly nodeId: BrokerId; readonly problem: string },
+): DescribeQuorumResponse {
+  const error = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: problem };
+  if (state === undefined) return { ...error, topics: [], nodes: [] };
+  const voters = latestVoters(state.history);
+  const currentVoters = voters.map(({ id, directoryId }) => {
+    return { replicaId: id, replicaDirectoryId: directoryId, logEndOffset: id === nodeId ? state.log.endOffset : -1 };
+  });
+  const { epoch: leaderEpoch, highWatermark } = state;
+  const partition = {
+    partitionIndex: 0,
+    ...error,
+    leaderId: -1,
+    leaderEpoch,
+    highWatermark,
+    currentVoters,
+    observers: [],
+  };
+  return {
+    ...error,
+    topics: [{ topicName: METADATA_TOPIC, partitions: [partition] }],
     nodes: voters.map(({ id, endpoints }) => ({ nodeId: id, listeners: endpoints })),
   };
 }
