@@ -162,9 +162,9 @@ function plainSchemaField(field: Field): PlainField {
   };
 }
 
-/** Kafka's name for the type. `wideInt64` is only our representation of an int64. */
+/** Kafka's name for the type. `exactInt64` and `wideInt64` are only our representations of an int64. */
 function kafkaKind({ kind }: Field): string {
-  return kind === 'wideInt64' ? 'int64' : kind;
+  return kind === 'exactInt64' || kind === 'wideInt64' ? 'int64' : kind;
 }
 
 function schemaDefaultText(field: Field): string {

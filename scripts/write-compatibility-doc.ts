@@ -49,6 +49,14 @@ Confluent's Avro serializers, OpenTelemetry Collector (with \`sending_queue.bloc
 const BEHAVIOUR = `- **Defaults** are Kafka's, with a few exceptions. Without \`listeners\` only this machine can connect, because there is no
   authentication. \`log.dirs\` is \`./sluice-data\`. \`socket.send.buffer.bytes\` is 320 KiB instead of 100 KiB, because fetches are
   [faster](performance.md#send-buffer) with it.
+- **Records are not read by default.** Sluice checks the size, checksum, producer and header of each batch, and takes the
+  maximum timestamp from the records if the header has none or an implausible one. It does not check that the records
+  can be decompressed and parsed, that their number and offsets match the header, or that none is later than a plausible
+  maximum timestamp. A faulty producer can therefore store a batch that consumers cannot read, or that a search by time
+  misses. With \`sluice.record.validation.enable=true\`, for a topic or for the broker, every record is checked, at the
+  cost of decompressing each batch. Offsets with gaps inside a batch are then refused; Kafka stores or renumbers them.
+- **64-bit values:** the broker keeps timestamps and committed offsets exactly. Sluice's own clients and command line show
+  those beyond 2^53 rounded. A batch with a producer id beyond 2^53, which no broker assigns, is refused.
 - **Internal topics** get fewer replicas than configured if the cluster has fewer brokers, and the missing ones when more
   brokers join.
 - **A leader whose disk is full** may leave the in-sync replicas if enough others are in sync. Another replica then leads.

@@ -2,6 +2,7 @@
  * Signed big-endian integers as numbers, for the record path. The methods of `Buffer` validate their arguments in further functions,
  * which keeps V8 from inlining them where a function reads many fields. These call them only to throw their RangeError.
  */
+import { type Int64, nearestInt64 } from './int64.ts';
 
 const HIGH_WORD = 0x1_0000_0000;
 
@@ -20,8 +21,18 @@ export function readInt64(bytes: Buffer, at: number): number {
   return readInt32(bytes, at) * HIGH_WORD + (readInt32(bytes, at + 4) >>> 0);
 }
 
-/** Writes a safe integer. */
-export function writeInt64(bytes: Buffer, value: number, at: number): void {
+/** Reads 8 bytes without rounding. */
+export function readExactInt64(bytes: Buffer, at: number): Int64 {
+  const value = readInt64(bytes, at);
+  return Number.isSafeInteger(value) ? value : bytes.readBigInt64BE(at);
+}
+
+/** Writes a whole number. One beyond 64 bits is written as the nearest that fits. */
+export function writeInt64(bytes: Buffer, value: Int64, at: number): void {
+  if (typeof value === 'bigint' || Math.abs(value) > Number.MAX_SAFE_INTEGER) {
+    bytes.writeBigInt64BE(BigInt(nearestInt64(value)), at);
+    return;
+  }
   const high = Math.floor(value / HIGH_WORD);
   bytes.writeInt32BE(high, at);
   bytes.writeUInt32BE(value - high * HIGH_WORD, at + 4);

@@ -108,7 +108,7 @@ async function requestFromLeader(
     const code = found?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
     if (found !== undefined && code === ErrorCode.NONE) {
       const { offset, timestamp, leaderEpoch } = found;
-      results.set(request, { topic, partition, offset, timestamp, leaderEpoch });
+      results.set(request, { topic, partition, offset, timestamp: Number(timestamp), leaderEpoch });
     } else if (failure === undefined || !isRetriable(code)) {
       failure = brokerError(code, partitionName(topic, partition));
     }

@@ -134,6 +134,10 @@ export const topicOptions = {
     'Maximum random time by which segment.ms is reduced, so that not all logs start a new segment at once.',
   ),
   'segment.ms': long({ default: 7 * DAY_MS, min: 1 }, 'Time after which a log starts a new segment.'),
+  'sluice.record.validation.enable': bool(
+    { default: false },
+    'Whether the broker decompresses each batch and checks every record, as Kafka does. Otherwise it checks the header and the checksum.',
+  ),
   'unclean.leader.election.enable': bool(
     { default: false },
     'Whether a replica that is not in sync can become the leader if no other is left. Records can be lost.',
@@ -168,6 +172,7 @@ export const topicSynonyms: Readonly<Partial<Record<TopicOptionName, BrokerOptio
   'retention.ms': 'log.retention.ms',
   'max.message.bytes': 'message.max.bytes',
   'max.decompressed.message.bytes': 'max.decompressed.message.bytes',
+  'sluice.record.validation.enable': 'sluice.record.validation.enable',
   'index.interval.bytes': 'log.index.interval.bytes',
   'delete.retention.ms': 'log.cleaner.delete.retention.ms',
   'min.compaction.lag.ms': 'log.cleaner.min.compaction.lag.ms',

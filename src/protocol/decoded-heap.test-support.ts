@@ -117,6 +117,8 @@ function smallScalar(field: Field): unknown {
       return 'abcdefghijklmnopqrstuw';
     case 'int64':
       return 2 ** 40;
+    case 'exactInt64':
+      return 2n ** 60n;
     default:
       return field.defaultValue;
   }

@@ -17,13 +17,16 @@ test('reads signed and unsigned integers of fixed size', () => {
   assert.equal(input.remaining(), 0);
 });
 
-test('a 64-bit integer must be a safe integer or INT64_MAX', () => {
+test('a 64-bit integer beyond 2^53 is rounded, unless the field is exact', () => {
   assert.equal(reader('001fffffffffffff').int64(), Number.MAX_SAFE_INTEGER);
   assert.equal(reader('ffe0000000000001').int64(), Number.MIN_SAFE_INTEGER);
   assert.equal(reader('7fffffffffffffff').int64(), INT64_MAX);
   for (const hex of ['0020000000000000', '7ffffffffffffffe', '8000000000000000']) {
-    assert.throws(() => reader(hex).int64(), MalformedMessage);
+    const exact = Buffer.from(hex, 'hex').readBigInt64BE();
+    assert.equal(reader(hex).int64(), Number(exact));
+    assert.equal(reader(hex).exactInt64(), exact);
   }
+  assert.equal(reader('001fffffffffffff').exactInt64(), Number.MAX_SAFE_INTEGER);
 });
 
 test('wideInt64 reads all 64 bits as a signed bigint', () => {

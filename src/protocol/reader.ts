@@ -8,11 +8,11 @@
  * rejected before any allocation.
  */
 
+import type { Int64 } from '../base/int64.ts';
 import { MalformedMessage } from './message-errors.ts';
 import { readName } from './name-cache.ts';
-import { INT64_MAX } from './schema.ts';
 import { readUuid } from './uuid-cache.ts';
-import { type Cursor, readUnsignedVarint, readVarint, readVarlong } from './varint.ts';
+import { type Cursor, readUnsignedVarint, readVarint } from './varint.ts';
 
 /**
  * Maximum heap size of a decoded value per byte of its frame, in addition to DECODED_BASE_BYTES. The worst case is an
@@ -72,14 +72,15 @@ export class Reader implements Cursor {
     return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
   }
 
-  /** Returns a safe integer, or INT64_MAX for the largest 64-bit value. All other values are malformed. */
+  /** Returns the nearest number, which is INT64_MAX for the largest 64-bit value. */
   int64(): number {
     const high = this.int32();
-    const low = this.int32() >>> 0;
-    const value = high * HIGH_WORD + low;
-    if (Number.isSafeInteger(value)) return value;
-    if (high === 0x7fff_ffff && low === 0xffff_ffff) return INT64_MAX;
-    return this.malformed('64-bit integer beyond 53 bits');
+    return high * HIGH_WORD + (this.int32() >>> 0);
+  }
+
+  exactInt64(): Int64 {
+    const value = this.int64();
+    return Number.isSafeInteger(value) ? value : this.bytes.readBigInt64BE(this.at - 8);
   }
 
   /** Returns all 64 bits as a signed integer. */
@@ -101,10 +102,6 @@ export class Reader implements Cursor {
 
   varint(): number {
     return readVarint(this);
-  }
-
-  varlong(): number {
-    return readVarlong(this);
   }
 
   string(): string {

@@ -5,6 +5,7 @@
  * Version ranges are written as in Kafka's message definitions: '3', '0-12', '9+', 'none'.
  */
 import type { FileRegion } from '../base/file-region.ts';
+import type { Int64 } from '../base/int64.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { parseVersions, type VersionRange } from './versions.ts';
@@ -16,6 +17,7 @@ export type ScalarKind =
   | 'uint16'
   | 'int32'
   | 'int64'
+  | 'exactInt64'
   | 'wideInt64'
   | 'float64'
   | 'uuid'
@@ -56,8 +58,8 @@ export interface Field<Decoded = unknown, Encodable = unknown, Optional extends 
 }
 
 /**
- * Represents 2^63 - 1, which means "unknown" in some fields. It is the only allowed 64-bit value that is not a safe
- * integer. The number is 2^63, and the codec converts it in both directions.
+ * Represents 2^63 - 1, which means "unknown" in some fields. The nearest number is 2^63, and the codec converts it in
+ * both directions.
  */
 export const INT64_MAX = 2 ** 63;
 
@@ -117,8 +119,10 @@ export const int8 = scalar('int8', 0);
 export const int16 = scalar('int16', 0);
 export const uint16 = scalar('uint16', 0);
 export const int32 = scalar('int32', 0);
-/** A signed 64-bit integer as a number. Decoding rejects values that are not safe integers. */
+/** A signed 64-bit integer as a number. Decoding rounds values beyond 2^53. */
 export const int64 = scalar('int64', 0);
+/** A 64-bit integer that a user chooses and gets back, such as a committed offset: a bigint beyond 2^53. */
+export const exactInt64 = scalar<Int64>('exactInt64', 0);
 /** A 64-bit integer that uses all bits, such as a hash, as a bigint. */
 export const wideInt64 = scalar('wideInt64', 0n);
 export const float64 = scalar('float64', 0);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { wrapInt64 } from '../base/int64.ts';
 import { fc } from '../base/random-tests.test-support.ts';
 import { MalformedMessage } from './message-errors.ts';
 import {
@@ -22,7 +23,7 @@ const safe = fc.oneof(
   fc.constantFrom(2 ** 53 - 1, -(2 ** 53) + 1, 2 ** 31, -(2 ** 31) - 1),
 );
 
-type Read = (cursor: { bytes: Uint8Array; at: number; end: number }) => number;
+type Read = (cursor: { bytes: Uint8Array; at: number; end: number }) => number | bigint;
 type Write = (bytes: Uint8Array, value: number, at: number) => number;
 
 function roundTrips(value: number, write: Write, read: Read, size: (value: number) => number): Buffer {
@@ -77,7 +78,18 @@ test('an incomplete or too long varint is malformed', () => {
   assertMalformed(readVarlong, new Array(10).fill(0x80).concat([0]));
 });
 
-test('a varlong that is not a safe integer is malformed', () => {
-  const bytes = Uint8Array.from([0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f]);
+test('a varlong keeps all 64 bits, and one with more is malformed', () => {
+  fc.assert(
+    fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (wide) => {
+      const value = wrapInt64(wide);
+      const written = Buffer.alloc(10);
+      const end = writeVarlong(written, value, 0);
+      assert.equal(end, sizeOfVarlong(value));
+      assert.equal(readVarlong({ bytes: written, at: 0, end }), value);
+    }),
+  );
+  const lowest = Uint8Array.from([...new Array(9).fill(0xff), 0x01]);
+  assert.equal(readVarlong({ bytes: lowest, at: 0, end: lowest.length }), -(2n ** 63n));
+  const bytes = Uint8Array.from([...new Array(9).fill(0xff), 0x02]);
   assert.throws(() => readVarlong({ bytes, at: 0, end: bytes.length }), MalformedMessage);
 });

@@ -1,8 +1,9 @@
 /**
  * Variable-length integers with seven bits per byte, least significant first. The highest bit of a byte is set if more
  * bytes follow. Signed integers are zigzag-encoded. Varints have 32 bits in at most 5 bytes, varlongs 64 bits in at
- * most 10 bytes, of which only safe integers are supported.
+ * most 10 bytes.
  */
+import { type Int64, wrapInt64 } from '../base/int64.ts';
 import { MalformedMessage } from './message-errors.ts';
 
 /** A read position. Reading advances it, and reading at or beyond `end` is malformed. */
@@ -51,10 +52,10 @@ export function readVarint(cursor: Cursor): number {
   return (raw >>> 1) ^ -(raw & 1);
 }
 
-/** Reads a zigzag-encoded signed 64-bit integer that is a safe integer. */
-export function readVarlong(cursor: Cursor): number {
-  const { bytes } = cursor;
-  let at = cursor.at;
+/** Reads a zigzag-encoded signed 64-bit integer. */
+export function readVarlong(cursor: Cursor): Int64 {
+  const { bytes, at: from } = cursor;
+  let at = from;
   let low = 0;
   let high = 0;
   for (let index = 0; index < MAX_VARLONG_BYTES; index++) {
@@ -67,10 +68,16 @@ export function readVarlong(cursor: Cursor): number {
     cursor.at = at;
     const half = high * 2 ** 27 + (low >>> 1);
     const value = (low & 1) === 0 ? half : -half - 1;
-    if (Number.isSafeInteger(value)) return value;
-    throw new MalformedMessage(`varlong before byte ${at} is not a safe integer`);
+    return Number.isSafeInteger(value) ? value : readWideVarlong(bytes, from, at);
   }
   throw new MalformedMessage(`varlong longer than ${MAX_VARLONG_BYTES} bytes before byte ${at}`);
+}
+
+function readWideVarlong(bytes: Uint8Array, from: number, to: number): Int64 {
+  let raw = 0n;
+  for (let at = to - 1; at >= from; at--) raw = (raw << 7n) | BigInt(bytes[at]! & 0x7f);
+  if (raw >> 64n !== 0n) throw new MalformedMessage(`varlong longer than 64 bits before byte ${to}`);
+  return wrapInt64((raw >> 1n) ^ -(raw & 1n));
 }
 
 /** Writes an unsigned 32-bit integer and returns the position after it. */
@@ -90,8 +97,9 @@ export function writeVarint(bytes: Uint8Array, value: number, at: number): numbe
   return writeUnsignedVarint(bytes, zigzag(value), at);
 }
 
-/** Writes a zigzag-encoded safe integer and returns the position after it. */
-export function writeVarlong(bytes: Uint8Array, value: number, at: number): number {
+/** Writes a zigzag-encoded signed 64-bit integer and returns the position after it. */
+export function writeVarlong(bytes: Uint8Array, value: Int64, at: number): number {
+  if (typeof value === 'bigint') return writeWideVarlong(bytes, value, at);
   if (isInt32(value)) return writeVarint(bytes, value, at);
   // Start with the sign and the low 27 bits of the magnitude, so that every step is exact in a double.
   const magnitude = value < 0 ? -value - 1 : value;
@@ -110,6 +118,14 @@ export function writeVarlong(bytes: Uint8Array, value: number, at: number): numb
   return position;
 }
 
+function writeWideVarlong(bytes: Uint8Array, value: bigint, at: number): number {
+  let rest = wideZigzag(value);
+  let position = at;
+  for (; rest > 0x7fn; rest >>= 7n) bytes[position++] = Number(rest & 0x7fn) | 0x80;
+  bytes[position++] = Number(rest);
+  return position;
+}
+
 export function sizeOfUnsignedVarint(value: number): number {
   if (value < 0x80) return 1;
   if (value < 0x4000) return 2;
@@ -121,7 +137,8 @@ export function sizeOfVarint(value: number): number {
   return sizeOfUnsignedVarint(zigzag(value));
 }
 
-export function sizeOfVarlong(value: number): number {
+export function sizeOfVarlong(value: Int64): number {
+  if (typeof value === 'bigint') return Math.ceil(wideZigzag(value).toString(2).length / 7);
   if (isInt32(value)) return sizeOfVarint(value);
   let high = Math.floor((value < 0 ? -value - 1 : value) / 2 ** 27);
   let size = 5;
@@ -134,6 +151,10 @@ export function sizeOfVarlong(value: number): number {
 
 function zigzag(value: number): number {
   return ((value << 1) ^ (value >> 31)) >>> 0;
+}
+
+function wideZigzag(value: bigint): bigint {
+  return (value << 1n) ^ (value >> 63n);
 }
 
 function isInt32(value: number): boolean {

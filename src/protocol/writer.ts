@@ -8,6 +8,7 @@
  */
 import { assert } from '../base/assert.ts';
 import { isFileRegion, type ReplyPart } from '../base/file-region.ts';
+import { type Int64, nearestInt64 } from '../base/int64.ts';
 import { UnencodableMessage, UnsupportedField } from './message-errors.ts';
 import { INT64_MAX, type RecordsSource } from './schema.ts';
 import { writeUuid } from './uuid-cache.ts';
@@ -103,12 +104,16 @@ export class Writer {
       const high = Math.floor(value / HIGH_WORD);
       this.put32(high);
       this.put32(value - high * HIGH_WORD);
-    } else if (value === INT64_MAX) {
-      this.put32(0x7fff_ffff);
-      this.put32(0xffff_ffff);
+    } else if (Number.isInteger(value) && Math.abs(value) <= INT64_MAX) {
+      this.wideInt64(BigInt(nearestInt64(value)));
     } else {
-      this.reject(value, 'a safe int64');
+      this.reject(value, 'an int64');
     }
+  }
+
+  exactInt64(value: Int64): void {
+    if (typeof value === 'bigint') this.wideInt64(value);
+    else this.int64(value);
   }
 
   wideInt64(value: bigint): void {

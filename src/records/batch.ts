@@ -17,7 +17,8 @@
  *   57 record count      int32
  *   61 records (compressed as one block)
  */
-import { readInt16, readInt32, readInt64, writeInt64 } from '../base/big-endian.ts';
+import { readExactInt64, readInt16, readInt32, readInt64, writeInt64 } from '../base/big-endian.ts';
+import type { Int64 } from '../base/int64.ts';
 import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../base/units.ts';
 
 /** Bytes of the fields base offset and length, which the length does not count. */
@@ -49,6 +50,8 @@ export const lastOffsetDelta = (bytes: Buffer, at: number): number => readInt32(
 export const lastOffset = (bytes: Buffer, at: number): Offset => baseOffset(bytes, at) + lastOffsetDelta(bytes, at);
 export const baseTimestamp = (bytes: Buffer, at: number): Timestamp => readInt64(bytes, at + 27);
 export const maxTimestamp = (bytes: Buffer, at: number): Timestamp => readInt64(bytes, at + 35);
+export const exactBaseTimestamp = (bytes: Buffer, at: number): Int64 => readExactInt64(bytes, at + 27);
+export const exactMaxTimestamp = (bytes: Buffer, at: number): Int64 => readExactInt64(bytes, at + 35);
 export const producerId = (bytes: Buffer, at: number): ProducerId => readInt64(bytes, at + 43);
 export const producerEpoch = (bytes: Buffer, at: number): number => readInt16(bytes, at + 51);
 export const baseSequence = (bytes: Buffer, at: number): number => readInt32(bytes, at + 53);

@@ -4,6 +4,7 @@
  */
 import { assert } from '../base/assert.ts';
 import { writeInt64 } from '../base/big-endian.ts';
+import { type Int64, nearestInt64, subtractInt64 } from '../base/int64.ts';
 import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../base/units.ts';
 import { sizeOfVarint, sizeOfVarlong, writeVarint, writeVarlong } from '../protocol/varint.ts';
 import * as batch from './batch.ts';
@@ -81,8 +82,8 @@ export class BatchWriter {
   count = 0;
   #bytes: Buffer;
   #end = batch.BATCH_HEADER_BYTES;
-  #baseTimestamp: Timestamp | undefined;
-  #maxTimestamp: Timestamp = batch.NO_TIMESTAMP;
+  #baseTimestamp: Int64 | undefined;
+  #maxTimestamp: Int64 = batch.NO_TIMESTAMP;
   #lastOffsetDelta = -1;
 
   /**
@@ -108,16 +109,19 @@ export class BatchWriter {
 
   /** Appends a copy of the record. */
   append(
-    timestamp: Timestamp,
+    timestamp: Int64,
     key: Uint8Array | null,
     value: Uint8Array | null,
     headers: readonly NewHeader[] = NO_HEADERS,
     offsetDelta: number = this.#lastOffsetDelta + 1,
   ): void {
     assert(offsetDelta > this.#lastOffsetDelta, 'the offsets of a batch increase');
-    this.#baseTimestamp ??= timestamp;
-    const timestampDelta = timestamp - this.#baseTimestamp;
-    assert(Number.isSafeInteger(timestampDelta), 'the timestamps of a batch are less than 2^53 ms apart');
+    this.#baseTimestamp ??= nearestInt64(timestamp);
+    const base = this.#baseTimestamp;
+    // Most deltas are small integers, with which V8 calculates fastest.
+    const difference = typeof timestamp === 'number' && typeof base === 'number' ? timestamp - base : Infinity;
+    const timestampDelta =
+      (difference | 0) === difference ? difference | 0 : subtractInt64(nearestInt64(timestamp), base);
     const body =
       1 +
       sizeOfVarlong(timestampDelta) +

@@ -1,5 +1,6 @@
 /** Changes header fields of a finished batch that the CRC covers. */
 import { writeInt64 } from '../base/big-endian.ts';
+import type { Int64 } from '../base/int64.ts';
 import type { ProducerId, Timestamp } from '../base/units.ts';
 import * as batch from './batch.ts';
 import { crc32c } from './crc32c.ts';
@@ -12,6 +13,12 @@ export function setAppendTime(bytes: Buffer, at: number, nowMs: Timestamp): void
   const bits = batch.attributes(bytes, at) | batch.attributeBits({ codec: 0, appendTime: true });
   bytes.writeInt16BE(bits, at + 21);
   writeInt64(bytes, nowMs, at + 35);
+  updateCrc(bytes, at);
+}
+
+/** Sets the maximum timestamp of the batch at `at` in place, and updates its CRC. */
+export function setMaxTimestamp(bytes: Buffer, at: number, timestamp: Int64): void {
+  writeInt64(bytes, timestamp, at + 35);
   updateCrc(bytes, at);
 }
 

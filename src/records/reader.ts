@@ -59,7 +59,7 @@ function spanOf(bytes: Buffer, at: number, { from, to }: { readonly from: number
     to,
     count: batch.recordCount(bytes, at),
     baseOffset: batch.baseOffset(bytes, at),
-    baseTimestamp: batch.baseTimestamp(bytes, at),
+    baseTimestamp: batch.exactBaseTimestamp(bytes, at),
     appendTimestamp: batch.usesAppendTime(batch.attributes(bytes, at)) ? batch.maxTimestamp(bytes, at) : undefined,
   };
 }

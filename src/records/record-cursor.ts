@@ -7,6 +7,7 @@
  *
  * All integers are zigzag varints, and a length of -1 means null. A header has key length, key, value length and value.
  */
+import { type Int64, wrapInt64 } from '../base/int64.ts';
 import type { Offset, Timestamp } from '../base/units.ts';
 import { MalformedMessage } from '../protocol/message-errors.ts';
 import { type Cursor, readVarint, readVarlong } from '../protocol/varint.ts';
@@ -21,7 +22,7 @@ export interface RecordSpan {
   readonly to: number;
   readonly count: number;
   readonly baseOffset?: Offset;
-  readonly baseTimestamp?: Timestamp;
+  readonly baseTimestamp?: Int64;
   /** Replaces the timestamps of all records if the batch has LogAppendTime. */
   readonly appendTimestamp?: Timestamp;
 }
@@ -33,6 +34,7 @@ export class RecordCursor {
   /** The uncompressed records. All positions of the cursor refer to this buffer. */
   readonly bytes: Buffer;
   offset: Offset = 0;
+  /** Rounded beyond 2^53; see `exactTimestamp`. */
   timestamp: Timestamp = 0;
   /** Offset relative to the base offset of the batch. */
   offsetDelta = 0;
@@ -52,7 +54,8 @@ export class RecordCursor {
   private readonly cursor: Mutable<Cursor>;
   private readonly to: number;
   private readonly baseOffset: Offset;
-  private readonly baseTimestamp: Timestamp;
+  private readonly baseTimestamp: Int64;
+  private wideTimestamp: Int64 | undefined = undefined;
   private readonly appendTimestamp: Timestamp | undefined;
   private left: number;
 
@@ -66,6 +69,10 @@ export class RecordCursor {
     this.appendTimestamp = span.appendTimestamp;
     this.cursor = { bytes, at: span.from, end: span.to };
     this.left = span.count;
+  }
+
+  get exactTimestamp(): Int64 {
+    return this.wideTimestamp ?? this.timestamp;
   }
 
   /** Moves to the next record. Returns false after the last one. Throws CorruptRecords. */
@@ -95,8 +102,7 @@ export class RecordCursor {
     this.recordEnd = end;
     cursor.end = end;
     cursor.at++; // Record attributes are unused.
-    const timestampDelta = readVarlong(cursor);
-    this.timestamp = this.appendTimestamp ?? this.baseTimestamp + timestampDelta;
+    this.setTimestamp(readVarlong(cursor));
     this.offsetDelta = readVarint(cursor);
     this.offset = this.baseOffset + this.offsetDelta;
     this.keyLength = readVarint(cursor);
@@ -107,6 +113,17 @@ export class RecordCursor {
     this.headersAt = cursor.at;
     if (this.headerCount === 0 ? cursor.at !== end : this.headerCount < 0 || this.headerCount > end - cursor.at) {
       throw new CorruptRecords('the length of a record does not match its content');
+    }
+  }
+
+  private setTimestamp(delta: Int64): void {
+    const base = this.baseTimestamp;
+    if (typeof base === 'number' && typeof delta === 'number' && Math.abs(base + delta) <= Number.MAX_SAFE_INTEGER) {
+      this.timestamp = this.appendTimestamp ?? base + delta;
+      this.wideTimestamp = undefined;
+    } else {
+      this.wideTimestamp = this.appendTimestamp ?? wrapInt64(BigInt(base) + BigInt(delta));
+      this.timestamp = Number(this.wideTimestamp);
     }
   }
 

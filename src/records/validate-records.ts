@@ -1,15 +1,17 @@
 /**
- * Validation of the records in a batch. It decompresses the batch and reads every record, so it runs only if a topic
- * config needs it: keys for compacted topics, the lowest timestamp for `message.timestamp.before.max.ms`, and the
- * record size for `max.decompressed.message.bytes`.
+ * Validation of the records in a batch. It decompresses the batch and reads every record, so it runs only if the maximum
+ * timestamp of the header is in doubt or a topic config needs it: keys for compacted topics, the lowest timestamp for
+ * `message.timestamp.before.max.ms`, the record size for `max.decompressed.message.bytes`, and everything for
+ * `sluice.record.validation.enable`.
  */
+import type { Int64 } from '../base/int64.ts';
 import type { Timestamp } from '../base/units.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import { attributes, codecOf, NO_TIMESTAMP } from './batch.ts';
+import { attributes, codecOf, exactMaxTimestamp, NO_TIMESTAMP } from './batch.ts';
 import { CODECS } from './compression/codec-numbers.ts';
 import { CorruptRecords } from './corrupt-records.ts';
+import { setMaxTimestamp } from './patch-batch.ts';
 import { openRecords } from './reader.ts';
-import type { RecordCursor } from './record-cursor.ts';
 
 /** An invalid record of a batch, reported in the produce response. */
 export interface RecordError {
@@ -39,6 +41,8 @@ export interface RecordRules {
   /** Maximum time that a timestamp may be ahead of `nowMs`; unlimited if negative. */
   readonly timestampAfterMaxMs: number;
   readonly nowMs: Timestamp;
+  /** Whether every record is read, with its headers. */
+  readonly validatesRecords?: boolean;
   /** Maximum uncompressed size of a record in a compressed batch; unlimited by default. */
   readonly maxRecordBytes?: number;
   /** Maximum size of a batch's decompressed records, if they must be read. */
@@ -48,25 +52,35 @@ export interface RecordRules {
 /** Maximum number of invalid records in a response. */
 const MAX_RECORD_ERRORS = 1000;
 
-/** Validates the records of the batch at `at`. Returns an error with the invalid records, or undefined. */
+/** Whether the topic needs what no header shows: keys, the lowest timestamp, or the size and format of each record. */
+export function topicReadsRecords(rules: RecordRules, codec: number): boolean {
+  if (rules.compacted || rules.validatesRecords === true) return true;
+  if (codec !== CODECS.none && (rules.maxRecordBytes ?? Infinity) < Infinity) return true;
+  const isAgeLimited = rules.timestampBeforeMaxMs >= 0 && rules.timestampBeforeMaxMs < rules.nowMs;
+  return rules.timestampType === 'CreateTime' && isAgeLimited;
+}
+
+/**
+ * Validates the records of the batch at `at`, and returns an error with the invalid ones. If all are valid, it corrects
+ * the maximum timestamp of the header in place, like Kafka, and returns undefined.
+ */
 export function validateRecords(bytes: Buffer, at: number, rules: RecordRules): BatchError | undefined {
   try {
-    const isCompressed = codecOf(attributes(bytes, at)) !== CODECS.none;
-    const maxRecordBytes = isCompressed ? (rules.maxRecordBytes ?? Infinity) : Infinity;
-    return validateEachRecord(
-      openRecords(bytes, at, { maxUncompressedBytes: rules.maxUncompressedBytes }),
-      rules,
-      maxRecordBytes,
-    );
+    return validateEachRecord(bytes, at, rules);
   } catch (error) {
     if (!(error instanceof CorruptRecords)) throw error;
     return { errorCode: ErrorCode.INVALID_RECORD, message: `the records cannot be read: ${error.message}` };
   }
 }
 
-function validateEachRecord(cursor: RecordCursor, rules: RecordRules, maxRecordBytes: number): BatchError | undefined {
+function validateEachRecord(bytes: Buffer, at: number, rules: RecordRules): BatchError | undefined {
+  const cursor = openRecords(bytes, at, { maxUncompressedBytes: rules.maxUncompressedBytes });
+  const codec = codecOf(attributes(bytes, at));
+  const maxRecordBytes = codec === CODECS.none ? Infinity : (rules.maxRecordBytes ?? Infinity);
   const createTime = rules.timestampType === 'CreateTime';
-  const fromClient = rules.origin === 'client';
+  // Whether a batch is accepted must not depend on its maximum timestamp, so only the topic decides about this check.
+  const checksOffsets = rules.origin === 'client' && topicReadsRecords(rules, codec);
+  let largest: Int64 = NO_TIMESTAMP;
   let errors: RecordError[] | undefined;
   let errorCode: ErrorCode = ErrorCode.INVALID_RECORD;
   for (let index = 0; cursor.next(); index++) {
@@ -74,19 +88,26 @@ function validateEachRecord(cursor: RecordCursor, rules: RecordRules, maxRecordB
       const message = `a record has ${cursor.bodyLength} bytes, more than max.decompressed.message.bytes of ${maxRecordBytes}`;
       return { errorCode: ErrorCode.INVALID_RECORD, message };
     }
-    if (fromClient && cursor.offsetDelta !== index) throw new CorruptRecords('the offsets of the batch have gaps');
+    if (checksOffsets && cursor.offsetDelta !== index) throw new CorruptRecords('the offsets of the batch have gaps');
+    if (rules.validatesRecords === true) cursor.forEachHeader(skipHeader);
+    if (cursor.exactTimestamp > largest) largest = cursor.exactTimestamp;
     let message: string | undefined;
     if (rules.compacted && cursor.keyLength < 0) message = 'a compacted topic requires a key for every record';
     else if (createTime && isOutOfRange(cursor.timestamp, rules)) {
-      message = `timestamp ${cursor.timestamp} is outside the range that the topic accepts`;
+      message = `timestamp ${cursor.exactTimestamp} is outside the range that the topic accepts`;
       errorCode = ErrorCode.INVALID_TIMESTAMP;
     }
     if (message === undefined) continue;
     errors ??= [];
     if (errors.length < MAX_RECORD_ERRORS) errors.push({ index, message });
   }
-  if (errors === undefined) return undefined;
-  return { errorCode, message: errors[0]!.message, recordErrors: errors };
+  if (errors !== undefined) return { errorCode, message: errors[0]!.message, recordErrors: errors };
+  if (createTime && largest !== exactMaxTimestamp(bytes, at)) setMaxTimestamp(bytes, at, largest);
+  return undefined;
+}
+
+function skipHeader(): void {
+  // The cursor checks the format of a header before it calls this.
 }
 
 function isOutOfRange(timestamp: number, rules: RecordRules): boolean {

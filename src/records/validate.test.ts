@@ -106,10 +106,10 @@ const INVALID: readonly [title: string, code: ErrorCode, bytes: () => Buffer, ru
     { timestampBeforeMaxMs: 1000 },
   ],
   [
-    'a timestamp beyond the safe integers',
+    'a timestamp too far in the future, in a batch without a maximum timestamp',
     ErrorCode.INVALID_TIMESTAMP,
-    () => changed((bytes) => bytes.writeBigInt64BE(2n ** 62n, 35)),
-    { timestampAfterMaxMs: -1 },
+    () =>
+      changed((bytes) => bytes.writeBigInt64BE(-1n, 35), { records: [RECORD, { ...RECORD, timestamp: NOW * 1e6 }] }),
   ],
   [
     'a record without a key in a compacted topic',
@@ -247,4 +247,46 @@ test('validation never throws, whatever the bytes are', () => {
     }),
     { numRuns: atDepth({ quick: 200, thorough: 10_000 }) },
   );
+});
+
+test('a maximum timestamp that is missing or implausible is taken from the records', () => {
+  const records = [RECORD, { ...RECORD, timestamp: NOW + 9 }, { ...RECORD, timestamp: NOW - 5 }];
+  for (const codec of [CODECS.none, CODECS.gzip]) {
+    for (const max of [-1, 0, NOW - 1, NOW + 3_600_001, 2 ** 62]) {
+      const bytes = changed((copy) => copy.writeBigInt64BE(BigInt(max), 35), { records, codec });
+      const result = validateBatches(bytes, RULES);
+      assert.equal(result.ok && result.maxTimestamp, NOW + 9);
+      assert.deepEqual(bytes, valid({ records, codec }));
+    }
+  }
+  const single = changed((copy) => copy.writeBigInt64BE(BigInt(NOW + 1), 35), { records: [RECORD] });
+  assert.ok(validateBatches(single, RULES).ok);
+  assert.deepEqual(single, valid({ records: [RECORD] }));
+});
+
+test('a replica does not change a batch without a maximum timestamp', () => {
+  const bytes = changed((copy) => copy.writeBigInt64BE(-1n, 35));
+  assert.ok(validateBatches(bytes, { ...RULES, origin: 'replica' }).ok);
+  assert.equal(batch.maxTimestamp(bytes, 0), -1);
+});
+
+test('records are read only if the topic validates them, when the header is plausible', () => {
+  const headers = [{ key: 'h', value: null }];
+  const unreadable: Record<string, Buffer> = {
+    'not compressed': changed((bytes) => bytes.writeInt16BE(CODECS.gzip, 21)),
+    'fewer records than declared': changed((bytes) => bytes.writeInt32BE(3, 57) && bytes.writeInt32BE(2, 23)),
+    'more records than declared': changed((bytes) => bytes.writeInt32BE(1, 57) && bytes.writeInt32BE(0, 23)),
+    'offsets with gaps': valid({ records: [RECORD, { ...RECORD, offsetDelta: 5 }], lastOffsetDelta: 1 }),
+    'a header without a key': changed((bytes) => bytes.writeInt8(1, bytes.length - 3), {
+      records: [{ ...RECORD, headers }],
+    }),
+  };
+  for (const [name, bytes] of Object.entries(unreadable)) {
+    assert.ok(validateBatches(bytes, RULES).ok, name);
+    assert.equal(errorOf(bytes, { validatesRecords: true }).errorCode, ErrorCode.INVALID_RECORD, name);
+  }
+  const records = [RECORD, { ...RECORD, timestamp: NOW + 9, headers }];
+  const tooLow = changed((bytes) => bytes.writeBigInt64BE(BigInt(NOW), 35), { records });
+  assert.ok(validateBatches(tooLow, { ...RULES, validatesRecords: true }).ok);
+  assert.deepEqual(tooLow, valid({ records }));
 });

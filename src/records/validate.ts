@@ -1,14 +1,16 @@
 /**
  * Validates record batches before they are written. It checks headers and checksums, and reads the records only if a
- * topic config requires it. Errors are returned as data with the codes of Kafka's ProduceRequest, UnifiedLog and
- * LogValidator. The log itself checks sequence numbers, because they depend on earlier batches.
+ * topic config requires it or the maximum timestamp is in doubt, which it then corrects in place. Errors are returned
+ * as data with the codes of Kafka's ProduceRequest, UnifiedLog and LogValidator. The log itself checks sequence
+ * numbers, because they depend on earlier batches.
  */
 import type { LeaderEpoch, Offset, Timestamp } from '../base/units.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import * as batch from './batch.ts';
 import { BROKEN, matchesChecksum, PARTIAL, wholeBatchBytes } from './bounds.ts';
 import { CODECS } from './compression/codec-numbers.ts';
-import { type BatchError, type RecordRules, validateRecords } from './validate-records.ts';
+import { headerTimestamp } from './max-timestamp.ts';
+import { type BatchError, type RecordRules, topicReadsRecords, validateRecords } from './validate-records.ts';
 
 export type { AppendOrigin, RecordError } from './validate-records.ts';
 
@@ -82,7 +84,7 @@ export function validateBatches(bytes: Buffer, rules: ValidationRules): Validati
     batches++;
     records += batch.recordCount(bytes, at);
     lastOffset = batch.lastOffset(bytes, at);
-    maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp(bytes, at));
+    maxTimestamp = Math.max(maxTimestamp, replica ? headerTimestamp(bytes, at) : batch.maxTimestamp(bytes, at));
     codec = batch.codecOf(batch.attributes(bytes, at)) || codec;
     at += size;
   }
@@ -156,9 +158,10 @@ function validateBatch(
     (codec > CODECS.zstd
       ? batchError(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, `codec ${codec} is unknown`)
       : undefined) ??
-    (fromClient ? validateClientBatch(bytes, at) : undefined) ??
-    validateTimestamps(bytes, at, rules) ??
-    (mustReadRecords(rules, codec) ? validateRecords(bytes, at, rules) : undefined)
+    (fromClient ? (validateClientBatch(bytes, at) ?? validateTimestampType(bytes, at)) : undefined) ??
+    (topicReadsRecords(rules, codec) || doubtsMaxTimestamp(bytes, at, rules)
+      ? validateRecords(bytes, at, rules)
+      : undefined)
   );
 }
 
@@ -200,35 +203,19 @@ function validateProducer(bytes: Buffer, at: number, transactional: boolean): Ba
   return batchError(ErrorCode.INVALID_RECORD, `producer ${id} has an invalid sequence number ${sequence}`);
 }
 
-/** Validates the timestamps of the header. Its maximum shows whether any record is too far in the future. */
-function validateTimestamps(bytes: Buffer, at: number, rules: ValidationRules): BatchError | undefined {
-  if (rules.origin === 'client' && batch.usesAppendTime(batch.attributes(bytes, at))) {
-    return batchError(ErrorCode.INVALID_TIMESTAMP, 'producers must not set the timestamp type to LogAppendTime');
-  }
-  const base = batch.baseTimestamp(bytes, at);
-  const max = batch.maxTimestamp(bytes, at);
-  if (!Number.isSafeInteger(base) || !Number.isSafeInteger(max)) {
-    return batchError(ErrorCode.INVALID_TIMESTAMP, 'the timestamps of the batch are outside the supported range');
-  }
-  if (rules.timestampType === 'LogAppendTime' || max === batch.NO_TIMESTAMP || rules.timestampAfterMaxMs < 0) {
-    return undefined;
-  }
-  if (max - rules.nowMs <= rules.timestampAfterMaxMs) return undefined;
-  // The batch is invalid. Read its records only now, to report which ones are out of range.
-  const recordErrors = validateRecords(bytes, at, rules);
-  if (recordErrors?.errorCode === ErrorCode.INVALID_TIMESTAMP) return recordErrors;
-  const message = `timestamp ${max} is more than ${rules.timestampAfterMaxMs} ms ahead of the broker's clock`;
-  return batchError(ErrorCode.INVALID_TIMESTAMP, message);
+function validateTimestampType(bytes: Buffer, at: number): BatchError | undefined {
+  if (!batch.usesAppendTime(batch.attributes(bytes, at))) return undefined;
+  return batchError(ErrorCode.INVALID_TIMESTAMP, 'producers must not set the timestamp type to LogAppendTime');
 }
 
 /**
- * Whether the records must be read, because the header shows neither keys, nor the lowest timestamp, nor record sizes.
+ * Whether only the records can tell the maximum timestamp: that of the header is missing, contradicts the base
+ * timestamp, or is further in the future than the topic allows.
  */
-function mustReadRecords(rules: ValidationRules, codec: number): boolean {
-  if (codec !== CODECS.none && (rules.maxRecordBytes ?? Infinity) < Infinity) return true;
-  return rules.compacted || (rules.timestampType === 'CreateTime' && isAgeLimited(rules));
-}
-
-function isAgeLimited(rules: ValidationRules): boolean {
-  return rules.timestampBeforeMaxMs >= 0 && rules.timestampBeforeMaxMs < rules.nowMs;
+function doubtsMaxTimestamp(bytes: Buffer, at: number, rules: ValidationRules): boolean {
+  if (rules.timestampType === 'LogAppendTime') return false;
+  const max = batch.maxTimestamp(bytes, at);
+  const base = batch.baseTimestamp(bytes, at);
+  if (max < 0 || max < base || (max > base && batch.recordCount(bytes, at) === 1)) return true;
+  return rules.timestampAfterMaxMs >= 0 && max - rules.nowMs > rules.timestampAfterMaxMs;
 }

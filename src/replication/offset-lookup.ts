@@ -1,4 +1,5 @@
-import type { LeaderEpoch, Offset, Timestamp } from '../base/units.ts';
+import type { Int64 } from '../base/int64.ts';
+import type { LeaderEpoch, Offset } from '../base/units.ts';
 
 /** Special timestamps of ListOffsets. */
 export const ListOffsetsTimestamp = {
@@ -13,7 +14,7 @@ export const ListOffsetsTimestamp = {
 /** The answer to ListOffsets for one partition. */
 export interface OffsetLookup {
   readonly offset: Offset;
-  readonly timestamp: Timestamp;
+  readonly timestamp: Int64;
   readonly leaderEpoch: LeaderEpoch;
 }
 

@@ -6,7 +6,8 @@
  * All methods except `lookUpOffset` are synchronous. Therefore nothing can change between the check of a leader epoch and
  * the append or read that depends on it.
  */
-import type { BrokerId, LeaderEpoch, Offset, Timestamp } from '../base/units.ts';
+import type { Int64 } from '../base/int64.ts';
+import type { BrokerId, LeaderEpoch, Offset } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { AppendOutcome, LeaderAppendOptions, Log } from '../storage/log/log.ts';
@@ -417,7 +418,7 @@ export class Partition {
    * Answers ListOffsets. `timestamp` may be one of `ListOffsetsTimestamp`. Followers read up to `log_end`. Returns
    * OFFSET_NOT_AVAILABLE if the answer is above the high watermark of a new leader, whose true high watermark may be higher.
    */
-  async lookUpOffset(timestamp: Timestamp, isolation: Isolation | 'log_end'): Promise<OffsetLookup | ErrorCode> {
+  async lookUpOffset(timestamp: Int64, isolation: Isolation | 'log_end'): Promise<OffsetLookup | ErrorCode> {
     const endOffset = this.#readableEndOffset(isolation);
     const isEndStale = isolation !== 'log_end' && this.#isHighWatermarkStale;
     switch (timestamp) {

@@ -30,6 +30,7 @@ function logConfigOf(config: TopicConfig): LogConfig {
     fileDeleteDelayMs: config.get('file.delete.delay.ms'),
     maxMessageBytes: config.get('max.message.bytes'),
     maxRecordBytes: maxRecordBytesOf(config),
+    validatesRecords: config.get('sluice.record.validation.enable'),
     deletePolicy: policies.includes('delete'),
     compactPolicy: policies.includes('compact'),
     compression: compressionOf(config),

@@ -62,6 +62,14 @@ test('topics that decompress batches reject a decompression bomb, with a bounded
   assert.ok(await isResponding(connection));
 });
 
+test('a topic that validates records refuses a batch that cannot be decompressed', async () => {
+  const target = { topic: 'validated' };
+  await makeTopic(connection, target.topic, { configs: { 'sluice.record.validation.enable': 'true' } });
+  const garbage = batchWithPayload(Buffer.from('no gzip at all'), CODECS.gzip);
+  assert.equal((await produceTo(connection, target, garbage)).errorCode, ErrorCode.INVALID_RECORD);
+  assert.equal((await produceTo(connection, target, batchOf(['a']))).errorCode, ErrorCode.NONE);
+});
+
 test('ListOffsets by timestamp and fetches succeed even if a batch cannot be decompressed', async () => {
   await makeTopic(connection, 'unreadable');
   const target = { topic: 'unreadable' };

@@ -7,12 +7,13 @@ import { includesVersion } from '../../src/protocol/versions.ts';
 
 const MAX_ARRAY_LENGTH = 3;
 const TEXTS = ['', 'a', 'orders', 'grüße', '主题', '😀', 'x'.repeat(65), 'é'.repeat(40), 'long '.repeat(60)];
-const EDGES: Partial<Record<Field['kind'], readonly number[]>> = {
+const EDGES: Partial<Record<Field['kind'], readonly (number | bigint)[]>> = {
   int8: [0, 1, -1, -128, 127],
   int16: [0, 1, -1, -32768, 32767],
   uint16: [0, 1, 32768, 65535],
   int32: [0, 1, -1, -2147483648, 2147483647],
   int64: [0, 1, -1, 2 ** 32, -(2 ** 32), Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER, INT64_MAX],
+  exactInt64: [0, -1, Number.MAX_SAFE_INTEGER, 2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 63n)],
   float64: [0, 1.5, -1e300, Number.POSITIVE_INFINITY],
 };
 

@@ -70,7 +70,7 @@ export const TOKENS: Readonly<Record<string, Token>> = {
     formatters: {
       '': text(({ timestamp }) => timestamp),
       s: text(({ timestamp }) => Math.floor(timestamp / 1000)),
-      iso: text(({ timestamp }) => (timestamp < 0 ? '-' : new Date(timestamp).toISOString())),
+      iso: text(({ timestamp }) => (timestamp < 0 ? '-' : isoTime(timestamp))),
     },
   },
   h: {
@@ -146,4 +146,10 @@ export function unescaped(option: string, written: string): Buffer {
     else parts.push(Buffer.from(part.length === 2 && part.startsWith('\\') ? (ESCAPES[part[1]!] ?? part) : part));
   }
   return Buffer.concat(parts);
+}
+
+/** A timestamp that is too large for a date, such as one in nanoseconds, stays a number. */
+function isoTime(timestamp: number): string {
+  const date = new Date(timestamp);
+  return Number.isNaN(date.getTime()) ? String(timestamp) : date.toISOString();
 }

@@ -128,7 +128,11 @@ async function readOffsets(connection: BrokerConnection, ids: readonly string[],
     const response = await connection.request(offsetFetch, body, settings);
     for (const { groupId, topics } of takesList ? response.groups : [{ ...response, groupId: body.groupId }]) {
       const known = topics.flatMap(({ name: topic, partitions }) =>
-        partitions.map(({ partitionIndex: partition, committedOffset: offset }) => ({ topic, partition, offset })),
+        partitions.map(({ partitionIndex: partition, committedOffset: offset }) => ({
+          topic,
+          partition,
+          offset: Number(offset),
+        })),
       );
       offsets.set(
         groupId,

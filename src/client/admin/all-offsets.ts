@@ -52,7 +52,7 @@ export async function allOffsets(
             const offsets = found.get(name);
             for (const { partitionIndex, errorCode, offset, timestamp } of partitions) {
               if (offsets !== undefined && errorCode === ErrorCode.NONE)
-                offsets[partitionIndex] = { offset, timestamp };
+                offsets[partitionIndex] = { offset, timestamp: Number(timestamp) };
             }
           }
         }

@@ -123,7 +123,7 @@ export async function allGroupOffsets(
     .flatMap(({ name: topic, partitions }) =>
       partitions.map(
         ({ partitionIndex: partition, committedOffset: offset, committedLeaderEpoch: leaderEpoch, metadata }) => {
-          return { topic, partition, offset, leaderEpoch, metadata: metadata ?? '' };
+          return { topic, partition, offset: Number(offset), leaderEpoch, metadata: metadata ?? '' };
         },
       ),
     )

@@ -61,7 +61,7 @@ class ScriptedRecords {
           partitionIndex,
           errorCode: 0,
           timestamp: -1,
-          offset: offsetAt(partitionIndex, timestamp),
+          offset: offsetAt(partitionIndex, Number(timestamp)),
         })),
       })),
     }));

@@ -258,7 +258,7 @@ export class SimulatedGroup {
         topics: topics.map(({ name, partitions }) => ({
           name,
           partitions: partitions.map(({ partitionIndex, committedOffset }) => {
-            if (errorCode === 0) this.committed.set(`${name}/${partitionIndex}`, committedOffset);
+            if (errorCode === 0) this.committed.set(`${name}/${partitionIndex}`, Number(committedOffset));
             return { partitionIndex, errorCode };
           }),
         })),

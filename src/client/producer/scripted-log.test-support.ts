@@ -28,7 +28,7 @@ const RULES = {
   segmentBytes: 1 << 30,
   timestampType: 'CreateTime',
   timestampBeforeMaxMs: -1,
-  timestampAfterMaxMs: -1,
+  timestampAfterMaxMs: Number.MAX_SAFE_INTEGER,
   nowMs: 0,
   compacted: false,
 } as const;

@@ -163,6 +163,10 @@ export const logOptions = {
     { default: MAX_RECORD_BYTES, min: 1, max: MAX_RECORD_BYTES, mode: CLUSTER_WIDE },
     'Maximum uncompressed size of a record in a compressed batch.',
   ),
+  'sluice.record.validation.enable': bool(
+    { default: false, mode: CLUSTER_WIDE },
+    'Whether the broker decompresses each batch and checks every record, as Kafka does. Otherwise it checks the header and the checksum.',
+  ),
   'min.insync.replicas': int(
     { default: 1, min: 1, mode: CLUSTER_WIDE },
     'Minimum number of in-sync replicas for a write with acks=all.',

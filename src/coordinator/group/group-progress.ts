@@ -13,7 +13,7 @@ export function groupProgress({ groups, offsets }: GroupShard): GroupProgress[] 
     groupId,
     members: members.size,
     partitions: [...(offsets.topics(groupId) ?? [])].flatMap(([topic, partitions]) =>
-      Array.from(partitions, ([partition, { offset }]) => ({ topic, partition, offset })),
+      Array.from(partitions, ([partition, { offset }]) => ({ topic, partition, offset: Number(offset) })),
     ),
   }));
 }

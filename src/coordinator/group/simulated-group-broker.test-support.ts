@@ -248,5 +248,5 @@ export async function committedOffset(broker: SimulatedGroupBroker, groupId = 'g
     broker.coordinator.fetchOffsets({ groupId, memberId: null, memberEpoch: -1, topics }, { requireStable: false }),
   );
   assert.equal(fetched.errorCode ?? 0, 0);
-  return fetched.topics[0]!.partitions[0]!.committedOffset!;
+  return Number(fetched.topics[0]!.partitions[0]!.committedOffset);
 }

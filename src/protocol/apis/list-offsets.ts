@@ -1,4 +1,16 @@
-import { api, array, type Decoded, type Encodable, int8, int16, int32, int64, message, string } from '../schema.ts';
+import {
+  api,
+  array,
+  type Decoded,
+  type Encodable,
+  exactInt64,
+  int8,
+  int16,
+  int32,
+  int64,
+  message,
+  string,
+} from '../schema.ts';
 
 const request = message('ListOffsetsRequest', '1-11', '6+', {
   replicaId: int32('0+'),
@@ -8,7 +20,7 @@ const request = message('ListOffsetsRequest', '1-11', '6+', {
     partitions: array('0+', {
       partitionIndex: int32('0+'),
       currentLeaderEpoch: int32('4+', { default: -1, ignorable: true }),
-      timestamp: int64('0+'),
+      timestamp: exactInt64('0+'),
     }),
   }),
   timeoutMs: int32('10+', { ignorable: true }),
@@ -21,7 +33,7 @@ const response = message('ListOffsetsResponse', '1-11', '6+', {
     partitions: array('0+', {
       partitionIndex: int32('0+'),
       errorCode: int16('0+'),
-      timestamp: int64('1+', { default: -1 }),
+      timestamp: exactInt64('1+', { default: -1 }),
       offset: int64('1+', { default: -1 }),
       leaderEpoch: int32('4+', { default: -1 }),
     }),

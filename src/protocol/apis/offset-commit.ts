@@ -1,4 +1,16 @@
-import { api, array, type Decoded, type Encodable, int16, int32, int64, message, string, uuid } from '../schema.ts';
+import {
+  api,
+  array,
+  type Decoded,
+  type Encodable,
+  exactInt64,
+  int16,
+  int32,
+  int64,
+  message,
+  string,
+  uuid,
+} from '../schema.ts';
 
 const request = message('OffsetCommitRequest', '2-10', '8+', {
   groupId: string('0+'),
@@ -11,7 +23,7 @@ const request = message('OffsetCommitRequest', '2-10', '8+', {
     topicId: uuid('10+', { ignorable: true }),
     partitions: array('0+', {
       partitionIndex: int32('0+'),
-      committedOffset: int64('0+'),
+      committedOffset: exactInt64('0+'),
       committedLeaderEpoch: int32('6+', { default: -1, ignorable: true }),
       committedMetadata: string('0+', { nullable: '0+' }),
     }),

@@ -1,4 +1,16 @@
-import { api, array, type Decoded, type Encodable, int16, int32, int64, message, string, uuid } from '../schema.ts';
+import {
+  api,
+  array,
+  type Decoded,
+  type Encodable,
+  exactInt64,
+  int16,
+  int32,
+  int64,
+  message,
+  string,
+  uuid,
+} from '../schema.ts';
 
 const request = message('TxnOffsetCommitRequest', '0-6', '3+', {
   transactionalId: string('0+'),
@@ -13,7 +25,7 @@ const request = message('TxnOffsetCommitRequest', '0-6', '3+', {
     topicId: uuid('6+', { ignorable: true }),
     partitions: array('0+', {
       partitionIndex: int32('0+'),
-      committedOffset: int64('0+'),
+      committedOffset: exactInt64('0+'),
       committedLeaderEpoch: int32('2+', { default: -1, ignorable: true }),
       committedMetadata: string('0+', { nullable: '0+' }),
     }),

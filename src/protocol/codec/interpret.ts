@@ -142,6 +142,7 @@ function minBytesOf(context: Context, field: Field): number {
     case 'int32':
       return 4;
     case 'int64':
+    case 'exactInt64':
     case 'wideInt64':
     case 'float64':
       return 8;

@@ -3,6 +3,7 @@ import {
   array,
   bytes,
   type Decoded,
+  exactInt64,
   int8,
   int32,
   int64,
@@ -21,7 +22,7 @@ export const legacyOffsetCommitKey = storedRecord(0, 'LegacyOffsetCommitKey', '0
 export type LegacyOffsetCommitKey = Decoded<typeof legacyOffsetCommitKey>;
 
 export const legacyOffsetCommitValue = storedRecord(0, 'LegacyOffsetCommitValue', '0', 'none', {
-  offset: int64('0'),
+  offset: exactInt64('0'),
   metadata: string('0'),
   commitTimestamp: int64('0'),
 });
@@ -35,7 +36,7 @@ export const offsetCommitKey = storedRecord(1, 'OffsetCommitKey', '0', 'none', {
 export type OffsetCommitKey = Decoded<typeof offsetCommitKey>;
 
 export const offsetCommitValue = storedRecord(1, 'OffsetCommitValue', '0-4', '4+', {
-  offset: int64('0+'),
+  offset: exactInt64('0+'),
   leaderEpoch: int32('3+', { default: -1, ignorable: true }),
   metadata: string('0+'),
   commitTimestamp: int64('0+'),

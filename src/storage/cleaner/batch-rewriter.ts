@@ -2,12 +2,15 @@
  * Writes a batch again with fewer records, with a delete horizon, or without records, like Kafka's cleaner. Offsets,
  * producer fields, epoch and codec stay. Base timestamp and largest timestamp come from the records that stay.
  */
+
 import { writeInt64 } from '../../base/big-endian.ts';
+import { type Int64, nearestInt64, subtractInt64 } from '../../base/int64.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { sizeOfVarint, sizeOfVarlong, writeVarint, writeVarlong } from '../../protocol/varint.ts';
 import * as batch from '../../records/batch.ts';
 import { compress } from '../../records/compression/codecs.ts';
 import { crc32c } from '../../records/crc32c.ts';
+import { largestTimestamp } from '../../records/max-timestamp.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
 import { BatchOutput } from './batch-output.ts';
 
@@ -22,15 +25,23 @@ export class KeptRecords {
   starts = new Int32Array(INITIAL_CAPACITY);
   ends = new Int32Array(INITIAL_CAPACITY);
   offsetDeltas = new Int32Array(INITIAL_CAPACITY);
-  timestamps = new Float64Array(INITIAL_CAPACITY);
+  #timestamps = new Float64Array(INITIAL_CAPACITY);
+  /** The timestamps that `#timestamps` has rounded, by index. */
+  readonly #wideTimestamps = new Map<number, Int64>();
 
   add(record: RecordCursor): void {
     if (this.count === this.starts.length) this.#grow();
     this.starts[this.count] = record.recordAt;
     this.ends[this.count] = record.recordEnd;
     this.offsetDeltas[this.count] = record.offsetDelta;
-    this.timestamps[this.count] = record.timestamp;
+    this.#timestamps[this.count] = record.timestamp;
+    if (!Number.isSafeInteger(record.timestamp)) this.#wideTimestamps.set(this.count, record.exactTimestamp);
     this.count++;
+  }
+
+  timestampAt(index: number): Int64 {
+    const timestamp = this.#timestamps[index]!;
+    return Number.isSafeInteger(timestamp) ? timestamp : this.#wideTimestamps.get(index)!;
   }
 
   #grow(): void {
@@ -42,7 +53,7 @@ export class KeptRecords {
     this.starts = larger(this.starts, new Int32Array(size));
     this.ends = larger(this.ends, new Int32Array(size));
     this.offsetDeltas = larger(this.offsetDeltas, new Int32Array(size));
-    this.timestamps = larger(this.timestamps, new Float64Array(size));
+    this.#timestamps = larger(this.#timestamps, new Float64Array(size));
   }
 }
 
@@ -59,9 +70,9 @@ export class BatchRewriter {
     const { bytes, at, records, kept } = source;
     const bits = batch.attributes(bytes, at);
     const codec = batch.codecOf(bits);
-    const base = horizon ?? kept.timestamps[0]!;
+    const base = horizon === undefined ? kept.timestampAt(0) : nearestInt64(horizon);
     // If the base timestamp stays, the timestamp deltas stay too, and records can be copied unchanged.
-    const isUnchanged = base === batch.baseTimestamp(bytes, at) && !batch.usesAppendTime(bits);
+    const isUnchanged = base === batch.exactBaseTimestamp(bytes, at) && !batch.usesAppendTime(bits);
     const start = out.length;
     const target = codec === 0 ? out : this.#uncompressed;
     if (codec === 0) {
@@ -78,8 +89,11 @@ export class BatchRewriter {
       out.length += batch.BATCH_HEADER_BYTES;
       out.copy(block, 0, block.length);
     }
-    let largest = batch.NO_TIMESTAMP;
-    for (let index = 0; index < kept.count; index++) largest = Math.max(largest, kept.timestamps[index]!);
+    let largest: Int64 = batch.NO_TIMESTAMP;
+    for (let index = 0; index < kept.count; index++) {
+      const timestamp = kept.timestampAt(index);
+      if (timestamp > largest) largest = timestamp;
+    }
     writeHeader(bytes, at, out, start, {
       bits: horizonBits(bits, horizon),
       baseTimestamp: base,
@@ -102,7 +116,7 @@ export class BatchRewriter {
         control: batch.isControl(bits),
       }),
       baseTimestamp: batch.NO_TIMESTAMP,
-      maxTimestamp: batch.maxTimestamp(bytes, at),
+      maxTimestamp: largestTimestamp(bytes, at),
       count: 0,
     });
   }
@@ -128,9 +142,9 @@ function copyRecords(records: Buffer, kept: KeptRecords, out: BatchOutput): void
   }
 }
 
-function writeRecords(records: Buffer, kept: KeptRecords, base: Timestamp, out: BatchOutput): void {
+function writeRecords(records: Buffer, kept: KeptRecords, base: Int64, out: BatchOutput): void {
   for (let index = 0; index < kept.count; index++) {
-    const timestampDelta = kept.timestamps[index]! - base;
+    const timestampDelta = subtractInt64(kept.timestampAt(index), base);
     const offsetDelta = kept.offsetDeltas[index]!;
     const end = kept.ends[index]!;
     // Length, attributes and the two deltas are written anew. Key, value and headers are copied.
@@ -161,8 +175,8 @@ function writeHeader(
   start: number,
   fields: {
     readonly bits: number;
-    readonly baseTimestamp: Timestamp;
-    readonly maxTimestamp: Timestamp;
+    readonly baseTimestamp: Int64;
+    readonly maxTimestamp: Int64;
     readonly count: number;
   },
 ): void {

@@ -65,6 +65,7 @@ async function firstUncleanableOffset(log: LogState, from: Offset, nowMs: Timest
   for (const segment of closedSegments(log, from)) {
     if (segment.baseOffset >= limit) break;
     await segment.loadLargest();
+    if (segment.file.isRetired) continue;
     if (segment.largestTimestamp().timestamp > nowMs - minCompactionLagMs) return Math.min(limit, segment.baseOffset);
   }
   return limit;

@@ -20,6 +20,8 @@ export interface LogConfig {
   readonly maxMessageBytes: number;
   /** Maximum size of one uncompressed record in a compressed batch; Infinity for no limit. */
   readonly maxRecordBytes: number;
+  /** Whether a leader reads and checks every record. */
+  readonly validatesRecords: boolean;
   readonly deletePolicy: boolean;
   readonly compactPolicy: boolean;
   /** `producer` keeps the producer's codec. Otherwise batches with another codec are recompressed. */
@@ -56,6 +58,7 @@ export const defaultLogConfig: LogConfig = {
   fileDeleteDelayMs: 60_000,
   maxMessageBytes: 2 ** 20 + 12,
   maxRecordBytes: Infinity,
+  validatesRecords: false,
   deletePolicy: true,
   compactPolicy: false,
   compression: 'producer',

@@ -1,9 +1,11 @@
 /**
  * Finds offsets by timestamp for ListOffsets: through the time index, then batch headers, then the records of a batch.
  */
-import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
-import { BATCH_HEADER_BYTES, batchBytes, leaderEpoch, maxTimestamp } from '../../records/batch.ts';
+import type { Int64 } from '../../base/int64.ts';
+import type { LeaderEpoch, Offset } from '../../base/units.ts';
+import { BATCH_HEADER_BYTES, batchBytes, exactMaxTimestamp, leaderEpoch } from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
+import { lacksMaxTimestamp } from '../../records/max-timestamp.ts';
 import { openRecords } from '../../records/reader.ts';
 import { BatchCursor, nextBatchAsync } from '../segment/batch-cursor.ts';
 import { corruptBatchAt, type Segment } from '../segment/segment.ts';
@@ -11,7 +13,7 @@ import type { LogState } from './log-state.ts';
 
 export interface TimestampedOffset {
   readonly offset: Offset;
-  readonly timestamp: Timestamp;
+  readonly timestamp: Int64;
   /** -1 if the record's batch has none. */
   readonly leaderEpoch: LeaderEpoch;
 }
@@ -22,13 +24,13 @@ export interface TimestampedOffset {
  */
 export async function offsetForTimestamp(
   { segments, offsets }: LogState,
-  timestamp: Timestamp,
+  timestamp: Int64,
   upTo: Offset,
 ): Promise<TimestampedOffset | undefined> {
   for (const segment of segments.all) {
     if (segment.file.isRetired) continue;
     await segment.loadLargest();
-    if (segment.retentionTimestamp() < timestamp) continue;
+    if (segment.file.isRetired || segment.largestTimestamp().timestamp < timestamp) continue;
     const found = await searchSegment(segment, timestamp, offsets.start);
     if (found !== undefined) return found.offset < upTo ? found : undefined;
   }
@@ -41,6 +43,7 @@ export async function maxTimestampOffset({ segments, offsets }: LogState): Promi
   for (const segment of segments.all) {
     if (segment.file.isRetired) continue;
     await segment.loadLargest();
+    if (segment.file.isRetired) continue;
     if (latest === undefined || segment.largestTimestamp().timestamp > latest.largestTimestamp().timestamp)
       latest = segment;
   }
@@ -51,26 +54,28 @@ export async function maxTimestampOffset({ segments, offsets }: LogState): Promi
 
 async function searchSegment(
   segment: Segment,
-  timestamp: Timestamp,
+  timestamp: Int64,
   startOffset: Offset,
 ): Promise<TimestampedOffset | undefined> {
   await Promise.all([segment.offsetIndex.file.loadAsync(), segment.timeIndex.file.loadAsync()]);
   segment.check();
   segment.checkTimes();
   const from = segment.offsetIndex.positionFor(Math.max(segment.timeIndex.offsetFor(timestamp), startOffset));
+  const mayMatch = (bytes: Buffer, at: number): boolean =>
+    exactMaxTimestamp(bytes, at) >= timestamp || lacksMaxTimestamp(bytes, at);
   const need = (bytes: Buffer, at: number): number =>
-    maxTimestamp(bytes, at) >= timestamp ? batchBytes(bytes, at) : BATCH_HEADER_BYTES;
+    mayMatch(bytes, at) ? batchBytes(bytes, at) : BATCH_HEADER_BYTES;
   const to = segment.size;
   const cursor = new BatchCursor({ from, to, need });
   const file = segment.borrow();
   try {
     while (await nextBatchAsync(cursor, file)) {
-      if (maxTimestamp(cursor.bytes, cursor.at) < timestamp) continue;
+      if (!mayMatch(cursor.bytes, cursor.at)) continue;
       const records = openRecords(cursor.bytes, cursor.at);
       while (records.next()) {
-        if (records.timestamp < timestamp || records.offset < startOffset) continue;
+        if (records.exactTimestamp < timestamp || records.offset < startOffset) continue;
         const epoch = leaderEpoch(cursor.bytes, cursor.at);
-        return { offset: records.offset, timestamp: records.timestamp, leaderEpoch: epoch };
+        return { offset: records.offset, timestamp: records.exactTimestamp, leaderEpoch: epoch };
       }
     }
   } catch (error) {

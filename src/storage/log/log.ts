@@ -3,8 +3,10 @@
  * caller that checks something and then writes needs no lock. Only what waits for a disk returns a promise. The log
  * knows no replicas, groups or requests.
  */
+
 import { assert } from '../../base/assert.ts';
 import { messageOf, systemErrorCode } from '../../base/errors.ts';
+import type { Int64 } from '../../base/int64.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -123,6 +125,7 @@ export class Log extends LogState {
       origin: options.origin,
       maxMessageBytes: config.maxMessageBytes,
       maxRecordBytes: config.maxRecordBytes,
+      validatesRecords: config.validatesRecords,
       segmentBytes: config.segmentBytes,
       timestampType: config.timestampType,
       timestampBeforeMaxMs: config.timestampBeforeMaxMs,
@@ -297,7 +300,7 @@ export class Log extends LogState {
    * Finds the first record below `upTo` with `timestamp` or a later one. Rejects with CorruptRecords if the records
    * cannot be read, and with SluiceError STORAGE_FAILED.
    */
-  offsetForTimestamp(timestamp: Timestamp, upTo: Offset): Promise<TimestampedOffset | undefined> {
+  offsetForTimestamp(timestamp: Int64, upTo: Offset): Promise<TimestampedOffset | undefined> {
     return this.#search(() => offsetForTimestamp(this, timestamp, upTo));
   }
 

@@ -4,8 +4,10 @@
  * OUT_OF_ORDER_SEQUENCE_NUMBER, and the producer would write its records again under another epoch. So they are read
  * from the batch headers before the snapshot's offset.
  */
+
 import type { Offset, ProducerId } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
+import { headerTimestamp } from '../../records/max-timestamp.ts';
 import type { LogState } from '../log/log-state.ts';
 import { BatchCursor, nextBatch, nextBatchAsync } from '../segment/batch-cursor.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -90,7 +92,7 @@ class BatchHistory {
     const firstSequence = batch.baseSequence(bytes, at);
     if (entry === undefined || firstSequence < 0 || batch.producerEpoch(bytes, at) !== entry.epoch) return true;
     const offsetDelta = batch.lastOffsetDelta(bytes, at);
-    const timestamp = batch.maxTimestamp(bytes, at);
+    const timestamp = headerTimestamp(bytes, at);
     const appended = { lastSequence: sequenceAfter(firstSequence, offsetDelta), lastOffset, offsetDelta, timestamp };
     const earlier = this.#batches.get(entry);
     if (earlier === undefined) this.#batches.set(entry, [appended]);

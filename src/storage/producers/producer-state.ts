@@ -3,12 +3,14 @@
  * it writes it (`duplicateOf`, `refusalOf`) and calls `apply` after the write, so a failed append changes nothing here.
  * This state is only in memory: a start rebuilds it from snapshots and batches.
  */
+
 import { assert } from '../../base/assert.ts';
 import type { Offset, ProducerId, Timestamp } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { ControlType, controlTypeAt, coordinatorEpochAt } from '../../records/control.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
+import { headerTimestamp } from '../../records/max-timestamp.ts';
 import { openRecords } from '../../records/reader.ts';
 import type { AppendOrigin } from '../../records/validate.ts';
 import {
@@ -184,7 +186,7 @@ export class ProducerStates {
       sequence < 0 ? batch.NO_SEQUENCE : sequenceAfter(sequence, delta),
       first + delta,
       delta,
-      batch.maxTimestamp(bytes, at),
+      headerTimestamp(bytes, at),
     );
     if (batch.isTransactional(attributes) && entry.transactionStart === NO_OFFSET) {
       entry.transactionStart = first;
@@ -201,7 +203,7 @@ export class ProducerStates {
     const firstOffset = entry.transactionStart;
     entry.updateEpoch(batch.producerEpoch(bytes, at));
     entry.coordinatorEpoch = marker.coordinatorEpoch;
-    entry.lastTimestamp = batch.maxTimestamp(bytes, at);
+    entry.lastTimestamp = headerTimestamp(bytes, at);
     entry.transactionStart = NO_OFFSET;
     if (firstOffset === NO_OFFSET) return undefined;
     const lastOffset = batch.lastOffset(bytes, at);

@@ -65,6 +65,8 @@ export async function recover(log: LogState, options: RecoveryOptions): Promise<
   if (segments.all.length > 0 && offsets.end < offsets.start) deleteAll(log);
   if (segments.all.length === 0) startEmpty(log);
   finish(log, options);
+  // New entries would hide what the time index lacks.
+  if (segments.active.lacksTimes) await segments.active.loadLargest();
 }
 
 /** Completes or reverts what the last process left unfinished, and lists the log's files. Throws the system's error. */

@@ -4,8 +4,10 @@
  * it again. A crash loses only the tail, and recovery rebuilds the indexes of every segment that was not flushed.
  * Unlike Kafka's, index files are not preallocated.
  */
+
 import { assert } from '../../base/assert.ts';
-import { readInt64 } from '../../base/big-endian.ts';
+import { readExactInt64, readInt64 } from '../../base/big-endian.ts';
+import type { Int64 } from '../../base/int64.ts';
 import type { IndexMemory } from './index-memory.ts';
 import type { FileSlot } from './open-files.ts';
 
@@ -100,6 +102,11 @@ export class EntryFile {
     if (position >= this.#written) return readInt64(this.#tail, position - this.#written);
     if (this.#content === undefined) this.load();
     return readInt64(this.#content!, position);
+  }
+
+  exactInt64(entry: number, at: number): Int64 {
+    const value = this.int64(entry, at);
+    return Number.isSafeInteger(value) ? value : readExactInt64(this.entry(entry), at);
   }
 
   /** The bytes of the last entry, or undefined if there is none. Does not load the file. */

@@ -5,8 +5,9 @@
 import { systemErrorCode } from '../../base/errors.ts';
 import type { FileHandle, FileSystem } from '../../base/file-system.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
-import { BATCH_HEADER_BYTES, batchBytes, lastOffset, maxTimestamp, NO_TIMESTAMP } from '../../records/batch.ts';
-import { segmentMissing } from '../directories/log-directory-errors.ts';
+import { BATCH_HEADER_BYTES, batchBytes, lastOffset, NO_TIMESTAMP } from '../../records/batch.ts';
+import { bytesForTimestamp, headerTimestamp, largestTimestamp } from '../../records/max-timestamp.ts';
+import { isSegmentMissing, segmentMissing } from '../directories/log-directory-errors.ts';
 import {
   DELETED_SUFFIX,
   LOG_SUFFIX,
@@ -22,6 +23,7 @@ import { type BatchSearch, searchBatch } from './batch-search.ts';
 import type { IndexMemory } from './index-memory.ts';
 import { MAX_RELATIVE_OFFSET, OffsetIndex } from './offset-index.ts';
 import type { DirectoryPath, FileSlot, OpenFiles } from './open-files.ts';
+import { largestInRange, largestInTail, readTimeEntries, warmTail } from './segment-times.ts';
 import { TimeIndex, type TimestampOffset } from './time-index.ts';
 
 export interface SegmentDependencies {
@@ -70,6 +72,9 @@ export class Segment {
   #cachedTo = 0;
   #bytesSinceIndexEntry = 0;
   #largest: TimestampOffset | undefined;
+  /** The time index is known to lack batches, so `#largest` may be too low. */
+  #lacksTimes = false;
+  #timesRepair: Promise<void> | undefined;
   #firstTimestamp: Timestamp | undefined;
   readonly #indexIntervalBytes: number;
   readonly #partitionDirectory: DirectoryPath;
@@ -151,12 +156,12 @@ export class Segment {
 
   /** Updates size, timestamps and indexes for the batch at `at` in `bytes`, which is at the end of the file. */
   added(bytes: Buffer, at: number): void {
-    const timestamp = maxTimestamp(bytes, at);
+    const timestamp = largestTimestamp(bytes, at);
     const last = lastOffset(bytes, at);
     const size = batchBytes(bytes, at);
     const largest = this.largestTimestamp();
     if (timestamp > largest.timestamp) this.#largest = { timestamp, offset: last };
-    if (this.size === 0) this.#firstTimestamp = timestamp;
+    if (this.size === 0) this.#firstTimestamp = headerTimestamp(bytes, at);
     if (this.#bytesSinceIndexEntry > this.#indexIntervalBytes) {
       this.offsetIndex.append(last, this.size);
       const newest = this.largestTimestamp();
@@ -171,22 +176,80 @@ export class Segment {
   largestTimestamp(): TimestampOffset {
     if (this.#largest === undefined) {
       if (!this.#isTimeIndexChecked && !this.timeIndex.hasPlausibleEnds()) this.rebuildIndexes();
-      this.#largest ??= this.timeIndex.lastEntry();
+      this.#largest ??= this.#storedLargest();
     }
     return this.#largest;
   }
 
-  /** Reads what `largest` needs from the disk on the thread pool. */
-  async loadLargest(): Promise<void> {
-    if (this.#largest !== undefined) return;
-    await this.timeIndex.file.warmEnds();
-    this.largestTimestamp();
+  #storedLargest(): TimestampOffset {
+    const indexed = this.timeIndex.lastEntry();
+    try {
+      const largest = largestInTail(this.file.use(), this.#tail(), indexed);
+      this.#lacksTimes = largest !== indexed;
+      return largest;
+    } catch (error) {
+      // Retention must still get past a segment whose file someone has removed.
+      if (isSegmentMissing(error)) return indexed;
+      throw error;
+    }
   }
 
-  /** Largest timestamp, or the modification time of the file if no record has one. */
+  /** The batches from the last entry of the offset index on. */
+  #tail(): { readonly from: number; readonly to: number } {
+    return { from: Math.max(0, this.offsetIndex.lastPosition()), to: this.size };
+  }
+
+  /** Whether `loadLargest` would read the whole segment. Known after `largestTimestamp`. */
+  get lacksTimes(): boolean {
+    return this.#lacksTimes;
+  }
+
+  /** Reads what `largestTimestamp` needs on the thread pool, and rebuilds a time index that lacks batches. */
+  async loadLargest(): Promise<void> {
+    if (this.#largest === undefined) {
+      await Promise.all([this.timeIndex.file.warmEnds(), this.offsetIndex.file.warmEnds()]);
+      await this.#whileBorrowed((file) => warmTail(file, this.#tail()));
+      if (this.file.isRetired) return;
+      this.largestTimestamp();
+    }
+    if (!this.#lacksTimes) return;
+    this.#timesRepair ??= this.#whileBorrowed((file) => this.#repairTimes(file)).finally(() => {
+      this.#timesRepair = undefined;
+    });
+    await this.#timesRepair;
+  }
+
+  async #whileBorrowed(use: (file: FileHandle) => Promise<void>): Promise<void> {
+    if (this.file.isRetired) return;
+    try {
+      const file = this.borrow();
+      try {
+        await use(file);
+      } finally {
+        this.file.giveBack();
+      }
+    } catch (error) {
+      // A search reports it if it needs the segment.
+      if (!isSegmentMissing(error)) throw error;
+    }
+  }
+
+  async #repairTimes(file: FileHandle): Promise<void> {
+    const { size } = this;
+    const entries = await readTimeEntries(file, size, this.#indexIntervalBytes);
+    if (!this.#lacksTimes || this.size !== size || this.file.isRetired) return;
+    this.timeIndex.clear();
+    this.timeIndex.file.trim();
+    for (const { timestamp, offset } of entries) this.timeIndex.append(timestamp, offset);
+    this.#largest = this.timeIndex.lastEntry();
+    this.#lacksTimes = false;
+    this.timeIndex.file.flush();
+  }
+
+  /** Largest timestamp. The modification time of the file counts if no record has one, or not all are known. */
   retentionTimestamp(): Timestamp {
-    const { timestamp } = this.largestTimestamp();
-    return timestamp >= 0 ? timestamp : this.#modifiedMs();
+    const timestamp = Number(this.largestTimestamp().timestamp);
+    return timestamp >= 0 && !this.#lacksTimes ? timestamp : Math.max(timestamp, this.#modifiedMs());
   }
 
   #modifiedMs(): Timestamp {
@@ -208,7 +271,7 @@ export class Segment {
     if (this.#firstTimestamp === undefined && this.size > 0) {
       const header = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
       const length = this.file.use().readSync(header, 0);
-      this.#firstTimestamp = length === BATCH_HEADER_BYTES ? maxTimestamp(header, 0) : NO_TIMESTAMP;
+      this.#firstTimestamp = length === BATCH_HEADER_BYTES ? headerTimestamp(header, 0) : NO_TIMESTAMP;
     }
     return this.#firstTimestamp ?? NO_TIMESTAMP;
   }
@@ -257,7 +320,7 @@ export class Segment {
   /** Rebuilds the offset and time index from the batch headers. */
   rebuildIndexes(): void {
     const { size } = this;
-    const cursor = new BatchCursor({ from: 0, to: size });
+    const cursor = new BatchCursor({ from: 0, to: size, need: bytesForTimestamp });
     this.clearIndexes();
     while (nextBatch(cursor, this.file.use())) this.added(cursor.bytes, cursor.at);
     this.finishIndexes();
@@ -269,6 +332,7 @@ export class Segment {
     this.#isOffsetIndexChecked = true;
     this.#isTimeIndexChecked = true;
     this.#hasIndexes = true;
+    this.#lacksTimes = false;
     this.offsetIndex.file.truncate(0);
     this.timeIndex.clear();
     this.offsetIndex.file.trim();
@@ -367,13 +431,13 @@ export class Segment {
 
   /** Uses the time index, and reads only the headers of the batches after its last entry. */
   #scanLargest(): TimestampOffset {
-    let largest = this.timeIndex.lastEntry();
-    const cursor = new BatchCursor({ from: this.offsetIndex.positionFor(largest.offset), to: this.size });
-    while (nextBatch(cursor, this.file.use())) {
-      const timestamp = maxTimestamp(cursor.bytes, cursor.at);
-      if (timestamp > largest.timestamp) largest = { timestamp, offset: lastOffset(cursor.bytes, cursor.at) };
-    }
-    return largest;
+    const indexed = this.timeIndex.lastEntry();
+    this.#lacksTimes = false;
+    return largestInRange(
+      this.file.use(),
+      { from: this.offsetIndex.positionFor(indexed.offset), to: this.size },
+      indexed,
+    );
   }
 
   /** Renames the files to `.deleted` and closes them. Readers that have borrowed the log file can still use it. */

@@ -5,8 +5,10 @@
  *   0 largest timestamp so far                                          int64
  *   8 last offset of the batch that has it, minus the segment's base   int32
  */
-import { readInt64, writeInt64 } from '../../base/big-endian.ts';
-import type { Offset, Timestamp } from '../../base/units.ts';
+
+import { readExactInt64, writeInt64 } from '../../base/big-endian.ts';
+import type { Int64 } from '../../base/int64.ts';
+import type { Offset } from '../../base/units.ts';
 import { NO_TIMESTAMP } from '../../records/batch.ts';
 import { EntryFile } from './entry-file.ts';
 import type { IndexMemory } from './index-memory.ts';
@@ -15,14 +17,14 @@ import type { FileSlot } from './open-files.ts';
 export const TIME_ENTRY_BYTES = 12;
 
 export interface TimestampOffset {
-  readonly timestamp: Timestamp;
+  readonly timestamp: Int64;
   readonly offset: Offset;
 }
 
 export class TimeIndex {
   readonly file: EntryFile;
   readonly #base: Offset;
-  #lastTimestamp: Timestamp | undefined;
+  #lastTimestamp: Int64 | undefined;
 
   constructor(
     options: { readonly slot: FileSlot; readonly baseOffset: Offset; readonly fileBytes: number },
@@ -43,7 +45,7 @@ export class TimeIndex {
   }
 
   /** Adds an entry if `timestamp` is later than the last one. */
-  append(timestamp: Timestamp, offset: Offset): void {
+  append(timestamp: Int64, offset: Offset): void {
     if (timestamp <= this.lastTimestamp()) return;
     const at = this.file.beginEntry();
     const bytes = this.file.newEntryBytes;
@@ -54,7 +56,7 @@ export class TimeIndex {
   }
 
   /** Timestamp of the last entry, or -1. */
-  lastTimestamp(): Timestamp {
+  lastTimestamp(): Int64 {
     this.#lastTimestamp ??= this.lastEntry().timestamp;
     return this.#lastTimestamp;
   }
@@ -63,7 +65,7 @@ export class TimeIndex {
   lastEntry(): TimestampOffset {
     const bytes = this.file.last();
     if (bytes === undefined) return { timestamp: NO_TIMESTAMP, offset: this.#base };
-    return { timestamp: readInt64(bytes, 0), offset: this.#base + bytes.readInt32BE(8) };
+    return { timestamp: readExactInt64(bytes, 0), offset: this.#base + bytes.readInt32BE(8) };
   }
 
   /** Kafka's sanity check: compares the first and the last entry. It finds what a crash usually leaves. */
@@ -71,17 +73,17 @@ export class TimeIndex {
     if (this.count < 2) return true;
     const first = this.file.entry(0);
     const last = this.lastEntry();
-    return last.timestamp > readInt64(first, 0) && last.offset >= this.#base + first.readInt32BE(8);
+    return last.timestamp > readExactInt64(first, 0) && last.offset >= this.#base + first.readInt32BE(8);
   }
 
   /** An offset from which a forward search finds the first record with `timestamp` or a later one. */
-  offsetFor(timestamp: Timestamp): Offset {
+  offsetFor(timestamp: Int64): Offset {
     this.file.wasSearched = true;
     let low = 0;
     let high = this.count;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.file.int64(middle, 0) <= timestamp) low = middle + 1;
+      if (this.file.exactInt64(middle, 0) <= timestamp) low = middle + 1;
       else high = middle;
     }
     return low === 0 ? this.#base : this.#base + this.file.int32(low - 1, 8);
@@ -108,10 +110,10 @@ export class TimeIndex {
 
   /** Whether timestamps and offsets rise. */
   isPlausible(): boolean {
-    let timestamp = NO_TIMESTAMP;
+    let timestamp: Int64 = NO_TIMESTAMP;
     let offset = -1;
     for (let entry = 0; entry < this.count; entry++) {
-      const nextTimestamp = this.file.int64(entry, 0);
+      const nextTimestamp = this.file.exactInt64(entry, 0);
       const nextOffset = this.file.int32(entry, 8);
       if (nextTimestamp <= timestamp || nextOffset < offset) return false;
       timestamp = nextTimestamp;

@@ -4,9 +4,10 @@
  * must have an abort marker.
  */
 
-import { readInt64 } from '../../base/big-endian.ts';
+import { readExactInt64 } from '../../base/big-endian.ts';
 import type { FileSystem } from '../../base/file-system.ts';
-import type { Offset, Timestamp } from '../../base/units.ts';
+import type { Int64 } from '../../base/int64.ts';
+import type { Offset } from '../../base/units.ts';
 import { NO_TIMESTAMP } from '../../records/batch.ts';
 import { OFFSET_INDEX_SUFFIX, offsetFileName, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../log/log-files.ts';
 import type { CompletedTransaction } from '../producers/producer-state.ts';
@@ -31,7 +32,9 @@ export interface IndexedBatch {
   readonly position: number;
   readonly baseOffset: Offset;
   readonly lastOffset: Offset;
-  readonly maxTimestamp: Timestamp;
+  /** From the header, and from the records if the header lacks it. */
+  readonly maxTimestamp: Int64;
+  readonly largestTimestamp: Int64;
   readonly isControl: boolean;
   readonly completed: CompletedTransaction | undefined;
 }
@@ -52,11 +55,13 @@ export class IndexChecks {
   readonly #offsets: EntryReader;
   readonly #times: EntryReader;
   readonly #transactions: EntryReader;
-  #largest: Timestamp = NO_TIMESTAMP;
+  #largest: Int64 = NO_TIMESTAMP;
+  /** Earlier versions indexed only the timestamps of headers. */
+  #largestInHeaders: Int64 = NO_TIMESTAMP;
   #lastOffset = -1;
   #lastPosition = -1;
   #lastTimeOffset = -1;
-  #lastTimestamp: Timestamp = NO_TIMESTAMP;
+  #lastTimestamp: Int64 = NO_TIMESTAMP;
   #lastMarker: Offset = -1;
 
   constructor(options: IndexCheckOptions, findings: Findings, fileSystem: FileSystem) {
@@ -87,7 +92,8 @@ export class IndexChecks {
   /** Call for each batch of the segment, in order. */
   async check(batch: IndexedBatch): Promise<void> {
     await this.#checkOffsets(batch);
-    this.#largest = Math.max(this.#largest, batch.maxTimestamp);
+    if (batch.maxTimestamp > this.#largestInHeaders) this.#largestInHeaders = batch.maxTimestamp;
+    if (batch.largestTimestamp > this.#largest) this.#largest = batch.largestTimestamp;
     await this.#checkTimes(batch);
     if (batch.isControl) await this.#checkTransactions(batch);
   }
@@ -124,12 +130,12 @@ export class IndexChecks {
   async #checkTimes({ lastOffset }: IndexedBatch): Promise<void> {
     const reader = this.#times;
     while (reader.bytes !== undefined && !reader.isZero) {
-      const timestamp = readInt64(reader.bytes, reader.at);
+      const timestamp = readExactInt64(reader.bytes, reader.at);
       const offset = this.#base + reader.bytes.readInt32BE(reader.at + 8);
       if (offset > lastOffset) return;
       if (timestamp <= this.#lastTimestamp || offset < this.#lastTimeOffset) {
         this.#report(reader, 'warning', `entry (${timestamp}, ${offset}) is not in ascending order`, REBUILT);
-      } else if (timestamp !== this.#largest && timestamp >= 0) {
+      } else if ((timestamp < this.#largestInHeaders || timestamp > this.#largest) && timestamp >= 0) {
         const what = `the largest timestamp up to offset ${offset} is ${this.#largest}, not ${timestamp}`;
         this.#report(reader, 'error', what, REMOVE_FILE);
       }

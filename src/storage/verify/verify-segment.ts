@@ -1,8 +1,10 @@
 /** Checks the batches and indexes of one segment, and follows its producers. Reads each byte once. */
+
 import type { FileSystem } from '../../base/file-system.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { matchesChecksum } from '../../records/bounds.ts';
+import { largestTimestamp } from '../../records/max-timestamp.ts';
 import { LOG_SUFFIX, offsetFileName } from '../log/log-files.ts';
 import type { ProducerStates } from '../producers/producer-state.ts';
 import { BatchCursor, nextBatchAsync } from '../segment/batch-cursor.ts';
@@ -137,7 +139,8 @@ async function followBatch(
     position,
     baseOffset,
     lastOffset,
-    maxTimestamp: batch.maxTimestamp(bytes, at),
+    maxTimestamp: batch.exactMaxTimestamp(bytes, at),
+    largestTimestamp: largestTimestamp(bytes, at),
     isControl: batch.isControl(batch.attributes(bytes, at)),
     completed: log.producers.apply(bytes, at),
   });

@@ -84,7 +84,7 @@ async function lookUpOffset(
 ): Promise<PartitionResponse> {
   const { partition } = query;
   const isSpecial = partition.timestamp < 0;
-  const minVersion = MIN_TIMESTAMP_VERSIONS.get(partition.timestamp) ?? 0;
+  const minVersion = MIN_TIMESTAMP_VERSIONS.get(Number(partition.timestamp)) ?? 0;
   if (partition.timestamp < ListOffsetsTimestamp.earliestPendingUpload || (isSpecial && query.version < minVersion)) {
     return errorResponse(partition, ErrorCode.UNSUPPORTED_VERSION);
   }

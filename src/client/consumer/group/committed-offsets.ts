@@ -106,6 +106,6 @@ export async function fetchCommitted(
       throw brokerError(ErrorCode.UNKNOWN_SERVER_ERROR, about, 'the response does not contain it');
     }
     const { committedOffset: offset, committedLeaderEpoch: leaderEpoch, metadata } = each;
-    return { topic, partition, offset, leaderEpoch, metadata: metadata ?? '' };
+    return { topic, partition, offset: Number(offset), leaderEpoch, metadata: metadata ?? '' };
   });
 }

@@ -46,7 +46,7 @@ export function Link({ href, children, class: className, isCurrent = false, onFo
 
 /** How long ago something happened. The exact time is in the tooltip. */
 export function Age({ time }: { time: number | null }) {
-  if (time === null) return <span class="quiet">{UNKNOWN}</span>;
+  if (time === null || Number.isNaN(new Date(time).getTime())) return <span class="quiet">{UNKNOWN}</span>;
   return (
     <time dateTime={new Date(time).toISOString()} title={formatTime(time, { hasMilliseconds: true })}>
       {formatAge(time, Date.now())}

@@ -2,6 +2,7 @@
  * Committed offsets of all groups of a shard. Offsets that a transaction commits stay pending until its marker commits
  * or aborts them. Only replayed records and markers change this state.
  */
+import type { Int64 } from '../../../base/int64.ts';
 import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import * as batch from '../../../records/batch.ts';
@@ -10,7 +11,8 @@ import type { GroupRecordOf } from '../records.ts';
 import { PartitionMap } from './partition-map.ts';
 
 export interface CommittedOffset {
-  readonly offset: Offset;
+  /** Any 64-bit value: some programs commit positions that are not offsets of the partition. */
+  readonly offset: Int64;
   /** Leader epoch of the last consumed record; -1 if the client did not send it. */
   readonly leaderEpoch: LeaderEpoch;
   readonly metadata: string;

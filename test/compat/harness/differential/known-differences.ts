@@ -85,6 +85,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     area: 'Configs',
+    description: 'Topics have one more config, `sluice.record.validation.enable`.',
+    path: /configs\[sluice\.record\.validation\.enable\]$/,
+    kafka: /^absent$/,
+  },
+  {
+    area: 'Configs',
     description: '`listeners` and `listener.security.protocol.map` are read-only: a change needs a restart.',
     request: /^this broker/,
     path: /configs\[(listener\.security\.protocol\.map|listeners)\]\.readOnly$/,
@@ -136,8 +142,8 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     area: 'Produce',
     description:
-      'Sluice does not read the records of a batch whose checksum is right, unless the topic is compacted or compresses records again. So it stores batches whose header contradicts their records; Kafka refuses them.',
-    request: /^(\d of 3 records in the header|uncompressed but marked as|max timestamp (too low|-1))/,
+      'Sluice does not read the records of a batch whose checksum is right, unless the topic needs them or the maximum timestamp is in doubt. So it stores batches whose header contradicts their records; Kafka refuses them. With `sluice.record.validation.enable=true` Sluice refuses them too.',
+    request: /^(\d of 3 records in the header|uncompressed but marked as)/,
   },
   {
     area: 'Produce',
