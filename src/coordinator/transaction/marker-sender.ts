@@ -1,12 +1,15 @@
 /**
- * Sends the markers that end a transaction to the leaders of its partitions, until every partition has its marker. Markers
- * for one broker that are due while a request to it is in flight are sent together in the next one.
+ * Sends the markers that end a transaction to the leaders of its partitions, until every partition has its marker. A
+ * request waits for the followers of all its partitions, so each broker gets several at a time: a slow partition must not delay
+ * the markers of others. Markers that are due while all these requests are in flight are sent together in the next one.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerId, ProducerId } from '../../base/units.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
+import { LANES } from '../../network/nodes/lanes.ts';
 import type { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from '../../protocol/apis/write-txn-markers.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import type { PartitionsByTopic } from './partitions-by-topic.ts';
@@ -36,6 +39,8 @@ const NO_LEADER: BrokerId = -1;
 const RETRY_MS = 100;
 /** Maximum number of markers in one request. */
 const MAX_MARKERS = 1000;
+/** For each broker. Each request has a connection of its own. */
+const MAX_REQUESTS_IN_FLIGHT = LANES.markers.maxConnections;
 
 interface QueuedMarker {
   readonly marker: Marker;
@@ -46,7 +51,8 @@ interface QueuedMarker {
 
 interface BrokerQueue {
   readonly markers: QueuedMarker[];
-  isSending: boolean;
+  requestsInFlight: number;
+  isScheduled: boolean;
 }
 
 export class MarkerSender {
@@ -95,16 +101,27 @@ export class MarkerSender {
   }
 
   #enqueue(leader: BrokerId, marker: Marker, partitions: PartitionsByTopic): Promise<PartitionsByTopic | 'fenced'> {
-    const queue = this.#queues.get(leader) ?? { markers: [], isSending: false };
+    const queue = this.#queues.get(leader) ?? { markers: [], requestsInFlight: 0, isScheduled: false };
     this.#queues.set(leader, queue);
     return new Promise((settle) => {
       queue.markers.push({ marker, partitions, settle });
-      if (!queue.isSending) void this.#sendQueued(leader, queue);
+      if (queue.requestsInFlight === 0) void this.#sendQueued(leader, queue);
+      else this.#sendAfterTurn(leader, queue);
+    });
+  }
+
+  /** Markers of transactions that end in the same turn of the event loop share the additional request. */
+  #sendAfterTurn(leader: BrokerId, queue: BrokerQueue): void {
+    if (queue.isScheduled || queue.requestsInFlight >= MAX_REQUESTS_IN_FLIGHT) return;
+    queue.isScheduled = true;
+    this.#dependencies.clock.afterTurn(() => {
+      queue.isScheduled = false;
+      if (queue.requestsInFlight < MAX_REQUESTS_IN_FLIGHT) void this.#sendQueued(leader, queue);
     });
   }
 
   async #sendQueued(leader: BrokerId, queue: BrokerQueue): Promise<void> {
-    queue.isSending = true;
+    queue.requestsInFlight++;
     while (queue.markers.length > 0) {
       const batch = queue.markers.splice(0, MAX_MARKERS);
       try {
@@ -118,7 +135,7 @@ export class MarkerSender {
         for (const { settle, partitions } of batch) settle(partitions);
       }
     }
-    queue.isSending = false;
+    queue.requestsInFlight--;
   }
 
   #outcomeOf(
