@@ -1,7 +1,9 @@
 /** Creates and deletes ACLs. */
+
 import type { Random } from '../base/random.ts';
 import { newUuid } from '../base/uuid.ts';
 import type { MetadataImage } from '../metadata/image.ts';
+import { supports } from '../metadata/metadata-version.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import type { AccessControlEntry } from '../metadata/security-image.ts';
 import type { CreateAclsRequest, CreateAclsResponse } from '../protocol/apis/create-acls.ts';
@@ -11,7 +13,7 @@ import { parseSubnet } from '../security/acl-authorizer.ts';
 import { filterProblem, matchesFilter } from '../security/acl-filter.ts';
 import { CLUSTER_NAME, PatternType, Permission, ResourceType, WILDCARD } from '../security/acl-types.ts';
 import { Operation } from '../security/operations.ts';
-import type { ApiError } from './api-error.ts';
+import { type ApiError, levelTooLow } from './api-error.ts';
 import type { Decision } from './pending-image.ts';
 
 type Creation = CreateAclsRequest['creations'][number];
@@ -20,15 +22,16 @@ type Creation = CreateAclsRequest['creations'][number];
 const MAX_RECORDS = 10_000;
 
 export function createAcls(
-  { security }: MetadataImage,
+  image: MetadataImage,
   { creations }: CreateAclsRequest,
   { random }: { readonly random: Random },
 ): Decision<CreateAclsResponse> {
-  const existing = new Set([...security.acls.values()].map(contentOf));
+  const existing = new Set([...image.security.acls.values()].map(contentOf));
   const records: MetadataRecord[] = [];
   const results = creations.map((creation) => {
     const problem = creationProblem(creation);
     if (problem !== undefined) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem };
+    if (creation.host.includes('/') && !supports(image, 'subnetAcls')) return levelTooLow('A subnet', 'subnetAcls');
     const { resourcePatternType: patternType, ...rest } = creation;
     const entry = { ...rest, patternType, id: newUuid(random) };
     const content = contentOf(entry);

@@ -1,5 +1,7 @@
 /** The error code and message of a response, as Kafka's ApiError. */
+
 import { messageOf, SluiceError } from '../base/errors.ts';
+import { type Capability, requirementOf } from '../metadata/metadata-version.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 
 export interface ApiError {
@@ -20,4 +22,10 @@ export function apiErrorOf(error: unknown): ApiError {
   if (!(error instanceof SluiceError)) throw error;
   const errorCode = error.code === 'NOT_CONTROLLER' ? ErrorCode.NOT_CONTROLLER : ErrorCode.UNKNOWN_SERVER_ERROR;
   return apiError(errorCode, messageOf(error));
+}
+
+/** The error for a request that the `metadata.version` of the cluster does not allow. `what` begins the message. */
+export function levelTooLow(what: string, capability: Capability): ApiError {
+  const message = `${what} needs ${requirementOf(capability)} or higher. Raise it with "sluice cluster features --upgrade".`;
+  return apiError(ErrorCode.UNSUPPORTED_VERSION, message);
 }

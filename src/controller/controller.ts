@@ -13,9 +13,9 @@ import type { Offset } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerReference, BrokerRegistration, LiveBroker } from '../metadata/broker-registration.ts';
 import type { MetadataImage } from '../metadata/image.ts';
+import { supports } from '../metadata/metadata-version.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import { KRAFT_VERSION_FEATURE } from '../metadata/quorums/raft/leadership.ts';
-import { newRecord } from '../metadata/records.ts';
 import type { AllocateProducerIdsResponse } from '../protocol/apis/allocate-producer-ids.ts';
 import type { AlterClientQuotasRequest, AlterClientQuotasResponse } from '../protocol/apis/alter-client-quotas.ts';
 import type { AlterConfigsRequest, AlterConfigsResponse } from '../protocol/apis/alter-configs.ts';
@@ -100,6 +100,7 @@ import {
   fenceBroker,
   type Registered,
   registerBroker,
+  registerController,
   unfenceBroker,
   unregisterBroker,
   unregisterController,
@@ -259,7 +260,10 @@ export class Controller {
   ): Promise<CreateDelegationTokenResponse> {
     const context = this.#tokenContext(requester);
     return this.#respond(
-      () => createDelegationToken(request, owner, context, { random: this.#random }),
+      (image) =>
+        supports(image, 'delegationTokens')
+          ? createDelegationToken(request, owner, context, { random: this.#random })
+          : { records: [], result: tokenNotCreated(ErrorCode.UNSUPPORTED_VERSION, { owner, requester }, 0) },
       ({ errorCode }) => tokenNotCreated(errorCode, { owner, requester }, -1),
     );
   }
@@ -365,14 +369,10 @@ export class Controller {
     return isApiError(outcome) ? { errorCode: outcome.errorCode } : { errorCode: ErrorCode.NONE, ...outcome };
   }
 
-  /** Registers a controller. Only Kafka's controllers and tools read these registrations. */
+  /** Registers a controller. A feature level can only change if all registered controllers support it. */
   controllerRegistration(request: ControllerRegistrationRequest): Promise<ControllerRegistrationResponse> {
-    const { listeners: endPoints, ...rest } = request;
     return this.#respond<ControllerRegistrationResponse>(
-      () => ({
-        records: [newRecord('registerController', { ...rest, endPoints })],
-        result: { errorCode: ErrorCode.NONE, errorMessage: null },
-      }),
+      (image) => registerController(image, request),
       (error) => error,
     );
   }

@@ -12,6 +12,7 @@ import {
   type TopicImage,
 } from '../metadata/image.ts';
 import { applyRecords } from '../metadata/image-builder.ts';
+import { supports } from '../metadata/metadata-version.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import type {
   AssignReplicasToDirsRequest,
@@ -51,7 +52,8 @@ export function directoryRecords(
       records.push(newRecord('brokerRegistrationChange', { brokerId, brokerEpoch, logDirs }));
     }
   }
-  if (cordonedLogDirs !== null && !sameMembers(cordonedLogDirs, broker.cordonedLogDirs)) {
+  const isCordoningKnown = cordonedLogDirs !== null && supports(image, 'cordonedDirectories');
+  if (isCordoningKnown && !sameMembers(cordonedLogDirs, broker.cordonedLogDirs)) {
     records.push(
       newRecord('brokerRegistrationChange', { brokerId, brokerEpoch, cordonedLogDirs: [...cordonedLogDirs] }),
     );
@@ -91,6 +93,9 @@ export function assignReplicasToDirectories(
   config: BrokerConfig,
 ): Decision<AssignReplicasToDirsResponse> {
   const { brokerId } = request;
+  if (!supports(image, 'directoryIds')) {
+    return { records: [], result: { errorCode: ErrorCode.UNSUPPORTED_VERSION, directories: [] } };
+  }
   if (checkBrokerEpoch(image, brokerId, request.brokerEpoch) !== undefined) {
     return { records: [], result: { errorCode: ErrorCode.STALE_BROKER_EPOCH, directories: [] } };
   }

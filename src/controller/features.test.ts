@@ -73,7 +73,7 @@ test('a level that a broker does not support is rejected, and so is an unknown f
   });
 });
 
-test('metadata.version is never downgraded', async () => {
+test('metadata.version is not downgraded to a level with other records', async () => {
   await withCluster(async (cluster) => {
     const feature = METADATA_VERSION_FEATURE;
     assert.equal(await updateFeature(cluster, { feature, level: METADATA_VERSION_LEVEL }), ErrorCode.NONE);

@@ -1,11 +1,12 @@
 /**
- * Sets the finalized feature levels of the cluster. All brokers must support a level. Features that only Kafka supports
- * can only be removed.
+ * Sets the finalized feature levels of the cluster. All brokers and controllers must support a level. Features that only
+ * Kafka supports can only be removed.
  */
 
 import { pushAll } from '../base/push-all.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts';
+import { differsInRecords, minLevelOf, requirementOf } from '../metadata/metadata-version.ts';
 import { METADATA_VERSION_FEATURE, type MetadataRecord, newRecord } from '../metadata/records.ts';
 import type { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../protocol/apis/update-features.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
@@ -32,7 +33,7 @@ export function updateFeatures(
   const records: MetadataRecord[] = [];
   const updates = new Map(featureUpdates.map((update) => [update.feature, update]));
   for (const update of updates.values()) {
-    const problem = problemOf(image, update);
+    const problem = problemOf(image, update) ?? unmetDependency(image, update, updates);
     if (problem !== undefined) {
       const { feature, maxVersionLevel } = update;
       const errorMessage = `No feature was updated: ${feature} cannot be set to level ${maxVersionLevel}. ${problem}`;
@@ -71,15 +72,28 @@ function problemOf(image: MetadataImage, { feature, maxVersionLevel: level, upgr
   if (level > current && upgradeType !== UPGRADE) return `It is at level ${current}, so this is not a downgrade.`;
   if (level >= current) return undefined;
   if (upgradeType === UPGRADE) return `It is at level ${current}, so this is a downgrade and must be requested as one.`;
-  // Existing records may have versions that the lower level does not know.
-  if (feature === METADATA_VERSION_FEATURE)
+  if (feature === METADATA_VERSION_FEATURE && differsInRecords(level, current)) {
     return 'The metadata log may contain records that the lower level does not support.';
+  }
   return undefined;
+}
+
+/** A request can raise `metadata.version` together with a feature that needs it. */
+function unmetDependency(
+  image: MetadataImage,
+  { feature, maxVersionLevel }: Update,
+  updates: ReadonlyMap<string, Update>,
+): string | undefined {
+  if (feature !== ELR_FEATURE || maxVersionLevel === 0) return undefined;
+  const level = updates.get(METADATA_VERSION_FEATURE)?.maxVersionLevel ?? image.features.get(METADATA_VERSION_FEATURE);
+  if (level === undefined || level >= minLevelOf('eligibleLeaders')) return undefined;
+  return `It needs ${requirementOf('eligibleLeaders')} or higher.`;
 }
 
 function unsupportedBy(image: MetadataImage, feature: string, level: number): string | undefined {
   const nodes: [string, BrokerImage['features']][] = [['The controller', OWN_FEATURES]];
   for (const { id, features } of image.brokers.values()) nodes.push([`Broker ${id}`, features]);
+  for (const [id, { features }] of image.controllers) nodes.push([`Controller ${id}`, features]);
   for (const [node, features] of nodes) {
     const known = features.find(({ name }) => name === feature);
     const [from, to] = [known?.minSupportedVersion ?? 0, known?.maxSupportedVersion ?? 0];

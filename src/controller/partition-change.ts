@@ -118,6 +118,9 @@ function fieldsOf(partition: PartitionImage, target: PartitionTarget, rules: Par
   // record.
   if ((isr.length > 0 || rules.eligibleLeaders) && !same(isr, partition.isr)) fields.isr = [...isr];
   setLastKnownLeader(partition, fields, rules);
+  if (rules.isrShrinkEndsEpoch && partition.isr.some((id) => fields.isr?.includes(id) === false)) {
+    fields.leader ??= partition.leader;
+  }
   // A leader that starts with an empty log uses a directory that its broker has.
   if (elected.isEmpty)
     directories = directories.with(replicas.indexOf(elected.leader), rules.defaultDirectory(elected.leader));

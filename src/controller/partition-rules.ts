@@ -1,18 +1,21 @@
 /** The rules for the partitions of a topic that follow from the image and the configuration. */
+
 import type { BrokerId } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
 import { isActiveBroker, type MetadataImage, type TopicImage, topicConfigsOf } from '../metadata/image.ts';
+import { ELR_FEATURE, supports } from '../metadata/metadata-version.ts';
 import { defaultDirectory, isOnlineDirectory } from './log-directories.ts';
 
-/** Level 1: replicas stay eligible to lead after they have left the in-sync replicas (KIP-966). */
-export const ELR_FEATURE = 'eligible.leader.replicas.version';
+export { ELR_FEATURE };
 
 export interface PartitionRules {
   /** `min.insync.replicas`, but at most the number of replicas. */
   readonly minInSync: number;
   readonly eligibleLeaders: boolean;
+  /** Whether the leader epoch rises when the in-sync replicas shrink. */
+  readonly isrShrinkEndsEpoch: boolean;
   /** Whether the topic allows a leader that may miss records. */
   readonly uncleanElection: boolean;
   /** Whether the broker is active and registered with the log directory of the replica. */
@@ -36,6 +39,7 @@ export function partitionRules(
   return {
     minInSync: Math.min(topicConfig.get('min.insync.replicas'), topic.partitions[0]?.replicas.length ?? 1),
     eligibleLeaders: keepsEligibleLeaders(image),
+    isrShrinkEndsEpoch: !supports(image, 'isrShrinkInSameEpoch'),
     uncleanElection: topicConfig.get('unclean.leader.election.enable'),
     mayLead: (id, directory) => isUp(id) && isOnlineDirectory(image, id, directory),
     isRegistered: (id) => image.brokers.has(id),

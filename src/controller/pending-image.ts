@@ -4,9 +4,11 @@
  * does not wait for them, so many requests share one disk sync. A response is sent only after everything that the
  * decision depended on is committed.
  */
+
 import { SluiceError } from '../base/errors.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import { applyRecords } from '../metadata/image-builder.ts';
+import { recordsFor } from '../metadata/metadata-version.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 
@@ -41,7 +43,7 @@ export class PendingImage {
     }
     const image = this.#image ?? this.#quorum.image();
     const { records, result } = decide(image);
-    if (records.length > 0) this.#write(image, records);
+    if (records.length > 0) this.#write(image, recordsFor(image, records));
     await this.#lastCommit;
     return result;
   }

@@ -7,6 +7,8 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerReference, BrokerRegistration } from '../metadata/broker-registration.ts';
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts';
 import { applyRecords } from '../metadata/image-builder.ts';
+import { MIN_METADATA_VERSION_LEVEL, supports } from '../metadata/metadata-version.ts';
+import { KRAFT_VERSION_FEATURE, OWN_KRAFT_VERSIONS } from '../metadata/quorums/raft/leadership.ts';
 import {
   GROUP_VERSION_FEATURE,
   GROUP_VERSION_LEVEL,
@@ -17,8 +19,12 @@ import {
   TRANSACTION_VERSION_FEATURE,
   TRANSACTION_VERSION_LEVEL,
 } from '../metadata/records.ts';
+import type {
+  ControllerRegistrationRequest,
+  ControllerRegistrationResponse,
+} from '../protocol/apis/controller-registration.ts';
 import { ErrorCode, errorMessage } from '../protocol/error-codes.ts';
-import { type ApiError, apiError } from './api-error.ts';
+import { type ApiError, apiError, levelTooLow } from './api-error.ts';
 import { allPartitions, electionRecords, restartRecords } from './elections.ts';
 import { directoryOf, isKnownDirectory } from './log-directories.ts';
 import { ELR_FEATURE, keepsEligibleLeaders } from './partition-rules.ts';
@@ -32,24 +38,27 @@ export interface Registered {
 export const OWN_FEATURES = [
   { name: ELR_FEATURE, minSupportedVersion: 0, maxSupportedVersion: 1 },
   { name: GROUP_VERSION_FEATURE, minSupportedVersion: 0, maxSupportedVersion: GROUP_VERSION_LEVEL },
-  { name: METADATA_VERSION_FEATURE, minSupportedVersion: 7, maxSupportedVersion: METADATA_VERSION_LEVEL },
+  {
+    name: METADATA_VERSION_FEATURE,
+    minSupportedVersion: MIN_METADATA_VERSION_LEVEL,
+    maxSupportedVersion: METADATA_VERSION_LEVEL,
+  },
   { name: TRANSACTION_VERSION_FEATURE, minSupportedVersion: 0, maxSupportedVersion: TRANSACTION_VERSION_LEVEL },
 ];
 
 /**
- * `OWN_FEATURES` and the features that only Kafka knows, at their finalized level. A broker that does not list them
- * could not join a cluster of Kafka.
+ * What a node registers with: `OWN_FEATURES`, the feature of the quorum, and those that only Kafka knows. A node that does
+ * not list all finalized levels cannot join a cluster of Kafka. An operator can lower the unknown ones, but not raise them.
  */
 export function supportedFeatures(image: MetadataImage): typeof OWN_FEATURES {
   const unknown = [...image.features].filter(([name]) => !OWN_FEATURES.some((own) => own.name === name));
+  const { min, max } = OWN_KRAFT_VERSIONS;
   return [
     ...OWN_FEATURES,
-    ...unknown.map(([name, level]) => ({ name, minSupportedVersion: level, maxSupportedVersion: level })),
+    ...unknown.map(([name, level]) => ({ name, minSupportedVersion: 0, maxSupportedVersion: level })),
+    { name: KRAFT_VERSION_FEATURE, minSupportedVersion: min, maxSupportedVersion: max },
   ];
 }
-
-/** The first level of `metadata.version` that can unregister a controller: 4.4-IV2. */
-const MIN_UNREGISTRATION_LEVEL = 33;
 
 const UNFENCE = -1;
 const FENCE = 1;
@@ -189,7 +198,9 @@ function checkRegistration(image: MetadataImage, registration: BrokerRegistratio
     const why = `The broker belongs to cluster ${clusterId}, this is cluster ${image.clusterId}.`;
     return apiError(ErrorCode.INCONSISTENT_CLUSTER_ID, why);
   }
-  if (logDirs.length === 0) return apiError(ErrorCode.INVALID_REGISTRATION, 'The registration has no log directories.');
+  if (logDirs.length === 0 && supports(image, 'directoryIds')) {
+    return apiError(ErrorCode.INVALID_REGISTRATION, 'The registration has no log directories.');
+  }
   if (new Set(logDirs).size !== logDirs.length || logDirs.some(isReservedUuid)) {
     return apiError(
       ErrorCode.INVALID_REGISTRATION,
@@ -237,6 +248,17 @@ export function unregisterBroker(
   return { records, result: undefined };
 }
 
+export function registerController(
+  image: MetadataImage,
+  { listeners: endPoints, ...controller }: ControllerRegistrationRequest,
+): Decision<ControllerRegistrationResponse> {
+  if (!supports(image, 'controllerRegistration')) {
+    return { records: [], result: levelTooLow('The registration of a controller', 'controllerRegistration') };
+  }
+  const records = [newRecord('registerController', { ...controller, endPoints })];
+  return { records, result: { errorCode: ErrorCode.NONE, errorMessage: null } };
+}
+
 /** A controller that still runs registers itself again. */
 export function unregisterController(
   image: MetadataImage,
@@ -247,7 +269,7 @@ export function unregisterController(
   if (isActive) {
     return refuse(ErrorCode.INVALID_REQUEST, 'Controller cannot unregister itself while it is active.');
   }
-  if ((image.features.get(METADATA_VERSION_FEATURE) ?? 0) < MIN_UNREGISTRATION_LEVEL) {
+  if (!supports(image, 'controllerUnregistration')) {
     return refuse(
       ErrorCode.UNSUPPORTED_VERSION,
       'The current MetadataVersion is too old to support controller unregistration.',

@@ -1,5 +1,7 @@
 /** Creates, changes and deletes the SCRAM credentials of users. */
+
 import type { MetadataImage } from '../metadata/image.ts';
+import { supports } from '../metadata/metadata-version.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import { scramKey } from '../metadata/security-image.ts';
 import type {
@@ -8,7 +10,7 @@ import type {
 } from '../protocol/apis/alter-user-scram-credentials.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { MAX_ITERATIONS, MIN_ITERATIONS, scramKeys, scramMechanismOf } from '../security/sasl/scram-keys.ts';
-import type { ApiError } from './api-error.ts';
+import { type ApiError, levelTooLow } from './api-error.ts';
 import type { Decision } from './pending-image.ts';
 
 type Deletion = AlterUserScramCredentialsRequest['deletions'][number];
@@ -25,6 +27,9 @@ export function alterScramCredentials(
   image: MetadataImage,
   request: AlterUserScramCredentialsRequest,
 ): Decision<AlterUserScramCredentialsResponse> {
+  if (!supports(image, 'scram')) {
+    return { records: [], result: alterScramCredentialsErrorResponse(request, levelTooLow('SCRAM', 'scram')) };
+  }
   const { deletions, upsertions } = request;
   const seen = new Set<string>();
   const duplicates = new Set<string>();

@@ -1,4 +1,5 @@
 /** Applies metadata records to an image. The result is the next image and the delta between the two. */
+
 import { assert, unreachable } from '../base/assert.ts';
 import type { BrokerId, LeaderEpoch, Offset, ProducerId } from '../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
@@ -12,6 +13,7 @@ import type {
 import { configKey, RESOURCE_TYPE, resourceOfConfigKey } from './config-resource.ts';
 import type { MetadataDelta, TopicChange } from './delta.ts';
 import type { BrokerImage, ControllerImage, LayeredImage, MetadataImage, PartitionImage, TopicImage } from './image.ts';
+import { recordAtLevel, supports, writtenLevel } from './metadata-version.ts';
 import { metricName } from './metric-name.ts';
 import type { MetadataRecord } from './records.ts';
 import { isSecurityRecord, SecurityImageBuilder } from './security-image.ts';
@@ -41,7 +43,7 @@ export function applyRecords(
   epoch: LeaderEpoch,
 ): { readonly image: MetadataImage; readonly delta: MetadataDelta } {
   const builder = new ImageBuilder(image as LayeredImage);
-  for (const record of records) builder.apply(record);
+  for (const record of records) builder.apply(builder.allowedPart(record));
   return builder.finish(offset, epoch);
 }
 
@@ -57,12 +59,23 @@ class ImageBuilder {
   #controllers: Map<BrokerId, ControllerImage> | undefined;
   #replicaCounts: Map<BrokerId, number> | undefined;
   #features: Map<string, number> | undefined;
+  #hasDirectoryIds: boolean;
   #nextProducerId: ProducerId | undefined;
   readonly #security: SecurityImageBuilder;
 
   constructor(from: LayeredImage) {
     this.#from = from;
     this.#security = new SecurityImageBuilder(from.security);
+    this.#hasDirectoryIds = supports(from, 'directoryIds');
+  }
+
+  /**
+   * Older versions of Sluice wrote directory ids at any level. Snapshots and later records at a level without them cannot
+   * keep them up to date, so no image contains them.
+   */
+  allowedPart(record: MetadataRecord): MetadataRecord {
+    if (this.#hasDirectoryIds) return record;
+    return recordAtLevel(record, writtenLevel({ features: this.#features ?? this.#from.features }));
   }
 
   apply(record: MetadataRecord): void {
@@ -225,6 +238,7 @@ class ImageBuilder {
     this.#features ??= new Map(this.#from.features);
     if (level === 0) this.#features.delete(name);
     else this.#features.set(name, level);
+    this.#hasDirectoryIds = supports({ features: this.#features }, 'directoryIds');
   }
 
   #broker(id: BrokerId): BrokerImage {

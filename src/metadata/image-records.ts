@@ -2,15 +2,23 @@
 
 import { resourceOfConfigKey } from './config-resource.ts';
 import type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from './image.ts';
+import { recordAtLevel, supports, writtenLevel } from './metadata-version.ts';
 import { METADATA_VERSION_FEATURE, type MetadataRecord, newRecord } from './records.ts';
 import { securityRecords } from './security-image.ts';
 
-/** The metadata version comes first, because it determines the versions of the other records. */
+/** The records have the versions that the `metadata.version` of the image allows. */
 export function* recordsOf(image: MetadataImage): Generator<MetadataRecord> {
+  const level = writtenLevel(image);
+  for (const record of newestRecordsOf(image)) yield recordAtLevel(record, level);
+}
+
+/** The metadata version comes first, because it determines the versions of the other records. */
+function* newestRecordsOf(image: MetadataImage): Generator<MetadataRecord> {
   const features = [...image.features].sort(([left], [right]) => rank(left) - rank(right));
   for (const [name, featureLevel] of features) yield newRecord('featureLevel', { name, featureLevel });
   for (const broker of image.brokers.values()) yield brokerRecord(broker);
-  for (const { endPoints, features: supported, ...controller } of image.controllers.values()) {
+  const controllers = supports(image, 'controllerRegistration') ? image.controllers.values() : [];
+  for (const { endPoints, features: supported, ...controller } of controllers) {
     yield newRecord('registerController', { ...controller, endPoints: [...endPoints], features: [...supported] });
   }
   for (const topic of image.topics.byId.values()) yield* topicRecords(topic);

@@ -68,7 +68,7 @@ export function opaqueRecordName({ value }: OpaqueRecord): string {
   return OPAQUE_TYPES.get(value.type) ?? String(value.type);
 }
 
-/** The level of `metadata.version` whose record versions Sluice writes: 4.4-IV2. */
+/** The highest level of `metadata.version`, which new clusters get: 4.4-IV2. */
 export const METADATA_VERSION_LEVEL = 33;
 export const METADATA_VERSION_FEATURE = 'metadata.version';
 /** Level 1: the broker-driven protocol of consumer groups (KIP-848). */
@@ -78,7 +78,7 @@ export const GROUP_VERSION_FEATURE = 'group.version';
 export const TRANSACTION_VERSION_LEVEL = 2;
 export const TRANSACTION_VERSION_FEATURE = 'transaction.version';
 
-/** The record versions that Kafka writes at this level (MetadataVersion.java). All other types have version 0. */
+/** The record versions at the highest level; see `recordAtLevel` for lower ones. All other types have version 0. */
 const WRITTEN_VERSIONS: Partial<Record<RecordKind, number>> = {
   registerBroker: 4,
   partition: 2,

@@ -7,6 +7,8 @@ import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
 import type { Nodes } from '../../network/nodes/node-client.ts';
 import type { Address } from '../../network/nodes/node-connector.ts';
 import { allocateProducerIds } from '../../protocol/apis/allocate-producer-ids.ts';
+import { alterPartition } from '../../protocol/apis/alter-partition.ts';
+import { brokerHeartbeat } from '../../protocol/apis/broker-heartbeat.ts';
 import { envelope } from '../../protocol/apis/envelope.ts';
 import { joinParts } from '../../protocol/codec.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -25,6 +27,7 @@ async function withGateway(
     quorum: { isActive: boolean; address: { host: string; port: number } | undefined };
     nodes: Map<number, (body: object, api: { key: number }) => object>;
     opened: number[];
+    lanes: string[];
   }) => Promise<void>,
 ): Promise<void> {
   const clock = new SimulatedClock();
@@ -32,8 +35,10 @@ async function withGateway(
   const nodes = new Map<number, (body: object, api: { key: number }) => object>();
   const opened: number[] = [];
   let isConnected = false;
+  const lanes: string[] = [];
   const controllers = {
-    request: async ({ port }: Address, api: { key: number }, body: object) => {
+    request: async ({ port }: Address, api: { key: number }, body: object, { lane }: { lane: string }) => {
+      lanes.push(lane);
       const node = nodes.get(port);
       if (node === undefined) throw new SluiceError('BROKER_UNREACHABLE', 'no such node', { retriable: true });
       if (!isConnected) opened.push(port);
@@ -63,7 +68,7 @@ async function withGateway(
   );
   const time = setInterval(() => clock.advance(10), 1);
   try {
-    await work({ gateway, quorum, nodes, opened });
+    await work({ gateway, quorum, nodes, opened, lanes });
   } finally {
     clearInterval(time);
   }
@@ -122,6 +127,26 @@ describe('the controller gateway', () => {
       assert.equal((await gateway.request(allocateProducerIds, body)).producerIdStart, 1);
       quorum.isActive = true;
       assert.equal((await gateway.request(allocateProducerIds, body)).producerIdStart, 7000);
+    });
+  });
+
+  it('keeps heartbeats and changes of the ISR apart from requests that may wait', async () => {
+    await withGateway(async ({ gateway, quorum, nodes, lanes }) => {
+      quorum.address = { host: 'h', port: 1 };
+      nodes.set(1, envelopeResponse(0));
+      await gateway.forward(Buffer.from('a frame'), internalConnection());
+      await gateway.request(allocateProducerIds, {});
+      await gateway.request(brokerHeartbeat, {});
+      await gateway.request(alterPartition, { topics: [] });
+      assert.deepEqual(lanes, ['forwarding', 'controller', 'heartbeat', 'isrChange']);
+    });
+  });
+
+  it('closes the connection of a client whose request is too new for the controller', async () => {
+    await withGateway(async ({ gateway, quorum, nodes }) => {
+      quorum.address = { host: 'h', port: 1 };
+      nodes.set(1, envelopeResponse(ErrorCode.UNSUPPORTED_VERSION));
+      assert.equal(await gateway.forward(Buffer.from('a frame'), internalConnection()), 'close');
     });
   });
 

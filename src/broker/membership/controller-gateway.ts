@@ -13,7 +13,7 @@ import type { Connection } from '../../network/connection.ts';
 import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
 import type { Lane } from '../../network/nodes/lanes.ts';
 import type { NodeRequestOptions, Nodes } from '../../network/nodes/node-client.ts';
-import type { RequestBody } from '../../network/nodes/node-connection.ts';
+import type { PeerVersions, RequestBody } from '../../network/nodes/node-connection.ts';
 import type { Address } from '../../network/nodes/node-connector.ts';
 import { alterPartition } from '../../protocol/apis/alter-partition.ts';
 import { brokerHeartbeat } from '../../protocol/apis/broker-heartbeat.ts';
@@ -36,7 +36,7 @@ export interface ControllerGatewayDependencies {
   readonly logger: Logger;
   readonly quorum: Pick<MetadataQuorum, 'isActiveController' | 'controllerAddress' | 'controllerProblem'>;
   /** The listeners at which the active controller is reached. They change when the metadata leaves ZooKeeper. */
-  readonly controllers: () => Pick<Nodes<Address>, 'request' | 'disconnect'>;
+  readonly controllers: () => Omit<Nodes<Address>, 'connect'>;
   /** Handles a request on this node. Neither frame has a size prefix. Resolves to undefined if the request is malformed. */
   readonly handle: (frame: Buffer) => Promise<Buffer | undefined>;
 }
@@ -67,11 +67,19 @@ export class ControllerGateway {
     return this.#dependencies.quorum.isActiveController();
   }
 
+  /** The versions of the active controller. Undefined if this node is the controller, or has no connection to it. */
+  controllerVersions(): PeerVersions | undefined {
+    const { quorum, controllers } = this.#dependencies;
+    const address = this.isActiveController ? undefined : quorum.controllerAddress();
+    return address === undefined ? undefined : controllers().versionsOf(address);
+  }
+
   /**
    * Forwards the request of a client. Neither frame has a size prefix. Resolves to undefined if no controller responded in
-   * time, or if this node has become the active controller.
+   * time, or if this node has become the active controller. Resolves to `close` if the controller is too old for the
+   * version of the request: the client then connects again and learns the versions that work now.
    */
-  async forward(frame: Buffer, client: ForwardedClient): Promise<Buffer | undefined> {
+  async forward(frame: Buffer, client: ForwardedClient): Promise<Buffer | 'close' | undefined> {
     const { requestTimeoutMs: timeoutMs, maxControllerWaitMs } = this.#options;
     const body = {
       requestData: frame,
@@ -83,6 +91,7 @@ export class ControllerGateway {
       try {
         const response = await this.#send(envelope, body, { lane: 'forwarding', timeoutMs, orderKey: client });
         if (response.errorCode === ErrorCode.NONE && response.responseData !== null) return response.responseData;
+        if (response.errorCode === ErrorCode.UNSUPPORTED_VERSION) return 'close';
         if (response.errorCode !== ErrorCode.NOT_CONTROLLER) return undefined;
       } catch (error) {
         this.#dependencies.logger.debug('Forwarding a request to the controller failed', { reason: messageOf(error) });

@@ -5,6 +5,7 @@ import type { BrokerId, TopicPartition } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { LOST_DIRECTORY } from '../../controller/log-directories.ts';
 import { type MetadataImage, UNASSIGNED_DIRECTORY } from '../../metadata/image.ts';
+import { supports } from '../../metadata/metadata-version.ts';
 import type {
   AssignReplicasToDirsRequest,
   AssignReplicasToDirsResponse,
@@ -112,6 +113,7 @@ export class DirectoryReporter {
 
   #findChanges(): Assignment[] {
     const image = this.#dependencies.image();
+    if (!supports(image, 'directoryIds')) return [];
     const directories = this.#dependencies.logs.directories();
     const online = directories.flatMap(({ id, online: isOnline }) => (isOnline && id !== undefined ? [id] : []));
     const allOnline = directories.every(({ online: isOnline }) => isOnline);

@@ -38,7 +38,7 @@ import type { ServingGate } from './serving-gate.ts';
 export interface ControllerForwarder {
   readonly isActiveController: boolean;
   /** Neither frame has a size prefix. `client` sent the request. Resolves to undefined if no controller responded. */
-  forward(frame: Buffer, client: Connection): Promise<Buffer | undefined>;
+  forward(frame: Buffer, client: Connection): Promise<Buffer | 'close' | undefined>;
 }
 
 export interface DispatchDependencies {
@@ -180,7 +180,8 @@ class Dispatch {
   }
 
   /** Passes on the response of the controller, whose throttle time applies to the connection with this broker. */
-  #relay(request: DecodedRequest, response: Buffer): Reply {
+  #relay(request: DecodedRequest, response: Buffer | 'close'): Reply {
+    if (response === 'close') return response;
     if (request.usage === undefined) return withSize(response);
     const { handler, header } = request;
     return this.#encode(request, decodeResponseFrame(handler.api, header.apiVersion, response).body);

@@ -1,6 +1,6 @@
 /** All request handlers. ApiVersions lists these APIs, but inter-broker ones only to nodes and on controller listeners. */
 
-import type { Api } from '../../protocol/schema.ts';
+import type { ApiVersionsResponse } from '../../protocol/apis/api-versions.ts';
 import type { BrokerServices } from '../services.ts';
 import type { Handler } from './handler.ts';
 import { handleCreateAcls, handleDeleteAcls, handleDescribeAcls } from './handlers/acls.ts';
@@ -159,14 +159,22 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
 
 export function createHandlers(services: BrokerServices): Handler[] {
   const handlers = HANDLER_FACTORIES.map((create) => create(services));
-  const supportedApis = (listener: string, isNode: boolean): Api[] => {
+  const supportedApis = (listener: string, isNode: boolean): ApiVersionsResponse['apiKeys'] => {
     const hasRaft = services.quorum.peers !== undefined;
     // Other nodes use the controller listeners, so these also offer the APIs between nodes.
     const names = services.config().get('controller.listener.names');
     const isForNodes = isNode || (hasRaft && names.some((name) => name.toUpperCase() === listener));
+    // A forwarded request reaches the controller as it is, so an older controller limits its versions.
+    const ofController = services.controllerGateway.controllerVersions();
     return handlers
       .filter(({ traits }) => (isForNodes || traits.interBroker !== true) && (hasRaft || traits.onlyWithRaft !== true))
-      .map(({ api }) => api);
+      .flatMap(({ api, traits }) => {
+        const limit = traits.forController === true && ofController !== undefined ? ofController(api) : api.advertised;
+        if (limit === undefined) return [];
+        const minVersion = Math.max(api.advertised.from, limit.from);
+        const maxVersion = Math.min(api.advertised.to, limit.to);
+        return minVersion > maxVersion ? [] : [{ apiKey: api.key, minVersion, maxVersion }];
+      });
   };
   handlers.push(handleApiVersions(services, supportedApis));
   return handlers;

@@ -6,7 +6,7 @@ import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import type { Api, DecodedFields, Fields } from '../../protocol/schema.ts';
 import { LANES, type Lane } from './lanes.ts';
-import type { NodeConnection, RequestBody } from './node-connection.ts';
+import type { NodeConnection, PeerVersions, RequestBody } from './node-connection.ts';
 import {
   type Address,
   type Attempt,
@@ -44,6 +44,8 @@ export interface Nodes<Target> {
   ): Promise<DecodedFields<Res>>;
   /** Opens a connection that only the caller uses, for a fetch session or a probe. The caller closes it. */
   connect(to: Target, options?: ConnectOptions): Promise<NodeConnection>;
+  /** The versions of a node, if a lane has an open connection to it. */
+  versionsOf(to: Target): PeerVersions | undefined;
   /** Closes the connections of these lanes. Their requests reject with CHANNEL_CLOSED, and later ones connect again. */
   disconnect(lanes: readonly Lane[]): void;
 }
@@ -100,7 +102,7 @@ export class NodeClient implements Nodes<NodeAddress> {
 
   /** Prefers an idle connection, then a new one, then the one with the fewest requests. */
   #choose(to: NodeAddress, { lane, orderKey }: NodeRequestOptions, timeoutMs: number): SharedConnection {
-    const key = `${to.listener} ${formatEndpoint(to)}`;
+    const key = keyOf(to);
     let best: SharedConnection | undefined;
     let count = 0;
     for (const shared of this.#lanes.get(lane)?.get(key) ?? []) {
@@ -141,6 +143,14 @@ export class NodeClient implements Nodes<NodeAddress> {
     return this.#connector.open(to, timeoutMs).connection;
   }
 
+  versionsOf(to: NodeAddress): PeerVersions | undefined {
+    const key = keyOf(to);
+    for (const byAddress of this.#lanes.values()) {
+      for (const { connection } of byAddress.get(key) ?? []) if (connection?.open === true) return connection.versions;
+    }
+    return undefined;
+  }
+
   disconnect(lanes: readonly Lane[]): void {
     for (const lane of lanes) {
       const all = [...(this.#lanes.get(lane)?.values() ?? [])].flatMap((connections) => [...connections]);
@@ -157,11 +167,12 @@ export class NodeClient implements Nodes<NodeAddress> {
     return this.#connector.problemWith(address);
   }
 
-  /** The same connections for other kinds of targets. If `addressOf` throws, the call rejects. */
+  /** The same connections for other kinds of targets. If `addressOf` throws, the call fails with its error. */
   by<Target>(addressOf: (target: Target) => NodeAddress): Nodes<Target> {
     return {
       request: async (to, api, body, options) => this.request(addressOf(to), api, body, options),
       connect: async (to, options) => this.connect(addressOf(to), options),
+      versionsOf: (to) => this.versionsOf(addressOf(to)),
       disconnect: (lanes) => this.disconnect(lanes),
     };
   }
@@ -180,4 +191,8 @@ export class NodeClient implements Nodes<NodeAddress> {
   close(): void {
     this.#connector.close();
   }
+}
+
+function keyOf(address: NodeAddress): string {
+  return `${address.listener} ${formatEndpoint(address)}`;
 }

@@ -10,7 +10,11 @@ import { commonVersion } from '../common-version.ts';
 /** The body of a request, or a function that builds it for the agreed version. */
 export type RequestBody<Req extends Fields> = EncodableFields<Req> | ((version: number) => EncodableFields<Req>);
 
+/** The versions of an API that a node serves; undefined if it serves none. */
+export type PeerVersions = (api: Api) => VersionRange | undefined;
+
 export interface NodeConnection {
+  readonly versions: PeerVersions;
   /** False after the connection has failed or was closed. */
   readonly open: boolean;
   /** Sends a request in the highest common version. Rejects like `Channel.request`, and with UNSUPPORTED_VERSION. */
@@ -55,15 +59,15 @@ export async function agreeOnVersions(channel: Channel): Promise<NodeConnection>
   return withVersions(channel, (api) => ranges.get(api.key) ?? UNLISTED_APIS.get(api.name));
 }
 
-/** `rangeOf` returns the versions that the peer serves. */
-export function withVersions(channel: Channel, rangeOf: (api: Api) => VersionRange | undefined): NodeConnection {
+export function withVersions(channel: Channel, versions: PeerVersions): NodeConnection {
   return {
+    versions,
     get open() {
       return channel.open;
     },
     request: (api, body, options) => {
       try {
-        const version = commonVersion(api, rangeOf(api));
+        const version = commonVersion(api, versions(api));
         return channel.request(api, version, typeof body === 'function' ? body(version) : body, options);
       } catch (error) {
         return Promise.reject(error);

@@ -1,11 +1,10 @@
 /** ApiVersions (18), versions 0-5: the APIs and features that this broker supports. `dispatch.ts` handles unsupported versions. */
 
 import { supportedFeatures } from '../../../controller/registration.ts';
-import { KRAFT_VERSION_FEATURE, OWN_KRAFT_VERSIONS } from '../../../metadata/quorums/raft/leadership.ts';
+import { KRAFT_VERSION_FEATURE } from '../../../metadata/quorums/raft/leadership.ts';
 import { NODE_SOFTWARE } from '../../../network/nodes/node-connection.ts';
 import { type ApiVersionsRequest, type ApiVersionsResponse, apiVersions } from '../../../protocol/apis/api-versions.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
-import type { Api } from '../../../protocol/schema.ts';
 import { CLIENT_SOFTWARE } from '../../client-metrics/client-metrics.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
@@ -21,7 +20,7 @@ const MIN_LEVEL_0_VERSION = 4;
 /** The broker handles this request even before it serves clients, because other brokers use it to check that it is alive. */
 export const handleApiVersions = (
   services: BrokerServices,
-  supportedApis: (listener: string, isNode: boolean) => readonly Api[],
+  supportedApis: (listener: string, isNode: boolean) => ApiVersionsResponse['apiKeys'],
 ) =>
   handler(
     apiVersions,
@@ -35,11 +34,7 @@ export const handleApiVersions = (
       const image = services.quorum.image();
       const isNode = name === NODE_SOFTWARE.clientSoftwareName;
       return {
-        apiKeys: supportedApis(context.connection.listenerName, isNode).map(({ key, advertised }) => ({
-          apiKey: key,
-          minVersion: advertised.from,
-          maxVersion: advertised.to,
-        })),
+        apiKeys: supportedApis(context.connection.listenerName, isNode),
         supportedFeatures: featuresFor(services, context.header.apiVersion),
         finalizedFeaturesEpoch: image.offset,
         finalizedFeatures: finalizedFeatures(services).map(([name, level]) => ({
@@ -76,13 +71,13 @@ function finalizedFeatures({ quorum }: BrokerServices): (readonly [string, numbe
 }
 
 function featuresFor({ quorum }: BrokerServices, apiVersion: number): ApiVersionsResponse['supportedFeatures'] {
-  const features = supportedFeatures(quorum.image()).map(
-    ({ name, minSupportedVersion: minVersion, maxSupportedVersion: maxVersion }) => ({ name, minVersion, maxVersion }),
-  );
-  if (quorum.peers !== undefined) {
-    const { min: minVersion, max: maxVersion } = OWN_KRAFT_VERSIONS;
-    features.push({ name: KRAFT_VERSION_FEATURE, minVersion, maxVersion });
-  }
+  const features = supportedFeatures(quorum.image())
+    .filter(({ name }) => name !== KRAFT_VERSION_FEATURE || quorum.peers !== undefined)
+    .map(({ name, minSupportedVersion: minVersion, maxSupportedVersion: maxVersion }) => ({
+      name,
+      minVersion,
+      maxVersion,
+    }));
   return features.filter(({ minVersion }) => minVersion > 0 || apiVersion >= MIN_LEVEL_0_VERSION);
 }
 

@@ -138,7 +138,13 @@ export class PeerClient {
     };
     const { clusterId } = this.#options;
     const body = { clusterId, voterId: voter?.id ?? -1, topics: onMetadata(partition) };
-    const response = await this.#call(to, vote, body);
+    const response = await this.#call(to, vote, body).catch((error: unknown) => {
+      if (preVote && error instanceof SluiceError && error.code === 'UNSUPPORTED_VERSION') return undefined;
+      throw error;
+    });
+    // Kafka 3 has no pre-votes (KIP-996). Such a voter cannot object, so only the election itself shows its vote.
+    if (response === undefined)
+      return { kind: 'vote', granted: true, errorCode: ErrorCode.NONE, epoch, leader: undefined };
     const answer = partitionIn(response);
     return { kind: 'vote', granted: answer.voteGranted, ...this.#header(answer, response.nodeEndpoints) };
   }
@@ -265,12 +271,13 @@ export class PeerClient {
     const response =
       request.kind === 'removeVoter'
         ? await this.#call(to, removeRaftVoter, key)
-        : await this.#call(to, addRaftVoter, {
+        : await this.#call(to, addRaftVoter, (version) => ({
             ...key,
             timeoutMs: requestTimeoutMs,
             listeners: request.endpoints,
-            ackWhenCommitted: request.waitsForCommit,
-          });
+            // A leader with version 0 always waits. The request may then time out, but the change goes on.
+            ackWhenCommitted: request.waitsForCommit || version === 0,
+          }));
     const { errorCode, errorMessage } = response;
     return { kind: request.kind, errorCode: errorCode as ErrorCode, errorMessage };
   }
