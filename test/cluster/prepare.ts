@@ -2,6 +2,8 @@
  * Builds the clients of the cluster tests before the tests run in a sandbox without internet access, and prints what is
  * missing. With CI=true, a missing program is an error. Run: node dist/test/cluster/prepare.js
  */
+import { kafkaClassPath } from '../compat/harness/kafka-jars.ts';
+import { migrationsUnderTest } from './harness/migrations.ts';
 import { sandboxPrefix } from './harness/sandbox.ts';
 import { findZooKeeper } from './harness/zookeeper.ts';
 import { findWorkloadClient, WORKLOAD_CLIENTS } from './workload/programs.ts';
@@ -13,6 +15,8 @@ async function main(): Promise<number> {
     console.log(`${name}: ${reason ?? 'ready'}`);
   };
   report('ZooKeeper', (await findZooKeeper()).reason);
+  for (const { release } of migrationsUnderTest())
+    report(`Apache Kafka ${release}`, (await kafkaClassPath(release)).reason);
   for (const name of WORKLOAD_CLIENTS) report(name, (await findWorkloadClient(name)).reason);
   const permitted = sandboxPrefix() !== undefined;
   console.log(`namespaces: ${permitted ? 'permitted' : 'not permitted, so there are no network and disk-full faults'}`);

@@ -37,6 +37,8 @@ export interface ClusterOptions {
   readonly settings?: Readonly<Record<string, string>>;
   /** Default 'tests'. */
   readonly flags?: SystemOptions['flags'];
+  /** Only for Apache Kafka. Default: the current release with static voters. */
+  readonly kafka?: SystemOptions['kafka'];
 }
 
 export async function startCluster(options: ClusterOptions): Promise<Cluster> {
@@ -56,9 +58,9 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     const host = await network.addHost(`b${id}`);
     environments.push({ id, host, port: PORT, home: directory, dataDirectory, disk, machine });
   }
-  const { settings = {}, flags = 'tests' } = options;
+  const { settings = {}, flags = 'tests', kafka } = options;
   const security = options.secured === true ? new ClusterSecurity(home, environments) : undefined;
-  const system = await SYSTEMS[options.system]({ network, home, environments, settings, flags, security });
+  const system = await SYSTEMS[options.system]({ network, home, environments, settings, flags, security, kafka });
   const cluster = new Cluster({ home, network, system, environments, security });
   try {
     await cluster.startAll();

@@ -1,10 +1,13 @@
 /** Runs Apache Kafka. Each node is both broker and controller. */
+
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { systemRandom } from '../../../src/base/random.ts';
+import { newUuid } from '../../../src/base/uuid.ts';
 import { JVM_FLAGS } from '../../compat/harness/apache-kafka.ts';
 import { randomClusterId } from '../../compat/harness/broker-process.ts';
 import { archiveFlags } from '../../compat/harness/class-archives.ts';
-import { kafkaClassPath } from '../../compat/harness/kafka-jars.ts';
+import { KAFKA_VERSION, kafkaClassPath } from '../../compat/harness/kafka-jars.ts';
 import { runSuccessfully } from '../../compat/harness/program.ts';
 import { activeRaftController } from './raft-controller.ts';
 import { COMMON_SETTINGS, configFile, propertiesFile, type RunningSystem, type SystemOptions } from './system.ts';
@@ -19,13 +22,25 @@ export async function startKafkaSystem({
   settings,
   flags,
   security,
+  kafka = { release: KAFKA_VERSION, voters: 'static' },
 }: SystemOptions): Promise<RunningSystem> {
-  const { value: classPath, reason } = await kafkaClassPath();
+  const { value: classPath, reason } = await kafkaClassPath(kafka.release);
   if (classPath === undefined) throw new Error(reason);
   const clusterId = randomClusterId();
   const testFlags = [...TEST_FLAGS, ...archiveFlags(classPath)];
   const brokerFlags = flags === 'benchmark' ? JVM_FLAGS.benchmark : testFlags;
-  const controllers = environments.map(({ id, host }) => `${id}@${host.address}:${CONTROLLER_PORT}`).join(',');
+  const addresses = environments.map(({ host }) => `${host.address}:${CONTROLLER_PORT}`);
+  const voters = environments.map(({ id }, index) => `${id}@${addresses[index]}`);
+  const isDynamic = kafka.voters === 'dynamic';
+  const quorum = isDynamic
+    ? { 'controller.quorum.bootstrap.servers': addresses.join(',') }
+    : { 'controller.quorum.voters': voters.join(',') };
+  const formatFlags = [
+    ...(isDynamic
+      ? ['--initial-controllers', voters.map((voter) => `${voter}:${newUuid(systemRandom)}`).join(',')]
+      : []),
+    ...(kafka.metadataVersion === undefined ? [] : ['--release-version', kafka.metadataVersion]),
+  ];
   return {
     name: 'kafka',
     ensemble: undefined,
@@ -43,7 +58,7 @@ export async function startKafkaSystem({
         'share.coordinator.state.topic.min.isr': '2',
         'process.roles': 'broker,controller',
         'node.id': String(environment.id),
-        'controller.quorum.voters': controllers,
+        ...quorum,
         listeners,
         'advertised.listeners': `PLAINTEXT://${address}:${environment.port}`,
         'controller.listener.names': 'CONTROLLER',
@@ -54,7 +69,7 @@ export async function startKafkaSystem({
       };
       writeFileSync(configFile(environment), propertiesFile(properties));
       if (existsSync(join(environment.dataDirectory, 'meta.properties'))) return;
-      const format = ['format', '-t', clusterId, '-c', configFile(environment)];
+      const format = ['format', '-t', clusterId, '-c', configFile(environment), ...formatFlags];
       await runSuccessfully('java', [...testFlags, LOGGING, '-cp', classPath, 'kafka.tools.StorageTool', ...format]);
     },
     controller: activeRaftController,

@@ -19,6 +19,16 @@ export interface SystemOptions {
   readonly security?: ClusterSecurity | undefined;
   /** JVM flags: 'tests' starts fast with a small heap, 'benchmark' uses the flags of Kafka's own script. */
   readonly flags: 'tests' | 'benchmark';
+  readonly kafka?: KafkaOrigin | undefined;
+}
+
+/** How a cluster of Apache Kafka is founded. */
+export interface KafkaOrigin {
+  readonly release: string;
+  /** Dynamic voters are in the metadata log (`kraft.version` 1), static ones in the configuration. */
+  readonly voters: 'static' | 'dynamic';
+  /** As for `kafka-storage format --release-version`. Default: that of the release. */
+  readonly metadataVersion?: string | undefined;
 }
 
 /** Properties of one start of a broker. Undefined removes a property that the system sets. */
