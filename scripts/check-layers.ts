@@ -20,6 +20,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['controller', 'replication'],
   ['coordinator'],
   ['broker'],
+  ['node'],
   ['console'],
   ['cli'],
 ];

@@ -1,7 +1,7 @@
 /** The public interface of the package. */
 
-import type { EmbeddedBroker, EmbeddedBrokerConfig, EmbeddedBrokerOptions } from './broker/embedded.ts';
-import type { RequestFault } from './broker/request-faults.ts';
+import type { EmbeddedBroker, EmbeddedBrokerConfig, EmbeddedBrokerOptions } from './node/embedded.ts';
+import type { RequestFault } from './node/request-faults.ts';
 
 export type {
   BrokerErrorCode,
@@ -127,7 +127,7 @@ export type { ScramMechanism } from './security/sasl/scram-keys.ts';
 
 /** Starts a broker in this process. The broker's code is loaded by the first call, so that clients do not need it. */
 export async function startBroker(options?: EmbeddedBrokerOptions): Promise<EmbeddedBroker> {
-  const embedded = await import('./broker/embedded.ts');
+  const embedded = await import('./node/embedded.ts');
   return embedded.startBroker(options);
 }
 

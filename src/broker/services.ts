@@ -4,8 +4,11 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import type { Controller } from '../controller/controller.ts';
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
+import type { MetadataDelta } from '../metadata/delta.ts';
+import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { Replicas, TopicLookup } from '../replication/replicas.ts';
+import type { ResourceType } from '../security/acl-types.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { AccessControl } from './access-control.ts';
 import type { SaslAuthenticator } from './authentication/sasl-authenticator.ts';
@@ -24,7 +27,28 @@ import type { TopicCreation } from './topic-creation.ts';
 import type { MarkerWriter } from './transactions/marker-writer.ts';
 import type { TransactionVerifier } from './transactions/transaction-verifier.ts';
 
-/** The services that request handlers use. `create-services.ts` builds them. */
+/** A coordinator keeps the state of its keys in the partitions of an internal topic that this broker leads. */
+export interface Coordinator {
+  /** Loads the partitions that the broker leads, and starts periodic tasks. */
+  start(): void;
+  /** Loads partitions whose logs were created late. */
+  loadPartitions(): void;
+  /** The hosted partitions must have applied the change before. */
+  onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void;
+  partitionFor(key: string): number;
+  close(): void;
+}
+
+export interface CoordinatorEntry {
+  /** Its number in FindCoordinator. */
+  readonly keyType: number;
+  /** What a key is for ACLs. */
+  readonly resourceType: ResourceType;
+  readonly topic: string;
+  readonly coordinator: Coordinator;
+}
+
+/** The services that request handlers use. `node/create-services.ts` builds them. */
 export interface BrokerServices {
   readonly brokerId: BrokerId;
   readonly clock: Clock;
@@ -40,6 +64,7 @@ export interface BrokerServices {
   readonly topicCreation: TopicCreation;
   readonly producerIds: ProducerIds;
   readonly internalTopics: InternalTopics;
+  readonly coordinators: readonly CoordinatorEntry[];
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   readonly transactionVerifier: TransactionVerifier;

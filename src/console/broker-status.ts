@@ -1,6 +1,7 @@
 /** The lifecycle phase of a broker, for health checks. */
-import type { Broker } from '../broker/broker.ts';
+
 import type { BrokerServices } from '../broker/services.ts';
+import type { RunningNode } from '../node/node.ts';
 
 export type Phase = 'starting' | 'recovering' | 'ready' | 'isolated' | 'stopping';
 
@@ -24,12 +25,12 @@ const REASONS: Readonly<Record<Phase, string>> = {
 /** `sluice start` sets each part as soon as it is known. */
 export class BrokerStatus {
   services: BrokerServices | undefined;
-  broker: Broker | undefined;
+  broker: RunningNode | undefined;
   isStopping = false;
 
   get phase(): Phase {
     if (this.isStopping) return 'stopping';
-    if (this.services === undefined) return 'starting';
+    if (this.services?.quorum.isComplete !== true) return 'starting';
     if (this.services.servingGate.isOpen) return 'ready';
     return this.broker === undefined ? 'recovering' : 'isolated';
   }

@@ -1,4 +1,4 @@
-/** A controller with a local quorum in a temporary directory, for tests. */
+/** A controller with a quorum of one voter in a temporary directory, for tests. */
 import { systemClock } from '../base/clock.ts';
 import { disk } from '../base/disk.ts';
 import type { FileSystem } from '../base/file-system.ts';
@@ -8,14 +8,15 @@ import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
 import { newUuid } from '../base/uuid.ts';
 import { loadBrokerConfig } from '../config/load-broker-config.ts';
 import type { BrokerRegistration } from '../metadata/broker-registration.ts';
-import { LocalQuorum } from '../metadata/quorums/local-quorum.ts';
+import type { RaftQuorum } from '../metadata/quorums/raft/raft-quorum.ts';
+import { startSingleVoter } from '../metadata/quorums/raft/single-voter.test-support.ts';
 import type { CreateTopicsRequest } from '../protocol/apis/create-topics.ts';
 import { Controller } from './controller.ts';
 
 type NewBroker = Partial<Pick<BrokerRegistration, 'rack' | 'unfenced' | 'features'>>;
 
 export interface Cluster {
-  readonly quorum: LocalQuorum;
+  readonly quorum: RaftQuorum;
   readonly controller: Controller;
   readonly random: Random;
   /** Registers an unfenced broker and resolves with its epoch. */
@@ -32,10 +33,8 @@ export async function withCluster(
 ): Promise<void> {
   const directory = makeTemporaryDirectory('sluice-controller');
   const random = seededRandom(5);
-  const dependencies = { fileSystem: options.fileSystem ?? disk, clock: systemClock, logger: silentLogger, random };
-  const quorum = new LocalQuorum({ directory, nodeId: 1, clusterId: 'cluster' }, dependencies);
+  const quorum = await startSingleVoter(directory, {}, options.fileSystem);
   try {
-    await quorum.start();
     const config = loadBrokerConfig({ overrides: options.config ?? {} });
     const controller = new Controller(
       { config: () => config },

@@ -22,8 +22,8 @@ export interface UnreadableTopics {
 }
 
 export interface MetadataQuorum {
-  /** Loads the metadata. When this resolves, the image is complete, and listeners have not been called for it. */
-  start(): Promise<void>;
+  /** False during the start, until the image has all that was committed. */
+  readonly isComplete: boolean;
   /** The latest committed image. */
   image(): MetadataImage;
   /** Whether this broker is the active controller, so that `append` may be called. */
@@ -59,6 +59,11 @@ export interface MetadataQuorum {
    * knows.
    */
   readonly controllerProblem?: string | undefined;
+  /**
+   * Why this node has not received the metadata for `maxSilentMs`, or cannot store it. Undefined if it follows the active
+   * controller or is it. Only KRaft quorums have this.
+   */
+  lagProblem?(maxSilentMs: number): string | undefined;
   /** Answers the other nodes of the quorum. Only KRaft quorums have this. Returns undefined before the start. */
   peers?(): PeerServer | undefined;
   /** Only the active controller knows them, and only with ZooKeeper. */

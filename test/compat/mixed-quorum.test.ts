@@ -7,9 +7,9 @@ import { silentLogger } from '../../src/base/logger.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { newUuid } from '../../src/base/uuid.ts';
-import { type Broker, createBroker } from '../../src/broker/broker.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { Client } from '../../src/index.ts';
+import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
 import { startApacheKafka } from './harness/apache-kafka.ts';
 import { randomClusterId, unusedPorts } from './harness/broker-process.ts';
@@ -39,7 +39,7 @@ interface Node {
 }
 
 /** Node 1 is the controller. Returns the function that stops the node. */
-async function startNode(kind: 'sluice' | 'kafka', node: Node): Promise<() => Promise<void>> {
+async function startMember(kind: 'sluice' | 'kafka', node: Node): Promise<() => Promise<void>> {
   const { root, id, port, controllerPort, voter, clusterId } = node;
   const isController = id === 1;
   const dataDirectory = formattedDirectory(root, clusterId, id);
@@ -54,7 +54,7 @@ async function startNode(kind: 'sluice' | 'kafka', node: Node): Promise<() => Pr
   };
   if (kind === 'sluice') {
     const config = loadBrokerConfig({ overrides: { ...settings, 'log.dirs': dataDirectory } });
-    const broker = await createBroker({ config }, { logger: silentLogger });
+    const broker = await startNode({ config }, { logger: silentLogger });
     return () => broker.close();
   }
   const kafkaSettings = { ...settings, 'controller.quorum.bootstrap.servers': '' };
@@ -80,7 +80,7 @@ test('two controllers of Sluice and one of Apache Kafka replicate metadata and r
     'offsets.topic.replication.factor': '3',
   };
   const directoryOf = (nodeId: number): string => formattedDirectory(root, clusterId, nodeId);
-  const startSluice = async (id: number): Promise<Broker> => {
+  const startSluice = async (id: number): Promise<RunningNode> => {
     const overrides = {
       ...settings,
       'node.id': String(id),
@@ -88,7 +88,7 @@ test('two controllers of Sluice and one of Apache Kafka replicate metadata and r
       'controller.listener.names': 'CONTROLLER',
       'log.dirs': directoryOf(id),
     };
-    const broker = await createBroker({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger });
+    const broker = await startNode({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger });
     stops.push(() => broker.close());
     return broker;
   };
@@ -139,7 +139,7 @@ test('a broker of each kind follows a single controller of the other', {
     await Promise.all(
       ([controller, follower] as const).map(async (kind, index) => {
         const node = { root: home, id: index + 1, port: ports[index]!, controllerPort, voter, clusterId };
-        const stop = await startNode(kind, node);
+        const stop = await startMember(kind, node);
         // The follower stops first.
         if (index === 0) stops.push(stop);
         else stops.unshift(stop);

@@ -3,8 +3,8 @@ import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { silentLogger } from '../../src/base/logger.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { createBroker } from '../../src/broker/broker.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import { startNode } from '../../src/node/node.ts';
 
 export interface HeldBroker extends AsyncDisposable {
   readonly address: string;
@@ -31,7 +31,7 @@ export async function startHeldBroker(settings: Readonly<Record<string, string>>
   let heldApi: string | undefined;
   const interceptor = (api: string) =>
     api === heldApi ? new Promise<undefined>((resolve) => waiting.push(resolve)) : undefined;
-  const broker = await createBroker({ config }, { logger: silentLogger, interceptor });
+  const broker = await startNode({ config }, { logger: silentLogger, interceptor });
   const untilHeld = () => until(`a ${heldApi} request arrives`, () => waiting.length > 0);
   const release = (): void => {
     heldApi = undefined;

@@ -5,12 +5,12 @@ import { disk } from '../../src/base/disk.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { createBroker } from '../../src/broker/broker.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { brokerAccess } from '../../src/console/broker-access.ts';
 import { BrokerStatus } from '../../src/console/broker-status.ts';
+import { startNode } from '../../src/node/node.ts';
 import { createAuthority, createCertificate } from '../../src/security/tls/certificate-authority.ts';
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule';
@@ -28,7 +28,7 @@ async function withBroker(
     status.services = services;
   };
   const overrides = { 'log.dirs': directory, ...config };
-  const broker = await createBroker({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger, onServices });
+  const broker = await startNode({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger, onServices });
   status.broker = broker;
   try {
     await check(status);

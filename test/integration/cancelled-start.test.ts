@@ -9,8 +9,8 @@ import { type TestContext, test } from 'node:test';
 import { disk } from '../../src/base/disk.ts';
 import type { FileSystem } from '../../src/base/file-system.ts';
 import { silentLogger } from '../../src/base/logger.ts';
-import { createBroker } from '../../src/broker/broker.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import { startNode } from '../../src/node/node.ts';
 import { deleteRecords } from '../../src/protocol/apis/delete-records.ts';
 import { batchOf, fetchFrom, produceTo } from '../support/partition-io.ts';
 import { SluiceCommand } from '../support/sluice-command.ts';
@@ -77,7 +77,7 @@ test('a start that is cancelled at any point leaves the data as it was', async (
     const fileSystem = observedDisk(() => {
       if (calls++ === atCall) start.abort();
     });
-    const starting = createBroker({ config, signal: start.signal }, { logger: silentLogger, fileSystem });
+    const starting = startNode({ config, signal: start.signal }, { logger: silentLogger, fileSystem });
     const outcome = await starting.catch((error: { code?: string }) => error.code);
     if (outcome !== 'START_CANCELLED') {
       assert.ok(typeof outcome === 'object', `cancelled at call ${atCall}: ${outcome}`);
@@ -157,7 +157,7 @@ for (const [peer, options] of Object.entries(PEERS)) {
       },
     });
     const start = new AbortController();
-    const starting = createBroker({ config, signal: start.signal }, { logger: silentLogger });
+    const starting = startNode({ config, signal: start.signal }, { logger: silentLogger });
     await Promise.race([server.contacted, starting]);
     start.abort();
     await assert.rejects(starting, { code: 'START_CANCELLED' });

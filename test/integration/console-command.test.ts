@@ -5,8 +5,8 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { startBroker } from '../../src/broker/embedded.ts';
 import type { Session, TopicSummary } from '../../src/console/api/api-types.ts';
+import { startBroker } from '../../src/node/embedded.ts';
 import { SluiceCommand } from '../support/sluice-command.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { after, before, describe, it } from 'node:test';
-import { type EmbeddedBroker, startBroker } from '../../src/broker/embedded.ts';
 import { Client } from '../../src/client/public/client.ts';
 import type { Acl } from '../../src/console/api/api-types.ts';
 import { EquivalentCommands } from '../../src/console/api/equivalent-commands.ts';
+import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
 import { SluiceCommand } from '../support/sluice-command.ts';
 
 /** Prints the input and the arguments that bash passes to each command. */

@@ -7,7 +7,6 @@ import { disk } from '../../src/base/disk.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { SimulatedClock } from '../../src/base/simulated-clock.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { startBroker } from '../../src/broker/embedded.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';
@@ -18,6 +17,7 @@ import { ClusterSampler } from '../../src/console/history/cluster-sampler.ts';
 import { CLUSTER, groupSeries, type Row, type Sample, topicSeries } from '../../src/console/history/frames.ts';
 import { History } from '../../src/console/history/history.ts';
 import { historyRoutes } from '../../src/console/history/routes.ts';
+import { startBroker } from '../../src/node/embedded.ts';
 
 const RECORDS = 100;
 const PASSED_MS = 100_000;

@@ -7,10 +7,10 @@ import { it } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import type { Broker } from '../../src/broker/broker.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { BrokerStatus } from '../../src/console/broker-status.ts';
 import { openHttpListener } from '../../src/console/http-listener.ts';
+import type { RunningNode } from '../../src/node/node.ts';
 import { unusedPorts } from '../compat/harness/broker-process.ts';
 import { startHeldBroker, until } from '../console/held-broker.ts';
 import { ClusterWorld } from '../simulation/cluster-world.ts';
@@ -18,7 +18,7 @@ import { SluiceCommand } from '../support/sluice-command.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
 const PHASES = {
-  starting: { status: 503, reason: /is starting/, state: undefined },
+  starting: { status: 503, reason: /is starting/, state: '1' },
   recovering: { status: 503, reason: /checks its logs/, state: '2' },
   ready: { status: 200, reason: /serves clients/, state: '3' },
   isolated: { status: 503, reason: /cannot reach the controller/, state: '3' },
@@ -73,7 +73,7 @@ it('sluice start is ready only between the recovery of its logs and the handover
     each.join('='),
   ]);
   const options = ['--port', '0', '--data-dir', dataDirectory, '--log-level', 'error', ...settings];
-  controller.hold('DescribeCluster');
+  controller.hold('Fetch');
   const command = new SluiceCommand().begin(['start', ...options]);
   try {
     await controller.untilHeld();
@@ -113,12 +113,12 @@ it('a broker on ZooKeeper is not ready while it cannot reach the controller', as
   controller.start();
   await runUntil(() => controller.hasStarted);
   host.start();
-  await runUntil(() => host.services !== undefined);
+  await runUntil(() => host.services?.quorum.isComplete === true);
   status.services = host.services;
   await checkHealth(http.url, 'recovering');
   await runUntil(() => host.hasStarted);
   // A simulated host keeps its broker to itself, and health checks only ask whether there is one.
-  status.broker = {} as Broker;
+  status.broker = {} as RunningNode;
   await checkHealth(http.url, 'ready');
   world.network.block(host.name, controller.name);
   await runUntil(() => status.phase !== 'ready');

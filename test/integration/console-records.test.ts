@@ -5,7 +5,6 @@ import { after, before, describe, it } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { fc } from '../../src/base/random-tests.test-support.ts';
-import { type EmbeddedBroker, startBroker } from '../../src/broker/embedded.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { PartitionReader } from '../../src/client/consumer/reader.ts';
@@ -15,6 +14,7 @@ import { recordRoutes } from '../../src/console/api/records/routes.ts';
 import type { Download } from '../../src/console/api/route.ts';
 import { SnapshotReader } from '../../src/console/api/snapshot/snapshot-reader.ts';
 import { Snapshots } from '../../src/console/api/snapshot/snapshots.ts';
+import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
 
 const PARTITIONS = 3;
 const RECORDS = 200;

@@ -1,7 +1,6 @@
 /** The API of the web console with a live broker. Another client checks what the console changes. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { type EmbeddedBroker, startBroker } from '../../src/broker/embedded.ts';
 import { Client } from '../../src/client/public/client.ts';
 import type {
   BrokerDetails,
@@ -15,6 +14,7 @@ import type {
   TopicDetails,
   TopicSummary,
 } from '../../src/console/api/api-types.ts';
+import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
 import { type ConsoleClient, openConsole } from '../support/console-client.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)> "\u202e';

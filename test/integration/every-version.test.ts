@@ -50,6 +50,12 @@ const consumerHeartbeat = (parts: Body): Body => ({
 
 /** For each API a simple request that succeeds, and requests that cause an error in each part of the response. */
 const REQUESTS: Readonly<Record<string, () => readonly Body[]>> = {
+  DescribeQuorum: () => [
+    { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] },
+    { topics: [{ topicName: TOPIC, partitions: [{ partitionIndex: 0 }] }] },
+  ],
+  AddRaftVoter: () => [{ clusterId: null, timeoutMs: 100, voterId: 2, voterDirectoryId: topicId, listeners: [] }],
+  RemoveRaftVoter: () => [{ clusterId: null, voterId: 2, voterDirectoryId: topicId }],
   Produce: () => [
     {
       acks: -1,

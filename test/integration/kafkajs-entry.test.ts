@@ -5,7 +5,6 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { type EmbeddedBroker, startBroker } from '../../src/broker/embedded.ts';
 import {
   CompressionTypes,
   ConfigResourceTypes,
@@ -19,6 +18,7 @@ import {
   type LogEntry,
   logLevel,
 } from '../../src/client/kafkajs/index.ts';
+import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
 import { projectRoot } from '../support/declared-schemas.ts';
 
 let broker: EmbeddedBroker;

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { disk } from '../../src/base/disk.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { startBroker } from '../../src/broker/embedded.ts';
 import { JSON_OUTPUT, mismatch } from '../../src/cli/output/json-output.ts';
 import { createTopics } from '../../src/client/admin/topics.ts';
 import { Cluster } from '../../src/client/cluster.ts';
+import { startBroker } from '../../src/node/embedded.ts';
 import { projectRoot } from '../support/declared-schemas.ts';
 import { type CommandResult, SluiceCommand } from '../support/sluice-command.ts';
 

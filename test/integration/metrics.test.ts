@@ -7,13 +7,13 @@ import { after, before, describe, it } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { type Broker, createBroker } from '../../src/broker/broker.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { BrokerStatus } from '../../src/console/broker-status.ts';
 import { openHttpListener } from '../../src/console/http-listener.ts';
 import type { HttpServer } from '../../src/console/http-server.ts';
 import { METRICS } from '../../src/console/metrics/catalogue.ts';
+import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { projectRoot } from '../support/declared-schemas.ts';
 
 interface Answer {
@@ -39,7 +39,7 @@ const ADDED_LABELS = new Set([
 
 describe('metrics of a broker', () => {
   const status = new BrokerStatus();
-  let broker: Broker;
+  let broker: RunningNode;
   let http: HttpServer;
   let samples: Map<string, Map<string, number>>;
 
@@ -67,7 +67,7 @@ describe('metrics of a broker', () => {
       'offsets.topic.num.partitions': '2',
       'group.initial.rebalance.delay.ms': '0',
     };
-    broker = await createBroker(
+    broker = await startNode(
       { config: loadBrokerConfig({ overrides }) },
       {
         logger: silentLogger,

@@ -6,10 +6,10 @@ import type { Logger } from '../../src/base/logger.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import type { SimulatedClock } from '../../src/base/simulated-clock.ts';
 import { type CrashMode, SimulatedDisk } from '../../src/base/simulated-disk.ts';
-import { type Broker, createBroker } from '../../src/broker/broker.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import type { TransportSocket } from '../../src/network/transport.ts';
+import { type RunningNode, startNode } from '../../src/node/node.ts';
 import type { Partition } from '../../src/replication/partition.ts';
 import type { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
 import { withEnsembleConnections } from './ensemble-transport.ts';
@@ -47,7 +47,7 @@ export class SimulatedHost {
   readonly #dependencies: HostDependencies;
   readonly #random: Random;
   #process: SimulatedProcess | undefined;
-  #broker: Broker | undefined;
+  #broker: RunningNode | undefined;
   #services: BrokerServices | undefined;
   /** The process that waits for disk operations that will complete later. */
   #waitingProcess: SimulatedProcess | undefined;
@@ -140,7 +140,7 @@ export class SimulatedHost {
         ...this.#options.config,
       },
     });
-    const starting = createBroker(
+    const starting = startNode(
       { config },
       {
         clock: process.clock,

@@ -47,8 +47,7 @@ test('a controller that loses its disk before the move does not vote twice in an
     for (const other of others) world.network.block(host.name, other.name);
     host.start();
     const hasQuorum = (): boolean => host.services?.quorum.peers?.() !== undefined;
-    assert.ok(await world.runUntil(hasQuorum, 30_000), 'ZooKeeper is enough for the start of the controller');
-    assert.equal(votesFor(host, 3, epoch), false);
+    assert.equal(await world.runUntil(hasQuorum, 30_000), false, 'it takes no part until the others have answered');
     world.network.heal();
     assert.ok(await world.runUntil(() => host.hasStarted, 60_000));
     await world.runFor(10_000);

@@ -97,6 +97,10 @@ export class GroupCoordinator {
     this.#runtime.followTopic(this.#dependencies.image());
   }
 
+  start(): void {
+    this.loadPartitions();
+  }
+
   /** Applies a change of the cluster metadata. Call it after this broker's replicas have applied the change. */
   onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
     this.#runtime.onMetadataUpdate(delta, image);

@@ -1,27 +1,17 @@
-/** Opens the log `__cluster_metadata-0` and replays it into an image. */
+/** Opens and reads the log `__cluster_metadata-0`. */
 import { join } from 'node:path';
-import { assert } from '../../base/assert.ts';
 import { SluiceError } from '../../base/errors.ts';
-import { pushAll } from '../../base/push-all.ts';
-import type { Offset, Timestamp } from '../../base/units.ts';
+import type { Offset } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
 import { METADATA_TOPIC_UUID } from '../../base/uuid.ts';
-import * as batch from '../../records/batch.ts';
-import { wholeBatchBytes } from '../../records/bounds.ts';
 import type { Log, LogDependencies } from '../../storage/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts';
 import { openLog } from '../../storage/log/open-log.ts';
-import type { MetadataImage } from '../image.ts';
-import { applyRecords } from '../image-builder.ts';
-import type { MetadataRecord } from '../records.ts';
 import { checkMetadataLog } from './check-metadata-log.ts';
-import { MAX_BATCH_BYTES, TransactionFilter, unpack } from './metadata-batches.ts';
-import { collectControlRecords, type QuorumControlRecords } from './quorum-control-records.ts';
+import { MAX_BATCH_BYTES } from './metadata-batches.ts';
 
 export const METADATA_TOPIC = '__cluster_metadata';
 const READ_BYTES = 4 * 2 ** 20;
-/** Records that are applied at a time during replay. */
-const MAX_REPLAYED_RECORDS = 20_000;
 
 /** The directory of the log in metadata.log.dir. */
 export function metadataLogDirectory(metadataDirectory: string): string {
@@ -70,57 +60,6 @@ function metadataLogConfig(limits: { readonly segmentBytes: number; readonly seg
     retentionMs: -1,
     retentionBytes: -1,
   };
-}
-
-export interface Replayed {
-  readonly image: MetadataImage;
-  /** Of the last batch. */
-  readonly timestamp: Timestamp;
-  /** Bytes of log that were applied. */
-  readonly bytes: number;
-  /** Whether the log ends inside a transaction. */
-  readonly openTransaction: boolean;
-  readonly quorumRecords: QuorumControlRecords;
-}
-
-/** Applies all records after the image. Rejects with SluiceError CORRUPT_METADATA or UNSUPPORTED_METADATA. */
-export async function replayLog(
-  log: Log,
-  from: { readonly image: MetadataImage; readonly timestamp: Timestamp; readonly quorumRecords: QuorumControlRecords },
-): Promise<Replayed> {
-  const transactions = new TransactionFilter();
-  let { image, timestamp, quorumRecords } = from;
-  let pending: MetadataRecord[] = [];
-  let epoch = image.epoch;
-  let next = image.offset + 1;
-  let appliedBytes = 0;
-  const apply = (): void => {
-    ({ image } = applyRecords(image, pending, next - 1, epoch));
-    pending = [];
-  };
-  while (next < log.endOffset) {
-    const bytes = await readBatches(log, next);
-    for (let at = 0; ; ) {
-      const size = wholeBatchBytes(bytes, at);
-      if (size <= 0) {
-        assert(at > 0, 'a read of the log begins with a whole batch');
-        break;
-      }
-      if (batch.lastOffset(bytes, at) >= next) {
-        if (batch.isControl(batch.attributes(bytes, at)))
-          quorumRecords = collectControlRecords(quorumRecords, bytes, at);
-        else pushAll(pending, transactions.filter(unpack(bytes, at)));
-        next = batch.lastOffset(bytes, at) + 1;
-        epoch = batch.leaderEpoch(bytes, at);
-        timestamp = batch.maxTimestamp(bytes, at);
-        appliedBytes += size;
-      }
-      at += size;
-    }
-    if (pending.length >= MAX_REPLAYED_RECORDS) apply();
-  }
-  apply();
-  return { image, timestamp, bytes: appliedBytes, openTransaction: transactions.isOpen, quorumRecords };
 }
 
 /** Reads at least one batch. The first one can begin before `offset`. Rejects with SluiceError CORRUPT_METADATA. */

@@ -17,7 +17,7 @@ import type { MetadataListener, MetadataQuorum, RoleListener, UnreadableTopics }
 import type { MetadataRecord } from '../records.ts';
 import type { RecordStream } from '../stream/record-stream.ts';
 import type { PeerServer } from './raft/peer-server.ts';
-import type { RaftIdentity, RaftQuorum } from './raft/raft-quorum.ts';
+import type { RaftQuorum } from './raft/raft-quorum.ts';
 import { subscribeTo } from './subscriptions.ts';
 import type { ZooKeeperQuorum } from './zookeeper/zookeeper-quorum.ts';
 
@@ -76,12 +76,16 @@ export class MigratingQuorum implements MetadataQuorum {
     return subscribeTo(this.#moveListeners, listener);
   }
 
-  async start(identity?: RaftIdentity): Promise<void> {
-    const { zooKeeper, controllers, clock, onFailure } = this.#dependencies;
-    const moved = controllers.start(identity).then(() => this.#continueWithControllers());
+  /**
+   * Resolves when ZooKeeper or the controllers have provided the metadata. `joined` resolves when the controllers have.
+   * For `directoryId` see `ZooKeeperQuorum.start`.
+   */
+  async start(directoryId: string | undefined, joined: Promise<void>): Promise<void> {
+    const { zooKeeper, clock, onFailure } = this.#dependencies;
+    const moved = joined.then(() => this.#continueWithControllers());
     moved.catch(onFailure);
     this.#timer = clock.every(CHECK_MS, () => void this.#moveIfConfirmed());
-    const started = zooKeeper.start(identity?.directoryId);
+    const started = zooKeeper.start(directoryId);
     // After the move, ZooKeeper has no controller, so this never resolves.
     started.catch(() => undefined);
     await Promise.race([started, moved]);
@@ -144,6 +148,10 @@ export class MigratingQuorum implements MetadataQuorum {
     return false;
   }
 
+  get isComplete(): boolean {
+    return this.#current.isComplete;
+  }
+
   image(): MetadataImage {
     return this.#current.image();
   }
@@ -171,6 +179,10 @@ export class MigratingQuorum implements MetadataQuorum {
 
   get controllerProblem(): string | undefined {
     return this.#current.controllerProblem;
+  }
+
+  lagProblem(maxSilentMs: number): string | undefined {
+    return this.#current.lagProblem?.(maxSilentMs);
   }
 
   get unreadableTopics(): UnreadableTopics | undefined {

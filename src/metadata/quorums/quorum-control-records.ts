@@ -1,7 +1,4 @@
-/**
- * The control records that describe the quorum itself: the KRaft version and the voters (KIP-853). A single node does
- * not use them, but Kafka cannot start without them if it has written them. So they are kept unchanged.
- */
+/** The control records that describe the quorum itself: the KRaft version and the voters (KIP-853). */
 import * as batch from '../../records/batch.ts';
 import { ControlType, controlTypeOf } from '../../records/control.ts';
 import { readRecords } from '../../records/reader.ts';

@@ -2,6 +2,7 @@
  * All logs of a broker, in one or more log directories: start and shutdown, creation, deletion and moves of logs, and
  * their periodic tasks. `replication/` decides which partitions this broker hosts.
  */
+
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
@@ -26,16 +27,11 @@ import { OpenFiles } from '../segment/open-files.ts';
 import { DelayedRemovals } from './delayed-removals.ts';
 import { inParallel } from './in-parallel.ts';
 import { type DirectoryContent, emptiest, LogDirectory } from './log-directory.ts';
-import {
-  copiedDirectory,
-  duplicatePartition,
-  foreignDirectory,
-  noLogDirectory,
-  storageFailed,
-} from './log-directory-errors.ts';
+import { duplicatePartition, noLogDirectory, storageFailed } from './log-directory-errors.ts';
 import type { LogDirectoryState, LogManagerDependencies, LogManagerOptions } from './log-manager-options.ts';
 import { isMovable, LogMoves } from './log-moves.ts';
 import { startLogTasks } from './log-tasks.ts';
+import { directoryConflict } from './meta-properties.ts';
 import { openFileLimit } from './process-limits.ts';
 
 export type {
@@ -113,7 +109,7 @@ export class LogManager {
     );
   }
 
-  /** The cluster that the directories belong to. Known after `claim`. */
+  /** The cluster that the directories belong to. Known after `assignIdentity`. */
   get clusterId(): string {
     assert(this.#clusterId !== undefined, 'the cluster id is known once the log directories are open');
     return this.#clusterId;
@@ -135,29 +131,50 @@ export class LogManager {
     return beginIncarnation({ incarnationId, last }, this.#directories, dependencies);
   }
 
-  /** Calls `claim` and `load`. */
+  /** Calls `lock`, `assignIdentity` and `load`. New directories get a new cluster id, unless the options have one. */
   async open(): Promise<void> {
-    this.claim();
+    this.lock();
+    const known = this.#directories.find(({ properties }) => properties?.clusterId !== undefined)?.properties;
+    this.assignIdentity(this.#options.clusterId ?? known?.clusterId ?? newUuid(this.#random));
     await this.load();
   }
 
   /**
-   * Locks the directories and checks their identity. Call before anything reads or writes in them. A directory with an
-   * I/O error goes offline. Throws a SluiceError if another process uses one, if they belong to another cluster or
-   * node, or if all are offline.
+   * Locks the directories. Call before anything reads or writes in them. A directory with an I/O error goes offline. Throws
+   * a SluiceError if another process uses one, or if all are offline.
    */
-  claim(): void {
+  lock(): void {
     try {
       this.#claimDirectories();
-      this.#checkAndCompleteIdentity();
     } catch (error) {
       this.#abandon();
       throw error;
     }
   }
 
+  /** Writes the identity to new directories. Throws a SluiceError if one belongs to another cluster or node. */
+  assignIdentity(clusterId: string): void {
+    const { nodeId } = this.#options;
+    const online = this.#directories.filter((directory) => directory.online);
+    const conflict = directoryConflict(online, { nodeId, clusterId });
+    if (conflict !== undefined) {
+      this.#abandon();
+      throw conflict;
+    }
+    this.#clusterId = clusterId;
+    for (const directory of online) {
+      const identity = { clusterId, nodeId, directoryId: directory.id ?? newUuid(this.#random) };
+      this.#guard(directory, 'write meta.properties', () => directory.completeIdentity(identity));
+    }
+  }
+
+  /** Releases the reserve of this log directory, because another module could not write there. */
+  noteFull(path: string): void {
+    this.#directories.find((directory) => directory.path === path)?.reserve.noteFull();
+  }
+
   /**
-   * Loads all logs. Call after `claim`. Rejects with a SluiceError if all directories are offline or one log is in two.
+   * Loads all logs. Call after `assignIdentity`. Rejects with a SluiceError if all directories are offline or one log is in two.
    */
   async load(): Promise<void> {
     let movesToRestart: readonly InterruptedMove[] = [];
@@ -251,31 +268,6 @@ export class LogManager {
     throw noLogDirectory(this.#directories);
   }
 
-  #checkAndCompleteIdentity(): void {
-    const online = this.#directories.filter((directory) => directory.online);
-    const ids = new Set<string>();
-    for (const { path, properties } of online) {
-      const { clusterId, nodeId, directoryId } = properties ?? {};
-      this.#clusterId ??= this.#options.clusterId ?? clusterId;
-      if (clusterId !== undefined && clusterId !== this.#clusterId) {
-        throw foreignDirectory(path, `cluster ${clusterId}`, `cluster ${this.#clusterId}`);
-      }
-      if (nodeId !== undefined && nodeId !== this.#options.nodeId) {
-        throw foreignDirectory(path, `node ${nodeId}`, `node ${this.#options.nodeId}`);
-      }
-      if (directoryId === undefined) continue;
-      if (ids.has(directoryId)) throw copiedDirectory(path, directoryId);
-      ids.add(directoryId);
-    }
-    this.#clusterId ??= newUuid(this.#random);
-    const { nodeId } = this.#options;
-    for (const directory of online) {
-      const directoryId = directory.id ?? newUuid(this.#random);
-      const identity = { clusterId: this.#clusterId, nodeId, directoryId };
-      this.#guard(directory, 'write meta.properties', () => directory.completeIdentity(identity));
-    }
-  }
-
   #readContents(): Map<LogDirectory, DirectoryContent> {
     const contents = new Map<LogDirectory, DirectoryContent>();
     for (const directory of this.#directories) {
@@ -344,9 +336,11 @@ export class LogManager {
   setAsideStrays(): void {
     for (const { log, directory } of [...this.#logs.values()]) {
       if (this.#options.isStray?.(log) !== true) continue;
-      this.#logger.warn('Renaming a log that belongs to no topic; delete it if you do not need it', {
+      this.#logger.warn('Renaming a log that belongs to no topic on this broker', {
         directory: `${directory.path}/${partitionName(log.topic, log.partition)}*-stray`,
         topicId: log.topicId,
+        remedy:
+          'That is right if the topic was deleted or the replica was moved. If not, see sluice log restore-strays.',
       });
       this.#rename(directory, log, 'stray');
     }

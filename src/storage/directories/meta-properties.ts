@@ -2,11 +2,13 @@
  * `meta.properties` of a log directory: its cluster, its node and its own id (KIP-858). A broker refuses a directory of
  * another node or cluster. A Java properties file; version 1 has node.id, version 0 broker.id.
  */
+
 import { assert } from '../../base/assert.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/file-system.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { type Uuid, uuidToBytes } from '../../base/uuid.ts';
+import { copiedDirectory, foreignDirectory } from './log-directory-errors.ts';
 
 export const META_PROPERTIES_FILE = 'meta.properties';
 const VERSION = 1;
@@ -41,15 +43,23 @@ export function readMetaProperties(directory: string, fileSystem: FileSystem): M
   return { clusterId, nodeId: node === undefined ? undefined : Number(node), directoryId };
 }
 
-/** The cluster id in the first directory that has one. Skips directories that cannot be read. */
-export function clusterIdIn(directories: readonly string[], fileSystem: FileSystem): string | undefined {
-  for (const directory of directories) {
-    try {
-      const clusterId = readMetaProperties(directory, fileSystem)?.clusterId;
-      if (clusterId !== undefined) return clusterId;
-    } catch {
-      // `LogManager.claim` reports the error.
+/** Returns why the directories cannot all be those of one node, or undefined if they can. */
+export function directoryConflict(
+  directories: readonly { readonly path: string; readonly properties: MetaProperties | undefined }[],
+  expected: { readonly nodeId: BrokerId; readonly clusterId: string | undefined },
+): SluiceError | undefined {
+  const ids = new Set<Uuid>();
+  for (const { path, properties } of directories) {
+    const { clusterId, nodeId, directoryId } = properties ?? {};
+    if (clusterId !== undefined && clusterId !== expected.clusterId) {
+      return foreignDirectory(path, `cluster ${clusterId}`, `cluster ${expected.clusterId}`);
     }
+    if (nodeId !== undefined && nodeId !== expected.nodeId) {
+      return foreignDirectory(path, `node ${nodeId}`, `node ${expected.nodeId}`);
+    }
+    if (directoryId === undefined) continue;
+    if (ids.has(directoryId)) return copiedDirectory(path, directoryId);
+    ids.add(directoryId);
   }
   return undefined;
 }

@@ -14,7 +14,10 @@ function responseFor(expected: { readonly clusterId: string | null; readonly nod
   const connection = { listenerName: 'PLAINTEXT', state: new SessionSlots() };
   const context = { header: { apiVersion: 5 }, connection } as RequestContext;
   const request = { clientSoftwareName: 'a-client', clientSoftwareVersion: '1.0', ...expected };
-  return handleApiVersions(services, () => [apiVersions]).handle(request, context) as ApiVersionsResponse;
+  return handleApiVersions(services, () => [{ apiKey: apiVersions.key, minVersion: 0, maxVersion: 5 }]).handle(
+    request,
+    context,
+  ) as ApiVersionsResponse;
 }
 
 test('a client that expects this broker, or any broker, gets the supported versions', () => {

@@ -59,11 +59,11 @@ function describe(
   };
 }
 
-/** The cluster id is empty if this node has not joined a cluster yet. */
+/** The cluster id is empty if this node has no metadata log. A node that has one listens only after it has loaded it. */
 function controllersOf({ quorum }: BrokerServices): DescribeClusterResponse {
   return {
     endpointType: CONTROLLER_ENDPOINTS,
-    clusterId: quorum.image().clusterId,
+    clusterId: quorum.peers?.() === undefined ? '' : quorum.image().clusterId,
     controllerId: quorum.controllerId(),
     brokers: (quorum.peers?.()?.controllers ?? []).map(({ id, host, port }) => {
       return { brokerId: id, host, port, rack: null, isFenced: false };

@@ -1,11 +1,9 @@
 /** FindCoordinator (10), versions 0-6: the brokers that coordinate groups and transactions. */
-import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../../controller/topic-names.ts';
 import { type FindCoordinatorResponse, findCoordinator } from '../../../protocol/apis/find-coordinator.ts';
 import { type ErrorCode as Code, ErrorCode, errorMessage } from '../../../protocol/error-codes.ts';
-import { ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
 import { type BrokerAddress, brokersOf } from '../../membership/cluster-view.ts';
-import type { BrokerServices } from '../../services.ts';
+import type { BrokerServices, CoordinatorEntry } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { deniedError } from '../rights.ts';
 
@@ -14,22 +12,19 @@ type Coordinator = Pick<BrokerAddress, 'id' | 'host' | 'port'> & {
   readonly errorMessage: string;
 };
 
-/** Key types in the order of their numbers. */
-const TOPICS = [OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC] as const;
 /** From this version on, a request contains a list of keys. */
 const MIN_KEY_LIST_VERSION = 4;
 
 export const handleFindCoordinator = (services: BrokerServices) =>
   handler(findCoordinator, 'checked by the handler', async (request, context): Promise<FindCoordinatorResponse> => {
     const version = context.header.apiVersion;
-    const topic = TOPICS[request.keyType];
-    if (topic !== undefined) await services.internalTopics.ensure(topic);
-    const resourceType = topic === OFFSETS_TOPIC ? ResourceType.group : ResourceType.transactionalId;
+    const entry = services.coordinators.find(({ keyType }) => keyType === request.keyType);
+    if (entry !== undefined) await services.internalTopics.ensure(entry.topic);
     const find = (key: string): Coordinator => {
-      if (topic === undefined) return noCoordinator(ErrorCode.INVALID_REQUEST);
-      return context.access.allows(Operation.describe, resourceType, key)
-        ? findLeader(services, topic, key, context.connection.listenerName)
-        : noCoordinator(deniedError(resourceType));
+      if (entry === undefined) return noCoordinator(ErrorCode.INVALID_REQUEST);
+      return context.access.allows(Operation.describe, entry.resourceType, key)
+        ? findLeader(services, entry, key, context.connection.listenerName)
+        : noCoordinator(deniedError(entry.resourceType));
     };
     if (version >= MIN_KEY_LIST_VERSION) {
       return {
@@ -53,14 +48,14 @@ export const handleFindCoordinator = (services: BrokerServices) =>
 
 /** The coordinator is the leader of the partition that stores the group or transactional id. */
 function findLeader(
-  { quorum, groups, transactions }: BrokerServices,
-  topic: (typeof TOPICS)[number],
+  { quorum }: BrokerServices,
+  { topic, coordinator }: CoordinatorEntry,
   key: string,
   listenerName: string,
 ): Coordinator {
   const image = quorum.image();
   const { partitions } = image.topics.byName.get(topic) ?? {};
-  const partition = partitions?.[(topic === OFFSETS_TOPIC ? groups : transactions).partitionFor(key)];
+  const partition = partitions?.[coordinator.partitionFor(key)];
   const broker = brokersOf(image, listenerName).find(({ id }) => id === partition?.leader);
   return broker === undefined
     ? noCoordinator(ErrorCode.COORDINATOR_NOT_AVAILABLE)

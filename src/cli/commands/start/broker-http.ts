@@ -3,7 +3,6 @@ import { systemClock, type Timer } from '../../../base/clock.ts';
 import { disk } from '../../../base/disk.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
-import type { Broker } from '../../../broker/broker.ts';
 import { systemDependencies } from '../../../client/dependencies.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { BrokerStatus } from '../../../console/broker-status.ts';
@@ -11,6 +10,7 @@ import type { History } from '../../../console/history/history.ts';
 import { type HttpAddress, httpAddress } from '../../../console/http-address.ts';
 import type { HttpServer } from '../../../console/http-server.ts';
 import type { WebConsole } from '../../../console/web-console.ts';
+import type { RunningNode } from '../../../node/node.ts';
 
 /**
  * The listener opens after this time even if the broker is not ready, so that health checks get a response during log
@@ -41,7 +41,7 @@ export class BrokerHttp {
     else this.#timer = systemClock.after(MAX_DELAY_MS, () => this.#openDefault(), { keepsProcessAlive: false });
   }
 
-  onReady(broker: Broker): void {
+  onReady(broker: RunningNode): void {
     this.status.broker = broker;
     this.#openDefault();
     if (this.#address === undefined) return;

@@ -2,9 +2,9 @@
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { createLogger, type Logger, type LogLevel } from '../../../base/logger.ts';
 import { allowOptimizerPauses } from '../../../base/optimizer-pauses.ts';
-import { type Broker, createBroker } from '../../../broker/broker.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { controllerChoice, usesZooKeeper } from '../../../config/controller-quorum.ts';
+import { type RunningNode, startNode } from '../../../node/node.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { colours } from '../../output/colours.ts';
 import { printMessage, reportError } from '../../output/output.ts';
@@ -22,7 +22,7 @@ export interface RunBrokerOptions extends ConfigurationOptions {
 }
 
 export interface ForegroundBroker extends ReadyBrokers {
-  readonly broker: Broker;
+  readonly broker: RunningNode;
   /** Resolves when the broker has stopped and everything is on disk. */
   stop(): Promise<void>;
 }
@@ -50,7 +50,7 @@ export async function runBroker(
   const http = new BrokerHttp(config, logger);
   await http.start();
   const { status } = http;
-  const starting = createBroker(
+  const starting = startNode(
     { config, signal: start.signal },
     {
       logger,
@@ -94,7 +94,7 @@ export async function runBroker(
   return describeReady(broker, stop);
 }
 
-function describeReady(broker: Broker, stop: () => Promise<void>): ForegroundBroker {
+function describeReady(broker: RunningNode, stop: () => Promise<void>): ForegroundBroker {
   const addresses = broker.advertised.map(formatEndpoint).join(',');
   const { dataDirectories } = broker;
   const readyMs = processAgeMs();

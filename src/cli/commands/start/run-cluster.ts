@@ -26,6 +26,7 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
   const first = await runBroker({ ...options, set }, stopChildren);
   const config = loadConfiguration({ ...options, set });
   const [dataDirectory = ''] = config.get('log.dirs') ?? config.get('log.dir');
+  const metadataDirectory = config.get('metadata.log.dir');
   const controller = controllerAddress(config, first.broker.advertised);
   const distance = portDistance(config, count);
   for (let index = 1; index < count; index++) {
@@ -34,6 +35,7 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
       `node.id=${brokerId}`,
       ...listenerOptions(config, index * distance),
       `log.dirs=${dataDirectory}-${brokerId}`,
+      ...(metadataDirectory === null ? [] : [`metadata.log.dir=${metadataDirectory}-${brokerId}`]),
       'process.roles=broker',
       `controller.quorum.voters=${first.broker.brokerId}@${controller}`,
       ...httpListenerOptions(config, index),

@@ -1,69 +1,86 @@
-/** Asks another controller which cluster it belongs to, before this node has joined one. */
-
+/** Asks another node which cluster it belongs to, before this node has joined one. */
+import { messageOf } from '../../../base/errors.ts';
 import type { BrokerId, LeaderEpoch } from '../../../base/units.ts';
 import { METADATA_TOPIC_UUID } from '../../../base/uuid.ts';
 import type { Nodes } from '../../../network/nodes/node-client.ts';
 import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import { describeCluster } from '../../../protocol/apis/describe-cluster.ts';
 import { fetch } from '../../../protocol/apis/fetch.ts';
-import { ErrorCode } from '../../../protocol/error-codes.ts';
+import { ErrorCode, errorName } from '../../../protocol/error-codes.ts';
 import { METADATA_TOPIC } from '../metadata-log.ts';
 import type { Address } from './messages.ts';
 
-export interface NodeAnswer {
-  /** Empty if the directories of the node are new. */
-  readonly clusterId: string;
-  /** 0 if the cluster has never had a leader. */
-  readonly epoch: LeaderEpoch;
-  /** The ids of the voters that the node knows. */
-  readonly voters: readonly BrokerId[];
-}
+export type NodeAnswer =
+  | { readonly kind: 'unreachable'; readonly reason: string }
+  /** A controller that has read its directories and found nothing. */
+  | { readonly kind: 'empty' }
+  /** The address is that of a broker listener, where a single controller can be reached too. */
+  | { readonly kind: 'broker'; readonly clusterId: string }
+  | {
+      readonly kind: 'member';
+      readonly clusterId: string;
+      /** 0 if the cluster has never had an election. */
+      readonly epoch: LeaderEpoch;
+      /** The voters that the node knows. */
+      readonly voters: readonly (Address & { readonly id: BrokerId })[];
+    };
 
 /** The endpoint type of DescribeCluster for controllers. */
 const CONTROLLERS = 2;
 const CONNECT_TIMEOUT_MS = 2000;
-const TIMEOUT_MS = 1000;
+const OPTIONS = { timeoutMs: 1000 };
 
-/** Resolves to undefined if the node does not answer, or is not a controller. */
-export async function askNode(
-  address: Address,
-  controllers: Pick<Nodes<Address>, 'connect'>,
-): Promise<NodeAnswer | undefined> {
-  let channel: NodeConnection | undefined;
+/** Never rejects. */
+export async function askNode(address: Address, controllers: Pick<Nodes<Address>, 'connect'>): Promise<NodeAnswer> {
+  let connection: NodeConnection | undefined;
   try {
-    channel = await controllers.connect(address, { timeoutMs: CONNECT_TIMEOUT_MS });
-    const request = { endpointType: CONTROLLERS };
-    const options = { timeoutMs: TIMEOUT_MS };
-    const { errorCode, clusterId, brokers } = await channel.request(describeCluster, request, options);
-    if (errorCode !== ErrorCode.NONE) return undefined;
-    const voters = brokers.map(({ brokerId }) => brokerId);
-    return { clusterId, epoch: clusterId === '' ? 0 : await epochOf(channel), voters };
-  } catch {
-    return undefined;
+    connection = await controllers.connect(address, { timeoutMs: CONNECT_TIMEOUT_MS });
+    return await ask(connection);
+  } catch (error) {
+    return { kind: 'unreachable', reason: messageOf(error) };
   } finally {
-    void channel?.close();
+    void connection?.close();
   }
 }
 
-/** Every node answers a fetch with the epoch that it knows. */
-async function epochOf(channel: NodeConnection): Promise<LeaderEpoch> {
-  const partition = {
-    partition: 0,
-    currentLeaderEpoch: 0,
-    fetchOffset: 0,
-    lastFetchedEpoch: 0,
-    logStartOffset: -1,
-    partitionMaxBytes: 0,
-  };
-  const { responses } = await channel.request(
-    fetch,
-    {
-      maxWaitMs: 0,
-      minBytes: 0,
-      topics: [{ topic: METADATA_TOPIC, topicId: METADATA_TOPIC_UUID, partitions: [partition] }],
-      forgottenTopicsData: [],
-    },
-    { timeoutMs: TIMEOUT_MS },
-  );
-  return responses[0]?.partitions[0]?.currentLeader.leaderEpoch ?? 0;
+async function ask(connection: NodeConnection): Promise<NodeAnswer> {
+  const response = await connection.request(describeCluster, { endpointType: CONTROLLERS }, OPTIONS);
+  if (response.errorCode === ErrorCode.MISMATCHED_ENDPOINT_TYPE) {
+    const { errorCode, clusterId } = await connection.request(describeCluster, {}, OPTIONS);
+    return errorCode === ErrorCode.NONE && clusterId !== '' ? { kind: 'broker', clusterId } : rejected(errorCode);
+  }
+  const { errorCode, clusterId, brokers } = response;
+  if (errorCode !== ErrorCode.NONE) return rejected(errorCode);
+  if (clusterId === '') return { kind: 'empty' };
+  const voters = brokers.map(({ brokerId: id, host, port }) => ({ id, host, port }));
+  const { errorCode: fetchError, responses } = await connection.request(fetch, FETCH_NOTHING, OPTIONS);
+  // Every node answers a fetch with the epoch that it knows.
+  const epoch = responses[0]?.partitions[0]?.currentLeader.leaderEpoch;
+  return epoch === undefined || epoch < 0 ? rejected(fetchError) : { kind: 'member', clusterId, epoch, voters };
 }
+
+function rejected(errorCode: number): NodeAnswer {
+  return { kind: 'unreachable', reason: `it does not describe its cluster (${errorName(errorCode)})` };
+}
+
+const FETCH_NOTHING = {
+  maxWaitMs: 0,
+  minBytes: 0,
+  topics: [
+    {
+      topic: METADATA_TOPIC,
+      topicId: METADATA_TOPIC_UUID,
+      partitions: [
+        {
+          partition: 0,
+          currentLeaderEpoch: 0,
+          fetchOffset: 0,
+          lastFetchedEpoch: 0,
+          logStartOffset: -1,
+          partitionMaxBytes: 0,
+        },
+      ],
+    },
+  ],
+  forgottenTopicsData: [],
+};

@@ -220,7 +220,8 @@ export function learnEpoch(turn: Turn, { errorCode, epoch, leader }: Hint): bool
     epoch > state.epoch ||
     errorCode === ErrorCode.FENCED_LEADER_EPOCH ||
     errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER;
-  if (isOutdated || (leader !== undefined && state.leader === undefined)) learnLeader(turn, epoch, leader);
+  const lacksAddress = (state.leader?.endpoints.length ?? 0) === 0;
+  if (isOutdated || (leader !== undefined && lacksAddress)) learnLeader(turn, epoch, leader);
   return isOutdated;
 }
 

@@ -64,12 +64,12 @@ function raiseHighWatermark(turn: Turn, leaderHighWatermark: Offset): void {
 
 /** A node that has lost its log may vote again when it has everything that it may have acknowledged before. */
 export function endRestoring(turn: Turn): void {
-  const { role, log, history, mayVote } = turn.state;
+  const { role, log, history, mayVote, asksToVote } = turn.state;
   if (mayVote || role.kind !== 'follower') return;
   const { committedEnd } = role;
   const hasAllCommitted = committedEnd >= 0 && log.flushedOffset >= committedEnd;
-  // The voters in a log have directory ids. So this directory is a voter only if it was added with its current log.
-  const hasDirectories = latestKraftVersion(withoutNewer(history, log.flushedOffset)) > 0;
+  // The voters in a log have directory ids. So a directory that has to ask first is a voter only with its current log.
+  const hasDirectories = asksToVote && latestKraftVersion(withoutNewer(history, log.flushedOffset)) > 0;
   if (hasAllCommitted || hasDirectories) turn.update({ mayVote: true });
 }
 

@@ -62,7 +62,8 @@ function firstBatch(turn: Turn, grantedBy: readonly BrokerId[]): LogBatch {
   const known = voters.find((voter) => matchesVoter(voter, options.self));
   const own = ownVoter(turn);
   const isOutdated = offsetOfVoters(state.history) === -1 || (known !== undefined && hasChanged(known, own));
-  if (kraftVersion > 0 && isOutdated) {
+  // A single voter needs no listener. It then keeps its former addresses, because Kafka needs some.
+  if (kraftVersion > 0 && isOutdated && own.endpoints.length > 0) {
     records.push(changeRecord({ kraftVersion }), changeRecord({ voters: withVoter(voters, own) }));
   }
   return controlBatchOf(records, nextPosition(turn));

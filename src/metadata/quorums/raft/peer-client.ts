@@ -87,7 +87,7 @@ export class PeerClient {
           request: request.kind,
           reason: messageOf(error),
         });
-        done({ kind: 'failure', refused: isRefused(error) });
+        done({ kind: 'failure', refused: isRefused(error), error });
       },
     );
   }

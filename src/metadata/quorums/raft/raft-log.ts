@@ -2,11 +2,11 @@
  * The files of a quorum node in Kafka's formats: the metadata log, its snapshots and `quorum-state`. Also holds the
  * image that the committed records lead to.
  */
+
 import { join } from 'node:path';
 import { makeDurableDirectory } from '../../../base/durable-directory.ts';
-import { messageOf } from '../../../base/errors.ts';
-import type { FileSystem } from '../../../base/file-system.ts';
-import type { Offset } from '../../../base/units.ts';
+import { messageOf, SluiceError } from '../../../base/errors.ts';
+import type { BrokerId, Offset } from '../../../base/units.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import { ControlType, readQuorumControl } from '../../../records/control.ts';
 import type { Log, LogDependencies } from '../../../storage/log/log.ts';
@@ -33,7 +33,6 @@ import {
   latestKraftVersion,
   latestVoters,
   newHistory,
-  offsetOfVoters,
   type QuorumChange,
   type QuorumHistory,
   withChanges,
@@ -42,6 +41,7 @@ import {
 import type { StoredState } from './raft-core.ts';
 import type { RaftStorage, SnapshotPart } from './raft-node.ts';
 import type { Election, RaftEvent } from './raft-state.ts';
+import { JOINING_FILE, RESTORING_FILE, setMarker } from './stored-log.ts';
 import { decodeVoters, type VoterSet } from './voters.ts';
 
 export interface RaftLogOptions {
@@ -61,20 +61,9 @@ export interface RaftLogDependencies extends LogDependencies {
   readonly onFailure: (error: Error) => void;
 }
 
-/** In the log's directory while a voter that has lost its log restores it. Until then it does not vote. */
-const RESTORING_FILE = 'restoring';
-/** In the log's directory until the node is a voter. See `RaftState.asksToVote`. */
-const JOINING_FILE = 'joining';
-const READ_BYTES = 4 * 2 ** 20;
+type VotingRights = Pick<StoredState, 'mayVote' | 'asksToVote'>;
 
-/**
- * The voter with this directory has lost its log, so it must restore it before it votes. Durable once this returns. Call it before
- * the log is opened.
- */
-export function requireRestoring(directory: string, fileSystem: FileSystem): void {
-  makeDurableDirectory(directory, fileSystem);
-  fileSystem.replaceFile(join(directory, RESTORING_FILE), Buffer.alloc(0));
-}
+const READ_BYTES = 4 * 2 ** 20;
 
 export class RaftLog implements RaftStorage {
   readonly committed: CommittedImage;
@@ -85,7 +74,6 @@ export class RaftLog implements RaftStorage {
   readonly #dependencies: RaftLogDependencies;
   #history: QuorumHistory;
   #parts: Buffer[] = [];
-  #mayVote: boolean;
 
   /** Call `open` instead. */
   private constructor(
@@ -99,7 +87,6 @@ export class RaftLog implements RaftStorage {
     this.committed = content.committed;
     this.bootstrapRecords = content.bootstrapRecords;
     this.#history = content.history;
-    this.#mayVote = false;
   }
 
   /** Rejects with SluiceError CORRUPT_METADATA, METADATA_DAMAGED or UNSUPPORTED_METADATA, or with the system's error. */
@@ -115,6 +102,16 @@ export class RaftLog implements RaftStorage {
     const log = await openMetadataLog({ directory, segmentBytes, segmentMs, recoveryPoint: next }, dependencies);
     // The process ended before a fetched snapshot had replaced the log.
     if (log.endOffset < next) log.truncateFullyAndStartAt(next);
+    if (log.startOffset > next) {
+      log.abandon();
+      throw new SluiceError(
+        'CORRUPT_METADATA',
+        `${directory} has no snapshot of the records before the start of its log`,
+        {
+          remedy: 'Restore the directory from a backup.',
+        },
+      );
+    }
     // The rest may not be committed, and another leader may replace it.
     log.updateHighWatermark(next);
     const first =
@@ -137,20 +134,10 @@ export class RaftLog implements RaftStorage {
     return new RaftLog(options, dependencies, { log, committed, history, bootstrapRecords });
   }
 
-  /** Whether the log or its snapshot names the voters. `quorum-state` can have older ones. */
-  get hasVoters(): boolean {
-    return offsetOfVoters(this.#history) !== undefined;
-  }
-
-  /** What the state machine starts with. `isRestoring`: this voter has lost its log. */
-  load({ isRestoring, isJoining }: { readonly isRestoring: boolean; readonly isJoining: boolean }): StoredState {
+  /** What the state machine starts with. */
+  load(): StoredState {
     const { directory } = this.#options;
     const { fileSystem } = this.#dependencies;
-    const path = join(directory, RESTORING_FILE);
-    const joiningPath = join(directory, JOINING_FILE);
-    if (isJoining) fileSystem.replaceFile(joiningPath, Buffer.alloc(0));
-    if (isRestoring) fileSystem.replaceFile(path, Buffer.alloc(0));
-    this.#mayVote = !fileSystem.exists(path);
     const state = readQuorumState(directory, fileSystem);
     const election =
       state === undefined
@@ -160,12 +147,17 @@ export class RaftLog implements RaftStorage {
             vote: state.votedId < 0 ? undefined : { id: state.votedId, directoryId: state.votedDirectoryId },
             leader: state.leaderId < 0 ? undefined : { id: state.leaderId, endpoints: [] },
           };
+    // The next start compares its voters with these.
+    const voters = this.#votersToStore();
+    if (election !== undefined && voters !== undefined && String(voters) !== String(state?.voters)) {
+      this.storeElection(election);
+    }
     return {
       election,
       log: this.#summary(),
       history: this.#history,
-      mayVote: this.#mayVote,
-      asksToVote: fileSystem.exists(joiningPath),
+      mayVote: !fileSystem.exists(join(directory, RESTORING_FILE)),
+      asksToVote: fileSystem.exists(join(directory, JOINING_FILE)),
     };
   }
 
@@ -186,28 +178,25 @@ export class RaftLog implements RaftStorage {
     return listSnapshots(directory, this.#dependencies.fileSystem).filter(({ offset }) => offset > 0);
   }
 
-  /** The voter has all committed records again. */
-  endRestoring(): void {
-    if (this.#mayVote) return;
-    this.#mayVote = true;
-    this.#removeMarker(RESTORING_FILE);
-  }
-
-  /** The node is a voter. */
-  endJoining(): void {
-    this.#removeMarker(JOINING_FILE);
-  }
-
-  #removeMarker(name: string): void {
+  /** Keeps `mayVote` and `asksToVote` for the next start. */
+  storeVotingRights(state: VotingRights, before: VotingRights): void {
+    const { directory } = this.#options;
+    const { fileSystem, onFailure } = this.#dependencies;
     try {
-      this.#dependencies.fileSystem.remove(join(this.#options.directory, name));
+      if (state.mayVote !== before.mayVote) setMarker(join(directory, RESTORING_FILE), !state.mayVote, fileSystem);
+      if (state.asksToVote !== before.asksToVote)
+        setMarker(join(directory, JOINING_FILE), state.asksToVote, fileSystem);
     } catch (error) {
-      this.#dependencies.onFailure(error as Error);
+      onFailure(error as Error);
     }
   }
 
+  /** Undefined if the log has the voters. */
+  #votersToStore(): BrokerId[] | undefined {
+    return latestKraftVersion(this.#history) > 0 ? undefined : latestVoters(this.#history).map(({ id }) => id);
+  }
+
   storeElection({ epoch, vote, leader }: Election): void {
-    const isInLog = latestKraftVersion(this.#history) > 0;
     writeQuorumState(
       this.#options.directory,
       {
@@ -216,7 +205,7 @@ export class RaftLog implements RaftStorage {
         votedId: vote?.id ?? -1,
         votedDirectoryId: vote?.directoryId ?? ZERO_UUID,
       },
-      { voters: isInLog ? undefined : latestVoters(this.#history).map(({ id }) => id) },
+      { voters: this.#votersToStore() },
       this.#dependencies.fileSystem,
     );
   }
@@ -224,7 +213,11 @@ export class RaftLog implements RaftStorage {
   append(batches: readonly LogBatch[]): void {
     const bytes = batches.length === 1 ? batches[0]!.bytes : Buffer.concat(batches.map((each) => each.bytes));
     const outcome = this.log.appendAsFollower(bytes);
-    if (!outcome.ok) throw new Error(outcome.message);
+    if (!outcome.ok) {
+      const error = new Error(outcome.message);
+      if (this.log.offline) this.#dependencies.onFailure(error);
+      throw error;
+    }
     this.committed.append(batches);
     const changes = batches.flatMap((each) => each.changes);
     if (changes.length > 0) this.#history = withChanges(this.#history, changes);

@@ -2,8 +2,10 @@
  * Runs the state machine of a node: gives it events, makes its outputs durable, and sends its requests. The log, the
  * network and the clock are passed in, so that a whole quorum can run in one process.
  */
+
 import type { Clock, Timer } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
+import { suppressRepeats } from '../../../base/limited-logger.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { Random } from '../../../base/random.ts';
 import type { Offset } from '../../../base/units.ts';
@@ -46,7 +48,7 @@ export interface SnapshotPart {
 /** The result of a request to another node. */
 export type Outcome =
   | { readonly kind: 'response'; readonly response: PeerResponse }
-  | { readonly kind: 'failure'; readonly refused: boolean };
+  | { readonly kind: 'failure'; readonly refused: boolean; readonly error?: unknown };
 
 export interface RaftNodeDependencies {
   readonly clock: Clock;
@@ -78,19 +80,22 @@ interface WaitingFetch {
 export class RaftNode {
   readonly #options: RaftOptions;
   readonly #dependencies: RaftNodeDependencies;
+  /** A write that fails is retried many times per second. */
+  readonly #problemLogger: Logger;
   readonly #waiting = new Set<WaitingFetch>();
   readonly #changes = new Map<number, ChangeListener>();
   #state: RaftState;
   #timer: Timer | undefined;
   #isFlushing = false;
   #isStopped = false;
-  /** Why the last write failed. */
+  /** Why the last write failed. Undefined if it succeeded, or the leader has nothing that this node lacks. */
   writeError: unknown;
   #nextChangeId = 1;
 
   constructor(options: RaftOptions, stored: StoredState, dependencies: RaftNodeDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
+    this.#problemLogger = suppressRepeats(dependencies.logger, dependencies.clock);
     this.#state = initialState(stored);
   }
 
@@ -113,6 +118,7 @@ export class RaftNode {
       this.#afterFailedWrite(event);
       return undefined;
     }
+    if (this.writeError !== undefined && endsWriteError(event, step)) this.writeError = undefined;
     this.#state = step.state;
     this.#wakeAt(step.deadlineMs);
     for (const output of step.outputs) this.#execute(output);
@@ -124,7 +130,7 @@ export class RaftNode {
 
   /** Executes the outputs that must be durable before the node acts. Returns false if one failed. */
   #makeDurable(outputs: readonly RaftOutput[]): boolean {
-    const { storage, logger } = this.#dependencies;
+    const { storage } = this.#dependencies;
     try {
       for (const output of outputs) {
         if (output.kind === 'store') storage.storeElection(output.election);
@@ -134,7 +140,7 @@ export class RaftNode {
       return true;
     } catch (error) {
       this.writeError = error;
-      logger.warn('Cannot write the metadata log', { reason: messageOf(error) });
+      this.#problemLogger.warn('Cannot write the metadata log', { reason: messageOf(error) });
       return false;
     }
   }
@@ -266,6 +272,11 @@ export class RaftNode {
     }
     for (const id of [...this.#changes.keys()]) this.#endChange(id, undefined);
   }
+}
+
+function endsWriteError(event: RaftEvent, { outputs, state }: RaftStep): boolean {
+  if (outputs.some(({ kind }) => kind === 'append')) return true;
+  return event.kind === 'response' && state.role.kind === 'follower' && state.role.hasFetched;
 }
 
 function hasNews(

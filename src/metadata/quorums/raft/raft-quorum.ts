@@ -1,13 +1,17 @@
-/** The metadata quorum of several nodes (KRaft). The state machine decides; this class connects it to the broker. */
+/**
+ * The metadata quorum of KRaft: one voter or several, and observers that only follow the log. The state machine decides;
+ * this class connects it to the node.
+ */
 
 import { assert } from '../../../base/assert.ts';
 import { diskErrorText, diskRemedy } from '../../../base/disk-remedy.ts';
-import { SluiceError } from '../../../base/errors.ts';
+import { messageOf, SluiceError, systemErrorCode } from '../../../base/errors.ts';
 import { pushAll } from '../../../base/push-all.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { Nodes } from '../../../network/nodes/node-client.ts';
 import type { Address } from '../../../network/nodes/node-connector.ts';
+import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { LogDependencies } from '../../../storage/log/log.ts';
 import { emptyImage, type MetadataImage } from '../../image.ts';
 import type { MetadataListener, MetadataQuorum, RoleListener } from '../../quorum.ts';
@@ -18,15 +22,19 @@ import { metadataLogDirectory } from '../metadata-log.ts';
 import { SnapshotWriter } from '../snapshot-writer.ts';
 import { subscribeTo } from '../subscriptions.ts';
 import type { ImageChange } from './committed-image.ts';
+import { LeaderContact } from './leader-contact.ts';
 import { isEstablished } from './leadership.ts';
 import { splitBatches } from './log-batch.ts';
+import type { Peer, PeerRequest } from './messages.ts';
 import { PeerClient } from './peer-client.ts';
 import { PeerServer } from './peer-server.ts';
+import { PendingAppends } from './pending-appends.ts';
 import { latestVoters } from './quorum-history.ts';
 import { RaftLog } from './raft-log.ts';
-import { RaftNode } from './raft-node.ts';
+import { type Outcome, RaftNode } from './raft-node.ts';
 import type { RaftOptions, RaftState } from './raft-state.ts';
-import type { VoterSet } from './voters.ts';
+import { VoterAddresses } from './voter-addresses.ts';
+import { type Endpoint, isVoter, majorityOf, type VoterSet } from './voters.ts';
 
 export interface RaftQuorumOptions {
   /** metadata.log.dir, which contains the directory `__cluster_metadata-0`. */
@@ -47,6 +55,8 @@ export interface RaftQuorumOptions {
   readonly snapshotAfterMs: number;
   readonly fetchMaxBytes: number;
   readonly fetchSnapshotMaxBytes: number;
+  /** The maximum size of a record batch, for tests. */
+  readonly maxBatchBytes?: number;
   /** Called when the node can no longer take part. The broker should stop. */
   readonly onFailure: (error: Error) => void;
 }
@@ -59,28 +69,14 @@ export interface RaftIdentity {
   readonly clusterId: string;
   /** The id of the directory that contains the log. */
   readonly directoryId: Uuid;
-  /** Whether this voter has lost its log, because its cluster exists but its directories are new. */
-  readonly isRestoring: boolean;
   /** The voters of the cluster, if they are not those in `controller.quorum.voters`. The log can have newer ones. */
-  readonly voters?: VoterSet;
-  /** See `RaftState.asksToVote`. */
-  readonly isJoining?: boolean;
-  /** Called before the start if the log has no voters. If it rejects, `start` rejects too. */
-  readonly onLogWithoutVoters?: () => Promise<void>;
+  readonly voters?: VoterSet | undefined;
 }
 
-/** Maximum number of uncommitted appends. More than this means that no majority answers. */
-const MAX_APPENDS_IN_FLIGHT = 10_000;
-/** How long an election may take before clients get the reason for the delay. */
-const MAX_ELECTION_MS = 3000;
+/** A follower whose writes fail for this time has a full disk, and no short disturbance. */
+const MAX_WRITE_FAILURE_MS = 1000;
 /** How long a leader that stops waits for the other voters to acknowledge its resignation. */
 const MAX_RESIGNATION_MS = 500;
-
-interface Append {
-  readonly lastOffset: Offset;
-  readonly resolve: (offset: Offset) => void;
-  readonly reject: (error: Error) => void;
-}
 
 /** What exists while the quorum runs. */
 interface Running {
@@ -88,6 +84,9 @@ interface Running {
   readonly node: RaftNode;
   readonly client: PeerClient;
   readonly snapshots: SnapshotWriter;
+  readonly addresses: VoterAddresses;
+  readonly contact: LeaderContact;
+  readonly isSoleVoter: () => boolean;
 }
 
 export class RaftQuorum implements MetadataQuorum {
@@ -99,81 +98,131 @@ export class RaftQuorum implements MetadataQuorum {
   readonly #roleListeners = new Set<RoleListener>();
   #running: Running | undefined;
   #peers: PeerServer | undefined;
-  #appends: Append[] = [];
+  readonly #appends: PendingAppends;
   #isActive = false;
   /** The last epoch in which this node prepared to be the active controller. */
   #preparedEpoch: LeaderEpoch = -1;
-  #leaderLostMs: number | undefined;
+  #failure: SluiceError | undefined;
   #isComplete = false;
   #isClosed = false;
+  #closing: Promise<void> | undefined;
+  readonly #complete: Promise<void>;
   #onComplete: () => void = () => undefined;
+  #onIncomplete: (error: Error) => void = () => undefined;
   #onResigned: () => void = () => undefined;
 
   constructor(options: RaftQuorumOptions, dependencies: RaftQuorumDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.stream = new RecordStream({}, dependencies);
+    this.#appends = new PendingAppends(dependencies.clock);
+    this.#complete = new Promise((resolve, reject) => {
+      this.#onComplete = resolve;
+      this.#onIncomplete = reject;
+    });
+    // The start may have failed before it waits.
+    this.#complete.catch(() => undefined);
   }
 
   peers(): PeerServer | undefined {
     return this.#peers;
   }
 
-  async start(identity?: RaftIdentity): Promise<void> {
-    assert(identity !== undefined, 'the cluster is known');
+  /** Opens the log and takes part in the quorum. Rejects with a SluiceError. */
+  async open(identity: RaftIdentity): Promise<void> {
     const { clusterId, voters: configuredVoters = this.#options.configuredVoters } = identity;
-    const log = await RaftLog.open(
-      { ...this.#options, directory: metadataLogDirectory(this.#options.directory), clusterId, configuredVoters },
-      {
-        ...this.#dependencies,
-        onReplaced: (change) => this.#publish(change),
-        onFailure: (error) => this.#options.onFailure(this.#writeFailed(error)),
-      },
-    );
     try {
-      if (!log.hasVoters) await identity.onLogWithoutVoters?.();
+      const log = await RaftLog.open(
+        { ...this.#options, directory: metadataLogDirectory(this.#options.directory), clusterId, configuredVoters },
+        {
+          ...this.#dependencies,
+          onReplaced: (change) => this.#publish(change),
+          onFailure: (error) => this.#fail(this.#writeFailed(error)),
+        },
+      );
+      if (this.#isClosed) return await log.close();
+      this.#run(identity, log);
     } catch (error) {
-      await log.close();
-      throw error;
+      throw error instanceof SluiceError || systemErrorCode(error) === undefined ? error : this.#writeFailed(error);
     }
-    if (this.#isClosed) return log.close();
-    const client = new PeerClient(
-      { ...this.#options, clusterId, ...this.#options.raft },
-      { logger: this.#dependencies.logger, controllers: this.#dependencies.controllers },
-    );
-    const node = this.#createNode(identity, log, client);
-    const snapshots = this.#createSnapshotWriter(log, node);
-    this.#running = { log, node, client, snapshots };
+  }
+
+  /**
+   * Resolves when the image has everything that was committed when this node found the leader, or the quorum is closed.
+   * Rejects with a SluiceError.
+   */
+  untilComplete(): Promise<void> {
+    return this.#complete;
+  }
+
+  #run(identity: RaftIdentity, log: RaftLog): void {
+    const { clock } = this.#dependencies;
+    const running = this.#createParts(identity, log);
+    const { node, snapshots } = running;
+    this.#running = running;
     this.#peers = new PeerServer(
-      { clusterId },
+      { clusterId: identity.clusterId },
       {
-        clock: this.#dependencies.clock,
+        clock,
         node,
         readLog: (offset, maxBytes) => log.read(offset, maxBytes),
         readSnapshot: (id, position, maxBytes) => log.readSnapshot(id, position, maxBytes),
       },
     );
-    const complete = new Promise<void>((resolve) => {
-      this.#onComplete = resolve;
-    });
-    snapshots.start(log.log.size);
+    // No other node can replace the records of a sole voter. If it cannot read them, it must not write anything.
+    if (running.isSoleVoter()) log.committed.commit(log.log.endOffset);
     node.start();
-    await complete;
+    if (running.isSoleVoter() && node.writeError !== undefined) throw this.#writeFailed(node.writeError);
+    snapshots.start(log.log.size);
   }
 
-  #createNode(
-    { directoryId, isRestoring, isJoining = false }: RaftIdentity,
-    log: RaftLog,
-    client: PeerClient,
-  ): RaftNode {
-    const self = { id: this.#options.nodeId, directoryId };
-    return new RaftNode({ ...this.#options.raft, self }, log.load({ isRestoring, isJoining }), {
+  #createParts({ clusterId, directoryId }: RaftIdentity, log: RaftLog): Running {
+    const { nodeId, raft, configuredVoters } = this.#options;
+    const self = { id: nodeId, directoryId };
+    const node: RaftNode = new RaftNode({ ...raft, self }, log.load(), {
       ...this.#dependencies,
       storage: log,
-      send: (to, request, done) => client.send(to, request, done),
+      send: (to, request, done) => this.#send(to, request, done),
       onChange: (state, before) => this.#changed(state, before),
-      onFailure: (reason) => this.#options.onFailure(new SluiceError('METADATA_DIVERGED', reason)),
+      onFailure: (reason) => this.#fail(new SluiceError('METADATA_DIVERGED', reason)),
     });
+    const voters = (): VoterSet => latestVoters(node.state.history);
+    return {
+      log,
+      node,
+      client: new PeerClient({ ...this.#options, clusterId, ...raft }, this.#dependencies),
+      snapshots: this.#createSnapshotWriter(log, node),
+      addresses: new VoterAddresses({ configuredVoters, bootstrapServers: raft.bootstrapServers, voters }),
+      contact: new LeaderContact(self, {
+        ...this.#dependencies,
+        state: () => node.state,
+        writeProblem: () => (node.writeError === undefined ? undefined : this.#writeFailed(node.writeError).message),
+      }),
+      isSoleVoter: () => raft.isController && node.state.mayVote && voters().length === 1 && isVoter(voters(), self),
+    };
+  }
+
+  #send(intended: Peer, request: PeerRequest, done: (outcome: Outcome) => void): void {
+    const { client, addresses, contact } = this.#running!;
+    // A new voter must respond at the address that the log is going to have.
+    const to = request.kind === 'versions' ? intended : addresses.choose(intended);
+    client.send(to, request, (outcome) => {
+      addresses.recordOutcome(to, outcome);
+      done(withLeaderAddress(outcome, { name: this.#options.raft.listener, host: to.host, port: to.port }));
+      contact.recordOutcome(to, outcome);
+      if (!this.#isComplete) this.#checkCluster();
+    });
+  }
+
+  /** A node with the directories of another cluster would wait for ever. */
+  #checkCluster(): void {
+    const { contact, node } = this.#running!;
+    const rejections = contact.errors.filter((error) => systemErrorCode(error) === 'INCONSISTENT_CLUSTER_ID');
+    if (rejections.length < majorityOf(latestVoters(node.state.history))) return;
+    const message = `${this.#options.directory} belongs to cluster ${this.image().clusterId}, and the controllers to another one`;
+    const remedy =
+      'Check the addresses of the controllers, and which disks are mounted on this node and on the controllers.';
+    this.#onIncomplete(new SluiceError('FOREIGN_LOG_DIRECTORY', message, { remedy }));
   }
 
   #createSnapshotWriter(log: RaftLog, node: RaftNode): SnapshotWriter {
@@ -195,9 +244,9 @@ export class RaftQuorum implements MetadataQuorum {
   }
 
   #changed(state: RaftState, before: RaftState): void {
-    const { log } = this.#running!;
-    if (state.mayVote && !before.mayVote) log.endRestoring();
-    if (before.asksToVote && !state.asksToVote) log.endJoining();
+    const { log, contact } = this.#running!;
+    log.storeVotingRights(state, before);
+    contact.stateChanged(state);
     const isLeader = state.role.kind === 'leader';
     if (state.highWatermark !== before.highWatermark) {
       log.log.updateHighWatermark(state.highWatermark);
@@ -216,26 +265,39 @@ export class RaftQuorum implements MetadataQuorum {
 
   #applyCommitted(): void {
     const { log, node, snapshots } = this.#running!;
-    const change = log.committed.commit(node.state.highWatermark);
-    if (change === undefined) return;
-    snapshots.recordGrowth(change.bytes);
-    this.#publish(change);
-    snapshots.writeIfDue();
+    if (this.#failure !== undefined) return;
+    try {
+      const change = log.committed.commit(node.state.highWatermark);
+      if (change === undefined) return;
+      snapshots.recordGrowth(change.bytes);
+      this.#publish(change);
+      snapshots.writeIfDue();
+    } catch (error) {
+      const message = `cannot apply the metadata: ${messageOf(error)}`;
+      this.#fail(error instanceof SluiceError ? error : new SluiceError('CORRUPT_METADATA', message, { cause: error }));
+    }
   }
 
   #leaderChanged({ leader, epoch }: RaftState): void {
-    const { logger, clock } = this.#dependencies;
-    this.#leaderLostMs = leader === undefined ? (this.#leaderLostMs ?? clock.monotonicMs()) : undefined;
-    if (leader !== undefined) logger.info('Metadata quorum has a leader', { leaderId: leader.id, epoch });
+    if (leader === undefined || this.#running!.isSoleVoter()) return;
+    this.#dependencies.logger.info('Metadata quorum has a leader', { leaderId: leader.id, epoch });
   }
 
   /** Calls the listeners, then resolves the appends that are now committed. */
   #publish({ image, delta }: ImageChange): void {
     for (const listener of this.#listeners) listener(delta, image);
-    while (this.#appends.length > 0 && this.#appends[0]!.lastOffset <= image.offset) {
-      const { lastOffset, resolve } = this.#appends.shift()!;
-      resolve(lastOffset);
-    }
+    this.#appends.commitUpTo(image.offset);
+  }
+
+  /** The log or the image is uncertain, so the node does nothing more. */
+  #fail(error: SluiceError): void {
+    if (this.#failure !== undefined) return;
+    this.#failure = error;
+    this.#running?.node.stop();
+    this.#appends.rejectAll(error);
+    this.#becomeInactive();
+    this.#onIncomplete(error);
+    this.#options.onFailure(error);
   }
 
   /** A leader is established when it has committed a record of its epoch, because then its image is complete. */
@@ -245,10 +307,10 @@ export class RaftQuorum implements MetadataQuorum {
     this.#preparedEpoch = epoch;
     const first = this.#firstRecords();
     const prepared = first.length === 0 ? Promise.resolve() : this.#append(first);
-    // If that fails, this node has stopped leading.
     prepared.then(
       () => this.#becomeActive(epoch),
-      () => undefined,
+      // One of several voters has stopped leading.
+      (error: SluiceError) => (this.#running!.isSoleVoter() ? this.#onIncomplete(error) : undefined),
     );
   }
 
@@ -292,9 +354,9 @@ export class RaftQuorum implements MetadataQuorum {
 
   #becomeActive(epoch: LeaderEpoch): void {
     const state = this.#running?.node.state;
-    if (state?.role.kind !== 'leader' || state.epoch !== epoch || this.#isClosed) return;
+    if (state?.role.kind !== 'leader' || state.epoch !== epoch || this.#isClosed || this.#failure !== undefined) return;
     this.#isActive = true;
-    this.#dependencies.logger.info('This node is the active controller', { epoch });
+    if (!this.#running!.isSoleVoter()) this.#dependencies.logger.info('This node is the active controller', { epoch });
     for (const listener of [...this.#roleListeners]) listener(true);
     this.#checkComplete(state);
   }
@@ -302,15 +364,16 @@ export class RaftQuorum implements MetadataQuorum {
   #stopLeading(): void {
     // Appends that are committed must succeed, even if they are not applied yet.
     this.#applyCommitted();
-    const appends = this.#appends;
-    this.#appends = [];
-    for (const { reject } of appends) reject(notActive());
+    this.#appends.rejectAll(notActive());
+    this.#becomeInactive();
+  }
+
+  #becomeInactive(): void {
     if (!this.#isActive) return;
     this.#isActive = false;
     for (const listener of [...this.#roleListeners]) listener(false);
   }
 
-  /** The start waits until the image has everything that was committed when this node found the leader. */
   #checkComplete({ role, highWatermark }: RaftState): void {
     if (this.#isComplete) return;
     const hasAll =
@@ -322,6 +385,10 @@ export class RaftQuorum implements MetadataQuorum {
     this.#onComplete();
   }
 
+  get isComplete(): boolean {
+    return this.#isComplete;
+  }
+
   image(): MetadataImage {
     return this.#running?.log.committed.image ?? emptyImage('');
   }
@@ -331,7 +398,8 @@ export class RaftQuorum implements MetadataQuorum {
   }
 
   controllerId(): BrokerId {
-    return this.#running?.node.state.leader?.id ?? -1;
+    // A node remembers the leader of its epoch, also if that has been silent for long.
+    return this.controllerProblem === undefined ? (this.#running?.node.state.leader?.id ?? -1) : -1;
   }
 
   controllerEpoch(): LeaderEpoch {
@@ -341,14 +409,30 @@ export class RaftQuorum implements MetadataQuorum {
   controllerAddress(): { readonly host: string; readonly port: number } | undefined {
     const leader = this.#running?.node.state.leader;
     if (leader === undefined || leader.id === this.#options.nodeId) return undefined;
-    return leader.endpoints.find(({ name }) => name === this.#options.raft.listener) ?? leader.endpoints[0];
+    const endpoint = leader.endpoints.find(({ name }) => name === this.#options.raft.listener) ?? leader.endpoints[0];
+    return endpoint === undefined ? undefined : this.#running!.addresses.choose({ ...endpoint, id: leader.id });
   }
 
   get controllerProblem(): string | undefined {
-    const sinceMs = this.#leaderLostMs;
-    if (sinceMs === undefined || this.#dependencies.clock.monotonicMs() - sinceMs < MAX_ELECTION_MS) return undefined;
-    const voters = latestVoters(this.#running!.node.state.history).map(({ id }) => id);
-    return `there is no active controller, because no majority of the controllers ${voters.join(', ')} can reach each other`;
+    return this.#running?.contact.problem;
+  }
+
+  /** Why the start waits. */
+  describeWait(): string {
+    return this.#running?.contact.describe() ?? 'the metadata log is not open';
+  }
+
+  lagProblem(maxSilentMs: number): string | undefined {
+    if (this.#running === undefined) return undefined;
+    const { contact, node } = this.#running;
+    const { silentMs } = contact;
+    if (node.writeError !== undefined && silentMs > MAX_WRITE_FAILURE_MS) return contact.describe();
+    return silentMs > maxSilentMs ? `this node has stored no metadata for ${Math.round(silentMs)} ms` : undefined;
+  }
+
+  /** Whether this node is the only voter. */
+  get isSoleVoter(): boolean {
+    return this.#running?.isSoleVoter() === true;
   }
 
   onRoleChange(listener: RoleListener): () => void {
@@ -361,27 +445,27 @@ export class RaftQuorum implements MetadataQuorum {
 
   append(records: readonly MetadataRecord[]): Promise<Offset> {
     assert(records.length > 0, 'an append has records');
-    return this.#isActive ? this.#append(records) : Promise.reject(notActive());
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
+    return this.#isActive && !this.#isClosed ? this.#append(records) : Promise.reject(notActive());
   }
 
   #append(records: readonly MetadataRecord[]): Promise<Offset> {
-    const { node } = this.#running!;
-    if (this.#appends.length >= MAX_APPENDS_IN_FLIGHT) return Promise.reject(notActive());
+    const { node, isSoleVoter } = this.#running!;
+    if (this.#appends.failure !== undefined) return this.#appends.addFailed(this.#appends.failure);
+    if (this.#appends.isFull) return Promise.reject(notActive());
     const { log, epoch } = node.state;
     const timestamp = this.#dependencies.clock.wallMs();
-    const { bytes } = packAtomic(records, { baseOffset: log.endOffset, epoch, timestamp });
+    const { bytes } = packAtomic(records, { baseOffset: log.endOffset, epoch, timestamp }, this.#options.maxBatchBytes);
     const batches = splitBatches(bytes);
     if (node.handle({ kind: 'append', batches }) === undefined) {
       const error = this.#writeFailed(node.writeError);
-      // Later records may depend on these. Another node may have space on its disk.
-      node.handle({ kind: 'resign' });
-      return Promise.reject(error);
+      // Another voter may have space on its disk. A sole voter could not even begin a new epoch.
+      if (!isSoleVoter()) node.handle({ kind: 'resign' });
+      return this.#appends.addFailed(error);
     }
     // A leader that was stalled resigns in the same step. Its successor may commit other records at these offsets.
     if (node.state.role.kind !== 'leader' || node.state.epoch !== epoch) return Promise.reject(notActive());
-    return new Promise((resolve, reject) => {
-      this.#appends.push({ lastOffset: batches.at(-1)!.lastOffset, resolve, reject });
-    });
+    return this.#appends.add(batches.at(-1)!.lastOffset);
   }
 
   #writeFailed(error: unknown): SluiceError {
@@ -400,14 +484,19 @@ export class RaftQuorum implements MetadataQuorum {
 
   /** A leader first tells the other voters, so that they elect another one at once. */
   async close(): Promise<void> {
-    if (this.#isClosed) return;
     this.#isClosed = true;
     this.#onComplete();
-    const running = this.#running;
-    if (running === undefined) return;
-    const { node, client, snapshots, log } = running;
-    if (node.state.role.kind === 'leader') await this.#resignBeforeStop(node);
+    if (this.#running === undefined) return;
+    this.#closing ??= this.#stop(this.#running);
+    await this.#closing;
+  }
+
+  async #stop(running: Running): Promise<void> {
+    const { node, client, snapshots, log, contact } = running;
+    if (running.isSoleVoter()) await this.#appends.settled;
+    if (node.state.role.kind === 'leader' && this.#failure === undefined) await this.#resignBeforeStop(node);
     node.stop();
+    contact.close();
     client.close();
     await snapshots.close();
     await log.close();
@@ -423,6 +512,14 @@ export class RaftQuorum implements MetadataQuorum {
       node.handle({ kind: 'resign' });
     });
   }
+}
+
+/** A sole voter without a controller listener has no address to name. It is where its records come from. */
+function withLeaderAddress(outcome: Outcome, sender: Endpoint): Outcome {
+  if (outcome.kind !== 'response' || outcome.response.kind !== 'fetch') return outcome;
+  const { errorCode, leader } = outcome.response;
+  if (errorCode !== ErrorCode.NONE || leader === undefined || leader.endpoints.length > 0) return outcome;
+  return { kind: 'response', response: { ...outcome.response, leader: { id: leader.id, endpoints: [sender] } } };
 }
 
 function notActive(): SluiceError {

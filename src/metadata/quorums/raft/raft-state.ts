@@ -141,6 +141,8 @@ export interface RaftOptions {
   readonly listener: string;
   /** Whether the node has the role `controller`. Others never vote, but follow the log. */
   readonly isController: boolean;
+  /** Whether `controller.quorum.voters` names this node. */
+  readonly isNamedVoter: boolean;
   /** `controller.quorum.auto.join.enable`. */
   readonly joinsAutomatically: boolean;
   /** `controller.quorum.bootstrap.servers`. */

@@ -152,6 +152,7 @@ export class RaftWorld {
       endpoints: this.#voter(key).endpoints,
       listener: LISTENER,
       isController: true,
+      isNamedVoter: false,
       joinsAutomatically: false,
       bootstrapServers: this.nodes.map(({ key: { id } }) => ({ host: `n${id}`, port: PORT })),
       electionTimeoutMs: 300,

@@ -135,18 +135,21 @@ function fetchFromLeader(turn: Turn, role: Follower): void {
 
 /** What the leader must know about this node: its current addresses, or that it wants to be a voter. */
 function reportFor(turn: Turn, { hasReported }: Follower): PeerRequest | undefined {
-  const { epoch, history, asksToVote } = turn.state;
-  const { self, endpoints, isController, joinsAutomatically } = turn.options;
+  const { epoch, history, mayVote } = turn.state;
+  const { self, endpoints, isController, isNamedVoter, joinsAutomatically } = turn.options;
   const own = ownVoter(turn);
   const known = turn.voters.find(({ id }) => id === self.id);
   const level = latestKraftVersion(history);
   if (known !== undefined && isVoter([known], self)) {
-    if (asksToVote) turn.update({ asksToVote: false });
+    // While the log is restored, later records may replace this voter.
+    if (turn.state.asksToVote && mayVote) turn.update({ asksToVote: false });
     const mustReport = level === 0 ? !hasReported : hasChanged(known, own);
     return mustReport ? { kind: 'updateVoter', epoch, voter: own } : undefined;
   }
-  if (level === 0 || !isController || !(joinsAutomatically || asksToVote)) return undefined;
-  // A voter with the same id but another directory has lost its log.
+  if (level === 0 || !isController) return undefined;
+  // A voter with the same id but another directory has lost its log, and this node takes its place.
+  if (known !== undefined && isNamedVoter && mayVote) turn.update({ asksToVote: true });
+  if (!joinsAutomatically && !turn.state.asksToVote) return undefined;
   return known === undefined
     ? { kind: 'addVoter', replica: self, endpoints, waitsForCommit: false }
     : { kind: 'removeVoter', replica: keyOfVoter(known) };

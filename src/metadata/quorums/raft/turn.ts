@@ -46,7 +46,11 @@ export class Turn {
     const isStored =
       election.epoch === epoch && election.leader?.id === leader?.id && isSameReplica(election.vote, vote);
     const next = { epoch: election.epoch, vote: election.vote, leader: election.leader };
-    if (!isStored) this.outputs.push({ kind: 'store', election: next });
+    if (!isStored) {
+      // A single voter passes several roles in one step. Nothing is sent in between, so one write is enough.
+      if (this.outputs.at(-1)?.kind === 'store') this.outputs.pop();
+      this.outputs.push({ kind: 'store', election: next });
+    }
     this.update({ role, ...next, peers: new Map() });
   }
 

@@ -12,7 +12,7 @@ import { suppressRepeats } from '../../../base/limited-logger.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { Random } from '../../../base/random.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
-import { newUuid, type Uuid } from '../../../base/uuid.ts';
+import { newUuid } from '../../../base/uuid.ts';
 import type { ConnectOptions } from '../../../network/nodes/node-client.ts';
 import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import type { Transport } from '../../../network/transport.ts';
@@ -57,7 +57,6 @@ import { checkCredentials, sessionOptions, type ZooKeeperQuorumOptions } from '.
 import { loadImage } from './store/load-image.ts';
 import { DEFAULT_LIMITS } from './store/plan-writes.ts';
 import { CONTROLLER, MOVED, movedData } from './store/znodes.ts';
-import { recordVoterDirectory } from './voter-directories.ts';
 
 export interface ZooKeeperQuorumDependencies {
   readonly clock: Clock;
@@ -184,24 +183,6 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
   }
 
   /**
-   * Records the directory with which this node votes as a controller. If it has voted with another one, calls `onReplaced` first,
-   * which must make sure that it does not vote again too early. Call `clusterId` before.
-   */
-  async recordVoterDirectory(directoryId: Uuid, onReplaced: () => Promise<void>): Promise<void> {
-    while (!this.#closing) {
-      try {
-        if (this.#session === undefined) throw notController();
-        const voter = { id: this.#options.brokerId, directoryId };
-        await recordVoterDirectory(this.#session, voter, onReplaced);
-        return;
-      } catch (error) {
-        if (!(error instanceof SluiceError) || !error.retriable) throw error;
-      }
-      await new Promise<void>((resolve) => this.#dependencies.clock.after(MIN_RETRY_MS, resolve));
-    }
-  }
-
-  /**
    * Starts to take part in controller elections, and resolves with the first complete image. `identity` is shared only
    * by restarts of the same broker, for example the id of a log directory that the process locks. With it, a restarted
    * broker replaces its former /controller znode without waiting for the old session to expire.
@@ -212,6 +193,10 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
     this.#started = true;
     this.#wake();
     await this.#firstImage.promise;
+  }
+
+  get isComplete(): boolean {
+    return this.#image.offset >= 0;
   }
 
   image(): MetadataImage {

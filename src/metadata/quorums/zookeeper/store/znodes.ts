@@ -31,8 +31,6 @@ export const KNOWN_BROKERS = '/sluice/brokers';
 export const SECURITY_RECORDS = '/sluice/carried';
 /** Each write of a controller raises its version and checks that of the previous write. */
 export const COMMIT = '/sluice/commit';
-/** The directory ids of the KRaft controllers to which the metadata can move. */
-export const VOTERS = '/sluice/voters';
 
 /** Created by the first broker. Parents come before their children. */
 export const PERSISTENT_PATHS: readonly string[] = [

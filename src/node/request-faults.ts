@@ -1,7 +1,7 @@
 /** Faults that a test adds to an embedded broker, to see how its own program reacts. */
 import { SluiceError } from '../base/errors.ts';
+import type { RequestInterceptor } from '../broker/requests/dispatch.ts';
 import { ErrorCode, type ErrorName } from '../protocol/error-codes.ts';
-import type { RequestInterceptor } from './requests/dispatch.ts';
 
 export interface RequestFault {
   /** The names of the affected requests, such as `Produce` or `Fetch`. Default: all except ApiVersions. */

@@ -2,16 +2,15 @@ import assert from 'node:assert/strict';
 import { appendFileSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { systemClock } from '../../base/clock.ts';
-import { disk } from '../../base/disk.ts';
-import { SluiceError } from '../../base/errors.ts';
-import type { FileHandle, FileSystem } from '../../base/file-system.ts';
-import { silentLogger } from '../../base/logger.ts';
-import { seededRandom } from '../../base/random.ts';
-import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
-import { newUuid } from '../../base/uuid.ts';
-import { type MetadataRecord, newRecord } from '../records.ts';
-import { LocalQuorum, type LocalQuorumOptions } from './local-quorum.ts';
+import { disk } from '../../../base/disk.ts';
+import { SluiceError } from '../../../base/errors.ts';
+import type { FileHandle, FileSystem } from '../../../base/file-system.ts';
+import { seededRandom } from '../../../base/random.ts';
+import { makeTemporaryDirectory } from '../../../base/temporary-directory.ts';
+import { newUuid } from '../../../base/uuid.ts';
+import { type MetadataRecord, newRecord } from '../../records.ts';
+import type { RaftQuorum } from './raft-quorum.ts';
+import { startSingleVoter as open } from './single-voter.test-support.ts';
 
 const random = seededRandom(11);
 
@@ -24,23 +23,10 @@ async function withDirectory(run: (directory: string) => Promise<void>): Promise
   }
 }
 
-async function open(
-  directory: string,
-  options: Partial<LocalQuorumOptions> = {},
-  fileSystem: FileSystem = disk,
-): Promise<LocalQuorum> {
-  const quorum = new LocalQuorum(
-    { directory, nodeId: 1, clusterId: 'cluster', ...options },
-    { fileSystem, clock: systemClock, logger: silentLogger, random },
-  );
-  await quorum.start();
-  return quorum;
-}
-
 const config = (name: string, value: string): MetadataRecord =>
   newRecord('config', { resourceType: 4, resourceName: '', name, value });
 const topic = (name: string): MetadataRecord => newRecord('topic', { name, topicId: newUuid(random) });
-const names = (quorum: LocalQuorum): string[] => [...quorum.image().topics.byName.keys()].sort();
+const names = (quorum: RaftQuorum): string[] => [...quorum.image().topics.byName.keys()].sort();
 const logDirectory = (directory: string): string => join(directory, '__cluster_metadata-0');
 
 function logFiles(directory: string, suffix: string): string[] {
@@ -80,7 +66,7 @@ test('appended records exist after a restart, which starts a new epoch', async (
     await assert.rejects(quorum.append([topic('b')]), { code: 'NOT_CONTROLLER' });
     quorum = await open(directory);
     assert.deepEqual(names(quorum), ['a']);
-    assert.deepEqual([quorum.image().offset, quorum.image().epoch], [6, 2]);
+    assert.deepEqual([quorum.image().offset, quorum.image().epoch], [6, 3]);
     await quorum.close();
   });
 });
@@ -106,9 +92,10 @@ test('overlapping appends commit in order, and listeners are called before each 
     const quorum = await open(directory);
     const created: string[] = [];
     const unsubscribe = quorum.subscribe((delta, image) => {
-      const [topic] = delta.createdTopics;
-      created.push(topic!.name);
-      assert.equal(image.topics.byName.get(topic!.name), topic);
+      for (const topic of delta.createdTopics) {
+        created.push(topic.name);
+        assert.equal(image.topics.byName.get(topic.name), topic);
+      }
     });
     const expected = Array.from({ length: 50 }, (_, index) => `t${index}`);
     const offsets = await Promise.all(

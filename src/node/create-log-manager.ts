@@ -5,6 +5,7 @@ import type { Logger } from '../base/logger.ts';
 import type { Random } from '../base/random.ts';
 import type { BrokerId, TopicPartition } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
+import { cleanerSettings, logManagerOptions } from '../broker/log-options.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
@@ -12,16 +13,12 @@ import { replicaConfigOf } from '../replication/replica-config.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { LogManager } from '../storage/directories/log-manager.ts';
 import type { Log } from '../storage/log/log.ts';
-import { cleanerSettings, logManagerOptions } from './log-options.ts';
 
 /** The parts of a broker that start after its log manager. */
 export interface LogManagerContext {
   readonly brokerId: BrokerId;
   readonly config: () => BrokerConfig;
-  /** The cluster id from the quorum. Undefined if only the data directories contain it. */
-  readonly clusterId: () => string | undefined;
-  /** Undefined until the quorum has started. */
-  readonly image: () => MetadataImage | undefined;
+  readonly image: () => MetadataImage;
   /** Undefined until the services are created. */
   readonly replicas: () => Replicas | undefined;
   readonly onMoved: (log: Log) => void;
@@ -37,22 +34,15 @@ export function createLogManager(
     readonly fileSystem: FileSystem;
   },
 ): LogManager {
-  const { brokerId, config, clusterId, image, replicas, onMoved, onDirectoryFailure } = context;
+  const { brokerId, config, image, replicas, onMoved, onDirectoryFailure } = context;
   const logs: LogManager = new LogManager(
     {
       ...logManagerOptions(config(), brokerId),
-      get clusterId() {
-        return clusterId();
-      },
       get producerIdExpirationMs() {
         return config().get('producer.id.expiration.ms');
       },
       cordonedDirectories: () => config().get('cordoned.log.dirs'),
-      configOf: (topic) => {
-        const known = image();
-        const overrides = known === undefined ? new Map() : topicConfigsOf(known, topic);
-        return replicaConfigOf(resolveTopicConfig(config(), overrides)).log;
-      },
+      configOf: (topic) => replicaConfigOf(resolveTopicConfig(config(), topicConfigsOf(image(), topic))).log,
       isStray: (log) => isStrayLog(log, brokerId, image()),
       assignedDirectory: (partition) => assignedDirectory(partition, brokerId, image()),
       onMoved,
@@ -73,15 +63,15 @@ export function createLogManager(
 function assignedDirectory(
   { topic, partition }: TopicPartition,
   brokerId: BrokerId,
-  image: MetadataImage | undefined,
+  image: MetadataImage,
 ): Uuid | undefined {
-  const known = image?.topics.byName.get(topic)?.partitions[partition];
+  const known = image.topics.byName.get(topic)?.partitions[partition];
   return known?.directories[known.replicas.indexOf(brokerId)];
 }
 
 /** Returns true if the partition of a log is not assigned to this broker, for example after a crash during its deletion. */
-function isStrayLog({ topic, partition, topicId }: Log, brokerId: BrokerId, image: MetadataImage | undefined): boolean {
-  const known = image?.topics.byName.get(topic);
+function isStrayLog({ topic, partition, topicId }: Log, brokerId: BrokerId, image: MetadataImage): boolean {
+  const known = image.topics.byName.get(topic);
   const isAssigned = known?.partitions[partition]?.replicas.includes(brokerId) === true;
   return !isAssigned || (topicId !== undefined && topicId !== known?.id);
 }

@@ -5,6 +5,8 @@ import { disk } from '../base/disk.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import { createLogger, type LogLevel, silentLogger } from '../base/logger.ts';
 import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
+import { createHandlers } from '../broker/requests/handlers.ts';
+import type { BrokerServices } from '../broker/services.ts';
 import { anObject, checked, checkOptions, either, listOf, oneOf, text, wholeNumber } from '../client/arguments.ts';
 import { Cluster } from '../client/cluster.ts';
 import { PartitionReader } from '../client/consumer/reader.ts';
@@ -13,10 +15,8 @@ import { ReceivedRecord } from '../client/public/received-record.ts';
 import { type Deserializer, string } from '../client/public/serializers.ts';
 import type { BrokerOptionName, BrokerOptionValue, OtherOptionName } from '../config/broker-options.ts';
 import { loadBrokerConfig } from '../config/load-broker-config.ts';
-import { type Broker, createBroker } from './broker.ts';
+import { type RunningNode, startNode } from './node.ts';
 import { type RequestFault, RequestFaults } from './request-faults.ts';
-import { createHandlers } from './requests/handlers.ts';
-import type { BrokerServices } from './services.ts';
 
 /** The value of an option, or its text as in a configuration file. */
 type OptionInput<Name extends BrokerOptionName> = NonNullable<BrokerOptionValue<Name>> | string;
@@ -101,7 +101,7 @@ class EmbeddedBrokerProcess {
   readonly #dataDir: string;
   readonly #options: EmbeddedBrokerOptions;
   readonly #faults = new RequestFaults(requestNames(), (ms) => new Promise((done) => systemClock.after(ms, done)));
-  #broker: Broker | undefined;
+  #broker: RunningNode | undefined;
   #address: { readonly host: string; readonly port: number } | undefined;
   #closing: Promise<void> | undefined;
 
@@ -145,7 +145,7 @@ class EmbeddedBrokerProcess {
       },
     });
     const logger = logLevel === undefined ? silentLogger : createLogger(logLevel);
-    this.#broker = await createBroker({ config: loaded }, { logger, interceptor: this.#faults.intercept });
+    this.#broker = await startNode({ config: loaded }, { logger, interceptor: this.#faults.intercept });
     const { host: advertisedHost, port: openPort } = this.#broker.advertised[0]!;
     this.#address ??= { host: advertisedHost, port: openPort };
   }

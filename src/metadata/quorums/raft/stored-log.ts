@@ -1,0 +1,98 @@
+/** The directory of a metadata log before it is opened: what it says about its node, and how a new one is prepared. */
+import { join } from 'node:path';
+import { makeDurableDirectory } from '../../../base/durable-directory.ts';
+import type { FileSystem } from '../../../base/file-system.ts';
+import type { BrokerId, LeaderEpoch } from '../../../base/units.ts';
+import { ZERO_UUID } from '../../../base/uuid.ts';
+import * as batch from '../../../records/batch.ts';
+import { matchesChecksum, wholeBatchBytes } from '../../../records/bounds.ts';
+import { LOG_SUFFIX, offsetFileName } from '../../../storage/log/log-files.ts';
+import { readQuorumState, writeQuorumState } from '../quorum-state.ts';
+import { listSnapshots, snapshotFileName } from '../snapshot-file.ts';
+import { quorumChanges } from './log-batch.ts';
+import type { VoterSet } from './voters.ts';
+
+/** Exists while a voter that has lost its log restores it. Until then it does not vote. */
+export const RESTORING_FILE = 'restoring';
+/** Exists until the node is a voter. See `RaftState.asksToVote`. */
+export const JOINING_FILE = 'joining';
+
+export interface StoredLog {
+  readonly hasRecords: boolean;
+  /** The latest voters in the log or its snapshot (`kraft.version` 1). */
+  readonly loggedVoters: VoterSet | undefined;
+  /** The voters that were configured when `quorum-state` was written (`kraft.version` 0). */
+  readonly formerVoters: readonly BrokerId[] | undefined;
+}
+
+/**
+ * Returns undefined if the directory has neither a segment nor a snapshot of the log. Changes nothing, and leaves damaged
+ * batches to `RaftLog.open`. Throws SluiceError CORRUPT_METADATA, or the system's error.
+ */
+export function readStoredLog(directory: string, fileSystem: FileSystem): StoredLog | undefined {
+  if (!fileSystem.exists(directory)) return undefined;
+  const segments = fileSystem
+    .list(directory)
+    .flatMap(({ name }) => (name.endsWith(LOG_SUFFIX) ? [name] : []))
+    .sort();
+  const [snapshot] = listSnapshots(directory, fileSystem);
+  let hasRecords = snapshot !== undefined && snapshot.offset > 0;
+  if (segments.length === 0 && !hasRecords) return undefined;
+  let loggedVoters: VoterSet | undefined;
+  if (snapshot !== undefined) {
+    loggedVoters = lastVotersIn(fileSystem.readFile(join(directory, snapshotFileName(snapshot))), 0);
+  }
+  for (const name of segments) {
+    const bytes = fileSystem.readFile(join(directory, name));
+    hasRecords ||= bytes.length > 0;
+    loggedVoters = lastVotersIn(bytes, snapshot?.offset ?? 0) ?? loggedVoters;
+  }
+  return { hasRecords, loggedVoters, formerVoters: readQuorumState(directory, fileSystem)?.voters };
+}
+
+function lastVotersIn(bytes: Buffer, fromOffset: number): VoterSet | undefined {
+  let voters: VoterSet | undefined;
+  for (let at = 0, size = wholeBatchBytes(bytes, 0); size > 0; at += size, size = wholeBatchBytes(bytes, at)) {
+    if (!batch.isControl(batch.attributes(bytes, at)) || !matchesChecksum(bytes, at)) continue;
+    for (const change of quorumChanges(bytes, at)) {
+      if ('voters' in change && change.offset >= fromOffset) voters = change.voters;
+    }
+  }
+  return voters;
+}
+
+/** Whether `kafka-storage format` has written the first records of a cluster for the log in `directory`. */
+export function isFormatted(directory: string, fileSystem: FileSystem): boolean {
+  const paths = [
+    join(directory, '..', 'bootstrap.checkpoint'),
+    join(directory, snapshotFileName({ offset: 0, epoch: 0 })),
+  ];
+  return paths.some((path) => fileSystem.exists(path));
+}
+
+export interface NewLog {
+  /** The node begins in this epoch. Undefined for a node that has nothing to remember if its power fails now. */
+  readonly election: { readonly epoch: LeaderEpoch; readonly voters: readonly BrokerId[] } | undefined;
+  readonly isRestoring: boolean;
+  readonly isJoining: boolean;
+}
+
+/** Creates an empty log. The segment comes last, because the log exists with it. Throws the system's error. */
+export function createStoredLog(directory: string, log: NewLog, fileSystem: FileSystem): void {
+  makeDurableDirectory(directory, fileSystem);
+  if (log.isRestoring) setMarker(join(directory, RESTORING_FILE), true, fileSystem);
+  if (log.isJoining) setMarker(join(directory, JOINING_FILE), true, fileSystem);
+  if (log.election !== undefined) {
+    const { epoch: leaderEpoch, voters } = log.election;
+    const state = { leaderId: -1, leaderEpoch, votedId: -1, votedDirectoryId: ZERO_UUID };
+    writeQuorumState(directory, state, { voters }, fileSystem);
+  }
+  fileSystem.open(join(directory, offsetFileName(0, LOG_SUFFIX))).close();
+  if (log.election !== undefined) fileSystem.syncDirectory(directory);
+}
+
+/** A marker that is set is durable. Throws the system's error. */
+export function setMarker(path: string, isSet: boolean, fileSystem: FileSystem): void {
+  if (isSet) fileSystem.replaceFile(path, Buffer.alloc(0));
+  else fileSystem.remove(path);
+}

@@ -1,0 +1,256 @@
+/** The broker of a node: loads the logs, registers, follows the metadata, and serves clients. */
+
+import { hostname } from 'node:os';
+import { messageOf } from '../base/errors.ts';
+import { newUuid } from '../base/uuid.ts';
+import { ClusterMembership } from '../broker/membership/cluster-membership.ts';
+import { ControllerMonitor } from '../broker/membership/controller-monitor.ts';
+import { DirectoryReporter } from '../broker/membership/directory-reporter.ts';
+import { type OpenListeners, openListeners } from '../broker/open-listeners.ts';
+import { endpointsOf } from '../broker/served-endpoints.ts';
+import type { BrokerServices } from '../broker/services.ts';
+import {
+  advertisedListeners,
+  brokerListeners,
+  type Endpoint,
+  interBrokerListener,
+  SECURITY_PROTOCOL_IDS,
+} from '../config/listeners.ts';
+import { supportedFeatures } from '../controller/registration.ts';
+import { withHostFeature } from '../controller/replica-hosts.ts';
+import { type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
+import type { MetadataListener } from '../metadata/quorum.ts';
+import { assignReplicasToDirs } from '../protocol/apis/assign-replicas-to-dirs.ts';
+import type { Log } from '../storage/log/log.ts';
+import type { CreatedServices } from './create-services.ts';
+import { refuseRunningTwin } from './identity/running-twin.ts';
+import type { NodeContext } from './node-context.ts';
+import type { NodeQuorum } from './quorum/node-quorum.ts';
+
+export class BrokerRole {
+  /** The endpoints that clients connect to. Empty until the listeners are open. */
+  advertised: readonly Endpoint[] = [];
+  readonly membership: ClusterMembership;
+  readonly #node: NodeContext;
+  readonly #quorum: NodeQuorum;
+  readonly #created: CreatedServices;
+  readonly #services: BrokerServices;
+  #directoryReporter: DirectoryReporter | undefined;
+  #listeners: OpenListeners | undefined;
+  /** The client quotas that were last applied to the listeners. */
+  #listenerQuotas: MetadataImage['security']['clientQuotas'] | undefined;
+  /** Changes of the listeners are made one after the other. */
+  #configuring: Promise<void> = Promise.resolve();
+
+  constructor(node: NodeContext, quorum: NodeQuorum, created: CreatedServices) {
+    this.#node = node;
+    this.#quorum = quorum;
+    this.#created = created;
+    this.#services = created.services;
+    this.membership = this.#createMembership();
+    quorum.onMigrated?.(() => this.membership.startHeartbeats());
+  }
+
+  /** Call it when the metadata is available. Resolves when the broker serves clients. */
+  async start(): Promise<void> {
+    const { lifecycle, logs } = this.#node;
+    await this.#refuseTwin();
+    lifecycle.check();
+    // Listen before the recovery of logs, which may take minutes. Other brokers may need this node as their controller.
+    await this.#listen();
+    lifecycle.check();
+    lifecycle.onCancel(() => logs.cancelLoad());
+    await logs.load();
+    lifecycle.check();
+    await this.#register();
+    lifecycle.check();
+    // Only after the registration: older metadata may contain leader epochs from before the restart. This broker may have lost
+    // records since then, and must not lead in those epochs.
+    this.#followMetadata();
+    this.#services.servingGate.open();
+    this.#services.producerIds.start();
+    this.#monitorController();
+  }
+
+  #createMembership(): ClusterMembership {
+    const { nodeId, staticConfig: config, logs, logger, clock } = this.#node;
+    const { quorum, controller, controllerGateway: gateway } = this.#services;
+    const maxHandOverMs = config.get('controlled.shutdown.enable')
+      ? config.get('controlled.shutdown.max.retries') * config.get('controlled.shutdown.retry.backoff.ms')
+      : 0;
+    return new ClusterMembership(
+      {
+        brokerId: nodeId,
+        heartbeatIntervalMs: config.get('broker.heartbeat.interval.ms'),
+        maxHandOverMs,
+        offlineLogDirs: () => logs.directories().flatMap(({ id, online }) => (id === undefined || online ? [] : [id])),
+      },
+      { clock, logger, quorum, gateway, registrar: this.#quorum.registrar({ controller, gateway }) },
+    );
+  }
+
+  /** A copy of a sole voter is a cluster of its own, in which the original plays no part. */
+  async #refuseTwin(): Promise<void> {
+    const { nodeId, config, logs, nodes } = this.#node;
+    const registered = this.#services.quorum.image().brokers.get(nodeId);
+    if (registered === undefined || registered.fenced || this.#quorum.isSoleVoter()) return;
+    const endpoints = registered.endpoints.filter(({ name }) => name === interBrokerListener(config()));
+    await refuseRunningTwin({ clusterId: logs.clusterId, nodeId }, endpoints, nodes.brokerAddresses);
+  }
+
+  async #listen(): Promise<void> {
+    const { config, lifecycle } = this.#node;
+    const { quorum, saslAuthenticator, coordinators } = this.#services;
+    const endpoints = endpointsOf(brokerListeners(config()));
+    saslAuthenticator.prepare(endpoints);
+    const currentQuotas = () => quorum.image().security.clientQuotas;
+    this.#listenerQuotas = currentQuotas();
+    const clientQuotas = () => currentQuotas().values();
+    const options = { config: config(), endpoints, handler: this.#created.handleRequest, clientQuotas };
+    const listeners = await openListeners(options, this.#node);
+    this.#listeners = listeners;
+    lifecycle.onStop(() => this.#closeListeners(listeners));
+    // This runs before the listeners close. Group members that wait for a rebalance would delay them.
+    for (const { coordinator } of coordinators) lifecycle.onStop(() => coordinator.close());
+    this.advertised = endpointsOf(advertisedListeners(config(), hostname(), listeners.ports));
+  }
+
+  /** Ends the wait of requests in flight, so that they do not delay the shutdown. */
+  #closeListeners(listeners: OpenListeners): Promise<void> {
+    const closed = listeners.close({ graceMs: this.#node.config().get('sluice.shutdown.grace.ms') });
+    this.#services.servingGate.shut();
+    this.#services.controllerGateway.stopRetries();
+    this.#created.replication.failWaits();
+    return closed;
+  }
+
+  /** Registers the broker with the ports of its open listeners. */
+  async #register(): Promise<void> {
+    const { nodeId, config, logs, random, lifecycle } = this.#node;
+    const { quorum, controllerGateway } = this.#services;
+    const incarnationId = newUuid(random);
+    const previousBrokerEpoch = logs.beginIncarnation(incarnationId, quorum.image().brokers.get(nodeId));
+    lifecycle.onStop(() => this.membership.leave());
+    lifecycle.onCancel(() => {
+      this.membership.cancelJoin();
+      controllerGateway.stopRetries();
+    });
+    await this.membership.join({
+      brokerId: nodeId,
+      clusterId: logs.clusterId,
+      incarnationId,
+      endpoints: this.advertised.map(({ listener, host, port, protocol }) => ({
+        name: listener,
+        host,
+        port,
+        securityProtocol: SECURITY_PROTOCOL_IDS[protocol],
+      })),
+      features: withHostFeature(supportedFeatures(quorum.image()), config()),
+      rack: config().get('broker.rack'),
+      logDirs: logs.directories().flatMap(({ id }) => (id === undefined ? [] : [id])),
+      previousBrokerEpoch,
+      unfenced: false,
+    });
+  }
+
+  /** Applies the current metadata, and every later change. */
+  #followMetadata(): void {
+    const { replication } = this.#created;
+    const { quorum } = this.#services;
+    const coordinators = this.#services.coordinators.map(({ coordinator }) => coordinator);
+    const directoryReporter = this.#createDirectoryReporter();
+    // Strays can be identified only now: the image has this broker's registration, so it is not a stale image from a
+    // former controller.
+    this.#node.logs.setAsideStrays();
+    replication.hostAll(quorum.image());
+    replication.start(() => {
+      for (const coordinator of coordinators) coordinator.loadPartitions();
+      directoryReporter.schedule();
+    });
+    for (const coordinator of coordinators) coordinator.start();
+    directoryReporter.schedule();
+    if (quorum.image().security.clientQuotas !== this.#listenerQuotas) this.#configureListeners();
+    // The order matters: coordinators need the partitions that replication has just opened.
+    const listeners: MetadataListener[] = [
+      (delta, image) => {
+        const isConfigChanged = delta.changedConfigs.some(({ resourceType }) => resourceType === RESOURCE_TYPE.BROKER);
+        if (isConfigChanged || image.security.clientQuotas !== this.#listenerQuotas) this.#configureListeners();
+      },
+      (delta, image) => replication.follow(delta, image),
+      ...coordinators.map(
+        (coordinator): MetadataListener =>
+          (delta, image) =>
+            coordinator.onMetadataUpdate(delta, image),
+      ),
+      (delta) => {
+        if (delta.createdTopics.length > 0 || delta.changedTopics.length > 0) directoryReporter.schedule();
+      },
+    ];
+    for (const listener of listeners) quorum.subscribe(listener);
+  }
+
+  #configureListeners(): void {
+    const { config, logger } = this.#node;
+    this.#listenerQuotas = this.#services.quorum.image().security.clientQuotas;
+    this.#configuring = this.#configuring
+      .then(() => this.#listeners?.configure(config()))
+      .catch((error: unknown) => logger.error('Changing the connection limits failed', { reason: messageOf(error) }));
+  }
+
+  #createDirectoryReporter(): DirectoryReporter {
+    const { nodeId, brokerEpoch, logs, logger, clock, lifecycle } = this.#node;
+    const { quorum, replicas, controllerGateway } = this.#services;
+    const reporter = new DirectoryReporter(
+      { brokerId: nodeId, brokerEpoch },
+      {
+        clock,
+        logger,
+        image: () => quorum.image(),
+        logs,
+        hasLost: (partition) => replicas.hasLost(partition),
+        assign: (request) => controllerGateway.request(assignReplicasToDirs, request),
+      },
+    );
+    lifecycle.onStop(() => reporter.close());
+    this.#directoryReporter = reporter;
+    return reporter;
+  }
+
+  #monitorController(): void {
+    const { controllerSilentMs } = this.#quorum;
+    if (controllerSilentMs === undefined) return;
+    const { staticConfig: config, clock, logger, lifecycle } = this.#node;
+    const { servingGate } = this.#services;
+    // A controller that hangs stays active until its ZooKeeper session expires. Until then it cannot fence this broker.
+    const controllerSessionMs = 1.5 * config.get('zookeeper.session.timeout.ms');
+    const monitor = new ControllerMonitor(
+      { maxSilentMs: Math.max(config.get('broker.session.timeout.ms'), controllerSessionMs) },
+      {
+        clock,
+        logger,
+        silentMs: controllerSilentMs,
+        onLost: () => {
+          servingGate.shut();
+          this.#listeners?.dropConnections();
+        },
+        onRestored: () => servingGate.open(),
+      },
+    );
+    lifecycle.onStop(() => monitor.close());
+  }
+
+  /** The number of open connections by listener name. */
+  connections(): ReadonlyMap<string, number> {
+    return this.#listeners?.connections() ?? new Map();
+  }
+
+  logMoved(log: Log): void {
+    this.#services.replicas.logMoved(log);
+    this.#directoryReporter?.schedule();
+  }
+
+  directoryFailed(): void {
+    this.#created.replication.directoryFailed();
+    void this.membership.reportOfflineDirectories();
+  }
+}

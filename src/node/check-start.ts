@@ -1,0 +1,32 @@
+/** The checks of a start that need neither locks nor other nodes. The start and `sluice doctor` run the same ones. */
+import type { FileSystem } from '../base/file-system.ts';
+import { checkSaslSettings } from '../broker/authentication/sasl-settings.ts';
+import { endpointsOf } from '../broker/served-endpoints.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { usesZooKeeper } from '../config/controller-quorum.ts';
+import { brokerListeners } from '../config/listeners.ts';
+import { directoryConflict } from '../storage/directories/meta-properties.ts';
+import { clusterIdOf, decideIdentity } from './identity/identity.ts';
+import { readDirectories } from './identity/node-directories.ts';
+import { nodeIdOf, quorumSettings } from './identity/node-settings.ts';
+
+/** Rejects with the SluiceError with which a start would fail. Changes nothing, so the node may run meanwhile. */
+export async function checkStart(
+  config: BrokerConfig,
+  { fileSystem }: { readonly fileSystem: FileSystem },
+): Promise<void> {
+  checkConfiguration(config);
+  const directories = readDirectories(config, fileSystem);
+  if (usesZooKeeper(config)) {
+    const conflict = directoryConflict(directories, { nodeId: nodeIdOf(config), clusterId: clusterIdOf(directories) });
+    if (conflict !== undefined) throw conflict;
+    return;
+  }
+  const identity = decideIdentity((await quorumSettings(config)).node, directories);
+  if (identity.kind === 'refuse') throw identity.error;
+}
+
+/** The first step of a start. Throws SluiceError INVALID_CONFIG. */
+export function checkConfiguration(config: BrokerConfig): void {
+  checkSaslSettings(config, endpointsOf(brokerListeners(config)));
+}

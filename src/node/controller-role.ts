@@ -1,0 +1,147 @@
+/**
+ * The controller of a node. Every node has one, because any broker can become the controller with ZooKeeper, and the others
+ * need it to refuse requests. Only the controllers of a KRaft quorum listen and register as such.
+ */
+
+import { hostname } from 'node:os';
+import { messageOf } from '../base/errors.ts';
+import { newUuid } from '../base/uuid.ts';
+import { BrokerLiveness } from '../broker/membership/broker-liveness.ts';
+import { type OpenListeners, openListeners } from '../broker/open-listeners.ts';
+import { endpointsOf } from '../broker/served-endpoints.ts';
+import {
+  advertisedControllerListeners,
+  controllerListeners,
+  type Endpoint,
+  SECURITY_PROTOCOL_IDS,
+} from '../config/listeners.ts';
+import { type BrokerReference, Controller } from '../controller/controller.ts';
+import { supportedFeatures } from '../controller/registration.ts';
+import { supports } from '../metadata/metadata-version.ts';
+import { controllerRegistration } from '../protocol/apis/controller-registration.ts';
+import { ErrorCode } from '../protocol/error-codes.ts';
+import type { CreatedServices } from './create-services.ts';
+import type { NodeContext } from './node-context.ts';
+import type { NodeQuorum } from './quorum/node-quorum.ts';
+
+const REGISTRATION_RETRY_MS = 1000;
+
+export class ControllerRole {
+  readonly controller: Controller;
+  readonly brokerLiveness: BrokerLiveness;
+  /** Empty if this node is no controller of a KRaft quorum, or its only voter and without a listener. */
+  readonly endpoints: readonly Endpoint[];
+  readonly #node: NodeContext;
+  readonly #quorum: NodeQuorum;
+  #listening: Promise<void> | undefined;
+  #listeners: OpenListeners | undefined;
+
+  constructor(node: NodeContext, nodeQuorum: NodeQuorum) {
+    const { config, clock, logger, random, lifecycle } = node;
+    const { quorum, watch } = nodeQuorum;
+    this.#node = node;
+    this.#quorum = nodeQuorum;
+    this.endpoints = nodeQuorum.isController ? endpointsOf(controllerListeners(node.staticConfig)) : [];
+    const requiresHeartbeats = (): boolean => nodeQuorum.usesHeartbeats();
+    const controller = new Controller({ config, requiresHeartbeats }, { quorum, logger, random, clock });
+    this.controller = controller;
+    const unsubscribe = quorum.onRoleChange((isActive) => controller.roleChanged(isActive));
+    const stopWatching = watch?.watchBrokers((live) => controller.syncLiveBrokers(live));
+    this.brokerLiveness = this.#createBrokerLiveness();
+    lifecycle.onStop(async () => {
+      unsubscribe();
+      stopWatching?.();
+      this.brokerLiveness.close();
+      controller.close();
+    });
+  }
+
+  #createBrokerLiveness(): BrokerLiveness {
+    const { nodeId, staticConfig, clock, logger, nodes } = this.#node;
+    const quorum = this.#quorum;
+    const fence = (broker: BrokerReference): void => {
+      this.controller.fenceDeadBroker(broker).catch((error: unknown) => {
+        logger.warn('Fencing a stopped broker failed', { ...broker, reason: messageOf(error) });
+      });
+    };
+    return new BrokerLiveness(
+      {
+        brokerId: nodeId,
+        sessionTimeoutMs: () => (quorum.usesHeartbeats() ? undefined : staticConfig.get('broker.session.timeout.ms')),
+      },
+      {
+        clock,
+        quorum: quorum.quorum,
+        connect: nodes.brokers.connect,
+        // The session of the broker would keep it registered for several more seconds.
+        onStopped: (brokerId, brokerEpoch) => fence({ brokerId, brokerEpoch }),
+        onIsolated: () => quorum.resign('most of the other brokers do not reach it'),
+      },
+    );
+  }
+
+  /**
+   * Returns the function that opens the listeners. They close after those of the broker, because the other controllers need
+   * this one meanwhile. That also holds if they open later.
+   */
+  prepareListeners({ services, handleRequest }: CreatedServices): () => Promise<void> {
+    const { config, lifecycle } = this.#node;
+    const open = async (): Promise<void> => {
+      if (this.endpoints.length === 0) return;
+      services.saslAuthenticator.prepare(this.endpoints);
+      const options = { config: config(), endpoints: this.endpoints, handler: handleRequest };
+      this.#listeners = await openListeners(options, this.#node);
+    };
+    lifecycle.onStop(async () => {
+      await this.#listening?.catch(() => undefined);
+      await this.#listeners?.close({ graceMs: 0 });
+    });
+    return async () => {
+      lifecycle.check();
+      this.#listening ??= open();
+      await this.#listening;
+    };
+  }
+
+  /** The number of open connections by listener name. */
+  connections(): ReadonlyMap<string, number> {
+    return this.#listeners?.connections() ?? new Map();
+  }
+
+  /** Call it when the metadata is available. */
+  start(created: CreatedServices): void {
+    if (this.endpoints.length === 0) return;
+    if (this.#quorum.usesHeartbeats()) this.#register(created);
+    else this.#quorum.onMigrated?.(() => this.#register(created));
+  }
+
+  /** Kafka's controllers do not raise a feature level until all controllers have registered their features. */
+  #register({ services: { quorum, controllerGateway } }: CreatedServices): void {
+    const { nodeId, config, random, clock, lifecycle } = this.#node;
+    const listeners = endpointsOf(advertisedControllerListeners(config(), hostname()));
+    const registration = {
+      controllerId: nodeId,
+      incarnationId: newUuid(random),
+      zkMigrationReady: false,
+      listeners: listeners.map(({ listener, host, port, protocol }) => {
+        return { name: listener, host, port, securityProtocol: SECURITY_PROTOCOL_IDS[protocol] };
+      }),
+      features: supportedFeatures(quorum.image()),
+    };
+    let isRegistering = false;
+    const register = (): void => {
+      if (lifecycle.isStopping) return;
+      isRegistering = true;
+      const retry = (): void => void clock.after(REGISTRATION_RETRY_MS, register, { keepsProcessAlive: false });
+      controllerGateway.request(controllerRegistration, registration).then(({ errorCode }) => {
+        if (errorCode === ErrorCode.NONE) isRegistering = false;
+        else retry();
+      }, retry);
+    };
+    if (supports(quorum.image(), 'controllerRegistration')) register();
+    // An operator may raise `metadata.version`, or unregister a controller that still runs.
+    quorum.subscribe((_, image) => {
+      if (!isRegistering && !image.controllers.has(nodeId) && supports(image, 'controllerRegistration')) register();
+    });
+  }
+}

@@ -1,0 +1,195 @@
+/** Builds the services that request handlers use, and connects them. */
+
+import { AccessControl } from '../broker/access-control.ts';
+import { SaslAuthenticator } from '../broker/authentication/sasl-authenticator.ts';
+import { ClientMetrics } from '../broker/client-metrics/client-metrics.ts';
+import { InternalTopics } from '../broker/internal-topics.ts';
+import { ControllerGateway } from '../broker/membership/controller-gateway.ts';
+import { allocateProducerIdsThrough, createTopicsThrough } from '../broker/membership/controller-requests.ts';
+import { ProducerIds } from '../broker/membership/producer-ids.ts';
+import { ClientQuotas } from '../broker/quotas/client-quotas.ts';
+import { createDispatch, type RequestInterceptor } from '../broker/requests/dispatch.ts';
+import { FetchSessions } from '../broker/requests/fetch-sessions.ts';
+import { HandlerFailures } from '../broker/requests/handler-failures.ts';
+import { createHandlers } from '../broker/requests/handlers.ts';
+import { type FrameHandler, frameHandlerOf, internalConnection } from '../broker/requests/internal-requests.ts';
+import { RequestStatistics } from '../broker/requests/request-statistics.ts';
+import { ServingGate } from '../broker/requests/serving-gate.ts';
+import type { BrokerServices } from '../broker/services.ts';
+import { TopicCreation } from '../broker/topic-creation.ts';
+import { TransactionVerifier } from '../broker/transactions/transaction-verifier.ts';
+import { securityProtocols } from '../config/listeners.ts';
+import type { RequestHandler } from '../network/connection.ts';
+import { alterPartition } from '../protocol/apis/alter-partition.ts';
+import type { TopicLookup } from '../replication/replicas.ts';
+import { Replication } from '../replication/replication.ts';
+import { createCoordinators } from './coordinators.ts';
+import type { NodeContext } from './node-context.ts';
+import type { NodeQuorum } from './quorum/node-quorum.ts';
+
+/** The controller must be available within this time. An election takes a few seconds. */
+const MAX_CONTROLLER_WAIT_MS = 8000;
+
+type ControllerServices = Pick<BrokerServices, 'controller' | 'brokerLiveness'>;
+
+export interface CreatedServices {
+  readonly services: BrokerServices;
+  readonly replication: Replication;
+  /** Handles requests from the listeners. */
+  readonly handleRequest: RequestHandler;
+}
+
+export function createServices(
+  context: NodeContext,
+  nodeQuorum: NodeQuorum,
+  { role, interceptor }: { readonly role: ControllerServices; readonly interceptor: RequestInterceptor },
+): CreatedServices {
+  const { nodeId: brokerId, config, clock, random, logger, logs, nodes } = context;
+  const { quorum } = nodeQuorum;
+  const image = () => quorum.image();
+  const internal = new InternalRequests();
+  const gateway = createGateway(context, nodeQuorum, internal);
+  const createTopics = createTopicsThrough(gateway);
+  const topics: TopicLookup = {
+    hasPartition: (topic, partition) => quorum.image().topics.byName.get(topic)?.partitions[partition] !== undefined,
+    topicName: (id) => quorum.image().topics.byId.get(id)?.name,
+  };
+  const replication = createReplication(context, nodeQuorum, topics, gateway);
+  const { replicas } = replication;
+  const producerIds = createProducerIds(context, gateway);
+  const coordinators = createCoordinators(context, { quorum, replicas, producerIds });
+  const services: BrokerServices = {
+    brokerId,
+    clock,
+    config,
+    accessControl: new AccessControl(context.staticConfig, { clock, logger, image }),
+    clientQuotas: new ClientQuotas(context.staticConfig, { clock, image }),
+    clientMetrics: new ClientMetrics({ clock, random, config, image }),
+    saslAuthenticator: createSaslAuthenticator(context, nodeQuorum),
+    quorum,
+    controller: role.controller,
+    topics,
+    topicCreation: new TopicCreation({ config }, { createTopics }),
+    producerIds,
+    logs,
+    replicas,
+    internalTopics: new InternalTopics({ config }, { createTopics, quorum }),
+    ...coordinators,
+    transactionVerifier: new TransactionVerifier(
+      { brokerId },
+      { clock, config, image, coordinator: coordinators.transactions, brokers: nodes.brokers },
+    ),
+    fetchSessions: new FetchSessions(
+      { maxSessions: config().get('max.incremental.fetch.session.cache.slots') },
+      { clock, random },
+    ),
+    controllerGateway: gateway,
+    nodes,
+    requestStatistics: new RequestStatistics({ clock }),
+    servingGate: new ServingGate({ clock }),
+    brokerLiveness: role.brokerLiveness,
+    handleEnveloped: (frame, connection) => internal.handleEnveloped(frame, connection),
+  };
+  return { services, replication, handleRequest: createRequestHandlers(context, services, { internal, interceptor }) };
+}
+
+/** Services send requests to this broker itself, while the request handlers need the services. */
+class InternalRequests {
+  handleOwn: FrameHandler = () => Promise.resolve(undefined);
+  handleEnveloped: FrameHandler = () => Promise.resolve(undefined);
+}
+
+function createRequestHandlers(
+  { clock, logger }: NodeContext,
+  services: BrokerServices,
+  { internal, interceptor }: { readonly internal: InternalRequests; readonly interceptor: RequestInterceptor },
+): RequestHandler {
+  const { controllerGateway, servingGate, quorum, accessControl, saslAuthenticator, clientQuotas: quotas } = services;
+  const handlers = createHandlers(services);
+  const dependencies = { logger, failures: new HandlerFailures({ clock, logger }) };
+  const controllerProblem = (): string | undefined => quorum.controllerProblem;
+  internal.handleOwn = frameHandlerOf(createDispatch(handlers, dependencies));
+  const forController = handlers.filter(({ traits }) => traits.forController);
+  internal.handleEnveloped = frameHandlerOf(
+    createDispatch(forController, dependencies, { accessControl, quotas, controllerProblem }),
+  );
+  const dispatch = createDispatch(handlers, dependencies, {
+    accessControl,
+    authenticator: saslAuthenticator,
+    quotas,
+    controllerGateway,
+    servingGate,
+    controllerProblem,
+    interceptor,
+  });
+  return services.requestStatistics.measure(handlers, dispatch);
+}
+
+function createSaslAuthenticator(
+  { config, staticConfig, clock, random, logger, fileSystem, lifecycle }: NodeContext,
+  { quorum }: NodeQuorum,
+): SaslAuthenticator {
+  const protocols = securityProtocols(staticConfig);
+  const authenticator = new SaslAuthenticator(
+    { config, protocols: typeof protocols === 'string' ? new Map() : protocols },
+    { clock, random, logger, fileSystem, image: () => quorum.image() },
+  );
+  lifecycle.onStop(() => authenticator.close());
+  return authenticator;
+}
+
+function createGateway(
+  { staticConfig, clock, logger, nodes, lifecycle }: NodeContext,
+  nodeQuorum: NodeQuorum,
+  internal: InternalRequests,
+): ControllerGateway {
+  const connection = internalConnection();
+  const gateway = new ControllerGateway(
+    { requestTimeoutMs: staticConfig.get('request.timeout.ms'), maxControllerWaitMs: MAX_CONTROLLER_WAIT_MS },
+    {
+      clock,
+      logger,
+      quorum: nodeQuorum.quorum,
+      // With ZooKeeper, the controller is a broker.
+      controllers: () => (nodeQuorum.usesHeartbeats() ? nodes.controllers : nodes.brokerAddresses),
+      handle: (frame) => internal.handleOwn(frame, connection),
+    },
+  );
+  lifecycle.onStop(() => gateway.close());
+  return gateway;
+}
+
+function createReplication(
+  context: NodeContext,
+  { quorum }: NodeQuorum,
+  topics: TopicLookup,
+  gateway: ControllerGateway,
+): Replication {
+  const { nodeId: brokerId, staticConfig, config, brokerEpoch, clock, logger, logs, nodes, lifecycle } = context;
+  // Over a dead connection there is no response. The request is then repeated over a new one, which is safe.
+  const timeoutMs = staticConfig.get('broker.session.timeout.ms') / 2;
+  const replication = new Replication(
+    { brokerId },
+    {
+      logs,
+      topicLookup: topics,
+      clock,
+      logger,
+      config,
+      image: () => quorum.image(),
+      brokerEpoch,
+      alterPartition: (request) => gateway.request(alterPartition, request, { timeoutMs }),
+      openChannel: (id) => nodes.brokers.connect(id),
+    },
+  );
+  lifecycle.onStop(() => replication.stop());
+  return replication;
+}
+
+function createProducerIds(context: NodeContext, gateway: ControllerGateway): ProducerIds {
+  const { nodeId: brokerId, brokerEpoch, clock, logger, lifecycle } = context;
+  const allocate = () => allocateProducerIdsThrough(gateway, { brokerId, brokerEpoch: brokerEpoch() });
+  const producerIds = new ProducerIds({ clock, logger, allocate });
+  lifecycle.onStop(() => producerIds.close());
+  return producerIds;
+}

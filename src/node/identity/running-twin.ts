@@ -1,0 +1,48 @@
+/** Finds out whether this node runs already, as it does if this process was started from a copy of its machine. */
+import { formatEndpoint } from '../../base/endpoint.ts';
+import { SluiceError } from '../../base/errors.ts';
+import type { BrokerId } from '../../base/units.ts';
+import type { Nodes } from '../../network/nodes/node-client.ts';
+import { NODE_SOFTWARE, type NodeConnection } from '../../network/nodes/node-connection.ts';
+import type { Address } from '../../network/nodes/node-connector.ts';
+import { apiVersions } from '../../protocol/apis/api-versions.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+
+/** From this version on, a node rejects ApiVersions if it is not the expected one (KIP-1242). */
+const MIN_EXPECTED_NODE_VERSION = 5;
+/** The address of a node that does not run refuses connections at once, unless a firewall drops them. */
+const OPTIONS = { timeoutMs: 1000 };
+
+/**
+ * Rejects with SluiceError BROKER_ID_IN_USE if this node of this cluster responds at one of the addresses. Call it before the
+ * listener with that address opens.
+ */
+export async function refuseRunningTwin(
+  node: { readonly clusterId: string; readonly nodeId: BrokerId },
+  addresses: readonly Address[],
+  nodes: Pick<Nodes<Address>, 'connect'>,
+): Promise<void> {
+  const respondsAsNode = async (address: Address): Promise<boolean> => {
+    let connection: NodeConnection | undefined;
+    let isChecked = false;
+    const body = (version: number) => {
+      isChecked = version >= MIN_EXPECTED_NODE_VERSION;
+      return { ...NODE_SOFTWARE, ...node };
+    };
+    try {
+      connection = await nodes.connect(address, OPTIONS);
+      return (await connection.request(apiVersions, body, OPTIONS)).errorCode === ErrorCode.NONE && isChecked;
+    } catch {
+      return false;
+    } finally {
+      void connection?.close();
+    }
+  };
+  const distinct = [...new Map(addresses.map((address) => [formatEndpoint(address), address])).values()];
+  const twin = distinct[(await Promise.all(distinct.map(respondsAsNode))).indexOf(true)];
+  if (twin === undefined) return;
+  throw new SluiceError('BROKER_ID_IN_USE', `node.id=${node.nodeId} is used by the node at ${formatEndpoint(twin)}`, {
+    remedy:
+      'Stop one of the two. A copy of a node can join the cluster only with its own node.id and empty directories.',
+  });
+}

@@ -1,0 +1,33 @@
+import type { Clock } from '../base/clock.ts';
+import type { FileSystem } from '../base/file-system.ts';
+import type { Logger } from '../base/logger.ts';
+import type { Random } from '../base/random.ts';
+import type { BrokerId } from '../base/units.ts';
+import type { ClusterNodes } from '../broker/membership/cluster-nodes.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import type { Transport } from '../network/transport.ts';
+import type { LogManager } from '../storage/directories/log-manager.ts';
+import type { NodeDirectories } from './identity/node-directories.ts';
+import type { Lifecycle } from './lifecycle.ts';
+
+/** What the quorum and both roles of a node share. */
+export interface NodeContext {
+  readonly nodeId: BrokerId;
+  /** The configuration at the start. */
+  readonly staticConfig: BrokerConfig;
+  /** The current configuration, including dynamic values. */
+  readonly config: () => BrokerConfig;
+  /** -1 until the broker has registered. */
+  readonly brokerEpoch: () => number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly random: Random;
+  readonly fileSystem: FileSystem;
+  readonly transport: Transport;
+  readonly lifecycle: Lifecycle;
+  readonly nodes: ClusterNodes;
+  readonly logs: LogManager;
+  readonly directories: NodeDirectories;
+  /** Stops the node, because it cannot continue safely. */
+  readonly fail: (error: Error) => void;
+}

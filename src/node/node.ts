@@ -1,0 +1,239 @@
+/** A node of a cluster: joins the quorum, starts its roles, and stops everything in the opposite order. */
+import { type Clock, systemClock } from '../base/clock.ts';
+import { disk } from '../base/disk.ts';
+import { messageOf, SluiceError } from '../base/errors.ts';
+import type { FileSystem } from '../base/file-system.ts';
+import { limitLines } from '../base/limited-logger.ts';
+import type { Logger } from '../base/logger.ts';
+import { type Random, systemRandom } from '../base/random.ts';
+import type { BrokerId } from '../base/units.ts';
+import { logDirectories } from '../broker/log-options.ts';
+import { createClusterNodes } from '../broker/membership/cluster-nodes.ts';
+import type { RequestInterceptor } from '../broker/requests/dispatch.ts';
+import type { BrokerServices } from '../broker/services.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import type { Endpoint } from '../config/listeners.ts';
+import { brokerConfigsOf, emptyImage } from '../metadata/image.ts';
+import type { MetadataQuorum } from '../metadata/quorum.ts';
+import { nodeTransport, type Transport } from '../network/transport.ts';
+import { BrokerRole } from './broker-role.ts';
+import { checkConfiguration } from './check-start.ts';
+import { ControllerRole } from './controller-role.ts';
+import { createLogManager } from './create-log-manager.ts';
+import { createServices } from './create-services.ts';
+import { NodeDirectories } from './identity/node-directories.ts';
+import { nodeIdOf } from './identity/node-settings.ts';
+import { isStartCancelled, Lifecycle, startCancelled } from './lifecycle.ts';
+import type { NodeContext } from './node-context.ts';
+import { createQuorum } from './quorum/create-quorum.ts';
+import { logBrokerStart } from './start-messages.ts';
+
+export interface NodeDependencies {
+  readonly logger: Logger;
+  readonly clock?: Clock;
+  readonly random?: Random;
+  readonly fileSystem?: FileSystem;
+  readonly transport?: Transport;
+  /** Called when the node stops because of an error. */
+  readonly onFailure?: (error: Error) => void;
+  /** See `RequestInterceptor`. Default: none. */
+  readonly interceptor?: RequestInterceptor;
+  /** Called before the node joins its quorum. The simulation checks invariants of the services. */
+  readonly onServices?: (services: BrokerServices) => void;
+}
+
+export interface RunningNode {
+  readonly brokerId: BrokerId;
+  readonly clusterId: string;
+  /** The endpoints that clients connect to, or those of the controller if the node is no broker. */
+  readonly advertised: readonly Endpoint[];
+  readonly dataDirectories: readonly string[];
+  /** The number of open connections by listener name. */
+  connections(): ReadonlyMap<string, number>;
+  /** Moves leaderships to other brokers, finishes requests in flight, and writes everything to disk. */
+  close(): Promise<void>;
+  /** Makes `close` skip the controlled shutdown. Call it if the controller will not come back. */
+  skipHandOver(): void;
+}
+
+/**
+ * Resolves when the node serves clients. Rejects with a SluiceError if the configuration, a directory or a port prevents
+ * that, and with START_CANCELLED if `signal` is aborted first. After a rejection nothing stays open.
+ */
+export async function startNode(
+  options: { readonly config: BrokerConfig; readonly signal?: AbortSignal },
+  dependencies: NodeDependencies,
+): Promise<RunningNode> {
+  const clock = dependencies.clock ?? systemClock;
+  const node = new Node(options.config, {
+    random: systemRandom,
+    fileSystem: disk,
+    transport: nodeTransport,
+    onServices: () => undefined,
+    onFailure: () => undefined,
+    interceptor: () => undefined,
+    ...dependencies,
+    clock,
+    logger: limitLines(dependencies.logger, clock),
+  });
+  const { signal } = options;
+  const cancel = (): void => node.cancelStart();
+  signal?.addEventListener('abort', cancel);
+  try {
+    if (signal?.aborted === true) throw startCancelled();
+    await node.start();
+    return node;
+  } catch (error) {
+    await node.close();
+    // A node that fails during its start cancels the start, and the failure is the cause to report.
+    throw isStartCancelled(error) ? (node.failure ?? error) : error;
+  } finally {
+    signal?.removeEventListener('abort', cancel);
+  }
+}
+
+class Node implements RunningNode {
+  readonly brokerId: BrokerId;
+  /** The error that made the node stop. */
+  failure: Error | undefined;
+  readonly #dependencies: Required<NodeDependencies>;
+  readonly #context: NodeContext;
+  #config: BrokerConfig;
+  #services: BrokerServices | undefined;
+  #controller: ControllerRole | undefined;
+  #broker: BrokerRole | undefined;
+  #closing: Promise<void> | undefined;
+
+  constructor(staticConfig: BrokerConfig, dependencies: Required<NodeDependencies>) {
+    const { clock, logger, random, fileSystem, transport } = dependencies;
+    const nodeId = nodeIdOf(staticConfig);
+    const config = (): BrokerConfig => this.#config;
+    const image = () => this.#services?.quorum.image() ?? emptyImage('');
+    this.brokerId = nodeId;
+    this.#config = staticConfig;
+    this.#dependencies = dependencies;
+    const logs = createLogManager(
+      {
+        brokerId: nodeId,
+        config,
+        image,
+        replicas: () => this.#services?.replicas,
+        onMoved: (log) => this.#broker?.logMoved(log),
+        onDirectoryFailure: () => this.#directoryFailed(),
+      },
+      dependencies,
+    );
+    this.#context = {
+      nodeId,
+      staticConfig,
+      config,
+      brokerEpoch: () => this.#broker?.membership.brokerEpoch ?? -1,
+      clock,
+      logger,
+      random,
+      fileSystem,
+      transport,
+      lifecycle: new Lifecycle(),
+      nodes: createClusterNodes(nodeId, { ...dependencies, config, image }),
+      logs,
+      directories: new NodeDirectories(staticConfig, nodeId, { logs, fileSystem, random }),
+      fail: (error) => this.#fail(error),
+    };
+  }
+
+  get clusterId(): string {
+    return this.#context.logs.clusterId;
+  }
+
+  get advertised(): readonly Endpoint[] {
+    return this.#broker?.advertised ?? this.#controller?.endpoints ?? [];
+  }
+
+  get dataDirectories(): readonly string[] {
+    return logDirectories(this.#context.staticConfig);
+  }
+
+  connections(): ReadonlyMap<string, number> {
+    return new Map([...(this.#controller?.connections() ?? []), ...(this.#broker?.connections() ?? [])]);
+  }
+
+  start(): Promise<void> {
+    return this.#context.lifecycle.start(() => this.#start());
+  }
+
+  /** Makes `start` reject with START_CANCELLED. */
+  cancelStart(): void {
+    void this.#context.lifecycle.cancel();
+  }
+
+  async #start(): Promise<void> {
+    const node = this.#context;
+    const { staticConfig, lifecycle, nodes, logs, directories, logger } = node;
+    checkConfiguration(staticConfig);
+    lifecycle.onStop(() => nodes.client.close());
+    lifecycle.onCancel(() => nodes.client.stopAttempts());
+    lifecycle.onStop(() => directories.release());
+    lifecycle.onStop(() => logs.close({ brokerEpoch: node.brokerEpoch() }));
+    const quorum = await createQuorum(node);
+    lifecycle.check();
+    // The controller starts its tasks before `join` resolves.
+    quorum.quorum.onRoleChange(() => this.#configure(quorum.quorum));
+    const controller = new ControllerRole(node, quorum);
+    const created = createServices(node, quorum, { role: controller, interceptor: this.#dependencies.interceptor });
+    this.#controller = controller;
+    this.#services = created.services;
+    this.#dependencies.onServices(created.services);
+    await quorum.join(controller.prepareListeners(created));
+    lifecycle.check();
+    this.#configure(quorum.quorum);
+    quorum.quorum.subscribe(() => this.#configure(quorum.quorum));
+    controller.start(created);
+    if (staticConfig.get('process.roles').includes('broker')) {
+      this.#broker = new BrokerRole(node, quorum, created);
+      await this.#broker.start();
+      logBrokerStart(node);
+    } else {
+      created.services.servingGate.open();
+      logger.info('Controller started', { nodeId: this.brokerId, clusterId: this.clusterId });
+    }
+  }
+
+  #configure(quorum: MetadataQuorum): void {
+    this.#config = this.#context.staticConfig.withDynamic(brokerConfigsOf(quorum.image(), this.brokerId));
+  }
+
+  #directoryFailed(): void {
+    this.#broker?.directoryFailed();
+    if (this.#context.logs.directories().some(({ online }) => online)) return;
+    this.#fail(new SluiceError('NO_LOG_DIRECTORY', 'every log directory has failed'));
+  }
+
+  #fail(error: Error): void {
+    if (this.#closing !== undefined) return;
+    const { logger, onFailure } = this.#dependencies;
+    this.failure = error;
+    const remedy = error instanceof SluiceError ? error.remedy : undefined;
+    logger.error('Broker stops because of an error', { reason: messageOf(error), remedy });
+    onFailure(error);
+    this.close().catch((failure: unknown) => {
+      logger.error('Stopping the broker failed in part', { reason: messageOf(failure) });
+    });
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#stop();
+    return this.#closing;
+  }
+
+  skipHandOver(): void {
+    this.#broker?.membership.skipHandOver();
+  }
+
+  async #stop(): Promise<void> {
+    const { clock, logger, lifecycle } = this.#context;
+    const startedMs = clock.monotonicMs();
+    logger.info('Broker stopping', { brokerId: this.brokerId });
+    await lifecycle.stop();
+    logger.info('Broker stopped', { brokerId: this.brokerId, tookMs: Math.round(clock.monotonicMs() - startedMs) });
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * Grows a quorum from one controller to several. That controller stays the only voter at first, and writes that to its
+ * log (`kraft.version` 1). Then the others join one after the other (KIP-853). So no majority exists without the node
+ * that has the metadata.
+ */
+import { SluiceError } from '../../base/errors.ts';
+import type { Logger } from '../../base/logger.ts';
+import type { BrokerId } from '../../base/units.ts';
+import type { NodeAnswer } from '../../metadata/quorums/raft/ask-node.ts';
+import { OWN_KRAFT_VERSIONS } from '../../metadata/quorums/raft/leadership.ts';
+import type { RaftQuorum } from '../../metadata/quorums/raft/raft-quorum.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import { differentClusters } from '../identity/refusals.ts';
+
+export interface Growth {
+  readonly clusterId: string;
+  readonly nodeId: BrokerId;
+  /** Opens the log and the listeners, and resolves when this node leads. */
+  readonly start: () => Promise<void>;
+  readonly askOthers: () => Promise<readonly NodeAnswer[]>;
+}
+
+/** Starts the node that has been the only controller. */
+export async function startGrowing(quorum: RaftQuorum, growth: Growth, logger: Logger): Promise<void> {
+  checkOthers(growth, await growth.askOthers());
+  await growth.start();
+  // Another controller may have started at the same time. Check again: now that this one runs, at least one of the two
+  // sees the other.
+  checkOthers(growth, await growth.askOthers());
+  const upgraded = await quorum.peers()?.upgrade(OWN_KRAFT_VERSIONS.max, { validateOnly: false });
+  if (upgraded === undefined) return;
+  if (upgraded.errorCode === ErrorCode.NONE) logger.info('Other controllers can join this one', {});
+  else logger.warn('Other controllers cannot join this one', { reason: upgraded.errorMessage });
+}
+
+/** This node must not lead alone if the others have a cluster of their own, or newer metadata of the same one. */
+function checkOthers({ clusterId, nodeId }: Growth, answers: readonly NodeAnswer[]): void {
+  for (const answer of answers) {
+    if (answer.kind !== 'member') continue;
+    if (answer.clusterId !== clusterId) throw differentClusters([clusterId, answer.clusterId]);
+    const voters = answer.voters.map(({ id }) => id);
+    if (voters.every((id) => id === nodeId)) continue;
+    throw new SluiceError(
+      'INVALID_CONFIG',
+      `the controllers ${voters.join(', ')} have newer metadata than the directories of this node`,
+      { remedy: 'Start this node with empty directories. It then gets the metadata from the other controllers.' },
+    );
+  }
+}

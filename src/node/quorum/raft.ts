@@ -1,0 +1,243 @@
+/** Joins a KRaft quorum: as its only voter, as one of several, or as an observer. */
+import { join } from 'node:path';
+import { newUuid, type Uuid } from '../../base/uuid.ts';
+import { metadataLogDirectory } from '../../metadata/quorums/metadata-log.ts';
+import { askNode } from '../../metadata/quorums/raft/ask-node.ts';
+import type { Peer } from '../../metadata/quorums/raft/messages.ts';
+import { RaftQuorum } from '../../metadata/quorums/raft/raft-quorum.ts';
+import { createStoredLog, JOINING_FILE, setMarker } from '../../metadata/quorums/raft/stored-log.ts';
+import type { Voter, VoterSet } from '../../metadata/quorums/raft/voters.ts';
+import { controllerUnreachable, type DecidedIdentity, findIdentity } from '../identity/find-identity.ts';
+import { type DirectoryState, decideIdentity, isAlone } from '../identity/identity.ts';
+import type { QuorumSettings } from '../identity/node-settings.ts';
+import { refuseRunningTwin } from '../identity/running-twin.ts';
+import type { NodeContext } from '../node-context.ts';
+import { startGrowing } from './growth.ts';
+import { bootstrapRecords, type NodeQuorum, registerThrough } from './node-quorum.ts';
+
+export function raftQuorum(settings: QuorumSettings, node: NodeContext): NodeQuorum {
+  const quorum = createRaftQuorum(settings, node, { awaitsMetadata: false });
+  node.lifecycle.closeOnCancelOrStop(quorum);
+  return {
+    quorum,
+    join: (listen) =>
+      joinRaft({ quorum, settings, states: node.directories.lock({ withMetadata: true }), listen }, node),
+    isController: settings.node.isController,
+    isSoleVoter: () => quorum.isSoleVoter,
+    usesHeartbeats: () => true,
+    resign: (reason) => quorum.resign(reason),
+    registrar: ({ controller, gateway }) => ({
+      // A sole voter has all metadata, so its broker needs no heartbeat to be unfenced.
+      register: (registration) =>
+        quorum.isSoleVoter
+          ? controller.registerBroker({ ...registration, unfenced: true })
+          : registerThrough(gateway)(registration),
+      needsHeartbeats: true,
+    }),
+  };
+}
+
+/** `awaitsMetadata` is true if the first metadata comes from ZooKeeper. */
+export function createRaftQuorum(
+  settings: QuorumSettings,
+  node: NodeContext,
+  { awaitsMetadata }: { readonly awaitsMetadata: boolean },
+): RaftQuorum {
+  const { staticConfig: config, nodeId, directories } = node;
+  return new RaftQuorum(
+    {
+      directory: directories.metadataPath,
+      nodeId,
+      configuredVoters: settings.voters,
+      bootstrapRecords: bootstrapRecords(config),
+      awaitsMetadata,
+      brokerEpoch: node.brokerEpoch,
+      raft: {
+        listener: settings.listener,
+        endpoints: settings.self.endpoints,
+        isController: settings.node.isController,
+        isNamedVoter: settings.node.voters.includes(nodeId),
+        bootstrapServers: settings.bootstrapServers,
+        joinsAutomatically: config.get('controller.quorum.auto.join.enable'),
+        electionTimeoutMs: config.get('controller.quorum.election.timeout.ms'),
+        electionBackoffMaxMs: config.get('controller.quorum.election.backoff.max.ms'),
+        fetchTimeoutMs: config.get('controller.quorum.fetch.timeout.ms'),
+        requestTimeoutMs: config.get('controller.quorum.request.timeout.ms'),
+        retryBackoffMs: config.get('controller.quorum.retry.backoff.ms'),
+      },
+      segmentBytes: config.get('metadata.log.segment.bytes'),
+      segmentMs: config.get('metadata.log.segment.ms'),
+      snapshotAfterBytes: config.get('metadata.log.max.record.bytes.between.snapshots'),
+      snapshotAfterMs: config.get('metadata.log.max.snapshot.interval.ms'),
+      fetchMaxBytes: config.get('controller.quorum.fetch.max.bytes'),
+      fetchSnapshotMaxBytes: config.get('controller.quorum.fetch.snapshot.max.bytes'),
+      onFailure: node.fail,
+    },
+    {
+      clock: node.clock,
+      logger: node.logger,
+      random: node.random,
+      fileSystem: node.fileSystem,
+      controllers: node.nodes.controllers,
+      // The reserve of a log directory exists for the metadata log, which may use the last byte.
+      diskSpace: { isAvailable: () => true, noteFull: () => node.logs.noteFull(directories.metadataPath) },
+    },
+  );
+}
+
+export interface RaftJoin {
+  readonly quorum: RaftQuorum;
+  readonly settings: QuorumSettings;
+  /** Of the locked directories. */
+  readonly states: readonly DirectoryState[];
+  /** Opens the controller listeners, if they are not open yet. */
+  readonly listen: () => Promise<void>;
+}
+
+/**
+ * Resolves when the node has the metadata. A node with a log listens only after it has loaded that, so that no other node takes
+ * it for an empty one.
+ */
+export async function joinRaft(joining: RaftJoin, node: NodeContext): Promise<void> {
+  const { quorum, settings, listen } = joining;
+  const { nodeId, lifecycle, nodes, logger } = node;
+  const deadlineMs = node.clock.monotonicMs() + maxWaitMs(settings, node);
+  const identity = await identify(joining, node, deadlineMs);
+  lifecycle.check();
+  const clusterId = identity.clusterId ?? newUuid(node.random);
+  const logged = homeOf(joining).metadataLog?.loggedVoters;
+  if (
+    identity.kind === 'join' &&
+    settings.node.isController &&
+    (logged ?? settings.voters).some(({ id }) => id !== nodeId)
+  ) {
+    const addresses = [settings.self, ...(logged ?? [])].flatMap(({ id, endpoints }) =>
+      id === nodeId ? endpoints.slice(0, 1) : [],
+    );
+    await refuseRunningTwin({ clusterId, nodeId }, addresses, nodes.controllers);
+    lifecycle.check();
+  }
+  const onlyVoter = identity.kind === 'found' ? undefined : identity.onlyVoter;
+  const voters = onlyVoter === undefined ? settings.voters : [voterWithId(onlyVoter, settings)];
+  const start = async (): Promise<void> => {
+    lifecycle.check();
+    const directoryId = prepareDirectories(joining, node, { identity, clusterId, voters });
+    await quorum.open({ clusterId, directoryId, voters });
+    await listen();
+    await untilComplete(joining, node, deadlineMs);
+  };
+  if (onlyVoter !== nodeId) return start();
+  const askOthers = () => Promise.all(peersOf(settings).map((peer) => askNode(peer, nodes.controllers)));
+  return startGrowing(quorum, { clusterId, nodeId, start, askOthers }, logger);
+}
+
+function identify(
+  { settings, states, listen }: RaftJoin,
+  node: NodeContext,
+  deadlineMs: number,
+): Promise<DecidedIdentity> {
+  const { clock, logger, lifecycle, nodes } = node;
+  return findIdentity(
+    {
+      nodeId: node.nodeId,
+      peers: peersOf(settings),
+      decide: (answers) => decideIdentity(settings.node, states, answers),
+      announceEmpty: listen,
+      beforePause: (unreachable) => {
+        lifecycle.check();
+        if (clock.monotonicMs() < deadlineMs) return;
+        throw controllerUnreachable(settings.onlyController!, maxWaitMs(settings, node), unreachable.join('; '));
+      },
+    },
+    { clock, logger, ask: (address) => askNode(address, nodes.controllers) },
+  );
+}
+
+/** As in Kafka, a broker gives up if its only controller does not respond. Several controllers are expected to return. */
+function maxWaitMs({ onlyController }: QuorumSettings, { staticConfig }: NodeContext): number {
+  return onlyController === undefined
+    ? Number.POSITIVE_INFINITY
+    : staticConfig.get('initial.broker.registration.timeout.ms');
+}
+
+function untilComplete({ quorum, settings }: RaftJoin, node: NodeContext, deadlineMs: number): Promise<void> {
+  const { onlyController } = settings;
+  if (onlyController === undefined || settings.node.zooKeeper !== undefined) return quorum.untilComplete();
+  return new Promise((resolve, reject) => {
+    const timer = node.clock.after(Math.max(0, deadlineMs - node.clock.monotonicMs()), () => {
+      reject(controllerUnreachable(onlyController, maxWaitMs(settings, node), quorum.describeWait()));
+    });
+    quorum
+      .untilComplete()
+      .then(resolve, reject)
+      .finally(() => timer.cancel());
+  });
+}
+
+/**
+ * Creates the metadata log if there is none, and then the identity of the directories. So a directory with an identity but
+ * without the log has lost it. Returns the directory id with which this node votes.
+ */
+function prepareDirectories(
+  joining: RaftJoin,
+  { nodeId, directories, fileSystem, logger }: NodeContext,
+  {
+    identity,
+    clusterId,
+    voters,
+  }: { readonly identity: DecidedIdentity; readonly clusterId: string; readonly voters: VoterSet },
+): Uuid {
+  const { settings, states } = joining;
+  const { metadataLog } = homeOf(joining);
+  const directory = metadataLogDirectory(directories.metadataPath);
+  const isJoining = identity.kind !== 'found' && identity.asksToVote;
+  const isRestoring = identity.kind === 'restore';
+  const isSingle = isAlone(settings.node) && settings.node.isBroker;
+  if (identity.clusterId === undefined && !isSingle)
+    logger.info('Founding a new cluster', { clusterId, controllers: settings.node.voters });
+  if (isRestoring)
+    logger.info('This controller has no metadata, and votes when it has got that from the others', { clusterId });
+  directories.inMetadataDirectory(() => {
+    if (identity.kind === 'join' && metadataLog !== undefined) {
+      if (isJoining) setMarker(join(directory, JOINING_FILE), true, fileSystem);
+      return;
+    }
+    const election = { epoch: isRestoring ? identity.epoch : 0, voters: voters.map(({ id }) => id) };
+    createStoredLog(directory, { election: isSingle ? undefined : election, isRestoring, isJoining }, fileSystem);
+  });
+  for (const { path, isForMetadata, metadataLog: other } of states) {
+    if (isForMetadata || other === undefined) continue;
+    logger.warn('Ignoring a metadata log outside the metadata directory', {
+      path: metadataLogDirectory(path),
+      used: directory,
+    });
+  }
+  directories.assignLogs(clusterId);
+  const directoryId = directories.assignMetadata(clusterId);
+  // A log that was moved to another directory of this node still has all that the voter has acknowledged.
+  const voterId = metadataLog?.loggedVoters?.find(({ id }) => id === nodeId)?.directoryId;
+  const former = states.find(({ properties }) => voterId !== undefined && properties?.directoryId === voterId);
+  const hasMoved =
+    former !== undefined && former.metadataLog === undefined && !fileSystem.exists(join(directory, JOINING_FILE));
+  return hasMoved ? voterId! : directoryId;
+}
+
+function homeOf({ states }: RaftJoin): DirectoryState {
+  return states.find(({ isForMetadata }) => isForMetadata)!;
+}
+
+function voterWithId(id: number, { voters, self }: QuorumSettings): Voter {
+  return voters.find((voter) => voter.id === id) ?? self;
+}
+
+/** The other nodes that may know the cluster. */
+function peersOf({ voters, bootstrapServers, self }: QuorumSettings): Peer[] {
+  if (voters.length > 0) {
+    return voters.flatMap(({ id, endpoints: [first] }) =>
+      id === self.id ? [] : [{ id, host: first!.host, port: first!.port }],
+    );
+  }
+  return bootstrapServers
+    .filter(({ host, port }) => !self.endpoints.some((own) => own.host === host && own.port === port))
+    .map((address) => ({ id: undefined, ...address }));
+}
