@@ -327,3 +327,14 @@ describe('a leader that cannot write', () => {
     assert.deepEqual(members(), []);
   });
 });
+
+describe('a response of the controller with an older partition epoch', () => {
+  it('does not replace the state that the metadata has brought meanwhile', () => {
+    const leadership = lead({ inSyncReplicas: [1, 2] });
+    fetches(leadership, 3, 4, { endOffset: 4, highWatermark: 4 });
+    const later = { ...leadership.state, partitionEpoch: 9, inSyncReplicas: [1, 3] };
+    leadership.update(later);
+    proposals[0]!.settle(answer({ partitionEpoch: 8 }));
+    assert.deepEqual(leadership.state, later);
+  });
+});

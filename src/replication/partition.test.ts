@@ -94,3 +94,11 @@ test('waiting producers get NOT_LEADER_OR_FOLLOWER when the broker stops', async
   assert.deepEqual(await waiting, [ErrorCode.NOT_LEADER_OR_FOLLOWER]);
   assert.equal(clock.nextMs, undefined);
 });
+
+test('a partition ignores a state with an older partition epoch', () => {
+  const partition = leaderOfTwo();
+  append(partition);
+  partition.update({ ...STATE, partitionEpoch: STATE.partitionEpoch - 1, inSyncReplicas: [1] });
+  assert.deepEqual(partition.state, STATE);
+  assert.equal(partition.highWatermark, 0, 'the follower has not fetched the record');
+});

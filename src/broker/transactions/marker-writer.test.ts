@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../base/clock.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
+import { coordinatorEpochOf } from '../../records/control.ts';
+import { readRecords } from '../../records/reader.ts';
 import type { CommitWait } from '../../replication/commit-waits.ts';
 import { MarkerWriter, type MarkerWriterDependencies } from './marker-writer.ts';
 
@@ -60,4 +62,15 @@ test('each partition gets its own result, whether its marker is committed at onc
       ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     ],
   );
+});
+
+test('a marker is stored with the epoch of its coordinator', async () => {
+  const epochs: number[] = [];
+  const append = (bytes: Buffer) => {
+    for (const { value } of readRecords(bytes, 0)) epochs.push(coordinatorEpochOf(value));
+    return { ok: true, lastOffset: 0, durable: undefined };
+  };
+  const writer = writerFor([{ append, commitOutcome: () => ErrorCode.NONE }]);
+  await writer.write([{ ...MARKER, coordinatorEpoch: 7, topics: [{ name: 'a', partitionIndexes: [0] }] }]);
+  assert.deepEqual(epochs, [7]);
 });

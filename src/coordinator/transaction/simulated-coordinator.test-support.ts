@@ -99,6 +99,17 @@ export class SimulatedTransactionBroker {
     await this.settle();
   }
 
+  /** No follower ever fetches, so nothing is committed while one is in sync. */
+  setInSyncReplicas(inSyncReplicas: readonly BrokerId[]): void {
+    const { state } = this.partition;
+    this.partition.update({
+      ...state,
+      partitionEpoch: state.partitionEpoch + 1,
+      replicas: inSyncReplicas,
+      inSyncReplicas,
+    });
+  }
+
   #respond(marker: Marker) {
     const topics = marker.topics.map(({ name, partitionIndexes }) => ({
       name,

@@ -117,6 +117,34 @@ describe('the transaction coordinator', () => {
     assert.equal(await broker.status('u'), 'CompleteCommit');
   });
 
+  it('writes its leader epoch into markers, so that partitions can refuse those of an earlier coordinator', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const producer = await broker.begin('t', 0);
+    broker.answer = () => undefined;
+    await broker.immediately(broker.coordinator.endTransaction('t', producer, COMMIT));
+    await broker.elect();
+    const epochs = broker.requests.flatMap(({ markers }) => markers.map(({ coordinatorEpoch }) => coordinatorEpoch));
+    assert.deepEqual(epochs, [1, 2]);
+  });
+
+  it('neither reports a decision nor sends its markers before the decision is committed', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const { coordinator } = broker;
+    const producer = await broker.begin('t', 0);
+    broker.setInSyncReplicas([1, 2]);
+    let responses = 0;
+    const ended = coordinator.endTransaction('t', producer, COMMIT);
+    const described = coordinator.describe('t');
+    for (const each of [ended, described, coordinator.list(() => true), coordinator.verifyPartitions('t', producer)]) {
+      void each.then(() => responses++);
+    }
+    await broker.advance(500);
+    assert.deepEqual([responses, sent(broker)], [0, []]);
+    broker.setInSyncReplicas([1]);
+    await broker.settle();
+    assert.deepEqual([responses, sent(broker)], [4, ['1 0 commit']]);
+  });
+
   it('stops if there is a later coordinator', async () => {
     const broker = await SimulatedTransactionBroker.create();
     const producer = await broker.begin('t', 0);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { forEachSeed } from '../../../base/random-tests.test-support.ts';
+import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { ChangeVoterReply } from './messages.ts';
 import { latestKraftVersion, latestVoters } from './quorum-history.ts';
 import { advance } from './raft-core.ts';
@@ -189,6 +190,31 @@ test('a node votes once in an epoch, even if it restarts in between', () => {
   world.start(voter);
   assert.equal(isGranted(second!), false);
   assert.equal(isGranted(first!), true);
+});
+
+test('a node refuses a vote request from an older epoch, and keeps its vote for the current one', () => {
+  const world = started(8, STATIC);
+  const voter = world.nodes.find(({ isLeader }) => !isLeader)!;
+  const [first, second] = world.nodes.filter((node) => node !== voter).map(({ key }) => key);
+  const { epoch, log } = voter.raft!.state;
+  const ask = (candidate: ReplicaKey, inEpoch: number, { endOffset = log.endOffset, preVote = false } = {}) => {
+    const reply = voter.raft!.answer({
+      kind: 'vote',
+      epoch: inEpoch,
+      candidate,
+      voter: voter.key,
+      end: { epoch, endOffset },
+      preVote,
+    });
+    assert.ok(reply?.kind === 'vote');
+    return [reply.errorCode, reply.granted, reply.epoch];
+  };
+  // A candidate with a shorter log raises the epoch without getting the vote.
+  assert.deepEqual(ask(first!, epoch + 5, { endOffset: 0 }), [ErrorCode.NONE, false, epoch + 5]);
+  for (const preVote of [true, false]) {
+    assert.deepEqual(ask(second!, epoch + 4, { preVote }), [ErrorCode.FENCED_LEADER_EPOCH, false, epoch + 5]);
+  }
+  assert.deepEqual(ask(first!, epoch + 5), [ErrorCode.NONE, true, epoch + 5]);
 });
 
 test('records of earlier epochs are committed only together with one of the current epoch', () => {
