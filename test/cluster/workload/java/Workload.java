@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
@@ -18,13 +19,15 @@ import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.TransactionAbortedException;
 
 /**
- * A producer and a group member with Apache Kafka's own clients. Arguments, settings and output are those of
+ * A producer, a transactional producer and a group member with Apache Kafka's own clients. Arguments, settings and output are those of
  * python/workload.py.
  */
 public final class Workload {
   private static final long BURST_MS = 20;
+  private static final int MAX_TRANSACTION_VALUES = 12;
   private static JsonNode settings;
   private static volatile boolean isEnding = false;
 
@@ -118,22 +121,53 @@ public final class Workload {
         value++;
       }
       if (!sends.isEmpty()) writeLine("invoke", "\"sends\":[" + String.join(",", sends) + "]");
-      for (long number = from; number < value; number++) send(producer, (int) (number % partitions), number);
+      for (long number = from; number < value; number++) send(producer, (int) (number % partitions), number, " java");
       Thread.sleep(BURST_MS);
     }
     producer.close(Duration.ofSeconds(90));
     writeLine("note", "\"note\":\"producer ended\",\"sent\":" + (value - first));
   }
 
-  private static void send(KafkaProducer<String, String> producer, int partition, long number) {
-    producer.send(new ProducerRecord<>(text("topic"), partition, null, number + " java"), (metadata, error) -> {
+  private static void send(KafkaProducer<String, String> producer, int partition, long number, String text) {
+    producer.send(new ProducerRecord<>(text("topic"), partition, null, number + text), (metadata, error) -> {
       if (error == null) {
         writeLine("ok", "\"sends\":[" + record(partition, metadata.offset(), number) + "]");
       } else {
         writeLine("info", "\"sends\":[" + record(partition, null, number) + "]");
-        note("send failed", error.getClass().getSimpleName());
+        if (!(error instanceof TransactionAbortedException)) note("send failed", error.getClass().getSimpleName());
       }
     });
+  }
+
+  /** Writes transactions over several partitions, and aborts every fourth. Any error ends the process. */
+  private static void transact() throws Exception {
+    Properties properties = commonProperties();
+    properties.put("transactional.id", text("process"));
+    properties.put("linger.ms", "2");
+    Random random = new Random();
+    long value = settings.get("first").asLong();
+    try (KafkaProducer<String, String> producer = new KafkaProducer<>(properties)) {
+      producer.initTransactions();
+      for (int number = 1; !isEnding; number++) {
+        String transaction = "\"transaction\":\"" + number + "\"";
+        int[] partitions = random.ints(1 + random.nextInt(MAX_TRANSACTION_VALUES), 0, settings.get("partitions").asInt()).toArray();
+        List<String> sends = new ArrayList<>();
+        for (int index = 0; index < partitions.length; index++) sends.add(record(partitions[index], null, value + index));
+        producer.beginTransaction();
+        writeLine("invoke", transaction + ",\"sends\":[" + String.join(",", sends) + "]");
+        for (int partition : partitions) send(producer, partition, value++, " input");
+        boolean commits = random.nextInt(4) > 0;
+        // Without the flush, an abort can reach the coordinator before the markers of the previous transaction are written.
+        if (random.nextBoolean()) producer.flush();
+        String end = transaction + ",\"end\":\"" + (commits ? "commit" : "abort") + "\"";
+        writeLine("invoke", end);
+        if (commits) producer.commitTransaction();
+        else producer.abortTransaction();
+        writeLine("ok", end);
+        Thread.sleep((long) (1000 * partitions.length / settings.get("rate").asDouble()));
+      }
+    }
+    writeLine("note", "\"note\":\"transact ended\"");
   }
 
   private static void member() {
@@ -187,6 +221,7 @@ public final class Workload {
     settings = new ObjectMapper().readTree(args[1]);
     stopWhenInputEnds();
     if (args[0].equals("produce")) produce();
+    else if (args[0].equals("transact")) transact();
     else member();
     // Exits even if a client still waits for its brokers.
     TimeUnit.MILLISECONDS.sleep(10);
