@@ -33,6 +33,7 @@ const SLOW_FILES = [
   ...[
     'integration/first-process-ends.',
     'released/data.',
+    'released/layouts.',
     'integration/transactions.',
     'replication-tests/replication.',
   ],

@@ -1,4 +1,5 @@
 /** Restarts the brokers of a cluster one by one with another version, while clients write and read. */
+
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,129 +7,167 @@ import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { Client, string } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { unusedPorts } from '../compat/harness/broker-process.ts';
+import { unusedConsecutivePorts } from '../compat/harness/broker-process.ts';
+import { votersAt } from '../released/capture-layouts.ts';
+import { LAYOUT_PORTS, NODE_IDS, raftNodeConfig, waitUntilHealthy } from '../released/layouts.ts';
 import { type BrokerProcess, startBrokerProcess } from '../support/broker-process.ts';
 import { MAIN } from '../support/sluice-command.ts';
 import { findReleasedSluice } from './harness/released-sluice.ts';
 import { type Ensemble, findZooKeeper, startEnsemble } from './harness/zookeeper.ts';
 
-const RELEASED_COMMIT = '786f72c';
 const TOPIC = 'orders';
 const LAST_VALUE = 'end';
-const BROKER_IDS = [1, 2, 3] as const;
+const TIMEOUT_MS = 300_000;
 const POLL_MS = 50;
 const WRITE_INTERVAL_MS = 10;
 
-const released = await findReleasedSluice(RELEASED_COMMIT);
-const skip = released.reason ?? (await findZooKeeper()).reason ?? false;
+/** With `local`, node 1 is the only controller, as in `sluice start --brokers 3`. `grown` began as that node alone. */
+type Quorum = 'zookeeper' | 'raft' | 'grown' | 'local';
+
+const UPGRADES: readonly { readonly commit: string; readonly quorum: Quorum }[] = [
+  { commit: '786f72c', quorum: 'zookeeper' },
+  { commit: '78167f8', quorum: 'zookeeper' },
+  { commit: '78167f8', quorum: 'raft' },
+  { commit: '78167f8', quorum: 'grown' },
+  { commit: '78167f8', quorum: 'local' },
+];
 
 class VersionedCluster {
   readonly #root = makeTemporaryDirectory('sluice-upgrade');
-  readonly #ensemble: Ensemble;
-  readonly #ports: readonly number[];
+  readonly #quorum: Quorum;
+  readonly #ensemble: Ensemble | undefined;
+  readonly #port: number;
   readonly #brokers = new Map<number, BrokerProcess>();
 
-  constructor(ensemble: Ensemble, ports: readonly number[]) {
+  constructor(quorum: Quorum, ensemble: Ensemble | undefined, port: number) {
+    this.#quorum = quorum;
     this.#ensemble = ensemble;
-    this.#ports = ports;
+    this.#port = port;
   }
 
   get addresses(): string {
-    return this.#ports.map((port) => `127.0.0.1:${port}`).join();
+    return NODE_IDS.map((id) => `127.0.0.1:${this.#port + id - 1}`).join();
   }
 
-  /** Starts a broker, or restarts it with its data. `main` is the main file of its version. */
+  /** `main` is the main file of the version. */
+  async found(main: string): Promise<void> {
+    if (this.#quorum === 'grown') await (await startBrokerProcess(join(this.#root, '1'), { main })).stop();
+    await Promise.all(NODE_IDS.map((id) => this.start(id, main)));
+    if (this.#quorum !== 'grown') return;
+    while ((await votersAt(this.#port)).length < NODE_IDS.length) await setTimeout(POLL_MS);
+  }
+
+  /** Starts a broker, or restarts it with its data. */
   async start(id: number, main: string): Promise<void> {
     await this.#brokers.get(id)?.stop();
-    const directory = join(this.#root, String(id));
     const config = {
       'node.id': String(id),
-      'log.dirs': directory,
-      listeners: `PLAINTEXT://127.0.0.1:${this.#ports[id - 1]}`,
-      'zookeeper.connect': this.#ensemble.connect,
+      listeners: `PLAINTEXT://127.0.0.1:${this.#port + id - 1}`,
+      ...this.#quorumConfig(id),
       'min.insync.replicas': '2',
       'default.replication.factor': '3',
       'offsets.topic.num.partitions': '3',
+      'transaction.state.log.num.partitions': '3',
     };
-    this.#brokers.set(id, await startBrokerProcess(directory, { main, config }));
+    this.#brokers.set(id, await startBrokerProcess(join(this.#root, String(id)), { main, config }));
+  }
+
+  #quorumConfig(id: number): Record<string, string> {
+    if (this.#ensemble !== undefined) return { 'zookeeper.connect': this.#ensemble.connect };
+    if (this.#quorum !== 'local') return raftNodeConfig(id, this.#port);
+    return id === 1 ? {} : { 'process.roles': 'broker', 'controller.quorum.voters': `1@127.0.0.1:${this.#port}` };
   }
 
   async close(): Promise<void> {
     await Promise.all([...this.#brokers.values()].map((broker) => broker.kill()));
-    await this.#ensemble.close();
+    await this.#ensemble?.close();
     rmSync(this.#root, { recursive: true, force: true });
   }
 }
 
-/** Waits until all brokers are registered and all replicas are in sync. */
-async function waitUntilHealthy(client: Client): Promise<void> {
-  const admin = client.admin();
-  for (;;) {
-    const { brokers } = await admin.describeCluster();
-    const partitions = (await admin.listTopics()).flatMap((topic) => topic.partitions);
-    const isInSync = partitions.every(({ inSync, replicas }) => inSync.length === replicas.length);
-    if (isInSync && brokers.filter(({ fenced }) => !fenced).length === BROKER_IDS.length) return;
-    await setTimeout(POLL_MS);
-  }
-}
-
 /** Makes changes that involve the controller and all brokers. */
-async function changeTopics(client: Client, name: string): Promise<void> {
+async function changeTopics(client: Client, name: string, hasTransactions: boolean): Promise<void> {
   const admin = client.admin();
   await admin.createTopic({ name, partitions: 2 });
   const [altered] = await admin.alterConfigs([{ type: 'topic', name, set: { 'retention.ms': '60000' } }]);
   assert.ok(altered!.ok);
-  await waitUntilHealthy(client);
+  await waitUntilHealthy(client, NODE_IDS.length);
+  if (hasTransactions) await transact(client, name);
   await client.producer().send({ topic: name, value: name });
   await admin.deleteTopic(name);
 }
 
-test(`brokers of ${RELEASED_COMMIT} and this version work in one cluster, in an upgrade and on the way back`, {
-  skip,
-}, async () => {
-  const cluster = new VersionedCluster(await startEnsemble(1), await unusedPorts(BROKER_IDS.length));
-  try {
-    for (const id of BROKER_IDS) await cluster.start(id, released.value!);
+/** Writes a transaction whose coordinator and leaders may have different versions. */
+async function transact(client: Client, name: string): Promise<void> {
+  await using producer = client.producer({ transactionalId: name });
+  await producer.transaction(({ send }) =>
+    Promise.all([0, 1].map((partition) => send({ topic: name, partition, value: name }))),
+  );
+  await using consumer = client.consumer({ isolation: 'read_committed', offsetReset: 'earliest' });
+  consumer.assign([0, 1].map((partition) => ({ topic: name, partition })));
+  const partitions = new Set<number>();
+  for await (const { partition } of consumer) if (partitions.add(partition).size === 2) break;
+}
+
+for (const { commit, quorum } of UPGRADES) {
+  const released = await findReleasedSluice(commit);
+  const skip = released.reason ?? (quorum === 'zookeeper' ? (await findZooKeeper()).reason : undefined) ?? false;
+  test(`brokers of ${commit} and this version work in one cluster, in an upgrade and on the way back: ${quorum}`, {
+    skip,
+    timeout: TIMEOUT_MS,
+  }, async (context) => {
+    const ensemble = quorum === 'zookeeper' ? await startEnsemble(1) : undefined;
+    const cluster = new VersionedCluster(quorum, ensemble, await unusedConsecutivePorts(LAYOUT_PORTS));
+    context.after(() => cluster.close());
+    await cluster.found(released.value!);
     await using client = new Client({ brokers: cluster.addresses });
-    await waitUntilHealthy(client);
-    await client.admin().createTopic({ name: TOPIC, partitions: 1 });
-    await using producer = client.producer({ value: string });
-    const written: string[] = [];
-    const stop = new AbortController();
-    const writing = (async () => {
-      for (let n = 0; !stop.signal.aborted; n++) {
-        await producer.send({ topic: TOPIC, value: String(n) });
-        written.push(String(n));
-        await setTimeout(WRITE_INTERVAL_MS);
+    await waitUntilHealthy(client, NODE_IDS.length);
+    await whileWritingAndReading(client, async () => {
+      for (const main of [MAIN, released.value!]) {
+        for (const id of NODE_IDS.toReversed()) {
+          await cluster.start(id, main);
+          await waitUntilHealthy(client, NODE_IDS.length);
+          await changeTopics(client, `changed-${id}-${main === MAIN ? 'up' : 'down'}`, commit !== '786f72c');
+        }
       }
-    })();
-    await using consumer = client.consumer({
-      groupId: 'readers',
-      topics: [TOPIC],
-      offsetReset: 'earliest',
-      value: string,
     });
-    // A consumer whose group coordinator moves may read records again.
-    const read = new Set<string | null>();
-    const reading = (async () => {
-      for await (const { value } of consumer) {
-        if (value === LAST_VALUE) break;
-        read.add(value);
-      }
-    })();
-    for (const main of [MAIN, released.value!]) {
-      for (const id of BROKER_IDS.toReversed()) {
-        await cluster.start(id, main);
-        await waitUntilHealthy(client);
-        await changeTopics(client, `changed-${id}-${main === MAIN ? 'up' : 'down'}`);
-      }
+  });
+}
+
+/** Checks that a group reads everything that a producer writes during `run`. */
+async function whileWritingAndReading(client: Client, run: () => Promise<void>): Promise<void> {
+  await client.admin().createTopic({ name: TOPIC, partitions: 1 });
+  await using producer = client.producer({ value: string });
+  const written: string[] = [];
+  const stop = new AbortController();
+  const writing = (async () => {
+    for (let n = 0; !stop.signal.aborted; n++) {
+      await producer.send({ topic: TOPIC, value: String(n) });
+      written.push(String(n));
+      await setTimeout(WRITE_INTERVAL_MS);
     }
-    stop.abort();
-    await writing;
-    await producer.send({ topic: TOPIC, value: LAST_VALUE });
-    await reading;
-    assert.deepEqual([...read], written);
+  })();
+  await using consumer = client.consumer({
+    groupId: 'readers',
+    topics: [TOPIC],
+    offsetReset: 'earliest',
+    value: string,
+  });
+  // A consumer whose group coordinator moves may read records again.
+  const read = new Set<string | null>();
+  const reading = (async () => {
+    for await (const { value } of consumer) {
+      if (value === LAST_VALUE) break;
+      read.add(value);
+    }
+  })();
+  try {
+    await run();
   } finally {
-    await cluster.close();
+    stop.abort();
   }
-});
+  await writing;
+  await producer.send({ topic: TOPIC, value: LAST_VALUE });
+  await reading;
+  assert.deepEqual([...read], written);
+}

@@ -29,7 +29,7 @@ const SETTINGS = {
 type Contents = Record<string, unknown>;
 
 /** Creates topics, records, configs and groups. Returns the description that later versions must return as well. */
-async function fill(brokers: string, replicationFactor: number): Promise<Contents> {
+export async function fill(brokers: string, replicationFactor: number): Promise<Contents> {
   await using client = new Client({ brokers });
   const admin = client.admin();
   while ((await admin.describeCluster()).brokers.length < replicationFactor) await setTimeout(100);

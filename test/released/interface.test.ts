@@ -1,19 +1,21 @@
 /** The public interface of a released version still works: nothing is removed or restricted. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { before, test } from 'node:test';
-import { projectRoot } from '../support/declared-schemas.ts';
 import { describeInterface, type ReleasedInterface } from './capture-interface.ts';
+import { releasedInterface } from './released-commands.ts';
 
-const released: ReleasedInterface = JSON.parse(
-  readFileSync(join(projectRoot, 'test/released/786f72c/interface.json'), 'utf8'),
-);
+const RELEASES = ['786f72c', '78167f8'];
 let current: ReleasedInterface;
 
 before(async () => {
   current = await describeInterface();
 });
+
+function testReleases(title: string, check: (released: ReleasedInterface) => void): void {
+  for (const commit of RELEASES) {
+    test(`${commit}: ${title}`, () => check(releasedInterface(commit)));
+  }
+}
 
 function missing(expected: readonly string[], actual: readonly string[]): string[] {
   return expected.filter((each) => !actual.includes(each));
@@ -25,7 +27,7 @@ function parseFlags(flags: string): { names: string[]; value: string } {
   return { names: flags.match(/(?<![\w-])-{1,2}[\w-]+/g) ?? [], value };
 }
 
-test('every command still exists with its aliases, arguments and options', () => {
+testReleases('every command still exists with its aliases, arguments and options', (released) => {
   assert.ok(Object.keys(released.commands).length > 40);
   for (const [path, command] of Object.entries(released.commands)) {
     const now = current.commands[path];
@@ -47,7 +49,7 @@ test('every command still exists with its aliases, arguments and options', () =>
   }
 });
 
-test('every option still accepts its values', () => {
+testReleases('every option still accepts its values', (released) => {
   for (const [path, options] of Object.entries(released.choices)) {
     for (const [name, values] of Object.entries(options)) {
       const now = current.choices[path]?.[name];
@@ -73,7 +75,7 @@ function checkShape(now: unknown, then: unknown, path: string): void {
   }
 }
 
-test('every field of the JSON output still exists with its type', () => {
+testReleases('every field of the JSON output still exists with its type', (released) => {
   for (const [command, { kind, shape }] of Object.entries(released.jsonOutput)) {
     const now = current.jsonOutput[command];
     assert.ok(now !== undefined, `${command} --json is gone`);
@@ -82,19 +84,19 @@ test('every field of the JSON output still exists with its type', () => {
   }
 });
 
-test('every option of brokers and topics still exists', () => {
+testReleases('every option of brokers and topics still exists', (released) => {
   assert.deepEqual(missing(released.brokerOptions, current.brokerOptions), []);
   assert.deepEqual(missing(released.topicOptions, current.topicOptions), []);
 });
 
-test('every version of every API is still supported', () => {
+testReleases('every version of every API is still supported', (released) => {
   for (const [key, [from, to]] of Object.entries(released.apis)) {
     const now = current.apis[key];
     assert.ok(now !== undefined && now[0] <= from && now[1] >= to, `API ${key}: ${from}-${to}, now ${now}`);
   }
 });
 
-test('every export still exists', () => {
+testReleases('every export still exists', (released) => {
   for (const [entry, names] of Object.entries(released.exports)) {
     assert.deepEqual(missing(names, current.exports[entry] ?? []), [], entry);
   }
