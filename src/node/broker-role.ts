@@ -183,7 +183,8 @@ export class BrokerRole {
             coordinator.onMetadataUpdate(delta, image),
       ),
       (delta) => {
-        if (delta.createdTopics.length > 0 || delta.changedTopics.length > 0) directoryReporter.schedule();
+        const hasChangedTopics = delta.createdTopics.length > 0 || delta.changedTopics.length > 0;
+        if (hasChangedTopics || delta.featuresChanged) directoryReporter.schedule();
       },
     ];
     for (const listener of listeners) quorum.subscribe(listener);

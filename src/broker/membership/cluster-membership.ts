@@ -5,6 +5,7 @@ import type { BrokerId } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { BrokerRegistration } from '../../metadata/broker-registration.ts';
 import { isActiveBroker } from '../../metadata/image.ts';
+import { requirementOf, supports } from '../../metadata/metadata-version.ts';
 import type { MetadataQuorum } from '../../metadata/quorum.ts';
 import { brokerHeartbeat } from '../../protocol/apis/broker-heartbeat.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
@@ -91,7 +92,10 @@ export class ClusterMembership {
     await Promise.race([this.#register(), cancelled]);
     if (this.#state !== 'joined') return;
     if (registrar.needsHeartbeats) this.#scheduleHeartbeat(0);
-    this.#unsubscribe = quorum.subscribe(() => this.#registerIfFenced());
+    this.#unsubscribe = quorum.subscribe(() => {
+      this.#registerIfFenced();
+      this.#registerDirectories();
+    });
     await Promise.race([this.#untilUnfenced(), cancelled]);
   }
 
@@ -165,6 +169,20 @@ export class ClusterMembership {
     this.#register().catch((error: unknown) => logger.error('Registration failed', { reason: messageOf(error) }));
   }
 
+  /** The controller ignores the log directories of a registration until `metadata.version` has been raised. */
+  #registerDirectories(): void {
+    const { quorum, registrar, logger } = this.#dependencies;
+    const known = quorum.image().brokers.get(this.#options.brokerId);
+    if (!registrar.needsHeartbeats || this.#state !== 'joined' || known?.epoch !== this.#brokerEpoch) return;
+    if (known.logDirs.length > 0 || !supports(quorum.image(), 'directoryIds')) return;
+    this.#register().catch((error: unknown) => logger.error('Registration failed', { reason: messageOf(error) }));
+  }
+
+  /** Without directory ids, the controller cannot tell which replicas a failed directory had. So this broker leads none. */
+  get #wantsFence(): boolean {
+    return !supports(this.#dependencies.quorum.image(), 'directoryIds') && this.#options.offlineLogDirs().length > 0;
+  }
+
   #scheduleHeartbeat(delayMs: number): void {
     this.#heartbeatTimer?.cancel();
     this.#heartbeatTimer = this.#dependencies.clock.after(delayMs, () => void this.#sendScheduledHeartbeat());
@@ -176,7 +194,7 @@ export class ClusterMembership {
       return true;
     });
     if (this.#state === 'left' || this.#mayShutDown) return;
-    const isWaiting = isFenced || this.#state === 'leaving';
+    const isWaiting = (isFenced && !this.#wantsFence) || this.#state === 'leaving';
     this.#scheduleHeartbeat(isWaiting ? SHORT_HEARTBEAT_INTERVAL_MS : this.#options.heartbeatIntervalMs);
   }
 
@@ -190,7 +208,7 @@ export class ClusterMembership {
         brokerId,
         brokerEpoch: this.#brokerEpoch,
         currentMetadataOffset: quorum.image().offset,
-        wantFence: false,
+        wantFence: this.#wantsFence,
         wantShutDown,
         offlineLogDirs: offlineLogDirs(),
       },
@@ -210,6 +228,10 @@ export class ClusterMembership {
 
   /** Sends the failed log directories to the controller, which then elects other leaders. Retries until that succeeds. */
   async reportOfflineDirectories(): Promise<void> {
+    if (this.#wantsFence) {
+      const reason = `serving the other log directories needs ${requirementOf('directoryIds')}`;
+      this.#dependencies.logger.error('Broker gives up all its partitions', { reason });
+    }
     while (this.#state === 'joined') {
       try {
         await this.#sendHeartbeat(false);

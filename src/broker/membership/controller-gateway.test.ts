@@ -5,11 +5,14 @@ import { silentLogger } from '../../base/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.ts';
 import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
 import type { Nodes } from '../../network/nodes/node-client.ts';
+import { NodeClient } from '../../network/nodes/node-client.ts';
 import type { Address } from '../../network/nodes/node-connector.ts';
+import { ScriptedNode } from '../../network/nodes/scripted-node.test-support.ts';
 import { allocateProducerIds } from '../../protocol/apis/allocate-producer-ids.ts';
 import { alterPartition } from '../../protocol/apis/alter-partition.ts';
 import { brokerHeartbeat } from '../../protocol/apis/broker-heartbeat.ts';
 import { envelope } from '../../protocol/apis/envelope.ts';
+import { saslHandshake } from '../../protocol/apis/sasl-handshake.ts';
 import { joinParts } from '../../protocol/codec.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { decodeRequestHeader, encodeResponseFrame } from '../../protocol/frames.ts';
@@ -164,5 +167,45 @@ describe('the controller gateway', () => {
       await assert.rejects(gateway.request(allocateProducerIds, body), { code: 'BROKER_DISCONNECTED' });
       assert.equal(requests, 1);
     });
+  });
+});
+
+describe('a controller with SASL that hangs', () => {
+  function setUp() {
+    const node = new ScriptedNode([saslHandshake, brokerHeartbeat, envelope]);
+    node.state = 'hangs';
+    const sasl = { mechanism: 'PLAIN', authenticate: async () => undefined };
+    const { clock, logger, transport } = node;
+    const client = new NodeClient(
+      { clientId: 'test', requestTimeoutMs: 30_000 },
+      { clock, transport, security: () => ({ sasl }) },
+    );
+    const address = { host: 'h', port: 1 };
+    const quorum = { isActiveController: () => false, controllerAddress: () => ({ ...address }) };
+    const controllers = client.atListener('CONTROLLER');
+    const gateway = new ControllerGateway(
+      { requestTimeoutMs: 30_000, maxControllerWaitMs: 8000 },
+      { clock, logger, quorum, controllers: () => controllers, handle: async () => undefined },
+    );
+    return { node, gateway, address };
+  }
+
+  it('delays a heartbeat no longer than its timeout, and then loses the requests that wait for it', async () => {
+    const { node, gateway, address } = setUp();
+    void gateway.forward(Buffer.from('a frame'), internalConnection());
+    let failure: unknown;
+    gateway.request(brokerHeartbeat, {}, { timeoutMs: 2000 }).catch((error: unknown) => {
+      failure = error;
+    });
+    await node.run(2000);
+    assert.match(String(failure), /no answer within 2000 ms/);
+
+    address.port = 2;
+    node.state = 'serves';
+    void gateway.request(brokerHeartbeat, {}, { timeoutMs: 2000 });
+    await node.run(100);
+    for (const login of node.requests.splice(0)) login.respond({ errorCode: 0, mechanisms: [] });
+    await node.run();
+    assert.deepEqual(node.requests.map(({ name }) => name).sort(), ['BrokerHeartbeat', 'Envelope']);
   });
 });

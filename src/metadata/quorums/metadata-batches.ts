@@ -3,6 +3,7 @@
  * batch, which recovery keeps or removes as a whole. If they do not fit, they are in several batches between
  * BeginTransaction and EndTransaction, and count only if the end exists.
  */
+
 import { SluiceError } from '../../base/errors.ts';
 import { pauseOptimizerFor } from '../../base/optimizer-pauses.ts';
 import { pushAll } from '../../base/push-all.ts';
@@ -11,6 +12,8 @@ import * as batch from '../../records/batch.ts';
 import { BatchWriter, buildBatch } from '../../records/builder.ts';
 import { type ControlType, controlKey, type QuorumControlType, quorumControlValue } from '../../records/control.ts';
 import { readRecords } from '../../records/reader.ts';
+import type { MetadataImage } from '../image.ts';
+import { supports } from '../metadata-version.ts';
 import { decodeRecord, encodeRecord, type MetadataRecord, newRecord } from '../records.ts';
 
 /** The maximum size of a batch, as in Kafka's KafkaRaftClient. */
@@ -44,6 +47,20 @@ export function packAtomic(
     encodeRecord(newRecord('endTransaction', {})),
   ];
   return pack(bounded, position, maxBytes);
+}
+
+/**
+ * Packs records for the log of an image. If its `metadata.version` has no transactions, a change that is too large for one
+ * batch is applied batch by batch, as in the releases of that level.
+ */
+export function packFor(
+  image: MetadataImage,
+  records: readonly MetadataRecord[],
+  position: BatchPosition,
+  maxBytes = MAX_BATCH_BYTES,
+): PackedBatches {
+  if (supports(image, 'metadataTransactions')) return packAtomic(records, position, maxBytes);
+  return pack(records.map(encodeRecord), position, maxBytes);
 }
 
 /** Packs values into as few batches as possible. */

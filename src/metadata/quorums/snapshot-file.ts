@@ -4,8 +4,8 @@
  * control batch with the footer. Its own offsets start at 0. A file without a footer is invalid, which cannot happen in
  * a crash because the complete file is written under another name and then renamed.
  */
-import { join } from 'node:path';
-import { messageOf, SluiceError } from '../../base/errors.ts';
+import { dirname, join } from 'node:path';
+import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/file-system.ts';
 import type { Logger } from '../../base/logger.ts';
 import { pushAll } from '../../base/push-all.ts';
@@ -18,7 +18,7 @@ import { readRecords } from '../../records/reader.ts';
 import { emptyImage, type MetadataImage } from '../image.ts';
 import { applyRecords } from '../image-builder.ts';
 import { recordsOf } from '../image-records.ts';
-import { encodeRecord } from '../records.ts';
+import { encodeRecord, type MetadataRecord } from '../records.ts';
 import { controlBatch, controlRecords, pack, unpack } from './metadata-batches.ts';
 import {
   collectControlRecords,
@@ -133,6 +133,21 @@ export function loadNewestSnapshot(
     }
   }
   return { image: emptyImage(clusterId), lastContainedMs: 0, quorumRecords: NO_CONTROL_RECORDS };
+}
+
+/**
+ * The first records of a cluster that `kafka-storage format` has prepared, if any. Older releases of Kafka
+ * put them into this file beside the directory of the metadata log. Throws like `loadSnapshot`.
+ */
+export function loadBootstrapFile(logDirectory: string, fileSystem: FileSystem): MetadataRecord[] {
+  const path = join(dirname(logDirectory), 'bootstrap.checkpoint');
+  try {
+    return readBatches(fileSystem.readFile(path)).records;
+  } catch (error) {
+    if (systemErrorCode(error) === 'ENOENT') return [];
+    if (error instanceof SluiceError && error.code === 'UNSUPPORTED_METADATA') throw error;
+    throw new SluiceError('CORRUPT_METADATA', `${path} cannot be read: ${messageOf(error)}`, { cause: error });
+  }
 }
 
 /** Decodes the content of a snapshot. Throws CorruptRecords, or SluiceError as `loadSnapshot` does. */

@@ -22,6 +22,8 @@ export interface ApacheKafkaOptions {
   readonly controllerPort?: number;
   readonly dataDirectory?: string;
   readonly settings?: Readonly<Record<string, string>>;
+  /** For `kafka-storage format`. Default: `--standalone`. */
+  readonly formatFlags?: readonly string[];
   /** If false, `startApacheKafka` returns as soon as the process has started. */
   readonly waitUntilReady?: boolean;
 }
@@ -52,7 +54,7 @@ export async function startApacheKafka(options: ApacheKafkaOptions): Promise<Run
   const configFile = join(home, 'server.properties');
   writeFileSync(configFile, serverProperties({ ...options, port, controllerPort, dataDirectory }));
   if (options.zooKeeper === undefined && !existsSync(join(dataDirectory, 'meta.properties'))) {
-    const format = ['format', '--standalone', '-t', randomClusterId(), '-c', configFile];
+    const format = ['format', ...(options.formatFlags ?? ['--standalone']), '-t', randomClusterId(), '-c', configFile];
     const program = ['-cp', options.classPath, 'kafka.tools.StorageTool', ...format];
     await runSuccessfully('java', [...JVM_FLAGS.tests, ...archiveFlags(options.classPath), LOG_LEVEL, ...program]);
   }

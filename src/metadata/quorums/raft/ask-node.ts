@@ -1,4 +1,5 @@
 /** Asks another node which cluster it belongs to, before this node has joined one. */
+
 import { messageOf } from '../../../base/errors.ts';
 import type { BrokerId, LeaderEpoch } from '../../../base/units.ts';
 import { METADATA_TOPIC_UUID } from '../../../base/uuid.ts';
@@ -7,6 +8,7 @@ import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import { describeCluster } from '../../../protocol/apis/describe-cluster.ts';
 import { fetch } from '../../../protocol/apis/fetch.ts';
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts';
+import { requirementOf } from '../../metadata-version.ts';
 import { METADATA_TOPIC } from '../metadata-log.ts';
 import type { Address } from './messages.ts';
 
@@ -29,6 +31,7 @@ export type NodeAnswer =
 const CONTROLLERS = 2;
 const CONNECT_TIMEOUT_MS = 2000;
 const OPTIONS = { timeoutMs: 1000 };
+const NO_DESCRIPTION = `Apache Kafka names its cluster only when it has a leader and ${requirementOf('controllerRegistration')}; with a lower level, prepare the directories of this node with kafka-storage.sh format`;
 
 /** Never rejects. */
 export async function askNode(address: Address, controllers: Pick<Nodes<Address>, 'connect'>): Promise<NodeAnswer> {
@@ -50,6 +53,7 @@ async function ask(connection: NodeConnection): Promise<NodeAnswer> {
     return errorCode === ErrorCode.NONE && clusterId !== '' ? { kind: 'broker', clusterId } : rejected(errorCode);
   }
   const { errorCode, clusterId, brokers } = response;
+  if (errorCode === ErrorCode.UNSUPPORTED_VERSION) return { kind: 'unreachable', reason: NO_DESCRIPTION };
   if (errorCode !== ErrorCode.NONE) return rejected(errorCode);
   if (clusterId === '') return { kind: 'empty' };
   const voters = brokers.map(({ brokerId: id, host, port }) => ({ id, host, port }));

@@ -19,6 +19,7 @@ import {
   decodeSnapshot,
   type LoadedSnapshot,
   listSnapshots,
+  loadBootstrapFile,
   loadNewestSnapshot,
   loadSnapshot,
   removeSnapshot,
@@ -130,7 +131,8 @@ export class RaftLog implements RaftStorage {
       committed.append(batches);
       offset = batches.at(-1)!.lastOffset + 1;
     }
-    const bootstrapRecords = first === undefined ? [] : [...recordsOf(first.image)];
+    const inSnapshot = first === undefined ? [] : [...recordsOf(first.image)];
+    const bootstrapRecords = inSnapshot.length > 0 || next > 0 ? inSnapshot : loadBootstrapFile(directory, fileSystem);
     return new RaftLog(options, dependencies, { log, committed, history, bootstrapRecords });
   }
 

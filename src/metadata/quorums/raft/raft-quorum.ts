@@ -17,7 +17,7 @@ import { emptyImage, type MetadataImage } from '../../image.ts';
 import type { MetadataListener, MetadataQuorum, RoleListener } from '../../quorum.ts';
 import { METADATA_VERSION_FEATURE, type MetadataRecord, newRecord } from '../../records.ts';
 import { RecordStream } from '../../stream/record-stream.ts';
-import { packAtomic } from '../metadata-batches.ts';
+import { packFor } from '../metadata-batches.ts';
 import { metadataLogDirectory } from '../metadata-log.ts';
 import { SnapshotWriter } from '../snapshot-writer.ts';
 import { subscribeTo } from '../subscriptions.ts';
@@ -455,7 +455,8 @@ export class RaftQuorum implements MetadataQuorum {
     if (this.#appends.isFull) return Promise.reject(notActive());
     const { log, epoch } = node.state;
     const timestamp = this.#dependencies.clock.wallMs();
-    const { bytes } = packAtomic(records, { baseOffset: log.endOffset, epoch, timestamp }, this.#options.maxBatchBytes);
+    const position = { baseOffset: log.endOffset, epoch, timestamp };
+    const { bytes } = packFor(this.image(), records, position, this.#options.maxBatchBytes);
     const batches = splitBatches(bytes);
     if (node.handle({ kind: 'append', batches }) === undefined) {
       const error = this.#writeFailed(node.writeError);

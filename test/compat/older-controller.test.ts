@@ -1,0 +1,110 @@
+/** Sluice in a cluster of Apache Kafka 3.9, at an even older `metadata.version`. */
+
+import assert from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { disk } from '../../src/base/disk.ts';
+import { silentLogger } from '../../src/base/logger.ts';
+import { systemRandom } from '../../src/base/random.ts';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { newUuid } from '../../src/base/uuid.ts';
+import type { BrokerServices } from '../../src/broker/services.ts';
+import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import { startNode } from '../../src/node/node.ts';
+import { type ApiVersionsResponse, apiVersions } from '../../src/protocol/apis/api-versions.ts';
+import { type UpdateFeaturesResponse, updateFeatures } from '../../src/protocol/apis/update-features.ts';
+import { readMetaProperties, writeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
+import { TestConnection } from '../support/test-connection.ts';
+import { JVM_FLAGS, startApacheKafka } from './harness/apache-kafka.ts';
+import { randomClusterId, unusedPorts } from './harness/broker-process.ts';
+import { runSuccessfully } from './harness/program.ts';
+import { targetClassPath } from './harness/target.ts';
+
+const LEVEL_OF_3_6 = 14;
+const LEVEL_OF_3_9 = 21;
+const { value: classPath, reason } = await targetClassPath('kafka-3.9');
+
+async function startSluice(overrides: Readonly<Record<string, string>>) {
+  let services: BrokerServices | undefined;
+  const onServices = (created: BrokerServices): void => {
+    services = created;
+  };
+  const broker = await startNode({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger, onServices });
+  return { broker, image: () => services!.quorum.image() };
+}
+
+test('a broker offers the versions of its older controller, and registers its directories when the level allows it', {
+  skip: classPath === undefined && reason,
+  timeout: 120_000,
+}, async (context) => {
+  const directory = makeTemporaryDirectory('older-controller');
+  const stops: (() => Promise<void>)[] = [];
+  context.after(async () => {
+    for (const stop of stops) await stop();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  const [port, controllerPort] = (await unusedPorts(2)) as [number, number];
+  const voters = { 'controller.quorum.voters': `1@127.0.0.1:${controllerPort}` };
+  const settings = { ...voters, 'controller.quorum.bootstrap.servers': '' };
+  const formatFlags = ['--release-version', '3.6'];
+  const kafka = await startApacheKafka({ classPath: classPath!, controllerPort, settings, formatFlags });
+  stops.push(() => kafka.remove());
+  // At this level, the controller does not tell a new node the cluster id.
+  const { clusterId } = readMetaProperties(kafka.dataDirectory, disk)!;
+  writeMetaProperties(directory, { clusterId: clusterId!, nodeId: 2, directoryId: newUuid(systemRandom) }, disk);
+  const overrides = {
+    ...voters,
+    'node.id': '2',
+    'process.roles': 'broker',
+    listeners: `PLAINTEXT://127.0.0.1:${port}`,
+    'controller.listener.names': 'CONTROLLER',
+    'log.dirs': directory,
+  };
+  const { broker, image } = await startSluice(overrides);
+  stops.unshift(() => broker.close());
+  const { epoch, logDirs } = image().brokers.get(2)!;
+  assert.deepEqual([image().features.get('metadata.version'), logDirs], [LEVEL_OF_3_6, []]);
+
+  const connection = new TestConnection(port);
+  stops.unshift(async () => connection.close());
+  const { apiKeys } = (await connection.request(apiVersions, 0, {})) as unknown as ApiVersionsResponse;
+  const version = apiKeys.find(({ apiKey }) => apiKey === updateFeatures.key)?.maxVersion;
+  assert.equal(version, 1);
+  const featureUpdates = [{ feature: 'metadata.version', maxVersionLevel: LEVEL_OF_3_9, upgradeType: 1 }];
+  const { results } = (await connection.request(updateFeatures, version, {
+    featureUpdates,
+  })) as unknown as UpdateFeaturesResponse;
+  assert.equal(results[0]?.errorCode, 0);
+  while (image().brokers.get(2)?.logDirs.length === 0 && !context.signal.aborted) await sleep(20);
+  assert.deepEqual([image().brokers.get(2)?.epoch, image().brokers.get(2)?.fenced], [epoch, false]);
+});
+
+test('a directory that Apache Kafka 3.9 has only formatted gets the level of the format command', {
+  skip: classPath === undefined && reason,
+}, async (context) => {
+  const directory = makeTemporaryDirectory('only-formatted');
+  context.after(() => rmSync(directory, { recursive: true, force: true }));
+  const [port, controllerPort] = (await unusedPorts(2)) as [number, number];
+  const overrides = {
+    'node.id': '1',
+    'process.roles': 'broker,controller',
+    listeners: `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`,
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.voters': `1@127.0.0.1:${controllerPort}`,
+    'log.dirs': join(directory, 'data'),
+  };
+  const file = join(directory, 'server.properties');
+  writeFileSync(
+    file,
+    Object.entries(overrides)
+      .map(([name, value]) => `${name}=${value}\n`)
+      .join(''),
+  );
+  const format = ['kafka.tools.StorageTool', 'format', '-t', randomClusterId(), '-c', file, '--release-version', '3.6'];
+  await runSuccessfully('java', [...JVM_FLAGS.tests, '-cp', classPath!, ...format]);
+  const { broker, image } = await startSluice(overrides);
+  await broker.close();
+  assert.deepEqual([...image().features], [['metadata.version', LEVEL_OF_3_6]]);
+});
