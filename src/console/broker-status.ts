@@ -37,6 +37,8 @@ export class BrokerStatus {
 
   get reason(): string {
     const { phase } = this;
+    const isolation = phase === 'isolated' ? this.services?.servingGate.reason : undefined;
+    if (isolation !== undefined) return `The broker serves no clients, because ${isolation}.`;
     const problem = phase === 'stopping' ? undefined : this.services?.quorum.controllerProblem;
     if (problem === undefined) return REASONS[phase];
     return `${phase === 'recovering' ? 'The node waits for the controllers.' : REASONS[phase]} The metadata cannot change: ${problem}.`;

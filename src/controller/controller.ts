@@ -362,10 +362,13 @@ export class Controller {
     return resultOrThrow(await this.#register(registration));
   }
 
-  /** Registers another broker. It stays fenced until its heartbeats say that it has caught up. */
-  async brokerRegistration(request: BrokerRegistrationRequest): Promise<BrokerRegistrationResponse> {
+  /** Registers another broker. It stays fenced until it has caught up. For `isConnected` see `RegistrationOptions`. */
+  async brokerRegistration(
+    request: BrokerRegistrationRequest,
+    { isConnected = false } = {},
+  ): Promise<BrokerRegistrationResponse> {
     const { listeners: endpoints, isMigratingZkBroker: _, ...rest } = request;
-    const outcome = await this.#register({ ...rest, endpoints, unfenced: false });
+    const outcome = await this.#register({ ...rest, endpoints, unfenced: false }, isConnected);
     return isApiError(outcome) ? { errorCode: outcome.errorCode } : { errorCode: ErrorCode.NONE, ...outcome };
   }
 
@@ -377,13 +380,13 @@ export class Controller {
     );
   }
 
-  async #register(registration: BrokerRegistration): Promise<Registered | ApiError> {
+  async #register(registration: BrokerRegistration, isConnected = false): Promise<Registered | ApiError> {
     const config = this.#config();
     const { brokerId } = registration;
     const outcome = await this.#respond<Registered | ApiError>(
       (image) => {
         const hasSession = this.#sessions.hasSession(brokerId, config.get('broker.session.timeout.ms'));
-        return registerBroker(image, registration, config, { hasSession });
+        return registerBroker(image, registration, config, { hasSession, isConnected });
       },
       (error) => error,
     );

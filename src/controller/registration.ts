@@ -68,6 +68,8 @@ export interface RegistrationOptions {
   readonly brokerEpoch?: number;
   /** Whether the registered incarnation has sent a heartbeat recently. */
   readonly hasSession?: boolean;
+  /** Whether the connection of those heartbeats is still open. */
+  readonly isConnected?: boolean;
 }
 
 /**
@@ -155,12 +157,12 @@ function departureRecords(
 
 /**
  * Rejects a second broker with the same id. A broker with a log directory of the registered incarnation is its
- * successor, because two processes cannot lock the same directory.
+ * successor if that has closed its connection. Otherwise it may run on a copy of the directory.
  */
 function checkIncarnation(
   image: MetadataImage,
   { brokerId, incarnationId, logDirs }: BrokerRegistration,
-  { brokerEpoch, hasSession = false }: RegistrationOptions,
+  { brokerEpoch, hasSession = false, isConnected = false }: RegistrationOptions,
 ): ApiError | undefined {
   const existing = image.brokers.get(brokerId);
   if (existing === undefined) return undefined;
@@ -168,7 +170,7 @@ function checkIncarnation(
     if (brokerEpoch >= existing.epoch) return undefined;
     return apiError(ErrorCode.STALE_BROKER_EPOCH, errorMessage(ErrorCode.STALE_BROKER_EPOCH));
   }
-  const isSuccessor = existing.logDirs.some((directory) => logDirs.includes(directory));
+  const isSuccessor = !isConnected && existing.logDirs.some((directory) => logDirs.includes(directory));
   if (!hasSession || isSuccessor || existing.incarnationId === incarnationId) return undefined;
   const why = `Another broker is registered with id ${brokerId}. After a restart, wait for the old session to expire.`;
   return apiError(ErrorCode.DUPLICATE_BROKER_REGISTRATION, why);

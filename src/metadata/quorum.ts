@@ -34,6 +34,8 @@ export interface MetadataQuorum {
   controllerEpoch(): LeaderEpoch;
   /** The address of the active controller. Undefined if this broker is the controller, or if none is known. */
   controllerAddress(): { readonly host: string; readonly port: number } | undefined;
+  /** The controller listener of a voter. Undefined for other nodes. Only KRaft quorums have this. */
+  voterAddress?(nodeId: BrokerId): { readonly host: string; readonly port: number } | undefined;
   /** The records that other brokers follow. The stream is open while this broker is the active controller. */
   readonly stream: RecordStream;
   /**

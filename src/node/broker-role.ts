@@ -2,10 +2,10 @@
 
 import { hostname } from 'node:os';
 import { messageOf } from '../base/errors.ts';
-import { newUuid } from '../base/uuid.ts';
 import { ClusterMembership } from '../broker/membership/cluster-membership.ts';
 import { ControllerMonitor } from '../broker/membership/controller-monitor.ts';
 import { DirectoryReporter } from '../broker/membership/directory-reporter.ts';
+import { IsolationMonitor } from '../broker/membership/isolation-monitor.ts';
 import { type OpenListeners, openListeners } from '../broker/open-listeners.ts';
 import { endpointsOf } from '../broker/served-endpoints.ts';
 import type { BrokerServices } from '../broker/services.ts';
@@ -22,7 +22,9 @@ import { type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
 import type { MetadataListener } from '../metadata/quorum.ts';
 import { assignReplicasToDirs } from '../protocol/apis/assign-replicas-to-dirs.ts';
 import type { Log } from '../storage/log/log.ts';
+import { newIncarnationId } from '../storage/recovery/incarnations.ts';
 import type { CreatedServices } from './create-services.ts';
+import { olderMetadata } from './identity/refusals.ts';
 import { refuseRunningTwin } from './identity/running-twin.ts';
 import type { NodeContext } from './node-context.ts';
 import type { NodeQuorum } from './quorum/node-quorum.ts';
@@ -62,6 +64,7 @@ export class BrokerRole {
     lifecycle.onCancel(() => logs.cancelLoad());
     await logs.load();
     lifecycle.check();
+    this.#refuseOlderMetadata();
     await this.#register();
     lifecycle.check();
     // Only after the registration: older metadata may contain leader epochs from before the restart. This broker may have lost
@@ -69,6 +72,7 @@ export class BrokerRole {
     this.#followMetadata();
     this.#services.servingGate.open();
     this.#services.producerIds.start();
+    this.#monitorIsolation();
     this.#monitorController();
   }
 
@@ -82,10 +86,19 @@ export class BrokerRole {
       {
         brokerId: nodeId,
         heartbeatIntervalMs: config.get('broker.heartbeat.interval.ms'),
+        sessionTimeoutMs: config.get('broker.session.timeout.ms'),
+        maxDuplicateWaitMs: config.get('initial.broker.registration.timeout.ms'),
         maxHandOverMs,
         offlineLogDirs: () => logs.directories().flatMap(({ id, online }) => (id === undefined || online ? [] : [id])),
       },
-      { clock, logger, quorum, gateway, registrar: this.#quorum.registrar({ controller, gateway }) },
+      {
+        clock,
+        logger,
+        quorum,
+        gateway,
+        registrar: this.#quorum.registrar({ controller, gateway }),
+        onReplaced: this.#node.fail,
+      },
     );
   }
 
@@ -96,6 +109,17 @@ export class BrokerRole {
     if (registered === undefined || registered.fenced || this.#quorum.isSoleVoter()) return;
     const endpoints = registered.endpoints.filter(({ name }) => name === interBrokerListener(config()));
     await refuseRunningTwin({ clusterId: logs.clusterId, nodeId }, endpoints, nodes.brokerAddresses);
+  }
+
+  /** Metadata from a backup lacks the newest topics, whose logs would be set aside. */
+  #refuseOlderMetadata(): void {
+    const { nodeId, staticConfig, logs } = this.#node;
+    if (staticConfig.get('sluice.older.metadata.accept') || !this.#quorum.usesHeartbeats()) return;
+    const image = this.#services.quorum.image();
+    const strays = logs.strays();
+    // The epoch of a registration is its offset in the metadata log.
+    const knownEpoch = image.brokers.get(nodeId)?.epoch ?? image.offset;
+    if (strays.length > 0 && logs.newestBrokerEpoch() > knownEpoch) throw olderMetadata(strays);
   }
 
   async #listen(): Promise<void> {
@@ -128,7 +152,7 @@ export class BrokerRole {
   async #register(): Promise<void> {
     const { nodeId, config, logs, random, lifecycle } = this.#node;
     const { quorum, controllerGateway } = this.#services;
-    const incarnationId = newUuid(random);
+    const incarnationId = newIncarnationId(random);
     const previousBrokerEpoch = logs.beginIncarnation(incarnationId, quorum.image().brokers.get(nodeId));
     lifecycle.onStop(() => this.membership.leave());
     lifecycle.onCancel(() => {
@@ -217,11 +241,41 @@ export class BrokerRole {
     return reporter;
   }
 
+  #monitorIsolation(): void {
+    const { nodeId, staticConfig, clock, logger, nodes, lifecycle } = this.#node;
+    const onChange = (reason: string | undefined): void => {
+      if (reason === undefined) logger.info('The broker is part of the cluster again; clients are served');
+      else logger.warn('The cluster continues without this broker; clients are disconnected', { reason });
+      this.#setIsolated(reason);
+    };
+    const monitor = new IsolationMonitor(
+      { brokerId: nodeId, sessionTimeoutMs: staticConfig.get('broker.session.timeout.ms') },
+      {
+        clock,
+        membership: this.membership,
+        image: () => this.#services.quorum.image(),
+        brokers: nodes.brokers,
+        onChange,
+      },
+    );
+    lifecycle.onStop(() => monitor.close());
+  }
+
+  #setIsolated(reason: string | undefined): void {
+    const { servingGate } = this.#services;
+    if (reason === undefined) {
+      servingGate.open();
+    } else {
+      servingGate.shut(reason);
+      this.#listeners?.dropConnections();
+    }
+  }
+
+  /** The same for ZooKeeper, which knows whether there is a controller. */
   #monitorController(): void {
     const { controllerSilentMs } = this.#quorum;
     if (controllerSilentMs === undefined) return;
     const { staticConfig: config, clock, logger, lifecycle } = this.#node;
-    const { servingGate } = this.#services;
     // A controller that hangs stays active until its ZooKeeper session expires. Until then it cannot fence this broker.
     const controllerSessionMs = 1.5 * config.get('zookeeper.session.timeout.ms');
     const monitor = new ControllerMonitor(
@@ -230,11 +284,8 @@ export class BrokerRole {
         clock,
         logger,
         silentMs: controllerSilentMs,
-        onLost: () => {
-          servingGate.shut();
-          this.#listeners?.dropConnections();
-        },
-        onRestored: () => servingGate.open(),
+        onLost: () => this.#setIsolated('it cannot reach the controller'),
+        onRestored: () => this.#setIsolated(undefined),
       },
     );
     lifecycle.onStop(() => monitor.close());

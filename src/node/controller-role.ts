@@ -5,6 +5,7 @@
 
 import { hostname } from 'node:os';
 import { messageOf } from '../base/errors.ts';
+import type { BrokerId } from '../base/units.ts';
 import { newUuid } from '../base/uuid.ts';
 import { BrokerLiveness } from '../broker/membership/broker-liveness.ts';
 import { type OpenListeners, openListeners } from '../broker/open-listeners.ts';
@@ -64,15 +65,23 @@ export class ControllerRole {
         logger.warn('Fencing a stopped broker failed', { ...broker, reason: messageOf(error) });
       });
     };
+    const voterAddress = (id: BrokerId) => (quorum.usesHeartbeats() ? quorum.quorum.voterAddress?.(id) : undefined);
     return new BrokerLiveness(
       {
         brokerId: nodeId,
-        sessionTimeoutMs: () => (quorum.usesHeartbeats() ? undefined : staticConfig.get('broker.session.timeout.ms')),
+        sessionTimeoutMs: staticConfig.get('broker.session.timeout.ms'),
+        usesHeartbeats: () => quorum.usesHeartbeats(),
       },
       {
         clock,
         quorum: quorum.quorum,
-        connect: nodes.brokers.connect,
+        isVoter: (id) => voterAddress(id) !== undefined,
+        connect: (id, options) => {
+          const address = voterAddress(id);
+          return address === undefined
+            ? nodes.brokers.connect(id, options)
+            : nodes.controllers.connect(address, options);
+        },
         // The session of the broker would keep it registered for several more seconds.
         onStopped: (brokerId, brokerEpoch) => fence({ brokerId, brokerEpoch }),
         onIsolated: () => quorum.resign('most of the other brokers do not reach it'),

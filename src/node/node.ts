@@ -1,4 +1,5 @@
 /** A node of a cluster: joins the quorum, starts its roles, and stops everything in the opposite order. */
+
 import { type Clock, systemClock } from '../base/clock.ts';
 import { disk } from '../base/disk.ts';
 import { messageOf, SluiceError } from '../base/errors.ts';
@@ -24,6 +25,7 @@ import { createServices } from './create-services.ts';
 import { NodeDirectories } from './identity/node-directories.ts';
 import { nodeIdOf } from './identity/node-settings.ts';
 import { isStartCancelled, Lifecycle, startCancelled } from './lifecycle.ts';
+import { applyMinInSync } from './min-in-sync.ts';
 import type { NodeContext } from './node-context.ts';
 import { createQuorum } from './quorum/create-quorum.ts';
 import { logBrokerStart } from './start-messages.ts';
@@ -188,6 +190,8 @@ class Node implements RunningNode {
     this.#configure(quorum.quorum);
     quorum.quorum.subscribe(() => this.#configure(quorum.quorum));
     controller.start(created);
+    await applyMinInSync(node, created.services, { isSoleVoter: quorum.isSoleVoter() });
+    lifecycle.check();
     if (staticConfig.get('process.roles').includes('broker')) {
       this.#broker = new BrokerRole(node, quorum, created);
       await this.#broker.start();

@@ -39,7 +39,7 @@ function stalledClock(clock: Clock, stall: { readonly durationMs: number }): Clo
   };
 }
 
-function setUp({ isActive = false } = {}) {
+function setUp({ isActive = false, usesHeartbeats = false, voters = [] as number[] } = {}) {
   const clock = new SimulatedClock();
   const stall = { durationMs: 0 };
   const { image } = applyRecords(emptyImage('c'), [registered(1, 10), registered(2, 20), registered(3, 30)], 5, 1);
@@ -66,11 +66,12 @@ function setUp({ isActive = false } = {}) {
     throw new SluiceError('BROKER_UNREACHABLE', 'the handshake failed', { retriable: true });
   };
   const liveness = new BrokerLiveness(
-    { brokerId: 1, sessionTimeoutMs: () => 9000 },
+    { brokerId: 1, sessionTimeoutMs: 9000, usesHeartbeats: () => usesHeartbeats },
     {
       clock: stalledClock(clock, stall),
       quorum,
       connect,
+      isVoter: (brokerId) => voters.includes(brokerId),
       onStopped: (brokerId, brokerEpoch) => stopped.push([brokerId, brokerEpoch]),
       onIsolated: () => isolated.push(clock.monotonicMs()),
     },
@@ -100,6 +101,34 @@ describe('broker liveness', () => {
     end();
     await pass();
     assert.deepEqual(stopped, [[2, 20]]);
+  });
+
+  it('does not fence a broker whose port refuses the controller while its heartbeats arrive', async () => {
+    const { liveness, openConnection, stopped, reactions, roles, pass } = setUp({ usesHeartbeats: true });
+    const [fetches, heartbeats] = [openConnection(), openConnection()];
+    reactions.set(2, 'refuses');
+    for (const listener of roles) listener(true);
+    await pass(3000);
+    liveness.recordFetch(2, fetches.connection);
+    liveness.recordHeartbeat({ brokerId: 2, brokerEpoch: 20 }, heartbeats.connection);
+    fetches.end();
+    await pass(6000);
+    assert.deepEqual(stopped, []);
+    assert.equal(liveness.isConnected(2), true);
+    heartbeats.end();
+    await pass();
+    assert.deepEqual(stopped, [[2, 20]]);
+    assert.equal(liveness.isConnected(2), false);
+  });
+
+  it('fences a voter that has ended at once, and the brokers that ended with it a second later', async () => {
+    const { stopped, reactions, roles, pass } = setUp({ usesHeartbeats: true, voters: [1, 2] });
+    reactions.set(2, 'refuses').set(3, 'refuses');
+    for (const listener of roles) listener(true);
+    await pass(100);
+    assert.deepEqual(stopped, [[2, 20]]);
+    await pass(1100);
+    assert.ok(stopped.some(([id]) => id === 3));
   });
 
   it('probes again if a dying process still accepts connections', async () => {

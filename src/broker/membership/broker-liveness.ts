@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { BrokerId } from '../../base/units.ts';
+import type { BrokerReference } from '../../metadata/broker-registration.ts';
 import type { BrokerImage } from '../../metadata/image.ts';
 import type { MetadataQuorum } from '../../metadata/quorum.ts';
 import type { Connection } from '../../network/connection.ts';
@@ -9,14 +10,17 @@ import { probe } from '../../network/probe.ts';
 
 export interface BrokerLivenessOptions {
   readonly brokerId: BrokerId;
-  /** A broker that has not fetched metadata for this time is fenced. Undefined if brokers send heartbeats. */
-  readonly sessionTimeoutMs: () => number | undefined;
+  /** Without heartbeats, a broker that has not fetched metadata for this time is fenced. */
+  readonly sessionTimeoutMs: number;
+  readonly usesHeartbeats: () => boolean;
 }
 
 export interface BrokerLivenessDependencies {
   readonly clock: Clock;
   readonly quorum: Pick<MetadataQuorum, 'isActiveController' | 'image' | 'onRoleChange'>;
-  /** Rejects like `NodeClient.connect`. */
+  /** Whether a broker is a voter too. */
+  readonly isVoter: (brokerId: BrokerId) => boolean;
+  /** Connects to the controller listener of a voter, or else to the broker. Rejects like `NodeClient.connect`. */
   readonly connect: (brokerId: BrokerId, options: ConnectOptions) => Promise<NodeConnection>;
   readonly onStopped: (brokerId: BrokerId, brokerEpoch: number) => void;
   /** Most brokers neither fetch from this controller nor respond to it. Another node should be the controller. */
@@ -29,6 +33,8 @@ export interface BrokerLivenessDependencies {
  * contain yet.
  */
 const FIRST_PROBES_MS = [0, 200, 1000];
+/** The time in which observers find the successor of a controller whose process has ended. */
+const DISCOVERY_MS = 1000;
 const MAX_CHECK_INTERVAL_MS = 1000;
 const CHECKS_PER_SESSION = 10;
 const MAX_PROBES = 20;
@@ -42,7 +48,8 @@ const MIN_SILENCE_BEFORE_PROBE_MS = 2000;
  * Detects stopped brokers on the active controller, sooner than their sessions expire. Brokers continuously fetch metadata
  * from the controller.
  *
- * - If a broker closes its connection and its port refuses new ones, its process has ended.
+ * - If a broker closes its connections and its port refuses new ones, its process has ended. The refusal alone proves nothing,
+ *   because a KRaft controller need not be able to reach brokers.
  * - If a broker does not fetch and does not respond to a probe, it is fenced early.
  * - If a broker responds but does not fetch, it is fenced after the session timeout.
  * - If most brokers are silent, this controller is isolated and fences no broker.
@@ -52,9 +59,11 @@ export class BrokerLiveness {
   readonly #dependencies: BrokerLivenessDependencies;
   /** The latest connection of each broker. */
   readonly #connections = new Map<BrokerId, Connection>();
+  /** The open connection over which each broker sends its heartbeats. */
+  readonly #heartbeats = new Map<BrokerId, { readonly brokerEpoch: number; readonly connection: Connection }>();
   readonly #lastFetchMs = new Map<BrokerId, number>();
   readonly #probed = new Set<BrokerId>();
-  #sessionTimeoutMs = Number.POSITIVE_INFINITY;
+  readonly #sessionTimeoutMs: number;
   #checkIntervalMs = MAX_CHECK_INTERVAL_MS;
   readonly #options: BrokerLivenessOptions;
   readonly #unsubscribe: () => void;
@@ -65,6 +74,7 @@ export class BrokerLiveness {
 
   constructor(options: BrokerLivenessOptions, dependencies: BrokerLivenessDependencies) {
     this.#ownId = options.brokerId;
+    this.#sessionTimeoutMs = options.sessionTimeoutMs;
     this.#options = options;
     this.#dependencies = dependencies;
     this.#unsubscribe = dependencies.quorum.onRoleChange((isActive) => this.#roleChanged(isActive));
@@ -84,15 +94,36 @@ export class BrokerLiveness {
     });
   }
 
+  /** Records that the controller has accepted a heartbeat. */
+  recordHeartbeat({ brokerId, brokerEpoch }: BrokerReference, connection: Connection): void {
+    const isKnown = this.#heartbeats.get(brokerId)?.connection === connection;
+    this.#heartbeats.set(brokerId, { brokerEpoch, connection });
+    if (isKnown || brokerId === this.#ownId) return;
+    connection.onPeerEnd(() => {
+      if (this.#heartbeats.get(brokerId)?.connection !== connection) return;
+      this.#heartbeats.delete(brokerId);
+      void this.#probeUntilCertain(brokerId);
+    });
+  }
+
+  /** Whether the registered process of a broker still has its connection, so that it has not ended. */
+  isConnected(brokerId: BrokerId): boolean {
+    const epoch = this.#dependencies.quorum.image().brokers.get(brokerId)?.epoch;
+    return epoch !== undefined && this.#heartbeats.get(brokerId)?.brokerEpoch === epoch;
+  }
+
   #roleChanged(isActive: boolean): void {
-    const { clock } = this.#dependencies;
+    const { clock, isVoter } = this.#dependencies;
     this.#timer?.cancel();
+    this.#heartbeats.clear();
     if (!isActive) return;
-    for (const delayMs of FIRST_PROBES_MS) {
-      clock.after(delayMs, () => this.#probeUnconnected(), { keepsProcessAlive: false });
+    const usesHeartbeats = this.#options.usesHeartbeats();
+    const mustBeReachable = usesHeartbeats ? isVoter : () => true;
+    for (const delayMs of FIRST_PROBES_MS) this.#probeUnconnected(delayMs, mustBeReachable);
+    if (usesHeartbeats) {
+      this.#probeUnconnected(this.#sessionTimeoutMs / 2, () => true);
+      return;
     }
-    this.#sessionTimeoutMs = this.#options.sessionTimeoutMs() ?? Number.POSITIVE_INFINITY;
-    if (!Number.isFinite(this.#sessionTimeoutMs)) return;
     this.#checkIntervalMs = Math.min(MAX_CHECK_INTERVAL_MS, Math.ceil(this.#sessionTimeoutMs / CHECKS_PER_SESSION));
     this.#listeningSinceMs = this.#lastCheckMs = clock.monotonicMs();
     this.#timer = clock.every(this.#checkIntervalMs, () => this.#checkSessions());
@@ -159,20 +190,35 @@ export class BrokerLiveness {
   }
 
   /** Brokers that died together with the previous controller never connect to this one. */
-  #probeUnconnected(): void {
-    for (const { id } of this.#unfencedBrokers()) if (!this.#connections.has(id)) void this.#probeUntilCertain(id);
+  #probeUnconnected(delayMs: number, isProbed: (brokerId: BrokerId) => boolean): void {
+    const probeAll = (): void => {
+      for (const { id } of this.#unfencedBrokers()) {
+        if (isProbed(id) && !this.#hasConnection(id)) void this.#probeUntilCertain(id);
+      }
+    };
+    this.#dependencies.clock.after(delayMs, probeAll, { keepsProcessAlive: false });
+  }
+
+  #hasConnection(brokerId: BrokerId): boolean {
+    return this.#connections.has(brokerId) || this.#heartbeats.has(brokerId);
   }
 
   /** Probes until the broker responds or its port refuses connections. Ignores a host that does not respond at all. */
   async #probeUntilCertain(brokerId: BrokerId): Promise<void> {
-    const { quorum, connect, onStopped, clock } = this.#dependencies;
+    const { quorum, connect, onStopped, isVoter, clock } = this.#dependencies;
     const epoch = quorum.image().brokers.get(brokerId)?.epoch;
     for (let attempt = 0; attempt < MAX_PROBES; attempt++) {
       const broker = quorum.image().brokers.get(brokerId);
       if (!quorum.isActiveController() || broker?.epoch !== epoch || broker?.fenced !== false) return;
+      // When its last connection ends, this starts again.
+      if (this.#hasConnection(brokerId)) return;
       const result = await probe((options) => connect(brokerId, options));
-      if (result === 'alive' || this.#connections.has(brokerId)) return;
-      if (result === 'gone' && quorum.isActiveController()) return onStopped(brokerId, broker.epoch);
+      if (result === 'alive' || this.#hasConnection(brokerId)) return;
+      if (result === 'gone' && quorum.isActiveController()) {
+        // The other brokers of its machine may have ended with it.
+        if (isVoter(brokerId)) this.#probeUnconnected(DISCOVERY_MS, () => true);
+        return onStopped(brokerId, broker.epoch);
+      }
       await new Promise<void>((resolve) => clock.after(PROBE_RETRY_MS, resolve));
     }
   }

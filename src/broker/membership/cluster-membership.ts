@@ -27,6 +27,9 @@ export interface Registrar {
 export interface ClusterMembershipOptions {
   readonly brokerId: BrokerId;
   readonly heartbeatIntervalMs: number;
+  readonly sessionTimeoutMs: number;
+  /** How long the first registration waits while another broker has this id. */
+  readonly maxDuplicateWaitMs: number;
   /** How long `leave` waits until other brokers have taken over the leaderships; 0 disables this. */
   readonly maxHandOverMs: number;
   /** The log directories that failed. */
@@ -39,6 +42,8 @@ export interface ClusterMembershipDependencies {
   readonly quorum: MetadataQuorum;
   readonly gateway: ControllerGateway;
   readonly registrar: Registrar;
+  /** Called if another process has taken over the id of this broker, which must stop. */
+  readonly onReplaced: (error: Error) => void;
 }
 
 const NOT_REGISTERED = -1;
@@ -64,6 +69,9 @@ export class ClusterMembership {
   #heartbeatTimer: Timer | undefined;
   #state: 'new' | 'joined' | 'leaving' | 'left' = 'new';
   #mayShutDown = false;
+  /** When the controller last accepted a heartbeat, and since when it has accepted all of them. */
+  #contact: { readonly lastMs: number; readonly sinceMs: number | undefined } = { lastMs: 0, sinceMs: undefined };
+  #fencingReason: string | undefined;
   #unsubscribe: () => void = () => undefined;
   #cancelJoin: () => void = () => undefined;
 
@@ -75,6 +83,17 @@ export class ClusterMembership {
   /** The epoch of the latest registration; -1 before the first one. */
   get brokerEpoch(): number {
     return this.#brokerEpoch;
+  }
+
+  /** The time since the controller last accepted a heartbeat. 0 if the broker sends none. */
+  get silentMs(): number {
+    const { registrar, clock } = this.#dependencies;
+    return registrar.needsHeartbeats ? clock.monotonicMs() - this.#contact.lastMs : 0;
+  }
+
+  /** Why this broker has asked to be fenced, if the controller has done that. */
+  get fencingReason(): string | undefined {
+    return this.#fencingReason;
   }
 
   /** Registers the broker. Resolves when the metadata of this broker shows that it is unfenced. */
@@ -91,9 +110,9 @@ export class ClusterMembership {
     });
     await Promise.race([this.#register(), cancelled]);
     if (this.#state !== 'joined') return;
-    if (registrar.needsHeartbeats) this.#scheduleHeartbeat(0);
+    if (registrar.needsHeartbeats) this.startHeartbeats();
     this.#unsubscribe = quorum.subscribe(() => {
-      this.#registerIfFenced();
+      this.#checkRegistration();
       this.#registerDirectories();
     });
     await Promise.race([this.#untilUnfenced(), cancelled]);
@@ -101,7 +120,11 @@ export class ClusterMembership {
 
   /** From now on, the controller expects heartbeats. */
   startHeartbeats(): void {
-    if (this.#state === 'joined') this.#scheduleHeartbeat(0);
+    if (this.#state !== 'joined') return;
+    this.#contact = { lastMs: this.#dependencies.clock.monotonicMs(), sinceMs: undefined };
+    // A broker that is not fenced has nothing to ask for.
+    const isIdle = this.#isUnfenced() && this.#dependencies.quorum.isActiveController();
+    this.#scheduleHeartbeat(isIdle ? this.#options.heartbeatIntervalMs : 0);
   }
 
   /** Ends `join`. The broker does not lead any partition yet, so there is nothing to hand over. */
@@ -145,7 +168,8 @@ export class ClusterMembership {
   }
 
   async #registerWithRetries(): Promise<void> {
-    const { registrar, logger } = this.#dependencies;
+    const { registrar, logger, clock } = this.#dependencies;
+    let duplicateSinceMs: number | undefined;
     while (this.#state === 'joined' || this.#state === 'leaving') {
       try {
         const { brokerEpoch } = await registrar.register(this.#registration!);
@@ -153,18 +177,35 @@ export class ClusterMembership {
         return;
       } catch (error) {
         if (error instanceof SluiceError && !error.retriable) throw error;
+        const isDuplicate = error instanceof SluiceError && error.code === 'DUPLICATE_BROKER_REGISTRATION';
+        duplicateSinceMs = isDuplicate ? (duplicateSinceMs ?? clock.monotonicMs()) : undefined;
+        const waitedMs = clock.monotonicMs() - (duplicateSinceMs ?? Number.POSITIVE_INFINITY);
+        if (waitedMs >= this.#options.maxDuplicateWaitMs) throw this.#idInUse('is used by another broker');
         logger.warn('Registration failed and is retried', { reason: messageOf(error) });
       }
       await this.#pause(RETRY_MS);
     }
   }
 
-  /** Without heartbeats, only a new registration shows the controller that this broker is alive. */
-  #registerIfFenced(): void {
-    const { quorum, registrar, logger } = this.#dependencies;
-    if (registrar.needsHeartbeats || this.#state !== 'joined') return;
+  #idInUse(what: string): SluiceError {
+    return new SluiceError('BROKER_ID_IN_USE', `node.id=${this.#options.brokerId} ${what}`, {
+      remedy:
+        'Stop one of the two. A copy of a node can join the cluster only with its own node.id and empty directories.',
+    });
+  }
+
+  #checkRegistration(): void {
+    const { quorum, registrar, logger, onReplaced } = this.#dependencies;
     const known = quorum.image().brokers.get(this.#options.brokerId);
-    if (known?.epoch !== this.#brokerEpoch || !known.fenced) return;
+    if (known === undefined || this.#state !== 'joined') return;
+    // If both kept running, each would take the acknowledgements of the other for its own.
+    if (known.epoch > this.#brokerEpoch && known.incarnationId !== this.#registration?.incarnationId) {
+      this.cancelJoin();
+      onReplaced(this.#idInUse('was taken over by another broker while this one was unreachable'));
+      return;
+    }
+    // Without heartbeats, only a new registration shows the controller that this broker is alive.
+    if (registrar.needsHeartbeats || known.epoch !== this.#brokerEpoch || !known.fenced) return;
     logger.warn('The controller fenced this broker, which registers again', { brokerEpoch: this.#brokerEpoch });
     this.#register().catch((error: unknown) => logger.error('Registration failed', { reason: messageOf(error) }));
   }
@@ -190,6 +231,7 @@ export class ClusterMembership {
 
   async #sendScheduledHeartbeat(): Promise<void> {
     const isFenced = await this.#sendHeartbeat(this.#state === 'leaving').catch((error: unknown) => {
+      this.#contact = { ...this.#contact, sinceMs: undefined };
       this.#dependencies.logger.debug('Heartbeat failed', { reason: messageOf(error) });
       return true;
     });
@@ -200,15 +242,16 @@ export class ClusterMembership {
 
   /** Resolves to whether the broker is fenced. */
   async #sendHeartbeat(wantShutDown: boolean): Promise<boolean> {
-    const { quorum, gateway } = this.#dependencies;
+    const { quorum, gateway, clock } = this.#dependencies;
     const { brokerId, heartbeatIntervalMs, offlineLogDirs } = this.#options;
+    const lagProblem = this.#lagProblem();
     const response = await gateway.request(
       brokerHeartbeat,
       {
         brokerId,
         brokerEpoch: this.#brokerEpoch,
         currentMetadataOffset: quorum.image().offset,
-        wantFence: this.#wantsFence,
+        wantFence: this.#wantsFence || lagProblem !== undefined,
         wantShutDown,
         offlineLogDirs: offlineLogDirs(),
       },
@@ -222,8 +265,23 @@ export class ClusterMembership {
       const name = errorName(response.errorCode);
       throw new SluiceError(name, `the controller rejected a heartbeat: ${name}`);
     }
+    const nowMs = clock.monotonicMs();
+    this.#contact = { lastMs: nowMs, sinceMs: this.#contact.sinceMs ?? nowMs };
+    this.#fencingReason = response.isFenced ? lagProblem : undefined;
     if (response.shouldShutDown) this.#mayShutDown = true;
     return response.isFenced;
+  }
+
+  /**
+   * A broker that cannot follow the metadata would be elected for partitions that it does not know, so it asks to be fenced.
+   * The time without a controller does not count, because there was nothing to follow.
+   */
+  #lagProblem(): string | undefined {
+    const { quorum, clock } = this.#dependencies;
+    const { sessionTimeoutMs } = this.#options;
+    const contactMs = clock.monotonicMs() - (this.#contact.sinceMs ?? Number.POSITIVE_INFINITY);
+    const countsSilence = contactMs > sessionTimeoutMs || this.#fencingReason !== undefined;
+    return quorum.lagProblem?.(countsSilence ? sessionTimeoutMs : Number.POSITIVE_INFINITY);
   }
 
   /** Sends the failed log directories to the controller, which then elects other leaders. Retries until that succeeds. */

@@ -38,12 +38,20 @@ async function joinAt(level: number) {
     return { errorCode: 0, isFenced: wantFence };
   };
   const membership = new ClusterMembership(
-    { brokerId: 1, heartbeatIntervalMs: 2000, maxHandOverMs: 0, offlineLogDirs: () => state.offline },
+    {
+      brokerId: 1,
+      heartbeatIntervalMs: 2000,
+      sessionTimeoutMs: 9000,
+      maxDuplicateWaitMs: 60_000,
+      maxHandOverMs: 0,
+      offlineLogDirs: () => state.offline,
+    },
     {
       clock: new SimulatedClock(),
       logger: silentLogger,
       quorum: { image: () => state.image, subscribe } as unknown as MetadataQuorum,
       gateway: { request } as unknown as ControllerGateway,
+      onReplaced: assert.fail,
       registrar: { register, needsHeartbeats: true },
     },
   );

@@ -12,6 +12,9 @@ export class ServingGate {
   readonly #waiting = new Set<(isOpen: boolean) => void>();
   #state: 'starting' | 'open' | 'shut' = 'starting';
 
+  /** Why a broker that runs serves no clients. */
+  reason: string | undefined;
+
   constructor(dependencies: { readonly clock: Clock }) {
     this.#clock = dependencies.clock;
   }
@@ -22,11 +25,13 @@ export class ServingGate {
 
   open(): void {
     this.#state = 'open';
+    this.reason = undefined;
     for (const settle of [...this.#waiting]) settle(true);
   }
 
   /** Rejects requests without a delay, because it is unknown when the gate opens again. */
-  shut(): void {
+  shut(reason?: string): void {
+    this.reason = reason;
     this.#state = 'shut';
     for (const settle of [...this.#waiting]) settle(false);
   }

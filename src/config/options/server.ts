@@ -185,6 +185,11 @@ export const serverOptions = {
     'Cluster id of an Apache Kafka cluster in ZooKeeper. If its brokers still run, this broker starts and waits until they have stopped.',
   ),
 
+  'sluice.older.metadata.accept': bool(
+    { default: false },
+    'Whether a broker starts with metadata that is older than its log directories, such as a backup. It then renames the logs that this metadata does not know.',
+  ),
+
   'zookeeper.metadata.migration.enable': bool(
     { default: false },
     'Whether the metadata can move from ZooKeeper to the nodes in controller.quorum.voters. It moves when sluice.zookeeper.migration.confirm is set.',

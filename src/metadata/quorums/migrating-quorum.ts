@@ -172,6 +172,10 @@ export class MigratingQuorum implements MetadataQuorum {
     return this.#current.controllerAddress();
   }
 
+  voterAddress(nodeId: BrokerId): { readonly host: string; readonly port: number } | undefined {
+    return this.#current.voterAddress?.(nodeId);
+  }
+
   /** The records that brokers follow while ZooKeeper has the metadata. */
   get stream(): RecordStream {
     return this.#dependencies.zooKeeper.stream;

@@ -86,6 +86,10 @@ export function decideIdentity(
   if (isFormatted) return { kind: 'found', clusterId };
   const mayBeNew =
     node.zooKeeper === undefined ? clusterId === undefined && used === undefined : !node.zooKeeper.hasMigrated;
+  const failed = directories.find(({ failure }) => failure !== undefined);
+  if (failed !== undefined && (clusterId === undefined || isAlone(node))) {
+    return refuse(refusals.unknownContent(failed.path, failed.failure!));
+  }
   if (isAlone(node)) return foundAlone(node, directories, { clusterId, mayBeNew });
   const start = { node, clusterId, mayBeNew, keepsDirectoryId: home.properties?.directoryId !== undefined };
   return startWithoutLog(start, answers);
@@ -154,7 +158,6 @@ function foundAlone(
 ): Identity {
   if (node.zooKeeper !== undefined && mayBeNew) return { kind: 'found', clusterId };
   const home = directories.find(({ isForMetadata }) => isForMetadata)!;
-  const failed = directories.find(({ failure }) => failure !== undefined);
   const used = directories.find(({ isUsed }) => isUsed);
   // Every start of a broker leaves files. So one without them has ended before it stored anything.
   const hasStoredNothing = node.isBroker && used === undefined && node.zooKeeper === undefined;
@@ -162,9 +165,7 @@ function foundAlone(
     const witness = used ?? directories.find(({ properties }) => properties !== undefined) ?? home;
     return refuse(refusals.missingMetadata(home.path, witness.path));
   }
-  return failed === undefined
-    ? { kind: 'found', clusterId }
-    : refuse(refusals.unknownContent(failed.path, failed.failure!));
+  return { kind: 'found', clusterId };
 }
 
 interface StartWithoutLog {

@@ -1,7 +1,7 @@
 /** Why a node refuses to start, with a remedy for each reason. */
 import { diskErrorText, diskRemedy } from '../../base/disk-remedy.ts';
 import { SluiceError } from '../../base/errors.ts';
-import type { BrokerId } from '../../base/units.ts';
+import { type BrokerId, partitionName, type TopicPartition } from '../../base/units.ts';
 import { metadataLogDirectory } from '../../metadata/quorums/metadata-log.ts';
 
 export function unreadableMetadata(path: string, failure: Error): SluiceError {
@@ -39,6 +39,16 @@ export function unknownCluster(path: string): SluiceError {
   const message = `${path} has a metadata log, but no directory has a meta.properties with the id of its cluster`;
   return new SluiceError('METADATA_MISSING', message, {
     remedy: `Mount the disks of log.dirs, or restore meta.properties. To start without this metadata, move ${metadataLogDirectory(path)} away.`,
+  });
+}
+
+export function olderMetadata(strays: readonly TopicPartition[]): SluiceError {
+  const { topic, partition } = strays[0]!;
+  const logs = `${partitionName(topic, partition)}${strays.length > 1 ? ` and ${strays.length - 1} more` : ''}`;
+  const message = `the metadata is older than the log directories, and does not know these logs on this broker: ${logs}`;
+  return new SluiceError('METADATA_MISSING', message, {
+    remedy:
+      'Restore the newest metadata. If it is lost, start once with --set sluice.older.metadata.accept=true, which renames those logs to -stray, and see sluice log restore-strays.',
   });
 }
 

@@ -43,6 +43,7 @@ export interface DirectoryContent {
   readonly futures: readonly { readonly name: string; readonly id: string; readonly partition: TopicPartition }[];
 }
 
+const METADATA_LOG = '__cluster_metadata-0';
 const NO_OFFSETS: ReadonlyMap<string, Offset> = new Map();
 
 export class LogDirectory {
@@ -97,8 +98,9 @@ export class LogDirectory {
     return this.failure === undefined;
   }
 
+  /** The id with which the broker registers this directory. */
   get id(): Uuid | undefined {
-    return this.properties?.directoryId;
+    return this.properties?.replicaDirectoryId ?? this.properties?.directoryId;
   }
 
   /** Locks the directory and reads its identity. Throws SluiceError DIRECTORY_LOCKED, or the system's error. */
@@ -119,11 +121,16 @@ export class LogDirectory {
     this.properties = identity;
   }
 
-  /** Gives an outdated copy, such as a restored backup, a new id, so that its replicas do not count as complete. */
-  replaceId(directoryId: Uuid): void {
-    const { clusterId, nodeId } = this.properties ?? {};
-    if (clusterId === undefined || nodeId === undefined) return;
-    const identity = { clusterId, nodeId, directoryId };
+  /**
+   * Gives an outdated copy, such as a restored backup, a new id, so that its replicas do not count as complete. Beside a
+   * metadata log, `directory.id` stays, because it also identifies a voter.
+   */
+  replaceId(id: Uuid): void {
+    const { clusterId, nodeId, directoryId } = this.properties ?? {};
+    if (clusterId === undefined || nodeId === undefined || directoryId === undefined) return;
+    const identity = this.#fileSystem.exists(`${this.path}/${METADATA_LOG}`)
+      ? { clusterId, nodeId, directoryId, replicaDirectoryId: id }
+      : { clusterId, nodeId, directoryId: id };
     writeMetaProperties(this.path, identity, this.#fileSystem);
     this.properties = identity;
   }

@@ -20,7 +20,7 @@ import { renamedDirectoryName } from '../log/log-files.ts';
 import { createLog, type OpenLogOptions, openLog } from '../log/open-log.ts';
 import { type LastRegistration, NO_BROKER_EPOCH } from '../recovery/clean-shutdown.ts';
 import { renameDuplicates } from '../recovery/duplicate-logs.ts';
-import { beginIncarnation } from '../recovery/incarnations.ts';
+import { beginIncarnation, newestBrokerEpoch } from '../recovery/incarnations.ts';
 import { type InterruptedMove, settleInterruptedMoves } from '../recovery/interrupted-moves.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
 import { OpenFiles } from '../segment/open-files.ts';
@@ -131,6 +131,11 @@ export class LogManager {
     return beginIncarnation({ incarnationId, last }, this.#directories, dependencies);
   }
 
+  /** The newest registration that a directory knows of, or -1. Call after `load`. */
+  newestBrokerEpoch(): number {
+    return newestBrokerEpoch(this.#directories, this.#fileSystem);
+  }
+
   /** Calls `lock`, `assignIdentity` and `load`. New directories get a new cluster id, unless the options have one. */
   async open(): Promise<void> {
     this.lock();
@@ -163,7 +168,7 @@ export class LogManager {
     }
     this.#clusterId = clusterId;
     for (const directory of online) {
-      const identity = { clusterId, nodeId, directoryId: directory.id ?? newUuid(this.#random) };
+      const identity = { clusterId, nodeId, directoryId: directory.properties?.directoryId ?? newUuid(this.#random) };
       this.#guard(directory, 'write meta.properties', () => directory.completeIdentity(identity));
     }
   }
@@ -327,6 +332,11 @@ export class LogManager {
       }
       directory.fail(error instanceof Error ? error : new Error(messageOf(error)), `load ${path}`);
     }
+  }
+
+  /** The logs that belong to no partition of this broker. */
+  strays(): Log[] {
+    return [...this.all()].filter((log) => this.#options.isStray?.(log) === true);
   }
 
   /**

@@ -12,6 +12,8 @@ import { copiedDirectory, foreignDirectory } from './log-directory-errors.ts';
 
 export const META_PROPERTIES_FILE = 'meta.properties';
 const VERSION = 1;
+/** Kafka ignores this key. See `LogDirectory.replaceId`. */
+const REPLICA_DIRECTORY_KEY = 'sluice.replica.directory.id';
 const KNOWN_KEYS = ['version', 'cluster.id', 'node.id', 'broker.id', 'directory.id'];
 
 export interface MetaProperties {
@@ -19,6 +21,8 @@ export interface MetaProperties {
   readonly clusterId: string | undefined;
   readonly nodeId: BrokerId | undefined;
   readonly directoryId: Uuid | undefined;
+  /** Set if the replicas in the directory go by another id than `directoryId`. */
+  readonly replicaDirectoryId?: Uuid;
 }
 
 /** Reads the file in `directory`. Undefined if there is none. Throws SluiceError CORRUPT_META_PROPERTIES. */
@@ -36,11 +40,14 @@ export function readMetaProperties(directory: string, fileSystem: FileSystem): M
     throw corrupt(path, 'cluster.id or node.id is missing');
   }
   const directoryId = values.get('directory.id');
-  if (directoryId !== undefined && uuidToBytes(directoryId) === undefined) {
-    throw corrupt(path, `the directory id '${directoryId}' is not a UUID`);
+  const replicaDirectoryId = values.get(REPLICA_DIRECTORY_KEY);
+  for (const id of [directoryId, replicaDirectoryId]) {
+    if (id !== undefined && uuidToBytes(id) === undefined)
+      throw corrupt(path, `the directory id '${id}' is not a UUID`);
   }
   const clusterId = writtenId === '' ? undefined : writtenId;
-  return { clusterId, nodeId: node === undefined ? undefined : Number(node), directoryId };
+  const properties = { clusterId, nodeId: node === undefined ? undefined : Number(node), directoryId };
+  return replicaDirectoryId === undefined ? properties : { ...properties, replicaDirectoryId };
 }
 
 /** Returns why the directories cannot all be those of one node, or undefined if they can. */
@@ -78,6 +85,7 @@ export interface DirectoryIdentity {
   readonly clusterId: string;
   readonly nodeId: BrokerId;
   readonly directoryId: Uuid;
+  readonly replicaDirectoryId?: Uuid;
 }
 
 /**
@@ -99,6 +107,8 @@ export function encodeMetaProperties(properties: DirectoryIdentity, version = VE
     `${version === VERSION ? 'node.id' : 'broker.id'}=${properties.nodeId}`,
     `directory.id=${properties.directoryId}`,
   ];
+  if (properties.replicaDirectoryId !== undefined)
+    lines.push(`${REPLICA_DIRECTORY_KEY}=${properties.replicaDirectoryId}`);
   return Buffer.from(`${lines.join('\n')}\n`, 'latin1');
 }
 

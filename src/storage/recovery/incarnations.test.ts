@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cpSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
 import type { Uuid } from '../../base/uuid.ts';
@@ -8,7 +8,7 @@ import { LogManager } from '../directories/log-manager.ts';
 import { testDependencies } from '../log/log.test-support.ts';
 import { defaultLogConfig } from '../log/log-config.ts';
 
-const [A, B, C, D] = ['A', 'B', 'C', 'D'].map((each) => each.padEnd(22, 'A')) as [Uuid, Uuid, Uuid, Uuid];
+const [A, B, C, D] = ['A', 'B', 'C', 'D'].map((each) => `Sluice${each}`.padEnd(22, 'A')) as [Uuid, Uuid, Uuid, Uuid];
 
 interface Start {
   readonly incarnationId: Uuid;
@@ -72,4 +72,32 @@ test('a directory keeps its id after a start with a full disk', async () => {
     assert.equal(await start(path, { incarnationId: B, last }, testDependencies({ fileSystem })), id);
     assert.equal(await begin({ incarnationId: C, last: { epoch: 6, incarnationId: B } }), id);
   });
+});
+
+test('an older copy with a metadata log keeps the id of its voter', async () => {
+  await withDirectory(async (path, begin) => {
+    const id = await begin({ incarnationId: A });
+    mkdirSync(`${path}/__cluster_metadata-0`);
+    const renewed = await begin({ incarnationId: C, last: { epoch: 6, incarnationId: B } });
+    assert.notEqual(renewed, id);
+    assert.ok(readFileSync(`${path}/meta.properties`, 'utf8').includes(`\ndirectory.id=${id}\n`));
+    assert.equal(await begin({ incarnationId: D, last: { epoch: 8, incarnationId: C } }), renewed);
+  });
+});
+
+test('a directory keeps its id after Kafka has run on it, but not if Kafka ran on a newer copy', async () => {
+  const last = { epoch: 9, incarnationId: 'Kafka'.padEnd(22, 'A') };
+  for (const [cleanEpoch, isOlder] of [
+    [9, false],
+    [undefined, false],
+    [4, true],
+  ] as const) {
+    await withDirectory(async (path, begin) => {
+      const id = await begin({ incarnationId: A });
+      rmSync(`${path}/.kafka_cleanshutdown`);
+      if (cleanEpoch !== undefined)
+        writeFileSync(`${path}/.kafka_cleanshutdown`, `{"version":0,"brokerEpoch":${cleanEpoch}}`);
+      assert.equal((await begin({ incarnationId: B, last })) !== id, isOlder, `clean shutdown: ${cleanEpoch}`);
+    });
+  }
 });

@@ -6,7 +6,8 @@
  */
 import type { FileSystem } from '../../base/file-system.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { Uuid } from '../../base/uuid.ts';
+import type { Random } from '../../base/random.ts';
+import { newUuid, type Uuid } from '../../base/uuid.ts';
 import type { LogDirectory } from '../directories/log-directory.ts';
 import { cleanEpochSince, type LastRegistration, NO_BROKER_EPOCH } from './clean-shutdown.ts';
 
@@ -15,11 +16,31 @@ const VERSION = 0;
 /** More than the last one, because the controller may not know the last registrations yet. */
 const MAX_INCARNATIONS = 32;
 
+/** Incarnation ids of Sluice begin with this. Kafka does not add its own ids to the file. */
+const OWN_PREFIX = 'Sluice';
+
 interface Incarnations {
   /** The newest first. */
   readonly ids: readonly string[];
   /** Broker epoch of the last registration that the newest incarnation knew, or -1. */
   readonly knownEpoch: number;
+}
+
+export function newIncarnationId(random: Random): Uuid {
+  return OWN_PREFIX + newUuid(random).slice(OWN_PREFIX.length);
+}
+
+/** The epoch of the newest registration that one of the directories knows of, or -1. */
+export function newestBrokerEpoch(directories: readonly LogDirectory[], fileSystem: FileSystem): number {
+  const epochs = directories.flatMap(({ online, path, previousBrokerEpoch }) => {
+    return online
+      ? [
+          previousBrokerEpoch,
+          readIncarnations(`${path}/${INCARNATIONS_FILE}`, fileSystem)?.knownEpoch ?? NO_BROKER_EPOCH,
+        ]
+      : [];
+  });
+  return Math.max(NO_BROKER_EPOCH, ...epochs);
 }
 
 /**
@@ -92,9 +113,13 @@ function writeIncarnations(path: string, incarnations: Incarnations, fileSystem:
  * metadata is older than the directory, for example in a restored ZooKeeper, its last registration is not newer than
  * the one in the file.
  */
-function isOlderCopy({ id }: LogDirectory, last: LastRegistration, known: Incarnations | undefined): boolean {
+function isOlderCopy(directory: LogDirectory, last: LastRegistration, known: Incarnations | undefined): boolean {
+  const { id, previousBrokerEpoch: cleanEpoch } = directory;
   if (id === undefined || known === undefined || !last.logDirs.includes(id)) return false;
-  return !known.ids.includes(last.incarnationId) && last.epoch > known.knownEpoch;
+  if (known.ids.includes(last.incarnationId) || last.epoch <= known.knownEpoch) return false;
+  if (last.incarnationId.startsWith(OWN_PREFIX)) return true;
+  // Kafka may have run since. It removes the mark of a clean shutdown at its start, and writes its own epoch when it stops.
+  return cleanEpoch !== NO_BROKER_EPOCH && cleanEpoch < last.epoch;
 }
 
 /** Undefined if the file is missing or corrupt. */

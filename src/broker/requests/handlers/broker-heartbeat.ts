@@ -1,6 +1,7 @@
 /** BrokerHeartbeat (63), versions 0-2: a broker shows the controller that it is alive, or asks for a controlled shutdown. */
 
 import { brokerHeartbeat } from '../../../protocol/apis/broker-heartbeat.ts';
+import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
@@ -10,6 +11,10 @@ export const handleBrokerHeartbeat = (services: BrokerServices) =>
   handler(
     brokerHeartbeat,
     [onCluster(Operation.clusterAction)],
-    (request) => services.controller.brokerHeartbeat(request),
+    async (request, { connection }) => {
+      const response = await services.controller.brokerHeartbeat(request);
+      if (response.errorCode === ErrorCode.NONE) services.brokerLiveness.recordHeartbeat(request, connection);
+      return response;
+    },
     { interBroker: true },
   );

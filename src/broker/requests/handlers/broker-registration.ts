@@ -10,6 +10,9 @@ export const handleBrokerRegistration = (services: BrokerServices) =>
   handler(
     brokerRegistration,
     [onCluster(Operation.clusterAction)],
-    (request) => services.controller.brokerRegistration(request),
+    (request) =>
+      services.controller.brokerRegistration(request, {
+        isConnected: services.brokerLiveness.isConnected(request.brokerId),
+      }),
     { interBroker: true },
   );

@@ -25,7 +25,7 @@ import type { ImageChange } from './committed-image.ts';
 import { LeaderContact } from './leader-contact.ts';
 import { isEstablished } from './leadership.ts';
 import { splitBatches } from './log-batch.ts';
-import type { Peer, PeerRequest } from './messages.ts';
+import type { Leader, Peer, PeerRequest } from './messages.ts';
 import { PeerClient } from './peer-client.ts';
 import { PeerServer } from './peer-server.ts';
 import { PendingAppends } from './pending-appends.ts';
@@ -408,9 +408,18 @@ export class RaftQuorum implements MetadataQuorum {
 
   controllerAddress(): { readonly host: string; readonly port: number } | undefined {
     const leader = this.#running?.node.state.leader;
-    if (leader === undefined || leader.id === this.#options.nodeId) return undefined;
-    const endpoint = leader.endpoints.find(({ name }) => name === this.#options.raft.listener) ?? leader.endpoints[0];
-    return endpoint === undefined ? undefined : this.#running!.addresses.choose({ ...endpoint, id: leader.id });
+    return leader === undefined || leader.id === this.#options.nodeId ? undefined : this.#addressOf(leader);
+  }
+
+  voterAddress(nodeId: BrokerId): Address | undefined {
+    const history = this.#running?.node.state.history;
+    const voter = history === undefined ? undefined : latestVoters(history).find(({ id }) => id === nodeId);
+    return voter === undefined ? undefined : this.#addressOf(voter);
+  }
+
+  #addressOf({ id, endpoints }: Leader): Address | undefined {
+    const endpoint = endpoints.find(({ name }) => name === this.#options.raft.listener) ?? endpoints[0];
+    return endpoint === undefined ? undefined : this.#running!.addresses.choose({ ...endpoint, id });
   }
 
   get controllerProblem(): string | undefined {
