@@ -22,7 +22,7 @@ export const handleDescribeQuorum = (services: BrokerServices) =>
     [onCluster(Operation.describe)],
     (request, { header }) => {
       const response = describe(services, request);
-      return header.apiVersion < MIN_NODES_VERSION ? { ...response, nodes: [] } : response;
+      return header.apiVersion < MIN_NODES_VERSION ? withoutAddresses(response) : response;
     },
     {
       forController: true,
@@ -32,6 +32,19 @@ export const handleDescribeQuorum = (services: BrokerServices) =>
       skipsServingGate: true,
     },
   );
+
+/** Versions 0 and 1 have neither the addresses of the voters nor directory ids. */
+function withoutAddresses(response: DescribeQuorumResponse): DescribeQuorumResponse {
+  const topics = response.topics.map(({ topicName, partitions }) => ({
+    topicName,
+    partitions: partitions.map(({ currentVoters, observers, ...partition }) => ({
+      ...partition,
+      currentVoters: currentVoters.map(({ replicaDirectoryId: _, ...voter }) => voter),
+      observers: observers.map(({ replicaDirectoryId: _, ...observer }) => observer),
+    })),
+  }));
+  return { ...response, topics, nodes: [] };
+}
 
 function isLeader({ quorum }: BrokerServices): boolean {
   return quorum.peers?.()?.state.role.kind === 'leader';
