@@ -1,12 +1,14 @@
 /** Nodes of a cluster as processes with a configuration file each, for tests of what operators do to them. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { unusedPorts } from '../compat/harness/broker-process.ts';
 import { endWithThisProcess } from '../compat/harness/program.ts';
+import { projectRoot } from './declared-schemas.ts';
 import { ended, MAIN, SluiceCommand } from './sluice-command.ts';
 
 type Options = Readonly<Record<string, string>>;
@@ -121,10 +123,25 @@ export class NodeProcesses {
     return new SluiceCommand({ brokers: ids.map((id) => this.address(id)).join(','), cwd: this.path(ids[0]!) });
   }
 
+  /** Runs commands of the docs in the directory of a node, which stands for `/var/lib/sluice`. Resolves to their output. */
+  async follow(id: number, commands: string): Promise<string> {
+    const script = `sluice() { "$NODE" "$MAIN" "$@"; }\n${commands.replaceAll('/var/lib/sluice', this.path(id))}`;
+    const env = { ...process.env, NODE: process.execPath, MAIN, SLUICE_BROKERS: this.address(id), NO_COLOR: '1' };
+    const { stdout, stderr } = await promisify(execFile)('sh', ['-ec', script], { cwd: this.path(id), env });
+    return stdout + stderr;
+  }
+
   async get(id: number, path: string): Promise<{ readonly status: number; readonly text: string }> {
     const response = await fetch(`http://${this.address(id, 'http')}${path}`, { headers: { connection: 'close' } });
     return { status: response.status, text: await response.text() };
   }
+}
+
+/** The blocks of shell commands in a section of docs/operations.md, without its subsections. */
+export function commandsIn(heading: string): string[] {
+  const page = readFileSync(join(projectRoot, 'docs', 'operations.md'), 'utf8');
+  const section = page.split(`# ${heading}\n`)[1]!.split(/\n##+ /)[0]!;
+  return [...section.matchAll(/```sh\n(.*?)```/gs)].map((match) => match[1]!);
 }
 
 /** Repeats `attempt` until it does not throw, and rejects with its last error if it never succeeds. */
