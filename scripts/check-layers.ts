@@ -21,7 +21,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['coordinator'],
   ['broker'],
   ['node'],
-  ['console'],
+  ['console', 'repair'],
   ['cli'],
 ];
 /** Imports that the layers would allow. */

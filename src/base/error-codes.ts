@@ -231,6 +231,7 @@ export type CommandErrorCode =
   | 'BROKER_HOLDS_REPLICAS'
   | 'BROKER_IS_UP'
   | 'BROKER_NOT_DRAINED'
+  | 'CANNOT_REPAIR'
   | 'DEMO_FAILED'
   | 'FILE_NOT_FOUND'
   | 'FILE_UNREADABLE'

@@ -4,7 +4,7 @@ import { checkSaslSettings } from '../broker/authentication/sasl-settings.ts';
 import { endpointsOf } from '../broker/served-endpoints.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { usesZooKeeper } from '../config/controller-quorum.ts';
-import { brokerListeners } from '../config/listeners.ts';
+import { brokerListeners, controllerListeners } from '../config/listeners.ts';
 import { directoryConflict } from '../storage/directories/meta-properties.ts';
 import { clusterIdOf, decideIdentity } from './identity/identity.ts';
 import { readDirectories } from './identity/node-directories.ts';
@@ -29,4 +29,8 @@ export async function checkStart(
 /** The first step of a start. Throws SluiceError INVALID_CONFIG. */
 export function checkConfiguration(config: BrokerConfig): void {
   checkSaslSettings(config, endpointsOf(brokerListeners(config)));
+  // A single node works even if nobody can log in at its controller listener.
+  const named = ['controller.quorum.voters', 'controller.quorum.bootstrap.servers'] as const;
+  if (named.some((name) => config.get(name).length > 1))
+    checkSaslSettings(config, endpointsOf(controllerListeners(config)));
 }

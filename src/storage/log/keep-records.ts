@@ -37,7 +37,7 @@ export function keepRecords(log: LogState, offset: Offset): void {
       ...range,
       copy: path,
       bytes,
-      remedy: 'Look at them with: sluice log dump. Delete the copy if you do not need them.',
+      remedy: 'Look at them with: sluice log dump. The copy may be the only one of these records.',
     });
   } catch (error) {
     if (!isTransient(error)) throw error;

@@ -46,7 +46,7 @@ export function renameDuplicates(
     for (const { name, partition } of strays) {
       const strayName = renamedDirectoryName(partition, { kind: 'stray', id: newId() });
       logger.warn(
-        'Renaming a log because the replica is in another log directory now; delete it if you do not need it',
+        'Renaming a log because the replica is in another log directory now; it may have records that the replica lacks',
         {
           log: `${directory.path}/${strayName}`,
           replica: `${directoriesByName.get(name)!.find(({ id }) => id === assignedDirectory(partition))!.path}/${name}`,

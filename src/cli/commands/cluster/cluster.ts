@@ -1,9 +1,10 @@
 /** `sluice cluster`: the commands about brokers and replicas. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { addClientOptions, type ClientOptions } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { addExecuteOption } from '../execute-option.ts';
+import { addStoppedNodeOptions } from '../start/configuration-options.ts';
 import type { ApiVersionsOptions } from './api-versions.ts';
 import type { ElectLeadersOptions } from './elect-leaders.ts';
 import type { FeaturesOptions } from './features.ts';
@@ -12,6 +13,7 @@ import type { MoveLogDirsOptions } from './move-log-dirs.ts';
 import type { MoveOptions } from './move-replicas.ts';
 import type { ReassignOptions } from './reassign.ts';
 import type { RebalanceOptions } from './rebalance.ts';
+import type { RecoverQuorumOptions } from './recover-quorum.ts';
 import type { UnregisterOptions } from './unregister.ts';
 
 type AddCommand = (usage: string, description: string) => Command;
@@ -28,6 +30,7 @@ export function addClusterCommand(program: Command): void {
   );
 
   addReassignmentCommands(command);
+  addRecoverQuorumCommand(cluster);
   addBrokerCommands(command);
 
   addTopicSelectionOption(command('elect-leaders', 'make the preferred replicas leaders again'))
@@ -128,5 +131,26 @@ function addBrokerCommands(command: AddCommand): void {
     .action(async (broker: string, options: UnregisterOptions) => {
       const { unregisterBroker } = await import('./unregister.ts');
       await unregisterBroker(broker, options);
+    });
+}
+
+const RECOVERY_HELP = `
+For a cluster that has lost the metadata of a majority of its controllers for good. Stop all nodes, and run the command on each
+to compare their metadata. Use --execute on exactly one controller, and --rejoin --execute on all other nodes. Metadata that is
+replaced is renamed, not deleted. See docs/operations.md, "A lost majority".`;
+
+function addRecoverQuorumCommand(cluster: Command): void {
+  const command = cluster.command('recover-quorum').description('make a stopped controller the only voter');
+  addExecuteOption(addStoppedNodeOptions(command), 'change the directories of the node')
+    .option('--from <dir>', 'use the metadata of another node: a copy of its meta.properties and __cluster_metadata-0')
+    .addOption(
+      new Option('--rejoin', 'prepare this node to follow the recovered controller instead')
+        .default(false)
+        .conflicts('from'),
+    )
+    .addHelpText('after', RECOVERY_HELP)
+    .action(async (options: RecoverQuorumOptions) => {
+      const { recoverQuorum } = await import('./recover-quorum.ts');
+      await recoverQuorum(options);
     });
 }

@@ -12,6 +12,8 @@ Checks
   - controllers: the active one, the lag of each voter, a lost majority
   - brokers: API versions, features, clocks, disk space, risky options
   - partitions: leaders, in-sync replicas, replication factor
+  - with --config: what sluice start checks, such as options, key stores, users, hosts and directories; not whether ports are free
+  - stray logs: in the directories of --config and --data-dir, and of brokers on this machine
   - with --migration: feature levels, broker options, topic configs, groups and record formats that Sluice does not support
 
 It changes nothing, except with --write. Then it creates a topic, sends a record to every broker and reads it back, which also
@@ -25,7 +27,8 @@ export function addDoctorCommand(program: Command): void {
     .option('--topic <topic>', 'check that this user may read and write the topic (repeatable)', collect, [])
     .option('--group <group>', 'check that this user may read as a member of the group (repeatable)', collect, [])
     .option('--migration', 'also find what this cluster of Apache Kafka uses and Sluice does not have', false)
-    .option('--config <file>', 'check that Sluice can use this server.properties (repeatable)', collect, [])
+    .option('--config <file>', 'check that Sluice can start on this machine with this file (repeatable)', collect, [])
+    .option('--data-dir <dir>', 'check this data directory for stray logs (repeatable)', collect, [])
     .option('-v, --verbose', 'also show the checks that passed', false)
     .addHelpText('after', HELP)
     .action(async (options: DoctorOptions) => {

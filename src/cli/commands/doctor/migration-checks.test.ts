@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { disk } from '../../../base/disk.ts';
+import { makeTemporaryDirectory } from '../../../base/temporary-directory.ts';
 import type { ClusterState } from '../../../client/admin/cluster-state.ts';
 import type { Feature } from '../../../client/admin/features.ts';
 import { Findings } from '../../../client/checks/findings.ts';
@@ -7,7 +10,8 @@ import { Cluster } from '../../../client/cluster.ts';
 import { ScriptedBroker } from '../../../client/scripted-broker.test-support.ts';
 import { fetch } from '../../../protocol/apis/fetch.ts';
 import { listOffsets } from '../../../protocol/apis/list-offsets.ts';
-import { checkConfigFile, checkFeatureLevels, checkRecordFormats } from './migration-checks.ts';
+import { checkConfigFile } from './config-checks.ts';
+import { checkFeatureLevels, checkRecordFormats } from './migration-checks.ts';
 
 const shown = ({ all }: Findings): string[] => all.map(({ severity, message }) => `${severity} ${message}`);
 
@@ -20,27 +24,33 @@ test('feature levels above those of Sluice, and brokers of earlier versions, are
   };
   assert.deepEqual(severities([7, 33]), ['ok']);
   assert.deepEqual(severities([7, 34]), ['error']);
-  assert.deepEqual(severities([7, 27]), ['warning', 'ok']);
-  assert.deepEqual(severities([1, 21]), ['error']);
+  assert.deepEqual(severities([7, 27]), ['ok']);
+  assert.deepEqual(severities([1, 21]), ['ok']);
+  assert.deepEqual(severities([1, 14]), ['warning', 'ok']);
+  assert.deepEqual(severities([1, 6]), ['error']);
   const supported = { from: 0, to: 9 };
   assert.deepEqual(severities([7, 33], { name: 'transaction.version', level: 3, supported }), ['error']);
   assert.deepEqual(severities([7, 33], { name: 'share.version', level: 1, supported }), ['ok']);
 });
 
-test('a configuration is checked in the same way as when a broker starts', () => {
-  const check = (text: string): string[] => {
+test('a configuration is checked in the same way as when a broker starts', async (context) => {
+  const directory = makeTemporaryDirectory('sluice-doctor');
+  context.after(() => disk.removeTree(directory));
+  const path = join(directory, 'server.properties');
+  const check = async (text: string): Promise<string[]> => {
     const findings = new Findings();
-    checkConfigFile({ path: 'server.properties', text }, findings);
+    disk.replaceFile(path, Buffer.from(`${text}log.dirs=${directory}/data\n`));
+    await checkConfigFile(path, findings);
     return shown(findings);
   };
-  assert.deepEqual(check('node.id=3\n'), ['ok Sluice can use server.properties']);
-  const [policy, authorizer, ...others] = check(
+  assert.deepEqual(await check('node.id=3\n'), [`ok Sluice can use ${path}`]);
+  const [policy, authorizer, ...others] = await check(
     'create.topic.policy.class.name=org.example.Policy\nauthorizer.class.name=org.example.Authorizer\n',
   );
   assert.match(policy!, /^error create\.topic\.policy\.class\.name=org\.example\.Policy: .*cannot run Java classes/);
   assert.match(authorizer!, /^error authorizer\.class\.name=org\.example\.Authorizer: not allowed/);
   assert.deepEqual(others, []);
-  assert.match(check('group.share.max.size=3\n')[0]!, /^note Sluice ignores group\.share\.max\.size, because/);
+  assert.match((await check('group.share.max.size=3\n'))[0]!, /^note Sluice ignores group\.share\.max\.size, because/);
 });
 
 test('records in the format of Kafka before 0.11 are found by the first batch of a partition', async () => {

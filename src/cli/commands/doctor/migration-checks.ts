@@ -1,5 +1,4 @@
 /** Finds what a cluster of Apache Kafka uses that Sluice does not have. */
-import { messageOf } from '../../../base/errors.ts';
 import { type BrokerId, partitionName } from '../../../base/units.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import type { ClusterState } from '../../../client/admin/cluster-state.ts';
@@ -11,28 +10,29 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { findBrokerOption, ignoredOptionReason } from '../../../config/broker-options.ts';
 import { refusalOf } from '../../../config/effect.ts';
 import { explainUnknownTopicOption } from '../../../config/hints.ts';
-import { loadBrokerConfig, optionProblem } from '../../../config/load-broker-config.ts';
+import { optionProblem } from '../../../config/load-broker-config.ts';
 import { findTopicOption } from '../../../config/topic-options.ts';
 import { OWN_FEATURES } from '../../../controller/registration.ts';
+import { MIN_METADATA_VERSION_LEVEL } from '../../../metadata/metadata-version.ts';
 import { METADATA_VERSION_FEATURE } from '../../../metadata/records.ts';
 import { formatCounted } from '../../output/progress.ts';
 
-/** Levels of metadata.version. Brokers before 4.0 have a lower minimum, and brokers before 4.4 a lower maximum. */
-const KAFKA_4_0_MIN_LEVEL = 7;
-const KAFKA_4_4_MAX_LEVEL = 33;
+/** The highest level of metadata.version that brokers of Apache Kafka 3.9 support. */
+const KAFKA_3_9_MAX_LEVEL = 21;
 const UNSUPPORTED_GROUPS: readonly string[] = ['share', 'streams'];
 const MAX_LISTED = 3;
 
 export function checkFeatureLevels(features: readonly Feature[], findings: Findings): void {
   const metadataVersion = features.find(({ name }) => name === METADATA_VERSION_FEATURE);
-  if (metadataVersion === undefined || metadataVersion.supported.from < KAFKA_4_0_MIN_LEVEL) {
-    const remedy = 'Upgrade to Apache Kafka 4.4 first. For a cluster on ZooKeeper, see docs/migration.md.';
-    findings.error('migration-version', 'the brokers run Apache Kafka 3 or earlier', remedy);
+  if (metadataVersion === undefined || metadataVersion.level < MIN_METADATA_VERSION_LEVEL) {
+    const remedy =
+      'Upgrade to Apache Kafka 3.9 or later, and raise metadata.version. For a cluster on ZooKeeper, see docs/migration.md.';
+    findings.error('migration-version', 'the cluster uses ZooKeeper, or a metadata.version before 3.3-IV3', remedy);
     return;
   }
-  if (metadataVersion.supported.to < KAFKA_4_4_MAX_LEVEL) {
-    const message = 'the brokers run a version before Apache Kafka 4.4, which is not tested together with Sluice';
-    findings.warning('migration-version', message, 'Upgrade to Apache Kafka 4.4 first.');
+  if (metadataVersion.supported.to < KAFKA_3_9_MAX_LEVEL) {
+    const message = 'the brokers run a version before Apache Kafka 3.9, which is not tested together with Sluice';
+    findings.warning('migration-version', message, 'Upgrade to Apache Kafka 3.9 or later first.');
   }
   let refused = 0;
   for (const { name, level } of features) {
@@ -134,26 +134,18 @@ export async function checkOptions(admin: Admin, brokers: readonly BrokerId[], f
   if (refused === 0) findings.ok('migration-options', `${formatCounted(found.size, 'broker option')} checked`);
 }
 
-const START_REMEDY = 'Sluice does not start with this option. Correct the configuration of the broker first.';
+export const START_REMEDY = 'Sluice does not start with this option. Correct the configuration of the broker first.';
 
 function reasonToIgnore(name: string): string | undefined {
   const effect = findBrokerOption(name)?.effect;
   return effect?.kind === 'ignored' ? effect.why : ignoredOptionReason(name);
 }
 
-/** Checks a configuration as `sluice start --config` does. */
-export function checkConfigFile(file: { readonly path: string; readonly text: string }, findings: Findings): void {
-  try {
-    const config = loadBrokerConfig({ file });
-    noteIgnored(config.withoutEffect(), findings);
-    findings.ok('migration-options', `Sluice can use ${file.path}`);
-  } catch (error) {
-    for (const problem of messageOf(error).split('\n')) findings.error('migration-options', problem, START_REMEDY);
-  }
-}
-
 /** Groups the options by reason. */
-function noteIgnored(options: readonly { readonly name: string; readonly why: string }[], findings: Findings): void {
+export function noteIgnored(
+  options: readonly { readonly name: string; readonly why: string }[],
+  findings: Findings,
+): void {
   const reasons = new Map<string, Set<string>>();
   for (const { name, why } of options) reasons.set(why, (reasons.get(why) ?? new Set()).add(name));
   for (const [why, names] of reasons) {

@@ -1,4 +1,6 @@
 /** Runs all checks of `sluice doctor`, and prints each finding at once. */
+import { resolve } from 'node:path';
+import { disk } from '../../../base/disk.ts';
 import type { UsedResources } from '../../../client/checks/access-checks.ts';
 import {
   type Check,
@@ -8,21 +10,22 @@ import {
 } from '../../../client/checks/check-cluster.ts';
 import { type Finding, Findings, type Severity } from '../../../client/checks/findings.ts';
 import { Cluster } from '../../../client/cluster.ts';
+import { configuredDirectories } from '../../../repair/stopped-node.ts';
 import { type ClientOptions, clusterOptionsOf } from '../../connection/connection-options.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { colours } from '../../output/colours.ts';
 import { printJson, printLine, printMessage } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
-import { readConfigFile } from '../start/configuration.ts';
+import { checkConfigFile } from './config-checks.ts';
 import { checkMachine, thisMachine } from './machine-checks.ts';
 import {
-  checkConfigFile,
   checkFeatureLevels,
   checkGroupTypes,
   checkOptions,
   checkRecordFormats,
   checkTopicConfigs,
 } from './migration-checks.ts';
+import { StrayChecks } from './stray-checks.ts';
 import { checkWrites } from './write-check.ts';
 
 export interface DoctorOptions extends ClientOptions, UsedResources {
@@ -30,8 +33,10 @@ export interface DoctorOptions extends ClientOptions, UsedResources {
   readonly verbose: boolean;
   /** Whether to look for Kafka features that the cluster uses and Sluice does not support. */
   readonly migration: boolean;
-  /** Paths of `server.properties` files of Apache Kafka brokers. */
+  /** Paths of `server.properties` files of nodes on this machine. */
   readonly config: readonly string[];
+  /** Data directories to check for stray logs. */
+  readonly dataDir: readonly string[];
 }
 
 /** Shorter than for other commands, because a check must not hang where a client does. */
@@ -40,12 +45,18 @@ const DEFAULT_TIMEOUT = '5s';
 export async function runDoctor(options: DoctorOptions): Promise<void> {
   const findings = new Findings(options.json ? undefined : (finding) => printFinding(finding, options.verbose));
   checkMachine(thisMachine(), findings);
-  for (const path of options.config) checkConfigFile(readConfigFile(path), findings);
+  const strays = new StrayChecks(findings, disk);
+  for (const path of options.config) {
+    const config = await checkConfigFile(path, findings);
+    for (const directory of config === undefined ? [] : configuredDirectories(config)) strays.checkDirectory(directory);
+  }
+  for (const path of options.dataDir) strays.checkGiven(resolve(path));
   const clusterOptions = clusterOptionsOf({ ...options, timeout: options.timeout ?? DEFAULT_TIMEOUT }, 'sluice-doctor');
   await using cluster = new Cluster(clusterOptions);
   const reachable = await checkConnections(cluster, findings);
   if (reachable !== undefined) {
     const moreChecks = (found: CheckedCluster): Check[] => [
+      ['stray-logs', () => strays.checkBrokers(found.admin, found.brokers, found.state.clusterId)],
       ...(options.migration ? migrationChecks(cluster, found, findings) : []),
       ...(options.write ? [writeCheck(cluster, found, findings)] : []),
     ];

@@ -1,10 +1,14 @@
 /** `sluice log` */
 import type { Command } from 'commander';
+import { collect } from '../../input/arguments.ts';
+import { addExecuteOption } from '../execute-option.ts';
+import { addStoppedNodeOptions } from '../start/configuration-options.ts';
 import type { DumpOptions } from './dump.ts';
+import type { RestoreStraysOptions } from './restore-strays.ts';
 import type { VerifyOptions } from './verify.ts';
 
 export function addLogCommand(program: Command): void {
-  const log = program.command('log').description('inspect and verify the files of a data directory');
+  const log = program.command('log').description('inspect, verify and restore the files of a data directory');
   log
     .command('verify')
     .argument('<directories...>', 'data directories, or directories of single partitions')
@@ -34,5 +38,17 @@ export function addLogCommand(program: Command): void {
     .action(async (files: readonly string[], options: DumpOptions) => {
       const { dumpFiles } = await import('./dump.ts');
       await dumpFiles(files, options);
+    });
+  const restore = log
+    .command('restore-strays')
+    .description('bring back logs that a stopped broker has renamed to -stray');
+  addExecuteOption(addStoppedNodeOptions(restore), 'restore the logs')
+    .option('--only <name>', 'only this topic, or this stray directory (repeatable)', collect, [])
+    .option('--replace', 'also if the partition has records again; these become a stray log', false)
+    .option('--rebuild-metadata', 'on a single node, create the topics again that the metadata lacks', false)
+    .addHelpText('after', '\nThe command deletes no records and no metadata. See docs/operations.md, "Stray logs".')
+    .action(async (options: RestoreStraysOptions) => {
+      const { restoreStrayLogs } = await import('./restore-strays.ts');
+      await restoreStrayLogs(options);
     });
 }

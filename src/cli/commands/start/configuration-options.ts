@@ -10,3 +10,12 @@ export function addConfigurationOptions(command: Command): Command {
     .option('--data-dir <dir>', 'data directory (default: ./sluice-data)')
     .option('--set <key=value>', 'broker option, such as num.partitions=3 (repeatable)', collect, []);
 }
+
+/** Adds the options that tell the directories of a node, for the commands that repair them. */
+export function addStoppedNodeOptions(command: Command): Command {
+  return command
+    .option('--config <file>', 'configuration file of the node')
+    .option('--data-dir <dir>', 'data directory (default: ./sluice-data)')
+    .option('--set <key=value>', 'broker option, as for sluice start (repeatable)', collect, [])
+    .option('--json', 'print the result as JSON', false);
+}

@@ -1,0 +1,95 @@
+/**
+ * Checks whether `sluice start --config` would start on this machine. It calls the functions of the start, in the same order. The
+ * node may run meanwhile, with Sluice or Kafka, so nothing is locked or written, and listeners use free ports for a moment.
+ */
+import { systemClock } from '../../../base/clock.ts';
+import { disk } from '../../../base/disk.ts';
+import { messageOf, SluiceError } from '../../../base/errors.ts';
+import { silentLogger } from '../../../base/logger.ts';
+import { systemRandom } from '../../../base/random.ts';
+import { outgoingSecurity } from '../../../broker/authentication/outgoing-security.ts';
+import { zooKeeperTls } from '../../../broker/authentication/tls-settings.ts';
+import { openListeners } from '../../../broker/open-listeners.ts';
+import { endpointsOf } from '../../../broker/served-endpoints.ts';
+import type { Findings } from '../../../client/checks/findings.ts';
+import type { BrokerConfig } from '../../../config/broker-config.ts';
+import { usesZooKeeper } from '../../../config/controller-quorum.ts';
+import { interBrokerListener, parseListeners } from '../../../config/listeners.ts';
+import { BrokerStatus } from '../../../console/broker-status.ts';
+import { httpAddress } from '../../../console/http-address.ts';
+import { openHttpListener } from '../../../console/http-listener.ts';
+import { brokerConfigsOf } from '../../../metadata/image.ts';
+import { metadataLogDirectory } from '../../../metadata/quorums/metadata-log.ts';
+import { nodeTransport } from '../../../network/transport.ts';
+import { checkStart } from '../../../node/check-start.ts';
+import { metadataDirectory } from '../../../node/identity/node-directories.ts';
+import { nodeIdOf } from '../../../node/identity/node-settings.ts';
+import { readMetadataLog } from '../../../repair/read-metadata-log.ts';
+import { roleOf } from '../../../repair/replace-metadata-log.ts';
+import { loadConfiguration } from '../start/configuration.ts';
+import { noteIgnored, START_REMEDY } from './migration-checks.ts';
+
+const CHECK = 'migration-options';
+const dependencies = {
+  clock: systemClock,
+  logger: silentLogger,
+  transport: nodeTransport,
+  fileSystem: disk,
+  random: systemRandom,
+};
+
+/** Returns the configuration, unless its options are invalid. Throws SluiceError CONFIG_UNREADABLE. */
+export async function checkConfigFile(path: string, findings: Findings): Promise<BrokerConfig | undefined> {
+  let config: BrokerConfig | undefined;
+  try {
+    config = loadConfiguration({ config: path, set: [] });
+    noteIgnored(config.withoutEffect(), findings);
+    await checkHttpListener(config);
+    await checkStart(config, dependencies);
+    const current = withDynamicOptions(config);
+    await checkListeners(current);
+    checkOutgoingConnections(current);
+    findings.ok(CHECK, `Sluice can use ${path}`);
+  } catch (error) {
+    if (!(error instanceof SluiceError) || error.code === 'CONFIG_UNREADABLE') throw error;
+    if (config === undefined)
+      for (const problem of messageOf(error).split('\n')) findings.error(CHECK, problem, START_REMEDY);
+    else findings.error(CHECK, `Sluice does not start with ${path}: ${error.message}`, error.remedy ?? START_REMEDY);
+  }
+  return config;
+}
+
+async function checkHttpListener(config: BrokerConfig): Promise<void> {
+  const address = httpAddress(config);
+  if (address?.isConfigured !== true) return;
+  const listener = await openHttpListener({ ...address, port: 0 }, { ...dependencies, status: new BrokerStatus() });
+  await listener.close();
+}
+
+/** Also finds metadata that is damaged or too new. */
+function withDynamicOptions(config: BrokerConfig): BrokerConfig {
+  if (usesZooKeeper(config)) return config;
+  const stored = readMetadataLog(metadataLogDirectory(metadataDirectory(config)), disk);
+  return stored === undefined ? config : config.withDynamic(brokerConfigsOf(stored.image, nodeIdOf(config)));
+}
+
+/** Covers hosts, key stores, rules for principals and limits of connections. */
+async function checkListeners(config: BrokerConfig): Promise<void> {
+  const endpoints = endpointsOf(parseListeners(config)).map((endpoint) => ({ ...endpoint, port: 0 }));
+  const listeners = await openListeners({ config, endpoints, handler: () => 'close' }, dependencies);
+  await listeners.close({ graceMs: 0 });
+}
+
+/** A single node connects to no other one, so it starts without these settings. */
+function checkOutgoingConnections(config: BrokerConfig): void {
+  if (usesZooKeeper(config)) zooKeeperTls(config, disk);
+  const role = roleOf(config);
+  if (role === 'only') return;
+  const listeners = [
+    ...(role === 'zookeeper' ? [] : config.get('controller.listener.names').slice(0, 1)),
+    ...(config.get('process.roles').includes('broker') ? [interBrokerListener(config)] : []),
+  ];
+  for (const listener of listeners) {
+    outgoingSecurity(config, listener.toUpperCase(), { ...dependencies, tokenSources: new Map() });
+  }
+}

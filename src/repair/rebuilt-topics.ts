@@ -1,0 +1,116 @@
+/** Creates the topics of a single node again from its logs, which have their names, ids, partitions and leader epochs. */
+import { SluiceError } from '../base/errors.ts';
+import type { FileSystem } from '../base/file-system.ts';
+import { pushAll } from '../base/push-all.ts';
+import type { BrokerId, LeaderEpoch } from '../base/units.ts';
+import type { Uuid } from '../base/uuid.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { internalTopicSettings } from '../controller/internal-topics.ts';
+import { type MetadataImage, NO_LEADER, RESOURCE_TYPE, UNASSIGNED_DIRECTORY } from '../metadata/image.ts';
+import { applyRecords } from '../metadata/image-builder.ts';
+import { type MetadataRecord, newRecord } from '../metadata/records.ts';
+import { readEpochs } from '../storage/directories/checkpoint-file.ts';
+import { LEADER_EPOCH_FILE } from '../storage/log/log-files.ts';
+import { EPOCH_GAP } from './replace-metadata-log.ts';
+import { cannotRepair, type RepairDependencies, type StoppedNode } from './stopped-node.ts';
+import { groupLogs, type StoredLog, totalBytes } from './stored-logs.ts';
+import { isChosen, mayBeShortened, type StrayChoices } from './stray-plan.ts';
+
+export interface RebuiltTopic {
+  readonly name: string;
+  readonly id: Uuid;
+  readonly partitions: number;
+  readonly logs: readonly StoredLog[];
+}
+
+/** A higher number in the name of a directory is a mistake. */
+const MAX_PARTITIONS = 200_000;
+/** The former configs are unknown, and the default retention could delete the records right after the start. */
+const KEEP_ALL_RECORDS = { 'retention.ms': '-1', 'retention.bytes': '-1' };
+
+/**
+ * The topics of these logs that the image lacks. Of several with one name, the largest returns. It replaces a topic of the image
+ * only if that one has no records, or with `replace`.
+ */
+export function findLostTopics(
+  logs: readonly StoredLog[],
+  image: MetadataImage,
+  choices: StrayChoices,
+): RebuiltTopic[] {
+  const byId = groupLogs(logs, ({ topicId }) => topicId);
+  const lost = new Map<string, RebuiltTopic>();
+  for (const [id, ofTopic] of byId) {
+    if (id === undefined || image.topics.byId.has(id) || !ofTopic.some((log) => isChosen(choices, log))) continue;
+    const name = ofTopic.find((log) => !mayBeShortened(log))?.topic;
+    if (name === undefined) continue;
+    const successor = image.topics.byName.get(name);
+    if (successor !== undefined) {
+      const hasRecords = byId.get(successor.id)?.some(({ isBlank }) => !isBlank) === true;
+      if (ofTopic.every(({ isBlank }) => isBlank) || (hasRecords && !choices.replace)) continue;
+    }
+    const rival = lost.get(name);
+    if (rival !== undefined && totalBytes(rival.logs) >= totalBytes(ofTopic)) continue;
+    const partitions = ofTopic.reduce((count, { partition }) => Math.max(count, partition + 1), 0);
+    if (partitions > MAX_PARTITIONS) {
+      throw cannotRepair(`topic ${name} would have ${partitions} partitions`, 'Check the names of its directories.');
+    }
+    lost.set(name, { name, id, partitions, logs: ofTopic });
+  }
+  return [...lost.values()];
+}
+
+export function withTopics(
+  image: MetadataImage,
+  topics: readonly RebuiltTopic[],
+  { nodeId, config }: StoppedNode,
+  { fileSystem, clock }: RepairDependencies,
+): MetadataImage {
+  // The logs have producer ids that must not be given out again. No node has used one id per millisecond since 1970.
+  const nextProducerId = Math.max(image.producerIds.next, Math.floor(clock.wallMs()));
+  const records: MetadataRecord[] = [newRecord('producerIds', { brokerId: -1, nextProducerId })];
+  for (const topic of topics) {
+    const successor = image.topics.byName.get(topic.name);
+    if (successor !== undefined) records.push(newRecord('removeTopic', { topicId: successor.id }));
+    // The file of leader epochs can be older than the log.
+    const leaderEpoch = topic.logs.reduce((max, log) => Math.max(max, lastEpochOf(log, fileSystem)), 0) + EPOCH_GAP;
+    pushAll(records, topicRecords(topic, { nodeId, leaderEpoch }, config));
+  }
+  return applyRecords(image, records, image.offset, image.epoch).image;
+}
+
+function topicRecords(
+  { name, id: topicId, partitions }: RebuiltTopic,
+  { nodeId, leaderEpoch }: { readonly nodeId: BrokerId; readonly leaderEpoch: LeaderEpoch },
+  config: BrokerConfig,
+): MetadataRecord[] {
+  const configs = Object.entries(internalTopicSettings(name, config)?.configs ?? KEEP_ALL_RECORDS);
+  return [
+    newRecord('topic', { name, topicId }),
+    ...configs.map(([key, value]) => {
+      return newRecord('config', { resourceType: RESOURCE_TYPE.TOPIC, resourceName: name, name: key, value });
+    }),
+    ...Array.from({ length: partitions }, (_, partitionId) =>
+      newRecord('partition', {
+        topicId,
+        partitionId,
+        replicas: [nodeId],
+        isr: [nodeId],
+        removingReplicas: [],
+        addingReplicas: [],
+        leader: NO_LEADER,
+        leaderEpoch,
+        partitionEpoch: 0,
+        directories: [UNASSIGNED_DIRECTORY],
+      }),
+    ),
+  ];
+}
+
+function lastEpochOf({ directory, name }: StoredLog, fileSystem: FileSystem): LeaderEpoch {
+  try {
+    return readEpochs(`${directory}/${name}/${LEADER_EPOCH_FILE}`, fileSystem).at(-1)?.epoch ?? 0;
+  } catch (error) {
+    if (error instanceof SluiceError && error.code === 'CORRUPT_CHECKPOINT') return 0;
+    throw error;
+  }
+}

@@ -1,0 +1,132 @@
+/** Follows "A lost majority" in docs/operations.md. */
+import assert from 'node:assert/strict';
+import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { test } from 'node:test';
+import type { Quorum } from '../../src/cli/commands/cluster/quorum-summary.ts';
+import { QUORUM_REQUEST } from '../../src/client/admin/quorum.ts';
+import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
+import { commandsIn, eventually, NodeProcesses } from '../support/node-processes.ts';
+import { TestConnection } from '../support/test-connection.ts';
+
+type Six = [string, string, string, string, string, string];
+const [SHOW, RECOVER, COPY, RECOVER_FROM_COPY, REJOIN, DESCRIBE] = commandsIn('A lost majority') as Six;
+const VOTERS = [1, 2, 3];
+const COMMAND = ['cluster', 'recover-quorum', '--config', 'server.properties'];
+/** Nodes that are gone are fenced soon. */
+const SOON = { 'broker.session.timeout.ms': '3000', 'broker.heartbeat.interval.ms': '500' };
+
+function untilVoters(nodes: NodeProcesses, broker: number, expected: readonly number[]): Promise<Quorum> {
+  return eventually(async () => {
+    const { quorum } = await nodes
+      .command(broker)
+      .json<{ quorum: Quorum }>('cluster describe', ['cluster', 'describe']);
+    const following = quorum.voters?.filter(({ lag, state }) => lag === 0 && state !== 'silent').map(({ id }) => id);
+    assert.deepEqual(following, expected);
+    return quorum;
+  }, 300);
+}
+
+async function createTopic(nodes: NodeProcesses, broker: number, name: string, replicas: number): Promise<void> {
+  await nodes
+    .command(broker)
+    .output(['topics', 'create', name, '--partitions', '1', '--replication-factor', String(replicas)]);
+  await nodes.command(broker).output(['produce', name], { input: 'before\n' });
+}
+
+async function assertWorks(nodes: NodeProcesses, broker: number, topic: string): Promise<void> {
+  const sluice = nodes.command(broker);
+  await sluice.output(['produce', topic, '--timeout', '30s'], { input: 'after\n' });
+  assert.equal(await sluice.output(['consume', topic, '--from-beginning', '--exit']), 'before\nafter\n');
+}
+
+async function endOffsetOf(nodes: NodeProcesses, id: number): Promise<number> {
+  const shown = await nodes.command(id).json<{ metadata: { endOffset: number } }>('cluster recover-quorum', COMMAND);
+  assert.match(await nodes.follow(id, SHOW), new RegExp(`^ +${id} +\\d+ +${shown.metadata.endOffset} `, 'm'));
+  return shown.metadata.endOffset;
+}
+
+test('one of three nodes survives, twice: with configured voters, and then with voters in the log', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  for (const id of VOTERS) nodes.configureMember(id, VOTERS, SOON);
+  await nodes.start(...VOTERS);
+  for (const survivor of [3, 1]) {
+    const others = VOTERS.filter((id) => id !== survivor);
+    await createTopic(nodes, survivor, `orders${survivor}`, 3);
+    await untilVoters(nodes, survivor, VOTERS);
+    assert.match((await nodes.command(survivor).run([...COMMAND, '--execute'])).stderr, /a node uses /);
+    await nodes.kill(...others);
+    await nodes.stop(survivor);
+    for (const id of others) rmSync(nodes.path(id, 'data'), { recursive: true });
+    assert.match(await nodes.follow(others[0]!, SHOW), /has no metadata/);
+    await assert.rejects(nodes.follow(others[0]!, RECOVER), /has no metadata log/);
+    await nodes.follow(survivor, RECOVER);
+    for (const id of others) await nodes.follow(id, REJOIN);
+    await nodes.start(...VOTERS);
+    await untilVoters(nodes, survivor, VOTERS);
+    assert.match(await nodes.follow(survivor, DESCRIBE), /quorum: controllers 1, 2, 3/);
+    await assertWorks(nodes, survivor, `orders${survivor}`);
+  }
+  // These versions have no directory ids, which the voters have now.
+  const connection = new TestConnection(Number(nodes.address(2).split(':')[1]));
+  for (const version of [0, 1])
+    assert.equal((await connection.request(describeQuorum, version, QUORUM_REQUEST))['errorCode'], 0);
+  connection.close();
+  await nodes.stop(1);
+  await createTopic(nodes, 2, 'without-the-survivor', 2);
+});
+
+test('only the metadata disks are lost, and a second survivor with a longer log rejoins', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  for (const id of VOTERS)
+    nodes.configureMember(id, VOTERS, { ...SOON, 'metadata.log.dir': nodes.path(id, 'metadata') });
+  await nodes.start(...VOTERS);
+  await createTopic(nodes, 1, 'orders', 3);
+  await untilVoters(nodes, 1, VOTERS);
+  await nodes.stop(1);
+  await createTopic(nodes, 2, 'later', 2);
+  await nodes.kill(2, 3);
+  rmSync(nodes.path(3, 'metadata'), { recursive: true });
+  assert.ok((await endOffsetOf(nodes, 2)) > (await endOffsetOf(nodes, 1)));
+  const older = await nodes.command(2).run([...COMMAND, '--from', nodes.path(1, 'metadata'), '--execute']);
+  assert.match(older.stderr, /has more recent metadata/);
+
+  // The operator chooses the wrong one.
+  await nodes.follow(1, RECOVER);
+  for (const id of [2, 3]) await nodes.follow(id, REJOIN);
+  await nodes.start(...VOTERS);
+  await untilVoters(nodes, 1, VOTERS);
+  await assertWorks(nodes, 1, 'orders');
+  const strays = (name: string) => readdirSync(nodes.path(2, name)).filter((each) => each.endsWith('-stray'));
+  assert.match(String(strays('data')), /^later-0\./);
+  assert.match(String(strays('metadata')), /^__cluster_metadata-0\./);
+});
+
+test('all controllers are lost, and a broker has the metadata', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  for (const id of VOTERS) nodes.configureMember(id, VOTERS, { ...SOON, 'process.roles': 'controller' });
+  for (const id of [4, 5]) nodes.configureMember(id, VOTERS, { ...SOON, 'process.roles': 'broker' });
+  await nodes.start(...VOTERS, 4, 5);
+  await createTopic(nodes, 4, 'orders', 2);
+  await nodes.kill(...VOTERS, 4, 5);
+  for (const id of VOTERS) rmSync(nodes.path(id, 'data'), { recursive: true });
+  assert.match(await nodes.follow(4, SHOW), /is not a controller/);
+  await assert.rejects(nodes.follow(4, RECOVER), /is not a controller/);
+  await nodes.follow(4, COPY);
+  renameSync(nodes.path(4, 'copy'), nodes.path(2, 'copy'));
+  await nodes.follow(2, RECOVER_FROM_COPY);
+  // Broker 5 is forgotten. It loads the snapshot of the new leader.
+  for (const id of [1, 3, 4]) await nodes.follow(id, REJOIN);
+  await nodes.start(...VOTERS, 4, 5);
+  await untilVoters(nodes, 4, VOTERS);
+  await assertWorks(nodes, 5, 'orders');
+});
+
+test('the metadata of another cluster is refused', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  for (const id of [1, 2]) nodes.configure(id);
+  await nodes.start(1, 2);
+  await nodes.stop(1, 2);
+  cpSync(nodes.path(2, 'data'), nodes.path(1, 'copy'), { recursive: true });
+  await assert.rejects(nodes.follow(1, RECOVER_FROM_COPY), /belongs to cluster/);
+  await assert.rejects(nodes.follow(1, REJOIN), /is the only controller/);
+});

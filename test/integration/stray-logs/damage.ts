@@ -1,0 +1,11 @@
+/** The directories that `capture-damage.ts` has stored. */
+import { join } from 'node:path';
+import { restoreTree } from '../../released/file-tree.ts';
+import { projectRoot } from '../../support/declared-schemas.ts';
+
+export type Damage = 'healthy' | 'unmounted' | 'reordered' | 'written' | 'metadata-dir';
+
+/** Writes one directory for each kind of damage below `root`. */
+export function restoreDamage(root: string): void {
+  restoreTree(join(projectRoot, 'test', 'integration', 'stray-logs', 'damaged.json.gz'), root);
+}
