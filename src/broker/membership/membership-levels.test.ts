@@ -49,7 +49,7 @@ async function joinAt(level: number) {
     {
       clock: new SimulatedClock(),
       logger: silentLogger,
-      quorum: { image: () => state.image, subscribe } as unknown as MetadataQuorum,
+      quorum: { isActiveController: () => false, image: () => state.image, subscribe } as unknown as MetadataQuorum,
       gateway: { request } as unknown as ControllerGateway,
       onReplaced: assert.fail,
       registrar: { register, needsHeartbeats: true },
