@@ -192,7 +192,7 @@ function prepareDirectories(
   const directory = metadataLogDirectory(directories.metadataPath);
   const isJoining = identity.kind !== 'found' && identity.asksToVote;
   const isRestoring = identity.kind === 'restore';
-  const isSingle = isAlone(settings.node) && settings.node.isBroker;
+  const isSingle = isAlone(settings.node) && settings.node.isBroker && settings.node.zooKeeper === undefined;
   if (identity.clusterId === undefined && !isSingle)
     logger.info('Founding a new cluster', { clusterId, controllers: settings.node.voters });
   if (isRestoring)
@@ -202,8 +202,10 @@ function prepareDirectories(
       if (isJoining) setMarker(join(directory, JOINING_FILE), true, fileSystem);
       return;
     }
-    const election = { epoch: isRestoring ? identity.epoch : 0, voters: voters.map(({ id }) => id) };
-    createStoredLog(directory, { election: isSingle ? undefined : election, isRestoring, isJoining }, fileSystem);
+    // A single node needs no such order: until its broker has started, it has nothing to lose.
+    if (isSingle) return;
+    const epoch = isRestoring ? identity.epoch : 0;
+    createStoredLog(directory, { epoch, voters: voters.map(({ id }) => id), isRestoring, isJoining }, fileSystem);
   });
   for (const { path, isForMetadata, metadataLog: other } of states) {
     if (isForMetadata || other === undefined) continue;

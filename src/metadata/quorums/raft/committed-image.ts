@@ -60,9 +60,10 @@ export class CommittedImage {
     if (last === undefined) return undefined;
     const records: MetadataRecord[] = [];
     let size = 0;
-    for (const { bytes } of committed) {
+    for (const { bytes, records: known } of committed) {
       size += bytes.length;
-      if (!batch.isControl(batch.attributes(bytes, 0))) pushAll(records, this.#transactions.filter(unpack(bytes, 0)));
+      if (batch.isControl(batch.attributes(bytes, 0))) continue;
+      pushAll(records, this.#transactions.filter(known ?? unpack(bytes, 0)));
     }
     this.#timestamp = batch.maxTimestamp(last.bytes, 0);
     const { image, delta } = applyRecords(this.#image, records, last.lastOffset, last.epoch);

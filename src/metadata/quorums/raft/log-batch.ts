@@ -1,10 +1,12 @@
 /** Record batches of the metadata log, with the changes of the quorum that they contain. */
+
 import type { LeaderEpoch, Offset } from '../../../base/units.ts';
 import * as batch from '../../../records/batch.ts';
 import { matchesChecksum, wholeBatchBytes } from '../../../records/bounds.ts';
 import { ControlType, controlTypeOf, quorumControlValue, readQuorumControl } from '../../../records/control.ts';
 import { CorruptRecords } from '../../../records/corrupt-records.ts';
 import { readRecords } from '../../../records/reader.ts';
+import type { MetadataRecord } from '../../records.ts';
 import { type BatchPosition, controlRecords } from '../metadata-batches.ts';
 import type { QuorumChange } from './quorum-history.ts';
 import { decodeVoters, encodeVoters } from './voters.ts';
@@ -15,6 +17,8 @@ export interface LogBatch {
   readonly epoch: LeaderEpoch;
   readonly bytes: Buffer;
   readonly changes: readonly QuorumChange[];
+  /** The content of a batch that this node has written itself, which saves decoding it. */
+  readonly records?: readonly MetadataRecord[];
 }
 
 /** Splits the bytes of a fetch. Ignores an incomplete batch at the end. Throws CorruptRecords. */

@@ -303,9 +303,13 @@ export class RaftQuorum implements MetadataQuorum {
   /** A leader is established when it has committed a record of its epoch, because then its image is complete. */
   #prepareIfEstablished(state: RaftState): void {
     const { epoch } = state;
-    if (!isEstablished(state) || this.#preparedEpoch === epoch || this.needsMetadata) return;
-    this.#preparedEpoch = epoch;
+    if (this.#preparedEpoch === epoch || this.needsMetadata) return;
+    // A sole voter has applied its whole log. Its first records share one flush with the change of the leader.
+    const mayWriteEarly = this.isSoleVoter && this.#options.awaitsMetadata !== true;
+    if (!isEstablished(state) && !mayWriteEarly) return;
     const first = this.#firstRecords();
+    if (!isEstablished(state) && first.length === 0) return;
+    this.#preparedEpoch = epoch;
     const prepared = first.length === 0 ? Promise.resolve() : this.#append(first);
     prepared.then(
       () => this.#becomeActive(epoch),
@@ -466,7 +470,9 @@ export class RaftQuorum implements MetadataQuorum {
     const timestamp = this.#dependencies.clock.wallMs();
     const position = { baseOffset: log.endOffset, epoch, timestamp };
     const { bytes } = packFor(this.image(), records, position, this.#options.maxBatchBytes);
-    const batches = splitBatches(bytes);
+    const split = splitBatches(bytes);
+    // Several batches also contain the bounds of their transaction.
+    const batches = split.length === 1 ? [{ ...split[0]!, records }] : split;
     if (node.handle({ kind: 'append', batches }) === undefined) {
       const error = this.#writeFailed(node.writeError);
       // Another voter may have space on its disk. A sole voter could not even begin a new epoch.

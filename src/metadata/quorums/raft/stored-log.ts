@@ -71,8 +71,9 @@ export function isFormatted(directory: string, fileSystem: FileSystem): boolean 
 }
 
 export interface NewLog {
-  /** The node begins in this epoch. Undefined for a node that has nothing to remember if its power fails now. */
-  readonly election: { readonly epoch: LeaderEpoch; readonly voters: readonly BrokerId[] } | undefined;
+  /** The node begins in this epoch. */
+  readonly epoch: LeaderEpoch;
+  readonly voters: readonly BrokerId[];
   readonly isRestoring: boolean;
   readonly isJoining: boolean;
 }
@@ -82,13 +83,10 @@ export function createStoredLog(directory: string, log: NewLog, fileSystem: File
   makeDurableDirectory(directory, fileSystem);
   if (log.isRestoring) setMarker(join(directory, RESTORING_FILE), true, fileSystem);
   if (log.isJoining) setMarker(join(directory, JOINING_FILE), true, fileSystem);
-  if (log.election !== undefined) {
-    const { epoch: leaderEpoch, voters } = log.election;
-    const state = { leaderId: -1, leaderEpoch, votedId: -1, votedDirectoryId: ZERO_UUID };
-    writeQuorumState(directory, state, { voters }, fileSystem);
-  }
+  const state = { leaderId: -1, leaderEpoch: log.epoch, votedId: -1, votedDirectoryId: ZERO_UUID };
+  writeQuorumState(directory, state, log, fileSystem);
   fileSystem.open(join(directory, offsetFileName(0, LOG_SUFFIX))).close();
-  if (log.election !== undefined) fileSystem.syncDirectory(directory);
+  fileSystem.syncDirectory(directory);
 }
 
 /** A marker that is set is durable. Throws the system's error. */
