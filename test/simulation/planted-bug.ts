@@ -4,12 +4,12 @@ import type { StepKind } from './cluster-steps.ts';
 
 export interface PlantedBug {
   readonly title: string;
-  /** The error message must match this. */
+  /** The consequence of this bug. A failure with another message does not count. */
   readonly expectedMessage: RegExp;
   /** The kinds of steps that trigger the bug. Default: all. */
   readonly stepKinds?: readonly StepKind[];
-  /** Earlier seeds do not find the bug. Default: 1. */
-  readonly firstSeed?: number;
+  /** Earlier seeds do not find the bug, with one voter and with three. Default: 1. */
+  readonly firstSeeds?: readonly [number, number];
   install(): (() => void)[];
 }
 

@@ -4,30 +4,44 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { PlantedBug } from './planted-bug.ts';
 import { REPLICATION_BUGS } from './planted-replication-bugs.ts';
 import { TRANSACTION_BUGS } from './planted-transaction-bugs.ts';
-import { randomClusterHistory, runClusterHistory } from './simulate-cluster.ts';
+import { type ClusterHistory, randomClusterHistory, runClusterHistory } from './simulate-cluster.ts';
 
-const MAX_SEEDS = 100;
+/** About one seed in fifty finds the rarest bug. */
+const MAX_SEEDS = 300;
+/** In the order of `firstSeeds`. */
+const QUORUMS = ['local', 'raft'] as const;
 const BUGS = [
-  ...REPLICATION_BUGS.map((bug) => ({ ...bug, steps: 100 })),
-  ...TRANSACTION_BUGS.map((bug) => ({ ...bug, steps: 40 })),
+  // Several of these bugs lose committed records, and so would a real one. So their seed must pass without them.
+  ...REPLICATION_BUGS.map((bug) => ({ ...bug, steps: 100, needsControl: true })),
+  ...TRANSACTION_BUGS.map((bug) => ({ ...bug, steps: 40, needsControl: false })),
 ];
 
-for (const { title, expectedMessage, stepKinds, steps, firstSeed = 1, install } of BUGS) {
-  test(`a seed finds the bug: ${title}`, async (context) => {
-    const undo = install();
-    try {
+async function failureWith(bug: PlantedBug, history: ClusterHistory): Promise<Error | undefined> {
+  const undo = bug.install();
+  try {
+    return (await runClusterHistory(history)).failure;
+  } finally {
+    for (const each of undo) each();
+  }
+}
+
+for (const [index, quorum] of QUORUMS.entries()) {
+  for (const bug of BUGS) {
+    test(`a seed finds the bug (${quorum}): ${bug.title}`, async (context) => {
+      const firstSeed = bug.firstSeeds?.[index] ?? 1;
       for (let seed = firstSeed; seed < firstSeed + MAX_SEEDS; seed++) {
-        const { failure } = await runClusterHistory(randomClusterHistory(seed, steps, 'local', stepKinds));
+        const history = randomClusterHistory(seed, bug.steps, quorum, bug.stepKinds);
+        const failure = await failureWith(bug, history);
         if (failure === undefined) continue;
         context.diagnostic(`seed ${seed}: ${failure.message.split('\n').slice(0, 2).join(' ')}`);
-        assert.match(failure.message, expectedMessage);
+        if (!bug.expectedMessage.test(failure.message)) continue;
+        if (bug.needsControl) assert.ifError((await runClusterHistory(history)).failure);
         return;
       }
-      assert.fail(`none of ${MAX_SEEDS} seeds found the bug`);
-    } finally {
-      for (const each of undo) each();
-    }
-  });
+      assert.fail(`none of ${MAX_SEEDS} seeds failed with ${bug.expectedMessage}`);
+    });
+  }
 }

@@ -6,10 +6,13 @@ import { Partition } from '../../src/replication/partition.ts';
 import { ProducerStates } from '../../src/storage/producers/producer-state.ts';
 import { type PlantedBug, replace } from './planted-bug.ts';
 
+const NEW_LEADER_LACKS_RECORDS = /ends at \d+ on its leader of epoch \d+, but is committed up to/;
+
 export const REPLICATION_BUGS: readonly PlantedBug[] = [
   {
     title: 'followers truncate to their high watermark instead of the end of the last common epoch (KIP-101)',
-    expectedMessage: /./,
+    firstSeeds: [4, 4],
+    expectedMessage: NEW_LEADER_LACKS_RECORDS,
     install: () => {
       const { update, read } = Partition.prototype;
       return [
@@ -30,13 +33,13 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'a leader acknowledges records that no follower has',
-    expectedMessage: /./,
+    expectedMessage: /has the high watermark \d+, but the log of in-sync \w+ ends at/,
     install: () => [replace(Leadership.prototype, 'committedEndOffset', { value: (leaderEnd: number) => leaderEnd })],
   },
   {
     title: 'a follower joins the ISR before it has reached the start of the leader epoch',
-    firstSeed: 25,
-    expectedMessage: /./,
+    firstSeeds: [28, 19],
+    expectedMessage: NEW_LEADER_LACKS_RECORDS,
     stepKinds: ['produce', 'produce', 'kill', 'slow', 'killLeaderAfterIsrExpansion', 'killLeaderAfterIsrExpansion'],
     install: () => {
       const { beginEpoch } = Leadership.prototype;
@@ -52,8 +55,8 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'the high watermark ignores a replica whose addition to the ISR is not confirmed yet (KIP-497)',
-    firstSeed: 13,
-    expectedMessage: /./,
+    firstSeeds: [20, 16],
+    expectedMessage: NEW_LEADER_LACKS_RECORDS,
     stepKinds: [
       'produce',
       'produce',
@@ -75,12 +78,12 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'the high watermark rises although too few replicas are in sync',
-    expectedMessage: /in sync|is committed up to/,
+    expectedMessage: /commits up to \d+ with only \d+ in sync/,
     install: () => [replace(Leadership.prototype, 'effectiveMinIsr', { value: () => 1 })],
   },
   {
     title: 'a broker appends a repeated batch as a new one',
-    expectedMessage: /sequence|two offsets/,
+    expectedMessage: /has sequence \d+ at offset \d+, expected/,
     install: () => [
       replace(ProducerStates.prototype, 'duplicateOf', { value: () => undefined }),
       replace(ProducerStates.prototype, 'refusalOf', { value: () => undefined }),
@@ -88,8 +91,8 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'the controller treats a new log directory of a broker as its previous one (KIP-858)',
-    firstSeed: 10,
-    expectedMessage: /is committed up to|was truncated|fell from/,
+    firstSeeds: [10, 2],
+    expectedMessage: NEW_LEADER_LACKS_RECORDS,
     stepKinds: ['produce', 'produce', 'produce', 'wait', 'stop', 'kill', 'killAll', 'useEmptyDisk', 'useEmptyDisk'],
     install: () => {
       const { brokerRegistration } = Controller.prototype;
@@ -108,8 +111,8 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'brokers do not check the leader epoch of requests (KIP-320)',
-    firstSeed: 42,
-    expectedMessage: /unseen/,
+    firstSeeds: [42, 43],
+    expectedMessage: /unseen: acknowledged, but missing/,
     stepKinds: ['produce', 'produce', 'produce', 'reassign', 'slow', 'electPreferred'],
     install: () => [replace(Partition.prototype, 'checkLeaderEpoch', { value: () => 0 })],
   },

@@ -12,17 +12,17 @@ test('a quorum keeps its committed records under any faults, and recovers from t
   await forEachSeed({ quick: 20, thorough: 60 }, (seed) => void runRaftHistory(seed));
 });
 
-for (const { title, options } of PLANTED_BUGS) {
+for (const { title, expectedMessage, options } of PLANTED_BUGS) {
   test(`the simulation finds that ${title}`, () => {
     const isFound = Array.from({ length: MAX_SEEDS }).some((_, index) => {
       try {
         runRaftHistory(index + 1, options);
         return false;
       } catch (error) {
-        if (error instanceof assert.AssertionError) return true;
+        if (error instanceof assert.AssertionError) return expectedMessage.test(error.message);
         throw error;
       }
     });
-    assert.ok(isFound, `no anomaly in ${MAX_SEEDS} histories`);
+    assert.ok(isFound, `none of ${MAX_SEEDS} histories failed with ${expectedMessage}`);
   });
 }

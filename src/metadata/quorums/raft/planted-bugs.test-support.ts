@@ -7,6 +7,8 @@ import type { RaftEvent, RaftState } from './raft-state.ts';
 
 export interface PlantedBug {
   readonly title: string;
+  /** The consequence of this bug. A failure with another message does not count. */
+  readonly expectedMessage: RegExp;
   readonly options: HistoryOptions;
 }
 
@@ -25,6 +27,7 @@ function epochBefore({ epochs, snapshots }: LogSummary, offset: Offset): LeaderE
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     title: 'voters vote for candidates with shorter logs',
+    expectedMessage: /leader \d+ lacks the committed offset/,
     options: altered((event) => {
       if (event.kind !== 'request' || event.request.kind !== 'vote') return event;
       const { request } = event;
@@ -33,6 +36,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'a leader does not compare the epochs of the logs',
+    expectedMessage: /node \d+ has another record at offset/,
     options: altered((event, { log }) => {
       if (event.kind !== 'request' || event.request.kind !== 'fetch') return event;
       const { request } = event;
@@ -43,6 +47,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'followers acknowledge records that are not on their disks',
+    expectedMessage: /leader \d+ lacks the committed offset/,
     options: {
       prepareDisk: (disk) => {
         disk.isLying = true;
