@@ -7,8 +7,11 @@ export interface Migration extends KafkaOrigin {
   readonly nodes: number;
 }
 
-/** The newest release, and the oldest one at a level without directory ids and controller registrations. */
-const DEFAULT_MIGRATIONS = `${KAFKA_VERSION}:dynamic:1,3.9.1:static:2:3.6`;
+/**
+ * The newest release, and the oldest one at a level without directory ids and controller registrations. Only if all three
+ * nodes move is it certain that Kafka has to read records of a Sluice controller.
+ */
+const DEFAULT_MIGRATIONS = `${KAFKA_VERSION}:dynamic:1,3.9.1:static:3:3.6`;
 const MIGRATION = /^(\d+\.\d+\.\d+):(static|dynamic):([1-3])(?::([\w.-]+))?$/;
 
 export function migrationsUnderTest(): Migration[] {
