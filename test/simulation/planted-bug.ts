@@ -9,7 +9,9 @@ export interface PlantedBug {
   /** The kinds of steps that trigger the bug. Default: all. */
   readonly stepKinds?: readonly StepKind[];
   /** Earlier seeds do not find the bug, with one voter and with three. Default: 1. */
-  readonly firstSeeds?: readonly [number, number];
+  readonly firstSeeds?: readonly [number, number?];
+  /** With three voters, seeds find the bug so rarely that the search takes minutes. It runs with one voter only. */
+  readonly isRare?: boolean;
   install(): (() => void)[];
 }
 

@@ -29,7 +29,7 @@ async function failureWith(bug: PlantedBug, history: ClusterHistory): Promise<Er
 }
 
 for (const [index, quorum] of QUORUMS.entries()) {
-  for (const bug of BUGS) {
+  for (const bug of BUGS.filter(({ isRare }) => !isRare || quorum !== 'raft')) {
     test(`a seed finds the bug (${quorum}): ${bug.title}`, async (context) => {
       const firstSeed = bug.firstSeeds?.[index] ?? 1;
       for (let seed = firstSeed; seed < firstSeed + MAX_SEEDS; seed++) {

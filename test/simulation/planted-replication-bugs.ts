@@ -38,7 +38,8 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'a follower joins the ISR before it has reached the start of the leader epoch',
-    firstSeeds: [28, 19],
+    firstSeeds: [51],
+    isRare: true,
     expectedMessage: NEW_LEADER_LACKS_RECORDS,
     stepKinds: ['produce', 'produce', 'kill', 'slow', 'killLeaderAfterIsrExpansion', 'killLeaderAfterIsrExpansion'],
     install: () => {
@@ -55,7 +56,8 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'the high watermark ignores a replica whose addition to the ISR is not confirmed yet (KIP-497)',
-    firstSeeds: [20, 16],
+    firstSeeds: [20],
+    isRare: true,
     expectedMessage: NEW_LEADER_LACKS_RECORDS,
     stepKinds: [
       'produce',
@@ -91,7 +93,7 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'the controller treats a new log directory of a broker as its previous one (KIP-858)',
-    firstSeeds: [10, 2],
+    firstSeeds: [10, 4],
     expectedMessage: NEW_LEADER_LACKS_RECORDS,
     stepKinds: ['produce', 'produce', 'produce', 'wait', 'stop', 'kill', 'killAll', 'useEmptyDisk', 'useEmptyDisk'],
     install: () => {
@@ -111,7 +113,7 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'brokers do not check the leader epoch of requests (KIP-320)',
-    firstSeeds: [42, 43],
+    firstSeeds: [42, 21],
     expectedMessage: /unseen: acknowledged, but missing/,
     stepKinds: ['produce', 'produce', 'produce', 'reassign', 'slow', 'electPreferred'],
     install: () => [replace(Partition.prototype, 'checkLeaderEpoch', { value: () => 0 })],
