@@ -19,8 +19,18 @@ const NODES = {
 
 const votersOf = (ids: readonly number[]) =>
   ids.map((id) => ({ id, directoryId: ZERO_UUID, endpoints: [], kraftVersions: { min: 0, max: 1 } }));
-const fixed = (ids: number[]): StoredLog => ({ hasRecords: true, loggedVoters: undefined, formerVoters: ids });
-const logged = (ids: number[]): StoredLog => ({ hasRecords: true, loggedVoters: votersOf(ids), formerVoters: [1] });
+const fixed = (ids: number[]): StoredLog => ({
+  hasRecords: true,
+  epoch: 1,
+  loggedVoters: undefined,
+  formerVoters: ids,
+});
+const logged = (ids: number[]): StoredLog => ({
+  hasRecords: true,
+  epoch: 1,
+  loggedVoters: votersOf(ids),
+  formerVoters: [1],
+});
 
 /** `own` stands for the properties of this node, with an id for each directory. */
 const CONTENTS = {

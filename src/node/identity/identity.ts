@@ -120,7 +120,10 @@ function continueWith({ loggedVoters, formerVoters }: StoredLog, node: NodeSetti
   if (!wasAlone && (!node.hasControllerListener || (isAlone(node) && known.length === 0))) {
     return refuse(refusals.votersNotNamed(known));
   }
-  if (loggedVoters !== undefined || known.length === 0) return member;
+  // A broker whose file makes it a controller has the voters in its copy of the log.
+  const isMissing = node.voters.includes(node.nodeId) && !known.includes(node.nodeId);
+  if (loggedVoters !== undefined) return { ...member, asksToVote: isMissing };
+  if (known.length === 0) return member;
   const onlyVoter = onlyVoterOf(known, node);
   if (onlyVoter !== undefined) return { ...member, onlyVoter, asksToVote: onlyVoter !== node.nodeId };
   if (node.voters.length === 0) return known.includes(node.nodeId) ? refuse(refusals.votersAreFixed(known)) : member;

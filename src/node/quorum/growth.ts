@@ -5,7 +5,7 @@
  */
 import { SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { BrokerId } from '../../base/units.ts';
+import type { BrokerId, LeaderEpoch } from '../../base/units.ts';
 import type { NodeAnswer } from '../../metadata/quorums/raft/ask-node.ts';
 import { OWN_KRAFT_VERSIONS } from '../../metadata/quorums/raft/leadership.ts';
 import type { RaftQuorum } from '../../metadata/quorums/raft/raft-quorum.ts';
@@ -15,6 +15,8 @@ import { differentClusters } from '../identity/refusals.ts';
 export interface Growth {
   readonly clusterId: string;
   readonly nodeId: BrokerId;
+  /** Set if the log already names this node as the only voter: the last epoch that it has seen. */
+  readonly loggedEpoch: LeaderEpoch | undefined;
   /** Opens the log and the listeners, and resolves when this node leads. */
   readonly start: () => Promise<void>;
   readonly askOthers: () => Promise<readonly NodeAnswer[]>;
@@ -26,7 +28,11 @@ export async function startGrowing(quorum: RaftQuorum, growth: Growth, logger: L
   await growth.start();
   // Another controller may have started at the same time. Check again: now that this one runs, at least one of the two
   // sees the other.
-  checkOthers(growth, await growth.askOthers());
+  const answers = await growth.askOthers();
+  // If the log has the voters, the others may have joined by now.
+  if (growth.loggedEpoch !== undefined)
+    return checkOthers({ ...growth, loggedEpoch: quorum.controllerEpoch() }, answers);
+  checkOthers(growth, answers);
   const upgraded = await quorum.peers()?.upgrade(OWN_KRAFT_VERSIONS.max, { validateOnly: false });
   if (upgraded === undefined) return;
   if (upgraded.errorCode === ErrorCode.NONE) logger.info('Other controllers can join this one', {});
@@ -34,16 +40,21 @@ export async function startGrowing(quorum: RaftQuorum, growth: Growth, logger: L
 }
 
 /** This node must not lead alone if the others have a cluster of their own, or newer metadata of the same one. */
-function checkOthers({ clusterId, nodeId }: Growth, answers: readonly NodeAnswer[]): void {
+function checkOthers({ clusterId, nodeId, loggedEpoch }: Growth, answers: readonly NodeAnswer[]): void {
   for (const answer of answers) {
     if (answer.kind !== 'member') continue;
     if (answer.clusterId !== clusterId) throw differentClusters([clusterId, answer.clusterId]);
     const voters = answer.voters.map(({ id }) => id);
     if (voters.every((id) => id === nodeId)) continue;
+    // After `sluice cluster recover-quorum`, a node with the old log has the old voters and a lower epoch.
+    if (loggedEpoch !== undefined && voters.includes(nodeId) && answer.epoch <= loggedEpoch) continue;
     throw new SluiceError(
       'INVALID_CONFIG',
-      `the controllers ${voters.join(', ')} have newer metadata than the directories of this node`,
-      { remedy: 'Start this node with empty directories. It then gets the metadata from the other controllers.' },
+      `the controllers ${voters.join(', ')} have newer metadata than the directories of this node, which make it the only voter`,
+      {
+        remedy:
+          'Set its metadata aside with sluice cluster recover-quorum --rejoin. It then gets that of the other controllers.',
+      },
     );
   }
 }

@@ -105,7 +105,7 @@ export async function joinRaft(joining: RaftJoin, node: NodeContext): Promise<vo
   const identity = await identify(joining, node, deadlineMs);
   lifecycle.check();
   const clusterId = identity.clusterId ?? newUuid(node.random);
-  const logged = homeOf(joining).metadataLog?.loggedVoters;
+  const { loggedVoters: logged, epoch } = homeOf(joining).metadataLog ?? {};
   if (
     identity.kind === 'join' &&
     settings.node.isController &&
@@ -126,9 +126,14 @@ export async function joinRaft(joining: RaftJoin, node: NodeContext): Promise<vo
     await listen();
     await untilComplete(joining, node, deadlineMs);
   };
-  if (onlyVoter !== nodeId) return start();
+  const leadsAlone = settings.node.isController && logged?.length === 1 && logged[0]!.id === nodeId;
+  if (onlyVoter !== nodeId && !leadsAlone) return start();
   const askOthers = () => Promise.all(peersOf(settings).map((peer) => askNode(peer, nodes.controllers)));
-  return startGrowing(quorum, { clusterId, nodeId, start, askOthers }, logger);
+  return startGrowing(
+    quorum,
+    { clusterId, nodeId, loggedEpoch: leadsAlone ? epoch : undefined, start, askOthers },
+    logger,
+  );
 }
 
 function identify(

@@ -5,7 +5,8 @@ import { messageOf } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { BrokerId } from '../../../base/units.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
-import type { Peer } from './messages.ts';
+import { REJOIN_REMEDY } from './log-comparison.ts';
+import type { Peer, PeerResponse } from './messages.ts';
 import { latestVoters } from './quorum-history.ts';
 import type { Outcome } from './raft-node.ts';
 import type { RaftState } from './raft-state.ts';
@@ -47,16 +48,25 @@ export class LeaderContact {
   recordOutcome(peer: Peer, outcome: Outcome): void {
     const key = peer.id ?? formatEndpoint(peer);
     this.#failures.delete(key);
-    if (outcome.kind === 'failure') {
+    const error = outcome.kind === 'failure' ? outcome.error : this.#olderEpochIn(outcome.response, peer);
+    if (outcome.kind === 'failure' || error !== undefined) {
       if (this.#failures.size >= MAX_PEERS) this.#failures.clear();
-      this.#failures.set(key, { peer, error: outcome.error });
-      return;
+      this.#failures.set(key, { peer, error });
     }
+    if (outcome.kind === 'failure') return;
     const { kind, errorCode } = outcome.response;
     const { role } = this.#dependencies.state();
     if (role.kind !== 'follower' || (kind !== 'fetch' && kind !== 'fetchSnapshot')) return;
     if (errorCode === ErrorCode.NONE && role.hasFetched) this.#found();
     else this.#lose();
+  }
+
+  /** Lasts only if the leader has forgotten an election. */
+  #olderEpochIn(response: PeerResponse, { id }: Peer): string | undefined {
+    const { epoch } = this.#dependencies.state();
+    if (response.kind !== 'fetch' || response.epoch >= epoch || response.leader === undefined) return undefined;
+    if (id !== undefined && id !== response.leader.id) return undefined;
+    return `its leader has epoch ${response.epoch}, but this node has seen epoch ${epoch}. ${REJOIN_REMEDY}`;
   }
 
   /** Call it after each change of the state. */

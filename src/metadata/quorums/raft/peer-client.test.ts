@@ -28,7 +28,7 @@ function setUp() {
   );
   const outcomes: Outcome[] = [];
   const send = (request: PeerRequest): Promise<void> => {
-    client.send({ id: 2, host: 'peer', port: 9093 }, request, (outcome) => outcomes.push(outcome));
+    void client.send({ id: 2, host: 'peer', port: 9093 }, request).then((outcome) => outcomes.push(outcome));
     return node.run();
   };
   return { node, send, outcomes };

@@ -76,10 +76,10 @@ export class PeerClient {
     this.#dependencies = dependencies;
   }
 
-  /** Calls `done` once, with the response or why there is none. */
-  send(to: Peer, request: PeerRequest, done: (outcome: Outcome) => void): void {
-    this.#request(to, request).then(
-      (response) => done({ kind: 'response', response }),
+  /** Resolves to the response, or to why there is none. */
+  send(to: Peer, request: PeerRequest): Promise<Outcome> {
+    return this.#request(to, request).then(
+      (response) => ({ kind: 'response', response }),
       (error: unknown) => {
         const { logger } = this.#dependencies;
         logger.debug('A request to a controller failed', {
@@ -87,7 +87,7 @@ export class PeerClient {
           request: request.kind,
           reason: messageOf(error),
         });
-        done({ kind: 'failure', refused: isRefused(error), error });
+        return { kind: 'failure', refused: isRefused(error), error };
       },
     );
   }

@@ -284,9 +284,10 @@ export class RaftLog implements RaftStorage {
     );
   }
 
-  /** Returns whole batches from `offset` on, or nothing if the log ends there. */
+  /** Returns whole batches from `offset` on, or nothing if the log does not have it. */
   async read(offset: Offset, maxBytes: number): Promise<Buffer> {
-    return offset >= this.log.endOffset ? Buffer.alloc(0) : readBatches(this.log, offset, maxBytes);
+    const { startOffset, endOffset } = this.log;
+    return offset < startOffset || offset >= endOffset ? Buffer.alloc(0) : readBatches(this.log, offset, maxBytes);
   }
 
   /** Returns a part of a snapshot, or undefined if there is no such snapshot. */

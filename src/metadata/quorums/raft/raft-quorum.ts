@@ -25,6 +25,7 @@ import type { ImageChange } from './committed-image.ts';
 import { LeaderContact } from './leader-contact.ts';
 import { isEstablished } from './leadership.ts';
 import { splitBatches } from './log-batch.ts';
+import { LogComparison, REJOIN_REMEDY } from './log-comparison.ts';
 import type { Leader, Peer, PeerRequest } from './messages.ts';
 import { PeerClient } from './peer-client.ts';
 import { PeerServer } from './peer-server.ts';
@@ -86,6 +87,7 @@ interface Running {
   readonly snapshots: SnapshotWriter;
   readonly addresses: VoterAddresses;
   readonly contact: LeaderContact;
+  readonly comparison: LogComparison;
   readonly isSoleVoter: () => boolean;
 }
 
@@ -184,7 +186,7 @@ export class RaftQuorum implements MetadataQuorum {
       storage: log,
       send: (to, request, done) => this.#send(to, request, done),
       onChange: (state, before) => this.#changed(state, before),
-      onFailure: (reason) => this.#fail(new SluiceError('METADATA_DIVERGED', reason)),
+      onFailure: (reason) => this.#fail(new SluiceError('METADATA_DIVERGED', reason, { remedy: REJOIN_REMEDY })),
     });
     const voters = (): VoterSet => latestVoters(node.state.history);
     return {
@@ -198,15 +200,20 @@ export class RaftQuorum implements MetadataQuorum {
         state: () => node.state,
         writeProblem: () => (node.writeError === undefined ? undefined : this.#writeFailed(node.writeError).message),
       }),
+      comparison: new LogComparison({
+        read: (offset) => log.read(offset, 1),
+        onDifference: (error) => this.#fail(error),
+      }),
       isSoleVoter: () => raft.isController && node.state.mayVote && voters().length === 1 && isVoter(voters(), self),
     };
   }
 
   #send(intended: Peer, request: PeerRequest, done: (outcome: Outcome) => void): void {
-    const { client, addresses, contact } = this.#running!;
+    const { client, addresses, contact, comparison } = this.#running!;
     // A new voter must respond at the address that the log is going to have.
     const to = request.kind === 'versions' ? intended : addresses.choose(intended);
-    client.send(to, request, (outcome) => {
+    const send = (each: PeerRequest): Promise<Outcome> => client.send(to, each);
+    void (request.kind === 'fetch' ? comparison.fetch(request, send) : send(request)).then((outcome) => {
       addresses.recordOutcome(to, outcome);
       done(withLeaderAddress(outcome, { name: this.#options.raft.listener, host: to.host, port: to.port }));
       contact.recordOutcome(to, outcome);

@@ -19,6 +19,8 @@ export const JOINING_FILE = 'joining';
 
 export interface StoredLog {
   readonly hasRecords: boolean;
+  /** The last epoch that the node has seen. */
+  readonly epoch: LeaderEpoch;
   /** The latest voters in the log or its snapshot (`kraft.version` 1). */
   readonly loggedVoters: VoterSet | undefined;
   /** The voters that were configured when `quorum-state` was written (`kraft.version` 0). */
@@ -47,7 +49,8 @@ export function readStoredLog(directory: string, fileSystem: FileSystem): Stored
     hasRecords ||= bytes.length > 0;
     loggedVoters = lastVotersIn(bytes, snapshot?.offset ?? 0) ?? loggedVoters;
   }
-  return { hasRecords, loggedVoters, formerVoters: readQuorumState(directory, fileSystem)?.voters };
+  const state = readQuorumState(directory, fileSystem);
+  return { hasRecords, epoch: state?.leaderEpoch ?? 0, loggedVoters, formerVoters: state?.voters };
 }
 
 function lastVotersIn(bytes: Buffer, fromOffset: number): VoterSet | undefined {
