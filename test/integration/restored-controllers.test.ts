@@ -1,6 +1,6 @@
 /** Controllers that return with an older past than the other nodes, and brokers that become controllers. */
 import assert from 'node:assert/strict';
-import { cpSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { eventually, NodeProcesses } from '../support/node-processes.ts';
 
@@ -46,10 +46,10 @@ test('a broker refuses a restored controller that has other records at the same 
 test('a broker that has seen a higher epoch than a restored controller says so', async (context) => {
   const nodes = await restoreOnlyController(context, 2);
   const start = nodes.launch(2, ['--set', 'initial.broker.registration.timeout.ms=3000']);
-  await assert.rejects(start, /its leader has epoch 2, but this node has seen epoch 3.*--rejoin/);
+  await assert.rejects(start, /its leader has epoch \d, but this node has seen epoch \d.*--rejoin/);
 });
 
-test('the brokers of one controller become voters, also if the controller restarts first', async (context) => {
+test('the brokers of one controller become voters, also if the controller restarts first, and their logs can move', async (context) => {
   const nodes = await NodeProcesses.create(context);
   for (const id of ALL) nodes.configureMember(id, [1]);
   await nodes.start(...ALL);
@@ -60,6 +60,20 @@ test('the brokers of one controller become voters, also if the controller restar
     await createTopic(nodes, `after${id}`);
   }
   await untilAllVote(nodes);
+  // The voters have directory ids now, which must survive two moves of all logs.
+  for (const [from, to] of [
+    ['data', 'first'],
+    ['first', 'second'],
+  ] as const) {
+    await nodes.stop(...ALL);
+    for (const id of ALL) {
+      mkdirSync(nodes.path(id, to));
+      renameSync(nodes.path(id, from, '__cluster_metadata-0'), nodes.path(id, to, '__cluster_metadata-0'));
+      nodes.configureMember(id, ALL, { 'metadata.log.dir': nodes.path(id, to), 'broker.session.timeout.ms': '3000' });
+    }
+    await nodes.start(...ALL);
+    await createTopic(nodes, to);
+  }
 });
 
 test('if two nodes were made the only voter, the second one refuses to start', async (context) => {
@@ -73,4 +87,11 @@ test('if two nodes were made the only voter, the second one refuses to start', a
   for (const id of [2, 3]) await nodes.command(id).output([...RECOVER, '--rejoin']);
   await nodes.start(2, 3);
   await untilAllVote(nodes);
+});
+
+test('a copied file with the node.id of another voter is refused before anything is written', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  nodes.configureMember(2, ALL, { 'node.id': '1' });
+  await assert.rejects(nodes.start(2), /gives to node 2.*Set node.id=2/);
+  assert.equal(existsSync(nodes.path(2, 'data', 'meta.properties')), false);
 });

@@ -9,7 +9,7 @@ import { isOwnHost } from '../../broker/own-address.ts';
 import { endpointsOf } from '../../broker/served-endpoints.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { type ConfiguredVoter, type ControllerAddress, controllerChoice } from '../../config/controller-quorum.ts';
-import { advertisedControllerListeners } from '../../config/listeners.ts';
+import { advertisedControllerListeners, controllerListeners } from '../../config/listeners.ts';
 import type { Endpoint, Voter, VoterSet } from '../../metadata/quorums/raft/voters.ts';
 import type { NodeSettings } from './identity.ts';
 
@@ -37,7 +37,10 @@ export async function quorumSettings(config: BrokerConfig): Promise<QuorumSettin
   const result = controllerChoice(config);
   if (!result.ok) throw new SluiceError('INVALID_CONFIG', result.error);
   const { choice } = result;
-  if (choice.kind === 'quorum') return settingsOf(config, choice);
+  if (choice.kind === 'quorum') {
+    refuseForeignAddress(config, choice.voters);
+    return settingsOf(config, choice);
+  }
   if (choice.kind === 'other') {
     const { id, address } = choice;
     const named = id === undefined ? { voters: [], servers: [address] } : { voters: [{ id, ...address }], servers: [] };
@@ -49,6 +52,16 @@ export async function quorumSettings(config: BrokerConfig): Promise<QuorumSettin
     return { ...settings, node: { ...settings.node, otherController: formatEndpoint(named) } };
   }
   return { ...settings, voters: [settings.self], node: { ...settings.node, voters: [settings.self.id] } };
+}
+
+/** Happens if a file is copied to another machine, and only `listeners` is changed. */
+function refuseForeignAddress(config: BrokerConfig, voters: readonly ConfiguredVoter[]): void {
+  const nodeId = nodeIdOf(config);
+  const own = endpointsOf(controllerListeners(config));
+  const voter = voters.find(({ host, port }) => own.some((each) => each.host === host && each.port === port));
+  if (voter === undefined || voter.id === nodeId) return;
+  const message = `node.id=${nodeId}: this node listens at ${formatEndpoint(voter)}, which controller.quorum.voters gives to node ${voter.id}`;
+  throw new SluiceError('INVALID_CONFIG', message, { remedy: `Set node.id=${voter.id}, or correct listeners.` });
 }
 
 interface NamedControllers {

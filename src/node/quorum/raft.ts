@@ -5,7 +5,13 @@ import { metadataLogDirectory } from '../../metadata/quorums/metadata-log.ts';
 import { askNode } from '../../metadata/quorums/raft/ask-node.ts';
 import type { Peer } from '../../metadata/quorums/raft/messages.ts';
 import { RaftQuorum } from '../../metadata/quorums/raft/raft-quorum.ts';
-import { createStoredLog, JOINING_FILE, setMarker } from '../../metadata/quorums/raft/stored-log.ts';
+import {
+  createStoredLog,
+  JOINING_FILE,
+  readDirectoryId,
+  setMarker,
+  storeDirectoryId,
+} from '../../metadata/quorums/raft/stored-log.ts';
 import type { Voter, VoterSet } from '../../metadata/quorums/raft/voters.ts';
 import { controllerUnreachable, type DecidedIdentity, findIdentity } from '../identity/find-identity.ts';
 import { type DirectoryState, decideIdentity, isAlone } from '../identity/identity.ts';
@@ -121,7 +127,8 @@ export async function joinRaft(joining: RaftJoin, node: NodeContext): Promise<vo
   const voters = onlyVoter === undefined ? settings.voters : [voterWithId(onlyVoter, settings)];
   const start = async (): Promise<void> => {
     lifecycle.check();
-    const directoryId = prepareDirectories(joining, node, { identity, clusterId, voters });
+    prepareDirectories(joining, node, { identity, clusterId, voters });
+    const directoryId = votingDirectoryId(joining, node, node.directories.assignMetadata(clusterId));
     await quorum.open({ clusterId, directoryId, voters });
     await listen();
     await untilComplete(joining, node, deadlineMs);
@@ -181,17 +188,17 @@ function untilComplete({ quorum, settings }: RaftJoin, node: NodeContext, deadli
 
 /**
  * Creates the metadata log if there is none, and then the identity of the directories. So a directory with an identity but
- * without the log has lost it. Returns the directory id with which this node votes.
+ * without the log has lost it.
  */
 function prepareDirectories(
   joining: RaftJoin,
-  { nodeId, directories, fileSystem, logger }: NodeContext,
+  { directories, fileSystem, logger }: NodeContext,
   {
     identity,
     clusterId,
     voters,
   }: { readonly identity: DecidedIdentity; readonly clusterId: string; readonly voters: VoterSet },
-): Uuid {
+): void {
   const { settings, states } = joining;
   const { metadataLog } = homeOf(joining);
   const directory = metadataLogDirectory(directories.metadataPath);
@@ -220,13 +227,23 @@ function prepareDirectories(
     });
   }
   directories.assignLogs(clusterId);
-  const directoryId = directories.assignMetadata(clusterId);
-  // A log that was moved to another directory of this node still has all that the voter has acknowledged.
-  const voterId = metadataLog?.loggedVoters?.find(({ id }) => id === nodeId)?.directoryId;
-  const former = states.find(({ properties }) => voterId !== undefined && properties?.directoryId === voterId);
-  const hasMoved =
-    former !== undefined && former.metadataLog === undefined && !fileSystem.exists(join(directory, JOINING_FILE));
-  return hasMoved ? voterId! : directoryId;
+}
+
+/** A log that was moved to another directory still has all that the voter has acknowledged, so it keeps its vote. */
+function votingDirectoryId(joining: RaftJoin, { nodeId, directories, fileSystem }: NodeContext, ownId: Uuid): Uuid {
+  const { settings, states } = joining;
+  const voterId = homeOf(joining).metadataLog?.loggedVoters?.find(({ id }) => id === nodeId)?.directoryId;
+  if (!settings.node.isController || (voterId === undefined && isAlone(settings.node))) return ownId;
+  const directory = metadataLogDirectory(directories.metadataPath);
+  return directories.inMetadataDirectory(() => {
+    // Kafka and earlier releases do not store the id with the log.
+    const former = states.find(({ properties, metadataLog }) => properties?.directoryId === voterId && !metadataLog);
+    const isJoining = fileSystem.exists(join(directory, JOINING_FILE));
+    const keptId = readDirectoryId(directory, fileSystem) ?? (isJoining ? undefined : former?.properties?.directoryId);
+    const id = voterId !== undefined && keptId === voterId ? voterId : ownId;
+    storeDirectoryId(directory, id, fileSystem);
+    return id;
+  });
 }
 
 function homeOf({ states }: RaftJoin): DirectoryState {

@@ -326,7 +326,9 @@ function partitionIn<Partition>(response: {
 function checkError(errorCode: number): void {
   if (errorCode === ErrorCode.NONE) return;
   const name = errorName(errorCode);
-  throw new SluiceError(name, `the controller rejected the request: ${name}`, { retriable: true });
+  const isEmpty = errorCode === ErrorCode.BROKER_NOT_AVAILABLE;
+  const message = isEmpty ? 'it runs, but has no metadata' : `the controller rejected the request: ${name}`;
+  throw new SluiceError(name, message, { retriable: true });
 }
 
 function malformed(): SluiceError {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { makeDurableDirectory } from '../../../base/durable-directory.ts';
 import type { FileSystem } from '../../../base/file-system.ts';
 import type { BrokerId, LeaderEpoch } from '../../../base/units.ts';
-import { ZERO_UUID } from '../../../base/uuid.ts';
+import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import * as batch from '../../../records/batch.ts';
 import { matchesChecksum, wholeBatchBytes } from '../../../records/bounds.ts';
 import { LOG_SUFFIX, offsetFileName } from '../../../storage/log/log-files.ts';
@@ -16,6 +16,8 @@ import type { VoterSet } from './voters.ts';
 export const RESTORING_FILE = 'restoring';
 /** Exists until the node is a voter. See `RaftState.asksToVote`. */
 export const JOINING_FILE = 'joining';
+/** Has the directory id with which the log was kept. It stays with the log if an operator moves that. */
+const DIRECTORY_ID_FILE = 'directory-id';
 
 export interface StoredLog {
   readonly hasRecords: boolean;
@@ -90,6 +92,18 @@ export function createStoredLog(directory: string, log: NewLog, fileSystem: File
   writeQuorumState(directory, state, log, fileSystem);
   fileSystem.open(join(directory, offsetFileName(0, LOG_SUFFIX))).close();
   fileSystem.syncDirectory(directory);
+}
+
+/** Throws the system's error. */
+export function readDirectoryId(directory: string, fileSystem: FileSystem): Uuid | undefined {
+  const path = join(directory, DIRECTORY_ID_FILE);
+  return fileSystem.exists(path) ? fileSystem.readFile(path).toString().trim() : undefined;
+}
+
+/** Throws the system's error. */
+export function storeDirectoryId(directory: string, id: Uuid, fileSystem: FileSystem): void {
+  if (readDirectoryId(directory, fileSystem) === id) return;
+  fileSystem.replaceFile(join(directory, DIRECTORY_ID_FILE), Buffer.from(`${id}\n`));
 }
 
 /** A marker that is set is durable. Throws the system's error. */
