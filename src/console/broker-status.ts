@@ -41,7 +41,7 @@ export class BrokerStatus {
     if (isolation !== undefined) return `The broker serves no clients, because ${isolation}.`;
     const problem = phase === 'stopping' ? undefined : this.services?.quorum.controllerProblem;
     if (problem === undefined) return REASONS[phase];
-    return `${phase === 'recovering' ? 'The node waits for the controllers.' : REASONS[phase]} The metadata cannot change: ${problem}.`;
+    return `${phase === 'starting' ? 'The node waits for the controllers.' : REASONS[phase]} The metadata cannot change: ${problem}.`;
   }
 
   get kafkaState(): number {

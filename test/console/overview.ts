@@ -10,6 +10,7 @@ export function testOverview(context: Context): void {
     await page.open(served, '/');
     await page.page.getByText('Set controlled.shutdown.enable=true.').waitFor();
     await page.page.getByRole('table', { name: 'Brokers' }).getByText(served.broker.bootstrapServers).waitFor();
+    await page.page.getByRole('table', { name: 'Controllers' }).getByText('Active').waitFor();
     await page.page.getByRole('img', { name: /^Records written since .* now \d/ }).waitFor();
     if (SCREENSHOTS === undefined) return;
     const stop = startClicks(served.client);

@@ -1,12 +1,19 @@
 /** `doctor`, `cluster describe`, the health routes, the metrics and the console show the voters and a lost majority. */
 import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
 import { test } from 'node:test';
+import { silentLogger } from '../../src/base/logger.ts';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import type { ServingGate } from '../../src/broker/requests/serving-gate.ts';
+import type { BrokerServices } from '../../src/broker/services.ts';
 import type { Quorum } from '../../src/cli/commands/cluster/quorum-summary.ts';
 import type { Finding } from '../../src/client/checks/findings.ts';
+import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import type { Quorum as ConsoleQuorum } from '../../src/console/api/api-types.ts';
+import { startNode } from '../../src/node/node.ts';
 import { openConsole } from '../support/console-client.ts';
 import { eventually, NodeProcesses } from '../support/node-processes.ts';
-import type { SluiceCommand } from '../support/sluice-command.ts';
+import { SluiceCommand } from '../support/sluice-command.ts';
 
 const VOTERS = [1, 2, 3];
 
@@ -99,7 +106,7 @@ test('a broker shows dedicated controllers, and that their majority is lost', as
   assert.match((await nodes.get(4, '/metrics')).text, /current_state="observer"\} 1$/m);
 
   await nodes.kill(...VOTERS.filter((id) => id !== leaderId));
-  await eventually(async () => assert.match(await examine(sluice), /^error: .*majority/), 20);
+  await eventually(async () => assert.match(await examine(sluice), /^error: .*majority/));
   for (const id of [4, leaderId!]) {
     await eventually(async () => assert.equal((await nodes.get(id, '/health/quorum')).status, 503));
   }
@@ -115,12 +122,41 @@ test('a user who may not describe the cluster still learns that there is no cont
   await nodes.start(1, 2);
   const sluice = nodes.command(1);
   await sluice.output(['acls', 'create', '--user', 'ANONYMOUS', '--cluster', '--operation', 'cluster-action']);
-  await eventually(
-    async () => assert.equal(await examine(sluice), 'note: this user may not see the state of the controllers'),
-    20,
+  await eventually(async () =>
+    assert.equal(await examine(sluice), 'note: this user may not see the state of the controllers'),
   );
   assert.equal((await describe(sluice)).quorum.voters, undefined);
 
   await nodes.kill(2);
-  await eventually(async () => assert.match(await examine(sluice), /^error: the cluster has no controller/), 20);
+  await eventually(async () => assert.match(await examine(sluice), /^error: the cluster has no controller/));
+});
+
+test('controllers that hang are a lost majority too, and a node that starts alone says what it waits for', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  for (const id of [1, 2]) nodes.configureMember(id, [1, 2], { 'process.roles': 'controller' });
+  nodes.configureMember(3, [1, 2]);
+  await nodes.start(1, 2, 3);
+  for (const id of [1, 2]) nodes.signal(id, 'SIGSTOP');
+  assert.match(await examine(nodes.command(3)), /^error: .*majority/);
+
+  await nodes.kill(1, 2, 3);
+  nodes.launch(1).catch(() => undefined);
+  await eventually(async () =>
+    assert.match((await nodes.get(1, '/health/ready')).text, /waits for the controllers.*majority/),
+  );
+  assert.equal((await nodes.get(1, '/health/quorum')).status, 503);
+});
+
+test('doctor tells a broker that serves no clients from a wrong address', async (context) => {
+  const directory = makeTemporaryDirectory('sluice-shut');
+  const config = loadBrokerConfig({ overrides: { listeners: 'PLAINTEXT://127.0.0.1:0', 'log.dirs': directory } });
+  let gate: ServingGate | undefined;
+  const onServices = ({ servingGate }: BrokerServices): void => {
+    gate = servingGate;
+  };
+  const node = await startNode({ config }, { logger: silentLogger, onServices });
+  context.after(() => node.close().finally(() => rmSync(directory, { recursive: true })));
+  gate!.shut('its disk is full');
+  const { stdout } = await new SluiceCommand({ brokers: `127.0.0.1:${node.advertised[0]!.port}` }).run(['doctor']);
+  assert.match(stdout, /^✗ a broker runs .* but serves no clients/m);
 });

@@ -39,10 +39,14 @@ export async function checkConnections(
   return new Set(brokers.keys());
 }
 
-/** A node that is cut off from the controllers serves no clients, but still describes the quorum. */
+/** A broker that serves no clients still describes the quorum, which shows that address and login are right. */
 async function explainRefusal(cluster: Cluster, findings: Findings): Promise<void> {
   const report = await describeQuorum(cluster, ['any']);
-  if (report.kind === 'leaderless' && report.isReported) checkController(-1, report, findings);
+  if (report.kind === 'unsupported' || (report.kind === 'leaderless' && !report.isReported)) return;
+  const remedy =
+    'It may be checking its logs, be cut off from the others, or have a full disk. Its log and /health/ready say why.';
+  findings.error('bootstrap', 'a broker runs at one of these addresses, but serves no clients at the moment', remedy);
+  if (report.kind === 'leaderless') checkController(-1, report, findings);
 }
 
 /** `name` is the value of `check` in the findings. */

@@ -1,0 +1,51 @@
+/** `sluice doctor` and `sluice cluster describe` show the controllers of Apache Kafka, and that their majority is lost. */
+import assert from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { systemRandom } from '../../src/base/random.ts';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { newUuid } from '../../src/base/uuid.ts';
+import { encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
+import { eventually } from '../support/node-processes.ts';
+import { SluiceCommand } from '../support/sluice-command.ts';
+import { startApacheKafka } from './harness/apache-kafka.ts';
+import { randomClusterId, unusedPorts } from './harness/broker-process.ts';
+import { kafkaClassPath } from './harness/kafka-jars.ts';
+
+const { value: classPath, reason } = await kafkaClassPath();
+
+test('two nodes of Apache Kafka lose their majority', { skip: classPath === undefined && reason }, async (context) => {
+  const ports = await unusedPorts(4);
+  const clusterId = randomClusterId();
+  const voters = [1, 2].map((id) => `${id}@127.0.0.1:${ports[id + 1]}`).join(',');
+  const start = async (nodeId: number) => {
+    const dataDirectory = makeTemporaryDirectory('quorum-of-kafka');
+    const identity = { clusterId, nodeId, directoryId: newUuid(systemRandom) };
+    writeFileSync(join(dataDirectory, 'meta.properties'), encodeMetaProperties(identity));
+    const settings = {
+      'node.id': String(nodeId),
+      'controller.quorum.voters': voters,
+      'controller.quorum.bootstrap.servers': '',
+    };
+    const addresses = { port: ports[nodeId - 1]!, controllerPort: ports[nodeId + 1]! };
+    const kafka = await startApacheKafka({ classPath: classPath!, ...addresses, dataDirectory, settings });
+    context.after(async () => {
+      await kafka.remove();
+      rmSync(dataDirectory, { recursive: true, force: true });
+    });
+    return kafka;
+  };
+  const [, second] = await Promise.all([start(1), start(2)]);
+  const sluice = new SluiceCommand({ brokers: `127.0.0.1:${ports[0]}` });
+  await eventually(async () => {
+    const described = await sluice.output(['cluster', 'describe']);
+    const [, leader] = /^ +(\d) +127\S+ +\d+ +leader /m.exec(described) ?? [];
+    assert.match(described, new RegExp(`controller: broker ${leader}, quorum: controllers 1, 2`));
+    assert.match(described, /^ +\d +127\S+ +\d+ +follower +\d+ +\d+ /m);
+  }, 10);
+
+  await second.stop();
+  await eventually(async () => assert.match((await sluice.run(['doctor'])).stdout, /^✗ .*majority/m), 10);
+  assert.match(await sluice.output(['cluster', 'describe']), /majority/);
+});
