@@ -24,7 +24,7 @@ import { assignReplicasToDirs } from '../protocol/apis/assign-replicas-to-dirs.t
 import type { Log } from '../storage/log/log.ts';
 import { newIncarnationId } from '../storage/recovery/incarnations.ts';
 import type { CreatedServices } from './create-services.ts';
-import { olderMetadata } from './identity/refusals.ts';
+import { refuseOlderMetadata } from './identity/older-metadata.ts';
 import { refuseRunningTwin } from './identity/running-twin.ts';
 import type { NodeContext } from './node-context.ts';
 import type { NodeQuorum } from './quorum/node-quorum.ts';
@@ -114,12 +114,9 @@ export class BrokerRole {
   /** Metadata from a backup lacks the newest topics, whose logs would be set aside. */
   #refuseOlderMetadata(): void {
     const { nodeId, staticConfig, logs } = this.#node;
-    if (staticConfig.get('sluice.older.metadata.accept') || !this.#quorum.usesHeartbeats()) return;
-    const image = this.#services.quorum.image();
-    const strays = logs.strays();
-    // The epoch of a registration is its offset in the metadata log.
-    const knownEpoch = image.brokers.get(nodeId)?.epoch ?? image.offset;
-    if (strays.length > 0 && logs.newestBrokerEpoch() > knownEpoch) throw olderMetadata(strays);
+    if (!this.#quorum.usesHeartbeats()) return;
+    const broker = { brokerId: nodeId, logs: logs.all(), newestEpoch: () => logs.newestBrokerEpoch() };
+    refuseOlderMetadata(staticConfig, this.#services.quorum.image(), broker);
   }
 
   async #listen(): Promise<void> {

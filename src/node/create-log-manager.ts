@@ -1,4 +1,5 @@
 /** Builds the log manager. It asks the metadata which logs belong to this broker, and how they are configured. */
+
 import type { Clock } from '../base/clock.ts';
 import type { FileSystem } from '../base/file-system.ts';
 import type { Logger } from '../base/logger.ts';
@@ -13,6 +14,7 @@ import { replicaConfigOf } from '../replication/replica-config.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { LogManager } from '../storage/directories/log-manager.ts';
 import type { Log } from '../storage/log/log.ts';
+import { isStrayLog } from './identity/older-metadata.ts';
 
 /** The parts of a broker that start after its log manager. */
 export interface LogManagerContext {
@@ -67,11 +69,4 @@ function assignedDirectory(
 ): Uuid | undefined {
   const known = image.topics.byName.get(topic)?.partitions[partition];
   return known?.directories[known.replicas.indexOf(brokerId)];
-}
-
-/** Returns true if the partition of a log is not assigned to this broker, for example after a crash during its deletion. */
-function isStrayLog({ topic, partition, topicId }: Log, brokerId: BrokerId, image: MetadataImage): boolean {
-  const known = image.topics.byName.get(topic);
-  const isAssigned = known?.partitions[partition]?.replicas.includes(brokerId) === true;
-  return !isAssigned || (topicId !== undefined && topicId !== known?.id);
 }

@@ -1,6 +1,6 @@
 /** `sluice doctor --config` refuses exactly the files that `sluice start` refuses, with the same message. */
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { Finding } from '../../src/client/checks/findings.ts';
 import { NodeProcesses } from '../support/node-processes.ts';
@@ -51,6 +51,17 @@ const REFUSED: Readonly<Record<string, Case>> = {
   'missing metadata': async (nodes) => {
     await used(nodes);
     rmSync(nodes.path(1, 'data', '__cluster_metadata-0'), { recursive: true });
+    return {};
+  },
+  'older metadata': async (nodes) => {
+    const [log, backup] = [nodes.path(1, 'data', '__cluster_metadata-0'), nodes.path(1, 'backup')];
+    await used(nodes);
+    cpSync(log, backup, { recursive: true });
+    await nodes.start(1);
+    await nodes.command(1).output(['topics', 'create', 'orders']);
+    await nodes.stop(1);
+    rmSync(log, { recursive: true });
+    cpSync(backup, log, { recursive: true });
     return {};
   },
   'damaged metadata': async (nodes) => {

@@ -54,6 +54,11 @@ test('one of three nodes survives, twice: with configured voters, and then with 
     await createTopic(nodes, survivor, `orders${survivor}`, 3);
     await untilVoters(nodes, survivor, VOTERS);
     assert.match((await nodes.command(survivor).run([...COMMAND, '--execute'])).stderr, /a node uses /);
+    // The other copies of the records are lost too, so the survivor must be in sync.
+    await eventually(async () => {
+      const described = await nodes.command(survivor).output(['topics', 'describe', `orders${survivor}`, '--json']);
+      assert.match(described.replace(/\s/g, ''), /"inSync":\[\d,\d,\d\]/);
+    });
     await nodes.kill(...others);
     await nodes.stop(survivor);
     for (const id of others) rmSync(nodes.path(id, 'data'), { recursive: true });

@@ -40,7 +40,7 @@ const WAITS: Readonly<Record<WaitReason, { readonly message: string; readonly re
   'no member': {
     message: 'Waiting for a controller that belongs to a cluster',
     remedy:
-      'Start the node that has the data. To create a cluster, name its controllers in controller.quorum.voters instead of controller.quorum.bootstrap.servers.',
+      'Start the controllers, or correct their addresses. Only controllers that are named in controller.quorum.voters create a new cluster.',
   },
   'lost metadata': {
     message: 'This controller has no metadata, and waits for a majority of the controllers that have it',

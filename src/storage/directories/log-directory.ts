@@ -149,7 +149,13 @@ export class LogDirectory {
       if (parsed?.kind === 'live') live.push({ name: entry.name, partition: parsed.partition });
       else if (parsed?.kind === 'deleted') deleted.push({ name: entry.name, id: parsed.id });
       else if (parsed?.kind === 'future') futures.push({ ...parsed, name: entry.name, id: parsed.id ?? '' });
-      else this.#logger.warn('Ignoring a directory that is not a log', { name: entry.name });
+      else if (parsed === undefined) this.#logger.warn('Ignoring a directory that is not a log', { name: entry.name });
+      else if (!entry.name.startsWith(METADATA_LOG)) {
+        this.#logger.warn('Ignoring a log that was set aside', {
+          name: entry.name,
+          remedy: 'See sluice log restore-strays.',
+        });
+      }
     }
     return {
       recoveryPoints: this.#readOffsets(RECOVERY_POINT_FILE),

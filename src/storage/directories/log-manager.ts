@@ -334,11 +334,6 @@ export class LogManager {
     }
   }
 
-  /** The logs that belong to no partition of this broker. */
-  strays(): Log[] {
-    return [...this.all()].filter((log) => this.#options.isStray?.(log) === true);
-  }
-
   /**
    * Renames the directories of logs that belong to no partition of this broker. Call this only when the metadata is at least as
    * new as that of the previous run, or logs of new topics would be renamed.

@@ -9,13 +9,20 @@ export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown';
 export const NO_BROKER_EPOCH = -1;
 const VERSION = 0;
 
-/** Removes the file. Returns its broker epoch, -1 if it has none, or undefined if there was no file. */
+/** Removes the file. Returns what `readCleanShutdown` does. */
 export function takeCleanShutdown(directory: string, fileSystem: FileSystem): number | undefined {
+  const brokerEpoch = readCleanShutdown(directory, fileSystem);
+  if (brokerEpoch === undefined) return undefined;
+  fileSystem.remove(`${directory}/${CLEAN_SHUTDOWN_FILE}`);
+  fileSystem.syncDirectory(directory);
+  return brokerEpoch;
+}
+
+/** Returns the broker epoch in the file, -1 if it has none, or undefined if there is no file. */
+export function readCleanShutdown(directory: string, fileSystem: FileSystem): number | undefined {
   const path = `${directory}/${CLEAN_SHUTDOWN_FILE}`;
   if (!fileSystem.exists(path)) return undefined;
   const text = fileSystem.readFile(path).toString('utf8');
-  fileSystem.remove(path);
-  fileSystem.syncDirectory(directory);
   // Kafka before 3.8 writes an empty file.
   const match = /"brokerEpoch"\s*:\s*(-?\d+)/.exec(text);
   return match === null ? NO_BROKER_EPOCH : Number(match[1]);

@@ -31,7 +31,10 @@ export function newIncarnationId(random: Random): Uuid {
 }
 
 /** The epoch of the newest registration that one of the directories knows of, or -1. */
-export function newestBrokerEpoch(directories: readonly LogDirectory[], fileSystem: FileSystem): number {
+export function newestBrokerEpoch(
+  directories: readonly Pick<LogDirectory, 'online' | 'path' | 'previousBrokerEpoch'>[],
+  fileSystem: FileSystem,
+): number {
   const epochs = directories.flatMap(({ online, path, previousBrokerEpoch }) => {
     return online
       ? [

@@ -2,6 +2,7 @@
  * Checks whether `sluice start --config` would start on this machine. It calls the functions of the start, in the same order. The
  * node may run meanwhile, with Sluice or Kafka, so nothing is locked or written, and listeners use free ports for a moment.
  */
+
 import { systemClock } from '../../../base/clock.ts';
 import { disk } from '../../../base/disk.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
@@ -9,6 +10,7 @@ import { silentLogger } from '../../../base/logger.ts';
 import { systemRandom } from '../../../base/random.ts';
 import { outgoingSecurity } from '../../../broker/authentication/outgoing-security.ts';
 import { zooKeeperTls } from '../../../broker/authentication/tls-settings.ts';
+import { logDirectories } from '../../../broker/log-options.ts';
 import { openListeners } from '../../../broker/open-listeners.ts';
 import { endpointsOf } from '../../../broker/served-endpoints.ts';
 import type { Findings } from '../../../client/checks/findings.ts';
@@ -18,14 +20,19 @@ import { interBrokerListener, parseListeners } from '../../../config/listeners.t
 import { BrokerStatus } from '../../../console/broker-status.ts';
 import { httpAddress } from '../../../console/http-address.ts';
 import { openHttpListener } from '../../../console/http-listener.ts';
+import type { MetadataImage } from '../../../metadata/image.ts';
 import { brokerConfigsOf } from '../../../metadata/image.ts';
 import { metadataLogDirectory } from '../../../metadata/quorums/metadata-log.ts';
 import { nodeTransport } from '../../../network/transport.ts';
 import { checkStart } from '../../../node/check-start.ts';
 import { metadataDirectory } from '../../../node/identity/node-directories.ts';
 import { nodeIdOf } from '../../../node/identity/node-settings.ts';
+import { refuseOlderMetadata } from '../../../node/identity/older-metadata.ts';
 import { readMetadataLog } from '../../../repair/read-metadata-log.ts';
 import { roleOf } from '../../../repair/replace-metadata-log.ts';
+import { findLogs } from '../../../repair/stored-logs.ts';
+import { readCleanShutdown } from '../../../storage/recovery/clean-shutdown.ts';
+import { newestBrokerEpoch } from '../../../storage/recovery/incarnations.ts';
 import { loadConfiguration } from '../start/configuration.ts';
 import { noteIgnored, START_REMEDY } from './migration-checks.ts';
 
@@ -46,7 +53,9 @@ export async function checkConfigFile(path: string, findings: Findings): Promise
     noteIgnored(config.withoutEffect(), findings);
     await checkHttpListener(config);
     await checkStart(config, dependencies);
-    const current = withDynamicOptions(config);
+    const image = storedImage(config);
+    if (image !== undefined && roleOf(config) === 'only') checkAgeOfMetadata(config, image);
+    const current = image === undefined ? config : config.withDynamic(brokerConfigsOf(image, nodeIdOf(config)));
     await checkListeners(current);
     checkOutgoingConnections(current);
     findings.ok(CHECK, `Sluice can use ${path}`);
@@ -67,10 +76,18 @@ async function checkHttpListener(config: BrokerConfig): Promise<void> {
 }
 
 /** Also finds metadata that is damaged or too new. */
-function withDynamicOptions(config: BrokerConfig): BrokerConfig {
-  if (usesZooKeeper(config)) return config;
-  const stored = readMetadataLog(metadataLogDirectory(metadataDirectory(config)), disk);
-  return stored === undefined ? config : config.withDynamic(brokerConfigsOf(stored.image, nodeIdOf(config)));
+function storedImage(config: BrokerConfig): MetadataImage | undefined {
+  if (usesZooKeeper(config)) return undefined;
+  return readMetadataLog(metadataLogDirectory(metadataDirectory(config)), disk)?.image;
+}
+
+/** Other nodes get newer metadata from the controllers. */
+function checkAgeOfMetadata(config: BrokerConfig, image: MetadataImage): void {
+  const paths = logDirectories(config).filter((path) => disk.exists(path));
+  const logs = findLogs(paths, { onlyStrays: false }, disk).filter(({ isStray }) => !isStray);
+  const stateOf = (path: string) => ({ path, online: true, previousBrokerEpoch: readCleanShutdown(path, disk) ?? -1 });
+  const newestEpoch = (): number => newestBrokerEpoch(paths.map(stateOf), disk);
+  refuseOlderMetadata(config, image, { brokerId: nodeIdOf(config), logs, newestEpoch });
 }
 
 /** Covers hosts, key stores, rules for principals and limits of connections. */

@@ -1,0 +1,31 @@
+/** Finds out whether the metadata is older than the log directories, as a backup is. A start would then set good logs aside. */
+import type { BrokerId, TopicPartition } from '../../base/units.ts';
+import type { Uuid } from '../../base/uuid.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import type { MetadataImage } from '../../metadata/image.ts';
+import { olderMetadata } from './refusals.ts';
+
+type KnownLog = TopicPartition & { readonly topicId: Uuid | undefined };
+
+export interface StoredBroker {
+  readonly brokerId: BrokerId;
+  readonly logs: Iterable<KnownLog>;
+  /** Of the newest registration that a log directory knows of. */
+  readonly newestEpoch: () => number;
+}
+
+/** Throws SluiceError METADATA_MISSING. */
+export function refuseOlderMetadata(config: BrokerConfig, image: MetadataImage, broker: StoredBroker): void {
+  if (config.get('sluice.older.metadata.accept')) return;
+  const strays = [...broker.logs].filter((log) => isStrayLog(log, broker.brokerId, image));
+  // The epoch of a registration is its offset in the metadata log.
+  const knownEpoch = image.brokers.get(broker.brokerId)?.epoch ?? image.offset;
+  if (strays.length > 0 && broker.newestEpoch() > knownEpoch) throw olderMetadata(strays);
+}
+
+/** Returns true if the partition of a log is not assigned to this broker, for example after a crash during its deletion. */
+export function isStrayLog({ topic, partition, topicId }: KnownLog, brokerId: BrokerId, image: MetadataImage): boolean {
+  const known = image.topics.byName.get(topic);
+  const isAssigned = known?.partitions[partition]?.replicas.includes(brokerId) === true;
+  return !isAssigned || (topicId !== undefined && topicId !== known?.id);
+}
