@@ -72,7 +72,7 @@ test('a node whose log.dirs are reordered starts with the option that it names',
 test('a node with a new metadata.log.dir starts after the command that it names, and locks that directory', async (context) => {
   const { first, third, start, refusal, checkRecords } = await nodeWithTwoDisks(context);
   const added = { 'metadata.log.dir': third };
-  execSync(/mv .*/.exec((await refusal(added)).remedy!)![0]);
+  execSync(/mkdir .*/.exec((await refusal(added)).remedy!)![0]);
   await checkRecords(added);
   assert.equal((await refusal()).code, 'METADATA_MISSING', 'the option is removed again');
   await using _ = await start(added);

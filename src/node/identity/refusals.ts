@@ -31,7 +31,7 @@ export function missingMetadata(path: string, usedPath: string): SluiceError {
 export function misplacedMetadata(foundPath: string, expectedPath: string): SluiceError {
   const message = `the metadata log is in ${foundPath}, but the configuration expects it in ${expectedPath}`;
   return new SluiceError('METADATA_MISSING', message, {
-    remedy: `Set metadata.log.dir=${foundPath}, or move the log: mv ${metadataLogDirectory(foundPath)} ${expectedPath}/`,
+    remedy: `Set metadata.log.dir=${foundPath}, or move the log: mkdir -p ${expectedPath} && mv ${metadataLogDirectory(foundPath)} ${expectedPath}/`,
   });
 }
 
