@@ -30,6 +30,20 @@ test('a change of min.insync.replicas clears the eligible leader replicas', () =
   assert.deepEqual(partitionOf(alter(RESOURCE_TYPE.TOPIC, TOPIC, '3', true).image).eligibleLeaderReplicas, [2, 3]);
 });
 
+test('a partition without a leader keeps its eligible leader replicas if min.insync.replicas changes', () => {
+  const image = imageOf({
+    ...SPEC,
+    partitions: [{ replicas: [1, 2, 3], leader: -1, isr: [], eligibleLeaderReplicas: [2] }],
+  });
+  const configs = [{ name: 'min.insync.replicas', configOperation: 0, value: '3' }];
+  const request = {
+    resources: [{ resourceType: RESOURCE_TYPE.BROKER, resourceName: '', configs }],
+    validateOnly: false,
+  };
+  const { records } = incrementalAlterConfigs(image, request, config);
+  assert.deepEqual(partitionOf(after(image, records)).eligibleLeaderReplicas, [2]);
+});
+
 test('the cluster default of min.insync.replicas cannot be removed', () => {
   assert.equal(alter(RESOURCE_TYPE.BROKER, '', null).code, ErrorCode.INVALID_CONFIG);
 });

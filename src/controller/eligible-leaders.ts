@@ -3,7 +3,14 @@
  * `min.insync.replicas`, and a change of it clears the eligible leader replicas.
  */
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { brokerConfigsOf, configsOf, emptyImage, type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
+import {
+  brokerConfigsOf,
+  configsOf,
+  emptyImage,
+  type MetadataImage,
+  NO_LEADER,
+  RESOURCE_TYPE,
+} from '../metadata/image.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { type ApiError, apiError } from './api-error.ts';
@@ -45,11 +52,26 @@ export function checkMinInSync(
   return apiError(ErrorCode.INVALID_CONFIG, `The cluster's ${MIN_IN_SYNC} cannot be removed ${condition}.`);
 }
 
+/**
+ * A partition without a leader gets its eligible replicas back. Nothing is committed there before one of them leads, so they stay
+ * complete. Without them, only an unclean election could give it a leader again.
+ */
 export function clearElrRecords(image: MetadataImage, changes: readonly MetadataRecord[]): MetadataRecord[] {
   if (!keepsEligibleLeaders(image)) return [];
-  return changes.flatMap((change) => {
+  const topicNames = changes.flatMap((change) => {
     if (change.kind !== 'config' || change.value.name !== MIN_IN_SYNC) return [];
-    const { resourceType, resourceName } = change.value;
-    return [newRecord('clearElr', { topicName: resourceType === RESOURCE_TYPE.TOPIC ? resourceName : '' })];
+    return [change.value.resourceType === RESOURCE_TYPE.TOPIC ? change.value.resourceName : ''];
   });
+  if (topicNames.length === 0) return [];
+  const records: MetadataRecord[] = topicNames.map((topicName) => newRecord('clearElr', { topicName }));
+  const cleared = new Set(topicNames);
+  for (const { id: topicId, name, partitions } of image.topics.byName.values()) {
+    if (!cleared.has('') && !cleared.has(name)) continue;
+    for (const [partitionId, { leader, eligibleLeaderReplicas, lastKnownElr }] of partitions.entries()) {
+      if (leader !== NO_LEADER || eligibleLeaderReplicas.length + lastKnownElr.length === 0) continue;
+      const kept = { eligibleLeaderReplicas: [...eligibleLeaderReplicas], lastKnownElr: [...lastKnownElr] };
+      records.push(newRecord('partitionChange', { topicId, partitionId, ...kept }));
+    }
+  }
+  return records;
 }
