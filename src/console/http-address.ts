@@ -1,5 +1,5 @@
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { brokerListeners } from '../config/listeners.ts';
+import { brokerListeners, parseListeners } from '../config/listeners.ts';
 
 export interface HttpAddress {
   readonly host: string;
@@ -21,7 +21,8 @@ export function httpAddress(config: BrokerConfig): HttpAddress | undefined {
     const host = configured.slice(0, colon).replace(/^\[(.*)\]$/, '$1');
     return { host, port: Number(configured.slice(colon + 1)), isConfigured: true };
   }
-  const listeners = brokerListeners(config);
+  // A dedicated controller has only its controller listeners.
+  const listeners = config.get('process.roles').includes('broker') ? brokerListeners(config) : parseListeners(config);
   const brokerPort = listeners.ok ? listeners.endpoints[0]!.port : 0;
   const port = brokerPort - DISTANCE_TO_BROKER_PORT;
   return { host: 'localhost', port: port < MIN_PORT ? 0 : port, isConfigured: false };
