@@ -385,7 +385,9 @@ export class Controller {
     const { brokerId } = registration;
     const outcome = await this.#respond<Registered | ApiError>(
       (image) => {
-        const hasSession = this.#sessions.hasSession(brokerId, config.get('broker.session.timeout.ms'));
+        // Only the broker in the process of a sole voter registers unfenced. No other process can have its id.
+        const hasSession =
+          !registration.unfenced && this.#sessions.hasSession(brokerId, config.get('broker.session.timeout.ms'));
         return registerBroker(image, registration, config, { hasSession, isConnected });
       },
       (error) => error,
