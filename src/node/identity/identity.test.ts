@@ -192,3 +192,9 @@ test('a cluster grows around its only voter, and fixed voters change one at a ti
   assert.match(outcome(NODES.alone, ['metadata that names three voters']), /does not name them/);
   assert.match(outcome(NODES['by address'], ['metadata of three voters']), /controller.quorum.voters must name them/);
 });
+
+test('a voter becomes an observer only if the other voters stay the same', () => {
+  const directories = directoriesWith('metadata of three voters');
+  assert.equal(decideIdentity({ ...NODES.observer, voters: [2, 3] }, directories).kind, 'join');
+  assert.equal(decideIdentity({ ...NODES.observer, voters: [2, 3, 7] }, directories).kind, 'refuse');
+});

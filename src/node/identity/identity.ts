@@ -112,7 +112,13 @@ function refuse(error: SluiceError): Identity {
 /** The node has its log. It must not vote with other voters than those that it has acknowledged records for. */
 function continueWith({ loggedVoters, formerVoters }: StoredLog, node: NodeSettings, clusterId: string): Identity {
   const member = { kind: 'join', clusterId, onlyVoter: undefined, asksToVote: false } as const;
-  if (!node.isController || node.zooKeeper?.hasMigrated === false) return member;
+  if (node.zooKeeper?.hasMigrated === false) return member;
+  if (!node.isController) {
+    // A voter would store mistyped voters as an observer, and then refuse the right ones.
+    const former = loggedVoters === undefined ? (formerVoters ?? []) : [];
+    const wasVoter = former.length > 1 && former.includes(node.nodeId) && node.voters.length > 0;
+    return wasVoter && !differInOne(former, node.voters) ? refuse(refusals.votersChanged(former, node.voters)) : member;
+  }
   const known = loggedVoters?.map(({ id }) => id) ?? formerVoters;
   const wasAlone = known === undefined || (known.length === 1 && known[0] === node.nodeId);
   if (node.otherController !== undefined && wasAlone) return refuse(refusals.notOwnAddress(node.otherController));
@@ -127,10 +133,12 @@ function continueWith({ loggedVoters, formerVoters }: StoredLog, node: NodeSetti
   const onlyVoter = onlyVoterOf(known, node);
   if (onlyVoter !== undefined) return { ...member, onlyVoter, asksToVote: onlyVoter !== node.nodeId };
   if (node.voters.length === 0) return known.includes(node.nodeId) ? refuse(refusals.votersAreFixed(known)) : member;
-  // The majorities of two sets of voters always overlap only if the sets differ in one voter.
-  const changes =
-    known.filter((id) => !node.voters.includes(id)).length + node.voters.filter((id) => !known.includes(id)).length;
-  return changes <= 1 ? member : refuse(refusals.votersChanged(known, node.voters));
+  return differInOne(known, node.voters) ? member : refuse(refusals.votersChanged(known, node.voters));
+}
+
+/** The majorities of two sets of voters always overlap only if the sets differ in at most one voter. */
+function differInOne(one: readonly BrokerId[], other: readonly BrokerId[]): boolean {
+  return one.filter((id) => !other.includes(id)).length + other.filter((id) => !one.includes(id)).length <= 1;
 }
 
 /** Returns the cluster's only voter, if there is just one and the configuration names more. */
