@@ -5,6 +5,7 @@ import type { zooKeeperOptions } from '../../metadata/quorums/zookeeper/quorum-o
 import { ZooKeeperQuorum } from '../../metadata/quorums/zookeeper/zookeeper-quorum.ts';
 import { withTls } from '../../network/transport.ts';
 import { clusterIdOf } from '../identity/identity.ts';
+import { refuseRunningTwin } from '../identity/running-twin.ts';
 import type { NodeContext } from '../node-context.ts';
 import { bootstrapRecords, type NodeQuorum } from './node-quorum.ts';
 
@@ -32,13 +33,23 @@ export function createZooKeeperQuorum(
   );
 }
 
-export function zooKeeperQuorum(quorum: ZooKeeperQuorum, { directories, lifecycle }: NodeContext): NodeQuorum {
+/** A copy has the directory ids of its original, so it would take the original's znodes for those of its own last run. */
+export async function refuseCopy(quorum: ZooKeeperQuorum, clusterId: string, node: NodeContext): Promise<void> {
+  const address = await quorum.registeredAddress();
+  if (address !== undefined)
+    await refuseRunningTwin({ clusterId, nodeId: node.nodeId }, [address], node.nodes.brokerAddresses);
+  node.lifecycle.check();
+}
+
+export function zooKeeperQuorum(quorum: ZooKeeperQuorum, node: NodeContext): NodeQuorum {
+  const { directories, lifecycle } = node;
   lifecycle.closeOnCancelOrStop(quorum);
   return {
     quorum,
     join: async () => {
       // ZooKeeper has the metadata, so it decides whether the directories belong to its cluster.
       const clusterId = await quorum.clusterId(clusterIdOf(directories.lock({ withMetadata: false })));
+      await refuseCopy(quorum, clusterId, node);
       await quorum.start(directories.assignLogs(clusterId));
     },
     isController: false,

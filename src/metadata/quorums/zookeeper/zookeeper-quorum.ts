@@ -182,6 +182,16 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
     return this.#joined.promise;
   }
 
+  /** The address with which this broker's id is registered. Undefined if there is none, or if ZooKeeper does not tell. */
+  async registeredAddress(): Promise<Address | undefined> {
+    if (this.#session === undefined) return undefined;
+    const { brokerId, interBrokerListener: listener } = this.#options;
+    return addressOf(this.#session, brokerId, { listener }).catch((error: unknown) => {
+      if (error instanceof ZooKeeperError) return undefined;
+      throw error;
+    });
+  }
+
   /**
    * Starts to take part in controller elections, and resolves with the first complete image. `identity` is shared only
    * by restarts of the same broker, for example the id of a log directory that the process locks. With it, a restarted
