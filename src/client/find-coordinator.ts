@@ -22,5 +22,8 @@ export async function findCoordinator(
   const found = takesList ? response.coordinators[0] : response;
   const code = found?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
   if (found === undefined || code !== ErrorCode.NONE) throw brokerError(code, `${kind} ${key}`, found?.errorMessage);
+  // A client that only talks to its coordinator has no other reason to update the addresses of the brokers.
+  const known = cluster.brokers.find(({ id }) => id === found.nodeId);
+  if (known !== undefined && (known.host !== found.host || known.port !== found.port)) await cluster.fetchMetadata([]);
   return found.nodeId;
 }
