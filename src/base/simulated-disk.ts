@@ -38,6 +38,8 @@ const DEFAULT_CAPACITY_BYTES = 2 ** 40;
 export class SimulatedDisk {
   /** Called before each operation; a returned fault makes the operation fail. */
   fault: ((operation: DiskOperation, path: string) => DiskFault | undefined) | undefined;
+  /** Called for each asynchronous sync of a file, which then also waits for the returned promise. */
+  syncDelay: ((path: string) => Promise<void> | undefined) | undefined;
   /** Mutable, so that a test can fill the disk and make room again. */
   capacityBytes: number;
   /** The number of changes and syncs so far. */
@@ -218,6 +220,10 @@ class SimulatedProcess implements FileSystem {
 
   waitForCompletion(): Promise<void> {
     return this.#disk.waitForCompletion();
+  }
+
+  syncDelay(path: string): Promise<void> | undefined {
+    return this.#disk.syncDelay?.(path);
   }
 
   get nowMs(): number {
@@ -530,6 +536,8 @@ class SimulatedHandle implements FileHandle {
     // A sync covers only the writes that were made before it began.
     const covered = this.#file.changes;
     if (!this.#open) throw systemError('EBADF', this.path);
+    const delay = this.#process.syncDelay(this.path);
+    if (delay !== undefined) await delay;
     await this.#process.waitForCompletion();
     this.#sync(covered);
   }

@@ -6,6 +6,7 @@
  */
 import { seededRandom } from '../../src/base/random.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
+import { startCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';
 
 /**
@@ -33,7 +34,7 @@ export async function runCut(seed: number, print?: (line: string) => void): Prom
   const brokers = seed % 4 === 0 ? 5 : 3;
   const run = new ClusterRun({ seed, quorum: 'zookeeper', brokers, print });
   try {
-    await run.start();
+    await startCluster(run);
     await run.world.runFor(SETTLE_MS);
     const controllerEpoch = epochOf(run);
     const description = cut(run, seed);

@@ -46,6 +46,8 @@ class PartitionHistory {
   readonly inSyncCounts = new Map<number, number>();
   /** The partition epoch of the latest decision. */
   partitionEpoch = -1;
+  /** Since when each broker has been a replica without interruption. */
+  replicasSinceMs = new Map<number, number>();
   isDeleted = false;
   leader = -1;
   inSync: readonly number[] = [];
@@ -138,6 +140,7 @@ export class ClusterInvariants {
         const isExpansion = leader === history.leader && joined !== undefined && history.inSync.length > 0;
         if (isExpansion) this.onIsrExpansion({ topic: topic.name, partition: index, leader, follower: joined });
         history.partitionEpoch = partitionEpoch;
+        history.replicasSinceMs = new Map(replicas.map((id) => [id, history.replicasSinceMs.get(id) ?? this.#nowMs()]));
         history.leader = leader;
         history.inSync = isr;
       }
@@ -340,6 +343,12 @@ export class ClusterInvariants {
     );
     if (violation !== undefined) this.#fail(host, violation);
     replica.verifiedEnd = upTo;
+  }
+
+  /** Since when a broker has been a replica of a partition. Undefined if it is none, or if the topic is deleted. */
+  replicaSinceMs(topicId: string, partition: number, brokerId: number): number | undefined {
+    const history = this.#partitions.get(`${topicId}/${partition}`);
+    return history?.isDeleted === false ? history.replicasSinceMs.get(brokerId) : undefined;
   }
 
   /** Returns the committed batches of a partition. */

@@ -4,23 +4,25 @@
  */
 import { messageOf, SluiceError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
+import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
+import { METADATA_TOPIC } from '../../src/metadata/quorums/metadata-log.ts';
 import { MigratingQuorum } from '../../src/metadata/quorums/migrating-quorum.ts';
+import { latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
 import { electLeaders } from '../../src/protocol/apis/elect-leaders.ts';
-import { updateFeatures } from '../../src/protocol/apis/update-features.ts';
-import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { describeAnomalies } from '../cluster/checker/anomalies.ts';
 import { checkHistory } from '../cluster/checker/checker.ts';
 import { ClusterInvariants, InvariantViolation, type IsrExpansion } from './cluster-invariants.ts';
 import { ClusterWorkload } from './cluster-workload.ts';
-import { ClusterWorld, CONTROLLER_ID, type WorldOptions } from './cluster-world.ts';
+import { ClusterWorld, type WorldOptions } from './cluster-world.ts';
 import { batchesBetween } from './committed-log.ts';
 import type { SimulatedHost } from './host.ts';
 import { imageDigest } from './image-digest.ts';
+import { NodeInvariants } from './node-invariants.ts';
+import { DATA_DIRECTORY, USERS } from './node-properties.ts';
 import { ReturningDisks } from './returning-disks.ts';
 
-const START_TIMEOUT_MS = 30_000;
 /** The time in which the cluster must recover after the last fault. */
 const RECOVERY_TIMEOUT_MS = 60_000;
 /** The operator moves the metadata to the controllers within this time. */
@@ -40,9 +42,18 @@ export class ClusterRun {
   readonly admin: Admin;
   /** Topics that are created and deleted, and that no client writes to. */
   readonly extraTopics: string[] = [];
+  /** Whether an operator changes disks, options and addresses. That is the case if the cluster has a drawn layout. */
+  readonly hasOperatorActions: boolean;
   faults = 0;
   /** The broker that lost unsynced data and has not caught up yet. */
   hostWithLostData: SimulatedHost | undefined;
+  /** Nodes that run with an older or an empty directory during a mistake of the operator. */
+  readonly hostsWithOtherData = new Set<SimulatedHost>();
+  readonly #nodeInvariants: NodeInvariants;
+  /** Nodes that the operator has stopped or not started yet. Nothing else starts them. */
+  readonly #held: Set<SimulatedHost>;
+  /** The number of faults whose end or next part is still to come. */
+  #pendingFaults = 0;
   readonly #powerLosses = new Map<SimulatedHost, number>();
   readonly #supervision: Random;
   readonly #returningDisks: ReturningDisks;
@@ -60,10 +71,13 @@ export class ClusterRun {
     this.world = new ClusterWorld(options);
     this.invariants = new ClusterInvariants({
       nowMs: () => this.world.clock.monotonicMs(),
-      hasLostData: (host) => this.hostWithLostData === host,
+      hasLostData: (host) => this.hostWithLostData === host || this.hostsWithOtherData.has(host),
     });
+    this.hasOperatorActions = 'layout' in options;
+    this.#nodeInvariants = new NodeInvariants(this.world, this.invariants);
+    this.#held = new Set(this.world.hosts);
     this.workload = new ClusterWorkload(this.world);
-    this.operator = this.world.client('op');
+    this.operator = this.world.client('op', USERS.operator);
     this.#returningDisks = new ReturningDisks(this.world);
     this.admin = new Admin(this.operator);
     this.#supervision = this.world.randomFor('supervision');
@@ -83,6 +97,7 @@ export class ClusterRun {
 
   #afterEvent(): void {
     const { world } = this;
+    this.#nodeInvariants.check();
     this.invariants.check(world.hosts);
     const pendingAction = this.#pendingAction;
     this.#pendingAction = undefined;
@@ -109,7 +124,7 @@ export class ClusterRun {
 
   /** Restarts a broker that exited by itself. Fails if there was no good reason. */
   #restartAfterExit(host: SimulatedHost): void {
-    if (this.#restarting.has(host)) return;
+    if (this.#restarting.has(host) || this.#held.has(host)) return;
     if (host.failure !== undefined) {
       this.world.trace.note(host.name, `exited: ${host.failure.message}`);
       if (!this.#hostsWithDiskFault.has(host) && !isExpectedExit(host.failure) && !refusesDisk(host))
@@ -128,10 +143,12 @@ export class ClusterRun {
     this.#onNextDecision = callback;
   }
 
-  /** Whether the controller counts the broker as in sync in all of its partitions. */
-  #isInSync({ brokerId }: SimulatedHost): boolean {
+  /** Whether the node votes if it is a controller, and is in sync in all of its partitions if it is a broker. */
+  #isInSync(host: SimulatedHost): boolean {
+    const { brokerId } = host;
     const image = this.#controllerImage();
-    if (image === undefined) return false;
+    if (image === undefined || this.#lacksVote(host)) return false;
+    if (!this.world.brokers.includes(host)) return true;
     for (const topic of image.topics.byName.values()) {
       for (const { replicas, isr } of topic.partitions) {
         if (replicas.includes(brokerId) && !isr.includes(brokerId)) return false;
@@ -140,12 +157,23 @@ export class ClusterRun {
     return image.brokers.get(brokerId)?.fenced === false;
   }
 
+  /** Whether the node should be a voter of the active Raft quorum, but is none or may not vote yet. */
+  #lacksVote(host: SimulatedHost): boolean {
+    const leader = this.controller?.raftState;
+    if (leader?.role.kind !== 'leader' || !this.world.controllers.includes(host)) return false;
+    const voter = latestVoters(leader.history).find(({ id }) => id === host.brokerId);
+    if (voter === undefined || host.raftState?.mayVote !== true) return true;
+    if (voter.directoryId === ZERO_UUID || host === this.controller) return false;
+    const fetchedMs = leader.role.replicas.get(voter.id)?.fetchedMs ?? -1;
+    return fetchedMs < host.startedMs;
+  }
+
   #controllerImage() {
-    return this.#controller?.services?.quorum.image();
+    return this.controller?.services?.quorum.image();
   }
 
   /** Several brokers can believe that they are the active controller. The one with the highest epoch is. */
-  get #controller(): SimulatedHost | undefined {
+  get controller(): SimulatedHost | undefined {
     let newest: { readonly host: SimulatedHost; readonly epoch: number } | undefined;
     for (const host of this.world.hosts) {
       const { services } = host;
@@ -158,7 +186,9 @@ export class ClusterRun {
 
   /** Runs an action after some simulated time, unless all faults are being healed by then. */
   runLater(ms: number, action: () => void): void {
+    this.#pendingFaults++;
     this.world.clock.after(ms, () => {
+      this.#pendingFaults--;
       if (!this.#isHealing) action();
     });
   }
@@ -200,8 +230,12 @@ export class ClusterRun {
 
   /** Whether the disk can be replaced: not if it is full or broken, or the only one with the metadata. */
   mayReplaceDisk(host: SimulatedHost): boolean {
-    const isOnlyQuorum = this.world.quorum === 'local' && host.brokerId === CONTROLLER_ID;
-    return !isOnlyQuorum && !this.#hostsWithDiskFault.has(host) && !host.hasBrokenDisk && !host.hasReplacedDisk;
+    return (
+      !this.world.isSoleVoter(host) &&
+      !this.#hostsWithDiskFault.has(host) &&
+      !host.hasBrokenDisk &&
+      !host.hasReplacedDisk
+    );
   }
 
   /**
@@ -232,16 +266,16 @@ export class ClusterRun {
 
   /** The name of the active controller. */
   get controllerName(): string | undefined {
-    return this.#controller?.name;
+    return this.controller?.name;
   }
 
   /** Every operation on the disk fails. Later the disk is replaced by one with only the synced data. */
   breakDisk(host: SimulatedHost, forMs: number): void {
     this.#hostsWithDiskFault.add(host);
-    host.disk.failBelow('/data', 'EIO');
+    host.disk.failBelow(DATA_DIRECTORY, 'EIO');
     host.hasBrokenDisk = true;
     this.world.clock.after(forMs, () => {
-      host.disk.heal('/data');
+      host.disk.heal(DATA_DIRECTORY);
       host.hasBrokenDisk = false;
       host.losePower();
       this.world.clock.after(5000, () => this.#hostsWithDiskFault.delete(host));
@@ -256,6 +290,20 @@ export class ClusterRun {
     this.#hostsWithDiskFault.add(host);
     host.disk.capacityBytes = host.disk.usedBytes + leaveBytes;
     this.runLater(forMs, () => this.#freeDisk(host));
+  }
+
+  /** Only the metadata log finds no space. */
+  fillMetadataDisk(host: SimulatedHost, forMs: number): void {
+    const { disk } = host;
+    this.#hostsWithDiskFault.add(host);
+    disk.fault = (operation, path) =>
+      (operation === 'write' || operation === 'create') && path.includes(METADATA_TOPIC)
+        ? { code: 'ENOSPC' }
+        : undefined;
+    this.world.clock.after(forMs, () => {
+      disk.fault = undefined;
+      this.#freeDisk(host);
+    });
   }
 
   #freeDisk(host: SimulatedHost): void {
@@ -276,20 +324,50 @@ export class ClusterRun {
     );
   }
 
-  async start(): Promise<void> {
-    const { world } = this;
-    for (const host of world.hosts) host.start();
-    const started = await world.runUntil(() => world.hosts.every((host) => host.hasStarted), START_TIMEOUT_MS);
-    if (!started) throw new InvariantViolation('the cluster did not start');
-    await world.runUntilSettled(this.#enableEligibleLeaderReplicas(), START_TIMEOUT_MS);
-    for (const topic of [
-      { name: 'a', partitions: 2 },
-      { name: 'b', partitions: 1 },
-    ]) {
-      await world.runUntilSettled(this.admin.createTopic({ ...topic, replicationFactor: 3 }), START_TIMEOUT_MS);
-      this.workload.topics.push({ ...topic });
+  /** Starts a node that the operator has held. From then on it is restarted if it exits. */
+  startNode(host: SimulatedHost): void {
+    this.#held.delete(host);
+    host.start();
+  }
+
+  /** Stops nodes, and holds them until `startNode`. Those for which `isKilled` is true get SIGKILL. */
+  async stopNodes(hosts: readonly SimulatedHost[], isKilled = (): boolean => false): Promise<void> {
+    for (const host of hosts) {
+      this.#held.add(host);
+      this.#restarting.delete(host);
+      if (host.hasStarted && !isKilled()) host.stop();
+      else host.kill();
     }
-    if (world.quorum === 'migrating')
+    await this.expectSoon(`${hosts.map(({ name }) => name)} stop`, () => hosts.every(({ isUp }) => !isUp));
+  }
+
+  async expectSoon(what: string, condition: () => boolean): Promise<void> {
+    if (await this.world.runUntil(condition, RECOVERY_TIMEOUT_MS)) return;
+    throw new InvariantViolation(`not within ${RECOVERY_TIMEOUT_MS} ms: ${what}`);
+  }
+
+  /** Waits until all nodes run, have the same metadata and are in sync. */
+  async expectRecovery({ awaitsMove = true } = {}): Promise<void> {
+    const isRecovered = (): boolean => this.findUnrecovered({ awaitsMove }) === undefined;
+    if (await this.world.runUntil(isRecovered, RECOVERY_TIMEOUT_MS)) return;
+    if (this.#electLeadersForEmptyPartitions() && (await this.world.runUntil(isRecovered, RECOVERY_TIMEOUT_MS))) return;
+    throw new InvariantViolation(
+      `not recovered ${RECOVERY_TIMEOUT_MS} ms after the last fault: ${this.findUnrecovered({ awaitsMove })}`,
+    );
+  }
+
+  /** Waits until all faults have ended and the cluster has recovered from them. */
+  async expectCalm(): Promise<void> {
+    this.#onNextDecision = undefined;
+    this.#onNextIsrExpansion = undefined;
+    await this.expectSoon('all faults end', () => this.#pendingFaults === 0 && this.#hostsWithDiskFault.size === 0);
+    await this.expectRecovery({ awaitsMove: false });
+  }
+
+  /** Starts the clients that run all the time, and plans the move from ZooKeeper. */
+  startWorkload(): void {
+    const { world } = this;
+    if (world.layout.nodes === 'migrating')
       world.clock.after(this.#supervision.below(MAX_CONFIRMATION_MS), () => this.#confirmMove());
     this.workload.startReading();
     this.workload.transactions.startProcessing();
@@ -305,16 +383,6 @@ export class ClusterRun {
       },
       () => this.world.clock.after(500, () => this.#confirmMove()),
     );
-  }
-
-  /**
-   * Without eligible leader replicas (KIP-966), the last in-sync replica could lead again after it lost unsynced data.
-   */
-  async #enableEligibleLeaderReplicas(): Promise<void> {
-    const featureUpdates = [{ feature: 'eligible.leader.replicas.version', maxVersionLevel: 1 }];
-    const { errorCode, errorMessage } = await this.operator.call('controller', updateFeatures, { featureUpdates });
-    if (errorCode !== ErrorCode.NONE)
-      throw new InvariantViolation(`eligible leader replicas cannot be enabled: ${errorMessage}`);
   }
 
   /** Heals all faults. The cluster must recover, and every acknowledged record must exist. */
@@ -335,14 +403,7 @@ export class ClusterRun {
       world.ensemble?.heal(host.name);
       this.#restarting.delete(host);
     }
-    let recovered = await world.runUntil(() => this.#findUnrecovered() === undefined, RECOVERY_TIMEOUT_MS);
-    if (!recovered && this.#electLeadersForEmptyPartitions()) {
-      recovered = await world.runUntil(() => this.#findUnrecovered() === undefined, RECOVERY_TIMEOUT_MS);
-    }
-    if (!recovered)
-      throw new InvariantViolation(
-        `not recovered ${RECOVERY_TIMEOUT_MS} ms after the last fault: ${this.#findUnrecovered()}`,
-      );
+    await this.expectRecovery();
     world.trace.note('--', 'recovered');
     const before = workload.acknowledged;
     const lines = workload.history.length;
@@ -365,9 +426,9 @@ export class ClusterRun {
     await world.runUntilSettled(workload.readAll(), RECOVERY_TIMEOUT_MS);
     const violation = await world.runUntilSettled(workload.commits.findError(), RECOVERY_TIMEOUT_MS);
     if (violation !== undefined) throw new InvariantViolation(violation);
-    const isStable = await world.runUntil(() => this.#findUnrecovered() === undefined, RECOVERY_TIMEOUT_MS);
+    const isStable = await world.runUntil(() => this.findUnrecovered() === undefined, RECOVERY_TIMEOUT_MS);
     if (!isStable)
-      throw new InvariantViolation(`the cluster is not stable after the recovery: ${this.#findUnrecovered()}`);
+      throw new InvariantViolation(`the cluster is not stable after the recovery: ${this.findUnrecovered()}`);
     this.#checkHistory();
     // An anomaly in the history explains more.
     if (unprocessedInputs > 0)
@@ -421,21 +482,20 @@ export class ClusterRun {
     return true;
   }
 
-  /** Returns what has not recovered yet, or undefined. */
-  #findUnrecovered(): string | undefined {
+  /** Returns what has not recovered yet, or undefined. `awaitsMove` concerns a cluster that moves from ZooKeeper. */
+  findUnrecovered({ awaitsMove = true } = {}): string | undefined {
     for (const host of this.world.hosts) if (!host.hasStarted) return `${host.name} has not started`;
     for (const host of this.world.hosts) if (host.hasReplacedDisk) return `${host.name} waits for its own disk`;
     const image = this.#controllerImage();
     if (image === undefined) return 'there is no controller';
-    const digest = imageDigest(image);
+    for (const host of this.world.hosts) if (this.#lacksVote(host)) return `${host.name} is no voter`;
     for (const { name, services } of this.world.hosts) {
       const { quorum } = services!;
-      if (quorum instanceof MigratingQuorum && !quorum.hasMigrated) return `${name} still uses ZooKeeper`;
+      if (awaitsMove && quorum instanceof MigratingQuorum && !quorum.hasMigrated) return `${name} still uses ZooKeeper`;
     }
     for (const host of this.world.hosts) {
       const { offset } = host.services!.quorum.image();
       if (offset !== image.offset) return `the metadata of ${host.name} are at ${offset}, not ${image.offset}`;
-      if (imageDigest(host.services!.quorum.image()) !== digest) return `the metadata of ${host.name} differ`;
     }
     for (const topic of image.topics.byName.values()) {
       for (const [partition, state] of topic.partitions.entries()) {
@@ -451,7 +511,9 @@ export class ClusterRun {
         if (new Set(ends).size > 1) return `${name} ends at ${ends} on ${state.replicas}`;
       }
     }
-    return undefined;
+    const digest = imageDigest(image);
+    const different = this.world.hosts.find(({ services }) => imageDigest(services!.quorum.image()) !== digest);
+    return different === undefined ? undefined : `the metadata of ${different.name} differ`;
   }
 
   #checkHistory(): void {

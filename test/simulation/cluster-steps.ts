@@ -7,6 +7,8 @@ import { type Random, seededRandom } from '../../src/base/random.ts';
 import { alterPartitionReassignments } from '../../src/protocol/apis/alter-partition-reassignments.ts';
 import { electLeaders } from '../../src/protocol/apis/elect-leaders.ts';
 import { type ClusterRun, ENSEMBLE_SERVERS } from './cluster-run.ts';
+import { OPERATOR_ACTIONS } from './operator-actions.ts';
+import { MAX_DOWN_MS, MAX_FAULT_MS, randomDownMs, randomFaultMs, shuffled } from './random-choices.ts';
 
 export interface ClusterStep {
   readonly kind: StepKind;
@@ -17,8 +19,6 @@ type Action = (run: ClusterRun, random: Random) => string | undefined;
 
 /** The longest time between two steps. */
 const MAX_PAUSE_MS = 400;
-const MAX_DOWN_MS = 6000;
-const MAX_FAULT_MS = 7000;
 const TOPIC_PARTITIONS = 2;
 const HOUR_MS = 3_600_000;
 /**
@@ -80,7 +80,7 @@ const ACTIONS = {
     const topic = run.workload.topics[random.below(run.workload.topics.length)]!;
     const partitionIndex = random.below(topic.partitions);
     const ids = shuffled(
-      run.world.hosts.map(({ brokerId }) => brokerId),
+      run.world.brokers.map(({ brokerId }) => brokerId),
       random,
     ).slice(0, 3);
     const replicas = random.below(5) === 0 ? null : ids;
@@ -160,14 +160,16 @@ const ACTIONS = {
   },
   disconnectTwo: (run, random) => {
     const [one, other] = shuffled([...run.world.hosts], random);
-    run.block(one!.name, other!.name, randomFaultMs(random));
-    run.block(other!.name, one!.name, randomFaultMs(random));
-    return `cut ${one!.name} from ${other!.name}`;
+    if (other === undefined) return undefined;
+    run.block(one!.name, other.name, randomFaultMs(random));
+    run.block(other.name, one!.name, randomFaultMs(random));
+    return `cut ${one!.name} from ${other.name}`;
   },
   disconnectOneWay: (run, random) => {
     const [one, other] = shuffled([...run.world.hosts], random);
-    run.block(one!.name, other!.name, randomFaultMs(random));
-    return `cut the link from ${one!.name} to ${other!.name}`;
+    if (other === undefined) return undefined;
+    run.block(one!.name, other.name, randomFaultMs(random));
+    return `cut the link from ${one!.name} to ${other.name}`;
   },
   slow: (run, random) => {
     const host = run.pick(random, () => true)!;
@@ -234,9 +236,7 @@ const ACTIONS = {
   },
   loseDisk: (run, random) => {
     const host = run.pick(random, (each) => each.hasStarted && !run.hasDiskFault(each));
-    // A local quorum has the metadata on one disk only.
-    const isOnlyQuorum = run.world.quorum === 'local' && host?.name === run.controllerName;
-    if (host === undefined || isOnlyQuorum || !run.mayLoseData(host)) return undefined;
+    if (host === undefined || run.world.isSoleVoter(host) || !run.mayLoseData(host)) return undefined;
     host.loseDisk();
     run.restartLater(host, randomDownMs(random));
     return `${host.name} loses its disk`;
@@ -313,10 +313,11 @@ const ACTIONS = {
   },
 } satisfies Record<string, Action>;
 
-export type StepKind = keyof typeof ACTIONS;
+type OperatorKind = keyof typeof OPERATOR_ACTIONS;
+export type StepKind = keyof typeof ACTIONS | OperatorKind;
 
 /** How often each kind is chosen, relative to the others. The order matters for the seeds. */
-const WEIGHTS: Readonly<Record<StepKind, number>> = {
+const WEIGHTS: Readonly<Record<keyof typeof ACTIONS, number>> = {
   produce: 50,
   transact: 20,
   wait: 6,
@@ -357,12 +358,28 @@ const WEIGHTS: Readonly<Record<StepKind, number>> = {
 
 const NOT_FAULTS: ReadonlySet<StepKind> = new Set(['produce', 'transact', 'wait', 'leaveGroup', 'commit']);
 
-const ALL_KINDS: readonly StepKind[] = Object.entries(WEIGHTS).flatMap(([kind, weight]) =>
-  Array.from({ length: weight }, () => kind as StepKind),
-);
+const OPERATOR_WEIGHTS: Readonly<Record<OperatorKind, number>> = {
+  loseDirectory: 2,
+  restoreBackup: 1,
+  mistypeOption: 2,
+  mistypeLiveOption: 1,
+  restartSlowly: 1,
+  changeAddresses: 1,
+  copyNode: 1,
+  replaceVoter: 1,
+  fillMetadataDisk: 1,
+  slowMetadataDisk: 1,
+};
 
-/** `kinds` contains each kind as often as its weight. Default: all kinds. */
-export function randomClusterStep(random: Random, kinds: readonly StepKind[] = ALL_KINDS): ClusterStep {
+function kindsOf(weights: Readonly<Record<string, number>>): StepKind[] {
+  return Object.entries(weights).flatMap(([kind, weight]) => Array.from({ length: weight }, () => kind as StepKind));
+}
+
+const PLAIN_KINDS = kindsOf(WEIGHTS);
+export const KINDS_WITH_OPERATOR: readonly StepKind[] = [...PLAIN_KINDS, ...kindsOf(OPERATOR_WEIGHTS)];
+
+/** `kinds` contains each kind as often as its weight. Default: all but the operator actions. */
+export function randomClusterStep(random: Random, kinds: readonly StepKind[] = PLAIN_KINDS): ClusterStep {
   return { kind: kinds[random.below(kinds.length)]!, seed: random.below(2 ** 31) };
 }
 
@@ -374,12 +391,21 @@ export function isFault(kind: StepKind): boolean {
 /** Runs a step and then some simulated time. */
 export async function runClusterStep(run: ClusterRun, { kind, seed }: ClusterStep): Promise<void> {
   const random = seededRandom(seed);
-  const description = (ACTIONS as Readonly<Record<StepKind, Action>>)[kind](run, random);
+  if (isOperatorKind(kind)) {
+    await run.expectCalm();
+    if (await OPERATOR_ACTIONS[kind](run, random)) run.faults++;
+    return;
+  }
+  const description = (ACTIONS[kind] as Action)(run, random);
   if (description !== undefined) {
     run.world.trace.note('--', description);
     run.faults++;
   }
   await run.world.runFor(random.fraction() ** 2 * MAX_PAUSE_MS);
+}
+
+function isOperatorKind(kind: StepKind): kind is OperatorKind {
+  return kind in OPERATOR_ACTIONS;
 }
 
 /** Returns false if there is no ensemble. */
@@ -389,19 +415,4 @@ function cutFromEnsemble(run: ClusterRun, random: Random, host: string): boolean
   ensemble.cut(host);
   run.runLater(randomFaultMs(random), () => ensemble.heal(host));
   return true;
-}
-
-function randomDownMs(random: Random): number {
-  return 50 + Math.floor(random.fraction() ** 2 * MAX_DOWN_MS);
-}
-
-function randomFaultMs(random: Random): number {
-  return 50 + Math.floor(random.fraction() ** 2 * MAX_FAULT_MS);
-}
-
-function shuffled<Item>(items: readonly Item[], random: Random): Item[] {
-  return items
-    .map((item) => ({ item, order: random.fraction() }))
-    .sort((left, right) => left.order - right.order)
-    .map(({ item }) => item);
 }

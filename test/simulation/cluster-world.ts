@@ -9,63 +9,58 @@ import { Cluster } from '../../src/client/cluster.ts';
 import { connect } from '../../src/network/channel.ts';
 import { forgetAllCopyBuffers } from '../../src/network/copy-buffers.ts';
 import { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
-import { BROKER_PORT, SimulatedHost } from './host.ts';
+import { type Layout, PLAIN_LAYOUT } from '../support/layouts.ts';
+import { SimulatedHost } from './host.ts';
 import { microtasks } from './microtasks.ts';
 import { SimulatedNetwork } from './network.ts';
+import {
+  addressOf,
+  BROKER_PORT,
+  type ClusterPlan,
+  controllerIds,
+  isBroker,
+  nodeCount,
+  nodeProperties,
+  PASSWORD,
+  type Properties,
+  USERS,
+} from './node-properties.ts';
 import { SimulatedProcess } from './process.ts';
 import { Trace } from './trace.ts';
 
-/**
- * Where a cluster stores its metadata: on the first broker, on the first three, or in ZooKeeper. A `migrating` cluster begins with
- * ZooKeeper, and moves its metadata to the first three brokers while it serves clients.
- */
-export type QuorumKind = 'local' | 'raft' | 'zookeeper' | 'migrating';
+/** Short names of plain layouts, by where the cluster stores its metadata. */
+export const QUORUM_KINDS = {
+  'one-voter': 'one-voter',
+  raft: 'combined',
+  zookeeper: 'zookeeper',
+  migrating: 'migrating',
+} as const satisfies Record<string, Layout['nodes']>;
 
-export interface WorldOptions {
+export type QuorumKind = keyof typeof QUORUM_KINDS;
+
+export type ClusterSetup = { readonly quorum: QuorumKind } | { readonly layout: Layout };
+
+export type WorldOptions = ClusterSetup & {
   readonly seed: number;
-  readonly quorum: QuorumKind;
+  /** Dedicated controllers come on top. Ignored for a single node. */
   readonly brokers: number;
-  readonly config?: Readonly<Record<string, string>>;
+  readonly config?: Properties;
   readonly print?: ((line: string) => void) | undefined;
-}
+};
 
 /** If there are more events at the same simulated time, the code is in an endless loop. */
 const MAX_TURNS = 100_000;
-const CONTROLLER_PORT = 9093;
-const CONTROLLERS = 3;
-/** The broker with the local quorum. */
-export const CONTROLLER_ID = 1;
-
-/** The properties of each broker: as in production, but with small files, short timeouts and no worker threads. */
-const BROKER_CONFIG: Readonly<Record<string, string>> = {
-  'log.cleaner.enable': 'false',
-  'queued.max.request.bytes': '134217728',
-  'offsets.topic.num.partitions': '2',
-  'offsets.topic.replication.factor': '3',
-  'transaction.state.log.num.partitions': '2',
-  'transaction.state.log.replication.factor': '3',
-  'transaction.state.log.min.isr': '2',
-  'transaction.abort.timed.out.transaction.cleanup.interval.ms': '2000',
-  'default.replication.factor': '3',
-  'min.insync.replicas': '2',
-  'auto.create.topics.enable': 'false',
-  'replica.lag.time.max.ms': '1500',
-  'broker.session.timeout.ms': '3000',
-  'broker.heartbeat.interval.ms': '500',
-  'leader.imbalance.check.interval.seconds': '5',
-  'log.roll.ms': '4000',
-  'log.index.interval.bytes': '512',
-  'log.index.size.max.bytes': '8192',
-};
 
 export class ClusterWorld {
   readonly seed: number;
-  readonly quorum: QuorumKind;
+  readonly layout: Layout;
   readonly clock = new SimulatedClock();
   readonly trace: Trace;
   readonly network: SimulatedNetwork;
   readonly ensemble: SimulatedEnsemble | undefined;
   readonly hosts: SimulatedHost[] = [];
+  /** Machines that were cloned from one of `hosts`. */
+  readonly copies: SimulatedHost[] = [];
   /** Unhandled rejections, which are always bugs. */
   readonly unhandled: unknown[] = [];
   /** Called for each new broker before it starts. */
@@ -73,12 +68,15 @@ export class ClusterWorld {
   /** Called after each event, when all of its microtasks have run. */
   afterEvent: () => void = () => undefined;
   events = 0;
+  #plan: ClusterPlan;
+  readonly #config: Properties;
   readonly #clients: Cluster[] = [];
   readonly #onUnhandled = (reason: unknown): void => void this.unhandled.push(reason);
 
   constructor(options: WorldOptions) {
     this.seed = options.seed;
-    this.quorum = options.quorum;
+    this.layout = 'layout' in options ? options.layout : { ...PLAIN_LAYOUT, nodes: QUORUM_KINDS[options.quorum] };
+    this.#config = options.config ?? {};
     forgetAllCopyBuffers();
     this.trace = new Trace({ clock: this.clock, print: options.print });
     this.network = new SimulatedNetwork({
@@ -86,60 +84,65 @@ export class ClusterWorld {
       random: this.randomFor('network'),
       onArrival: (_from, _to, bytes) => this.trace.arrival(bytes),
     });
-    if (options.quorum === 'zookeeper' || options.quorum === 'migrating') {
+    if (this.layout.nodes === 'zookeeper' || this.layout.nodes === 'migrating') {
       this.ensemble = new SimulatedEnsemble({}, { clock: this.clock, random: this.randomFor('ensemble') });
     }
-    for (let brokerId = 1; brokerId <= options.brokers; brokerId++) {
-      this.hosts.push(
-        new SimulatedHost(
-          {
-            brokerId,
-            seed: options.seed * 31 + brokerId,
-            mode: (options.seed + brokerId) % 2 === 0 ? 'journal' : 'any',
-            config: { ...BROKER_CONFIG, ...this.#quorumConfig(brokerId), ...options.config },
-          },
-          {
-            clock: this.clock,
-            network: this.network,
-            ensemble: this.ensemble,
-            logger: this.trace.logger(),
-            onServices: (host, services) => this.onServices(host, services),
-          },
-        ),
-      );
-    }
+    this.#plan = {
+      layout: this.layout,
+      brokers: options.brokers,
+      zooKeeperConnect: this.ensemble === undefined ? undefined : `${this.ensemble.connect}/sluice`,
+      isAlone: false,
+      hasBootstrapServers: false,
+      domain: '',
+    };
+    for (let id = 1; id <= nodeCount(this.#plan); id++) this.hosts.push(this.createHost(`b${id}`, id));
     process.on('unhandledRejection', this.#onUnhandled);
   }
 
-  #quorumConfig(brokerId: number): Readonly<Record<string, string>> {
-    const { ensemble } = this;
-    if (ensemble !== undefined) {
-      const sessionMs = { 'zookeeper.session.timeout.ms': '3000', 'zookeeper.connection.timeout.ms': '10000' };
-      const zooKeeper = { 'zookeeper.connect': `${ensemble.connect}/sluice`, ...sessionMs };
-      if (this.quorum === 'zookeeper') return zooKeeper;
-      return { ...zooKeeper, ...this.#raftConfig(brokerId), 'zookeeper.metadata.migration.enable': 'true' };
-    }
-    if (this.quorum === 'raft') return this.#raftConfig(brokerId);
-    if (brokerId === CONTROLLER_ID) return {};
-    return {
-      'process.roles': 'broker',
-      'controller.quorum.voters': `${CONTROLLER_ID}@b${CONTROLLER_ID}:${BROKER_PORT}`,
-    };
+  /** Creates a machine with an empty disk and the properties of a node. */
+  createHost(name: string, brokerId: number, seed = this.seed * 31 + brokerId): SimulatedHost {
+    return new SimulatedHost(
+      {
+        name,
+        brokerId,
+        seed,
+        mode: (this.seed + brokerId) % 2 === 0 ? 'journal' : 'any',
+        properties: () => ({ ...nodeProperties(this.#plan, brokerId), ...this.#config }),
+      },
+      {
+        clock: this.clock,
+        network: this.network,
+        ensemble: this.ensemble,
+        logger: this.trace.logger(),
+        onServices: (host, services) => this.onServices(host, services),
+      },
+    );
   }
 
-  #raftConfig(brokerId: number): Readonly<Record<string, string>> {
-    const controllers = Array.from({ length: CONTROLLERS }, (_, index) => index + 1);
-    const listener = `,CONTROLLER://b${brokerId}:${CONTROLLER_PORT}`;
-    return {
-      listeners: `PLAINTEXT://b${brokerId}:${BROKER_PORT}${brokerId <= CONTROLLERS ? listener : ''}`,
-      'controller.listener.names': 'CONTROLLER',
-      'controller.quorum.voters': controllers.map((id) => `${id}@b${id}:${CONTROLLER_PORT}`).join(','),
-      'controller.quorum.election.timeout.ms': '500',
-      'controller.quorum.fetch.timeout.ms': '1000',
-      'controller.quorum.request.timeout.ms': '1000',
-      // Followers that were away load snapshots.
-      'metadata.log.max.record.bytes.between.snapshots': '3000',
-    };
+  get plan(): ClusterPlan {
+    return this.#plan;
+  }
+
+  /** Rewrites the files of all nodes, which read them at their next start. New addresses apply at once. */
+  changePlan(changes: Partial<Pick<ClusterPlan, 'isAlone' | 'hasBootstrapServers' | 'domain'>>): void {
+    this.#plan = { ...this.#plan, ...changes };
+    for (const { name, brokerId } of this.hosts) this.network.setAddress(name, addressOf(this.#plan, brokerId));
+  }
+
+  /** The hosts without dedicated controllers. */
+  get brokers(): SimulatedHost[] {
+    return this.hosts.filter(({ brokerId }) => isBroker(this.#plan, brokerId));
+  }
+
+  /** The hosts that store the metadata, or will after the move from ZooKeeper. */
+  get controllers(): SimulatedHost[] {
+    return controllerIds(this.#plan).map((id) => this.host(id));
+  }
+
+  /** Whether no other host has the metadata. */
+  isSoleVoter(host: SimulatedHost): boolean {
+    const { controllers } = this;
+    return controllers.length === 1 && controllers[0] === host;
   }
 
   /** Returns random numbers for one purpose, so that more or fewer draws for one purpose do not change the others. */
@@ -153,15 +156,17 @@ export class ClusterWorld {
     return this.hosts[brokerId - 1]!;
   }
 
-  /** Creates a client on a host without faults. */
-  client(name: string): Cluster {
+  /** Creates a client on a host without faults. `user` matters if the cluster is secured. */
+  client(name: string, user: string = USERS.client): Cluster {
     const process = new SimulatedProcess(name, this.clock);
-    this.network.addHost(name);
     const transport = this.network.transportOf(process);
     const { clock } = process;
     const cluster = new Cluster(
       {
-        bootstrapServers: this.hosts.map((host) => `${host.name}:${BROKER_PORT}`),
+        bootstrapServers: this.brokers.map((host) => `${host.name}:${BROKER_PORT}`),
+        ...(this.layout.security === 'secured'
+          ? { sasl: { mechanism: 'PLAIN', username: user, password: PASSWORD } }
+          : {}),
         clientId: name,
         connectTimeoutMs: 1000,
         requestTimeoutMs: 3000,
@@ -178,6 +183,7 @@ export class ClusterWorld {
     for (let turn = 0; turn < MAX_TURNS; turn++) {
       await microtasks();
       for (const host of this.hosts) host.afterTurn();
+      for (const copy of this.copies) copy.afterTurn();
       if (this.clock.endTurn()) continue;
       this.events++;
       this.afterEvent();
@@ -218,7 +224,7 @@ export class ClusterWorld {
 
   /** Stops all brokers and removes all timers. */
   close(): void {
-    for (const host of this.hosts) host.kill();
+    for (const host of [...this.hosts, ...this.copies]) host.kill();
     this.ensemble?.close();
     this.clock.clear();
     process.off('unhandledRejection', this.#onUnhandled);

@@ -2,27 +2,34 @@
  * A machine of a simulated cluster: a disk, and a process with a real broker. The process can be started, stopped,
  * killed and suspended; the disk keeps its data.
  */
+import { SluiceError } from '../../src/base/errors.ts';
 import type { Logger } from '../../src/base/logger.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import type { SimulatedClock } from '../../src/base/simulated-clock.ts';
 import { type CrashMode, SimulatedDisk } from '../../src/base/simulated-disk.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
+import type { BrokerConfig } from '../../src/config/broker-config.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import type { RaftState } from '../../src/metadata/quorums/raft/raft-state.ts';
 import type { TransportSocket } from '../../src/network/transport.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
 import type { Partition } from '../../src/replication/partition.ts';
 import type { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
 import { withEnsembleConnections } from './ensemble-transport.ts';
 import type { SimulatedNetwork } from './network.ts';
+import type { Properties } from './node-properties.ts';
 import { SimulatedProcess } from './process.ts';
 
 export interface HostOptions {
+  readonly name: string;
   readonly brokerId: number;
   readonly seed: number;
   readonly mode: CrashMode;
-  /** Properties of the broker, except for `node.id`, listeners and directories. */
-  readonly config: Readonly<Record<string, string>>;
+  /** Called at each start. */
+  readonly properties: () => Properties;
 }
+
+export type PropertyChanges = Readonly<Record<string, string | undefined>>;
 
 export interface HostDependencies {
   readonly clock: SimulatedClock;
@@ -34,7 +41,6 @@ export interface HostDependencies {
   readonly onServices: (host: SimulatedHost, services: BrokerServices) => void;
 }
 
-export const BROKER_PORT = 9092;
 /** The longest time for a sync, or for a read that is not in the page cache. */
 const MAX_DISK_DELAY_MS = 4;
 
@@ -57,6 +63,10 @@ export class SimulatedHost {
   failure: Error | undefined;
   /** The number of times that a broker was started here. */
   startCount = 0;
+  /** The time of the last start. */
+  startedMs = 0;
+  /** What the operator has changed in the properties of this node alone. Undefined removes a property. */
+  changes: PropertyChanges = {};
   /** Whether every operation on the disk fails. */
   hasBrokenDisk = false;
   /** The number of power losses. */
@@ -70,7 +80,7 @@ export class SimulatedHost {
     this.#options = options;
     this.#dependencies = dependencies;
     this.brokerId = options.brokerId;
-    this.name = `b${options.brokerId}`;
+    this.name = options.name;
     this.#random = seededRandom(options.seed);
     this.disk = this.#newDisk();
     dependencies.network.addHost(this.name);
@@ -104,6 +114,17 @@ export class SimulatedHost {
     return this.isUp ? this.#services : undefined;
   }
 
+  /** Undefined if the node takes no part in a Raft quorum now. */
+  get raftState(): RaftState | undefined {
+    return this.services?.quorum.peers?.()?.state;
+  }
+
+  /** The properties for the next start. */
+  get properties(): Properties {
+    const entries = Object.entries({ ...this.#options.properties(), ...this.changes });
+    return Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== undefined));
+  }
+
   /** Whether the broker had an event since the last call. Otherwise its state is unchanged. */
   takeActivity(): boolean {
     return this.#process?.takeActivity() === true;
@@ -122,7 +143,10 @@ export class SimulatedHost {
     if (this.isUp) return;
     const { clock, network, ensemble, logger, onServices } = this.#dependencies;
     this.startCount++;
+    this.startedMs = clock.monotonicMs();
     this.failure = undefined;
+    const config = this.#loadConfig();
+    if (config === undefined) return;
     const fileSystem = this.disk.boot();
     const disk = this.disk;
     const process = new SimulatedProcess(this.name, clock, {
@@ -131,15 +155,6 @@ export class SimulatedHost {
     });
     this.#process = process;
     network.connectHost(this.name);
-    const config = loadBrokerConfig({
-      overrides: {
-        'node.id': String(this.brokerId),
-        listeners: `PLAINTEXT://${this.name}:${BROKER_PORT}`,
-        'advertised.listeners': `PLAINTEXT://${this.name}:${BROKER_PORT}`,
-        'log.dirs': '/data',
-        ...this.#options.config,
-      },
-    });
     const starting = startNode(
       { config },
       {
@@ -166,6 +181,17 @@ export class SimulatedHost {
         if (this.#process === process) this.#onExit(error instanceof Error ? error : new Error(String(error)));
       },
     );
+  }
+
+  /** Sets `failure` if the properties are invalid. */
+  #loadConfig(): BrokerConfig | undefined {
+    try {
+      return loadBrokerConfig({ overrides: this.properties });
+    } catch (error) {
+      if (!(error instanceof SluiceError)) throw error;
+      this.failure = error;
+      return undefined;
+    }
   }
 
   /** Simulates SIGTERM: the broker stops cleanly. With `failure`, it has decided to stop itself. */
@@ -254,6 +280,11 @@ export class SimulatedHost {
     this.#process = undefined;
     this.#broker = undefined;
     this.#services = undefined;
+  }
+
+  /** Resolves in the current process after some time, and never if that ends first. */
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#process?.clock.after(ms, resolve));
   }
 
   suspend(): void {

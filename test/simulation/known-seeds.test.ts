@@ -1,6 +1,9 @@
 /** Seeds that lead to rare situations. A change of any timing can make them miss these, so they do not replace long series. */
+
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulateCluster } from './simulate-cluster.ts';
+import { drawLayout, narrowChoices } from '../support/layouts.ts';
+import { randomClusterHistory, runClusterHistory, simulateCluster } from './simulate-cluster.ts';
 
 const SEEDS = [
   [7966, 'raft', 'a controller that resigns during an append does not report it as committed'],
@@ -12,4 +15,22 @@ const SEEDS = [
   [4306937, 'raft', 'a broker coordinates groups once its full disk has space for their log'],
 ] as const;
 
+/** Histories of two operator actions of one kind. */
+const OPERATOR_SEEDS = [
+  [301, 'migrating,grown-lowest,several,open', 'mistypeOption', 'a voter starts again after its id was mistyped'],
+  [500, 'dedicated,dynamic-voters,separate-metadata,open', 'changeAddresses', 'a consumer finds its moved coordinator'],
+  [601, 'zookeeper,grown-lowest,one,secured', 'copyNode', 'a copy of the controller on ZooKeeper is refused'],
+] as const;
+
 for (const [seed, quorum, title] of SEEDS) test(title, async () => void (await simulateCluster(seed, quorum)));
+
+for (const [seed, values, kind, title] of OPERATOR_SEEDS) {
+  test(title, async () => {
+    const history = randomClusterHistory(seed, 2, drawLayout(seed, narrowChoices(values)), [kind]);
+    assert.ifError((await runClusterHistory(history)).failure);
+  });
+}
+
+test('a single node starts after a kill although its only log directory is gone', async () => {
+  await simulateCluster(3, drawLayout(3, narrowChoices('single,founded,separate-metadata,open')));
+});

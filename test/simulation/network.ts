@@ -50,7 +50,8 @@ export class SimulatedNetwork implements SocketNetwork {
   readonly #links: Link[] = [];
   /** By sender and receiver. */
   readonly #linksByHost = new Map<string, Map<string, Link>>();
-  readonly #hosts = new Set<string>();
+  /** The address of each server, by the name of its host. */
+  readonly #addresses = new Map<string, string>();
   readonly #disconnectedHosts = new Set<string>();
   readonly #portListeners = new Map<string, PortListener>();
   /** Sockets of running processes. */
@@ -64,7 +65,18 @@ export class SimulatedNetwork implements SocketNetwork {
   }
 
   addHost(host: string): void {
-    this.#hosts.add(host);
+    this.setAddress(host, host);
+  }
+
+  /** Other servers then no longer find the host at its former address. Clients still find it by its name. */
+  setAddress(host: string, address: string): void {
+    this.#addresses.set(host, address);
+  }
+
+  #resolve(from: string, address: string): string | undefined {
+    if (LOOPBACK_NAMES.has(address)) return from;
+    for (const [host, own] of this.#addresses) if (own === address) return host;
+    return this.#addresses.has(address) && !this.#addresses.has(from) ? address : undefined;
   }
 
   link(from: string, to: string): Link {
@@ -164,16 +176,16 @@ export class SimulatedNetwork implements SocketNetwork {
     return {
       listen: async (address, listener) => this.#listen(process, address.port, listener),
       connect: (address, listener) => {
-        const to = LOOPBACK_NAMES.has(address.host) ? process.host : address.host;
+        const to = this.#resolve(process.host, address.host);
         const socket = new SimulatedSocket(this, process, {
-          remoteHost: to,
+          remoteHost: to ?? address.host,
           remotePort: address.port,
           localPort: this.#nextPort++,
         });
         socket.listener = listener;
         this.#sockets.add(socket);
-        if (this.#hosts.has(to)) this.#openConnection(socket, FIRST_SYN_RETRY_MS, () => listener.onConnect());
-        else this.clock.after(1, () => socket.fail(systemError('ENOTFOUND', to)));
+        if (to !== undefined) this.#openConnection(socket, FIRST_SYN_RETRY_MS, () => listener.onConnect());
+        else this.clock.after(1, () => socket.fail(systemError('ENOTFOUND', address.host)));
         return socket;
       },
     };

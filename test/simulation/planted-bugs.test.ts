@@ -12,7 +12,7 @@ import { type ClusterHistory, randomClusterHistory, runClusterHistory } from './
 /** About one seed in fifty finds the rarest bug. */
 const MAX_SEEDS = 300;
 /** In the order of `firstSeeds`. */
-const QUORUMS = ['local', 'raft'] as const;
+const QUORUMS = ['one-voter', 'raft'] as const;
 const BUGS = [
   // Several of these bugs lose committed records, and so would a real one. So their seed must pass without them.
   ...REPLICATION_BUGS.map((bug) => ({ ...bug, steps: 100, needsControl: true })),

@@ -19,7 +19,7 @@ export class ReturningDisks {
 
   /** Call it after each event. */
   observe(host: SimulatedHost): void {
-    const state = host.hasReplacedDisk ? raftStateOf(host) : undefined;
+    const state = host.hasReplacedDisk ? host.raftState : undefined;
     if (state !== undefined) this.#states.set(host, state);
     else if (!host.hasReplacedDisk) this.#states.delete(host);
   }
@@ -31,14 +31,10 @@ export class ReturningDisks {
     if (!voters.includes(host)) return true;
     return voters.every((voter) => {
       if (voter === host) return true;
-      const state = raftStateOf(voter);
+      const state = voter.raftState;
       return (
         state?.leader !== undefined && state.epoch >= forgotten.epoch && state.highWatermark >= forgotten.log.endOffset
       );
     });
   }
-}
-
-function raftStateOf({ services }: SimulatedHost): RaftState | undefined {
-  return services?.quorum.peers?.()?.state;
 }

@@ -3,15 +3,26 @@
  *
  * usage: run [log | cluster] [--seed N] [--seeds COUNT] [--steps M]
  *
- * Runs COUNT seeds from N on with M steps each. For clusters there are more options: --quorum local | raft | zookeeper | migrating,
+ * Runs COUNT seeds from N on with M steps each. A cluster draws its layout from the seed. --layout VALUE,... narrows the choice,
+ * and --quorum one-voter | raft | zookeeper | migrating takes a plain layout without operator actions.
+ * --only KIND,... takes only these kinds of steps.
  * --trace prints every event, --shorten looks for fewer steps with the same failure. --log FILE adds a line for each seed to
  * a file, also for those that fail. The next run with this file continues after its last seed.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import type { QuorumKind } from './cluster-world.ts';
+import { drawLayout, type Layout, narrowChoices } from '../support/layouts.ts';
+import { KINDS_WITH_OPERATOR } from './cluster-steps.ts';
+import { QUORUM_KINDS, type QuorumKind } from './cluster-world.ts';
+import { SIMULATED_LAYOUTS } from './node-properties.ts';
 import { simulate } from './simulate.ts';
-import { randomClusterHistory, runClusterHistory, shortenClusterHistory, stepCount } from './simulate-cluster.ts';
+import {
+  clusterOption,
+  randomClusterHistory,
+  runClusterHistory,
+  shortenClusterHistory,
+  stepCount,
+} from './simulate-cluster.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -20,16 +31,35 @@ const { values, positionals } = parseArgs({
     seeds: { type: 'string', default: '1' },
     steps: { type: 'string' },
     quorum: { type: 'string' },
+    layout: { type: 'string' },
+    only: { type: 'string' },
     log: { type: 'string' },
     trace: { type: 'boolean', default: false },
     shorten: { type: 'boolean', default: false },
   },
 });
 
-const QUORUMS: readonly QuorumKind[] = ['local', 'zookeeper', 'raft', 'migrating'];
+const QUORUMS = Object.keys(QUORUM_KINDS) as QuorumKind[];
 
 const chosenQuorum = QUORUMS.find((each) => each === values.quorum);
 if (values.quorum !== chosenQuorum) throw new Error(`--quorum ${values.quorum}: must be one of ${QUORUMS.join(', ')}`);
+
+const choices = narrowChoices(values.layout, SIMULATED_LAYOUTS);
+const clusterOf = (seed: number): QuorumKind | Layout => chosenQuorum ?? drawLayout(seed, choices);
+
+const kinds = values.only?.split(',').map((name) => {
+  const kind = KINDS_WITH_OPERATOR.find((each) => each === name);
+  if (kind === undefined)
+    throw new Error(`--only ${name}: must be one of ${[...new Set(KINDS_WITH_OPERATOR)].join(', ')}`);
+  return kind;
+});
+const historyOf = (seed: number) =>
+  randomClusterHistory(
+    seed,
+    values.steps === undefined ? stepCount(seed) : Number(values.steps),
+    clusterOf(seed),
+    kinds,
+  );
 
 const first = Number(values.seed);
 const last = first + Number(values.seeds) - 1;
@@ -51,35 +81,34 @@ function nextSeed(file: string): number {
   return Math.max(first, Number(/^seed (\d+)/.exec(last ?? '')?.[1] ?? -1) + 1);
 }
 
-/** Without --quorum, the seeds use each kind of quorum in turn. */
 async function logClusters(file: string): Promise<string> {
   let failures = 0;
   for (let seed = nextSeed(file); seed <= last; seed++) {
-    const quorum = chosenQuorum ?? QUORUMS[seed % QUORUMS.length]!;
+    const cluster = clusterOf(seed);
     const before = process.cpuUsage();
-    const { failure, faults, acknowledged, events } = await runClusterHistory(
-      randomClusterHistory(seed, stepCount(seed), quorum),
-    );
+    const { failure, faults, acknowledged, events } = await runClusterHistory(historyOf(seed));
     const { user, system } = process.cpuUsage(before);
     const outcome = failure === undefined ? 'ok' : `FAILED ${JSON.stringify(failure.stack)}`;
     if (failure !== undefined) failures++;
     const numbers = `${faults} faults, ${acknowledged} records, ${events} events, ${Math.round((user + system) / 1000)} ms`;
-    appendFileSync(file, `seed ${seed} ${quorum}, ${numbers}: ${outcome}\n`);
+    appendFileSync(file, `seed ${seed} ${clusterOption(cluster)}, ${numbers}: ${outcome}\n`);
   }
   if (failures > 0) process.exitCode = 1;
   return `${failures} failures`;
 }
 
-async function runClusters(steps: number | undefined): Promise<string> {
+async function runClusters(): Promise<string> {
   const sum = { faults: 0, events: 0, elections: 0, acknowledged: 0, simulatedMs: 0 };
   let digest = '';
   for (let seed = first; seed <= last; seed++) {
-    const history = randomClusterHistory(seed, steps ?? stepCount(seed), chosenQuorum);
+    const history = historyOf(seed);
     const outcome = await runClusterHistory(history, values.trace ? (line) => console.log(line) : undefined);
     for (const name of Object.keys(sum) as (keyof typeof sum)[]) sum[name] += outcome[name];
     digest = outcome.digest;
     if (outcome.failure === undefined) continue;
-    console.error(`seed ${seed} fails at step ${outcome.step}: ${outcome.failure.stack}`);
+    console.error(
+      `seed ${seed} ${clusterOption(clusterOf(seed))} fails at step ${outcome.step}: ${outcome.failure.stack}`,
+    );
     if (values.shorten) {
       const shortest = await shortenClusterHistory(
         { ...history, steps: history.steps.slice(0, outcome.step + 1) },
@@ -100,7 +129,7 @@ async function runClusters(steps: number | undefined): Promise<string> {
 async function runAll(): Promise<string> {
   if (positionals[0] !== 'cluster') return runLogs(Number(values.steps ?? 1000));
   if (values.log !== undefined) return logClusters(values.log);
-  return runClusters(values.steps === undefined ? undefined : Number(values.steps));
+  return runClusters();
 }
 
 const startedMs = performance.now();

@@ -1,15 +1,16 @@
 /** Simulates clusters with random steps from a seed, and shortens the list of steps that leads to a failure. */
 import { messageOf } from '../../src/base/errors.ts';
 import { seededRandom } from '../../src/base/random.ts';
+import { formatLayout, type Layout } from '../support/layouts.ts';
+import { startCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';
-import { type ClusterStep, randomClusterStep, runClusterStep, type StepKind } from './cluster-steps.ts';
-import type { QuorumKind } from './cluster-world.ts';
+import { type ClusterStep, KINDS_WITH_OPERATOR, randomClusterStep, runClusterStep } from './cluster-steps.ts';
+import type { ClusterSetup, QuorumKind } from './cluster-world.ts';
 
-export interface ClusterHistory {
+export type ClusterHistory = ClusterSetup & {
   readonly seed: number;
-  readonly quorum: QuorumKind;
   readonly steps: readonly ClusterStep[];
-}
+};
 
 export interface ClusterOutcome {
   /** Undefined if there was no failure. */
@@ -37,15 +38,16 @@ export function stepCount(seed: number): number {
   return seed % 10 === 0 ? LONG_HISTORY_STEPS : SHORT_HISTORY_STEPS;
 }
 
-/** For `kinds` see `randomClusterStep`. */
+/** `cluster` is a kind of quorum in its plain layout, or any layout. For `kinds` see `randomClusterStep`. */
 export function randomClusterHistory(
   seed: number,
   steps: number,
-  quorum: QuorumKind = 'local',
-  kinds?: readonly StepKind[],
+  cluster: QuorumKind | Layout = 'one-voter',
+  kinds = typeof cluster === 'string' ? undefined : KINDS_WITH_OPERATOR,
 ): ClusterHistory {
   const random = seededRandom(seed);
-  return { seed, quorum, steps: Array.from({ length: steps }, () => randomClusterStep(random, kinds)) };
+  const setup = typeof cluster === 'string' ? { quorum: cluster } : { layout: cluster };
+  return { ...setup, seed, steps: Array.from({ length: steps }, () => randomClusterStep(random, kinds)) };
 }
 
 /** One in eight clusters has five brokers, the others have three. */
@@ -54,14 +56,14 @@ export function brokerCount(seed: number): number {
 }
 
 export async function runClusterHistory(
-  { seed, quorum, steps }: ClusterHistory,
+  { seed, steps, ...setup }: ClusterHistory,
   print?: (line: string) => void,
 ): Promise<ClusterOutcome> {
-  const run = new ClusterRun({ seed, quorum, brokers: brokerCount(seed), print });
+  const run = new ClusterRun({ ...setup, seed, brokers: brokerCount(seed), print });
   let failure: Error | undefined;
   let step = -1;
   try {
-    await run.start();
+    await startCluster(run);
     for (step = 0; step < steps.length; step++) await runClusterStep(run, steps[step]!);
     await run.finish();
   } catch (error) {
@@ -104,15 +106,20 @@ export async function shortenClusterHistory(history: ClusterHistory, failure: Er
   return { ...history, steps };
 }
 
+/** The option of `npm run simulate` that selects this cluster. */
+export function clusterOption(cluster: QuorumKind | Layout): string {
+  return typeof cluster === 'string' ? `--quorum ${cluster}` : `--layout ${formatLayout(cluster)}`;
+}
+
 /** Simulates a seed. If it fails, the error contains the command that replays it. */
-export async function simulateCluster(seed: number, quorum: QuorumKind): Promise<ClusterOutcome> {
+export async function simulateCluster(seed: number, cluster: QuorumKind | Layout): Promise<ClusterOutcome> {
   const steps = stepCount(seed);
-  const history = randomClusterHistory(seed, steps, quorum);
+  const history = randomClusterHistory(seed, steps, cluster);
   const outcome = await runClusterHistory(history);
   if (outcome.failure === undefined) return outcome;
   const lines = [
     `cluster seed ${seed} fails at step ${outcome.step} of ${steps}: ${outcome.failure.message}`,
-    `replay it with: npm run simulate -- cluster --quorum ${quorum} --seed ${seed} --trace`,
+    `replay it with: npm run simulate -- cluster ${clusterOption(cluster)} --seed ${seed} --trace`,
     outcome.failure.stack ?? '',
   ];
   throw new Error(lines.join('\n'), { cause: outcome.failure });

@@ -18,6 +18,9 @@ export interface ReportedBug {
   readonly text: string;
 }
 
+/** Warnings of every start, which say nothing about a fault. */
+const ADVICE = /^Other machines can use|^Some options have no effect|^The cluster's min.insync.replicas/;
+
 export class Trace {
   readonly #clock: SimulatedClock;
   readonly #print: ((line: string) => void) | undefined;
@@ -28,6 +31,9 @@ export class Trace {
   lines = 0;
   /** Exceptions in request handlers, which are always bugs. */
   readonly reportedBugs: ReportedBug[] = [];
+
+  /** The hosts that have logged an error or a warning with a remedy. */
+  readonly remedies = new Set<string>();
 
   constructor({ clock, print }: TraceOptions) {
     this.#clock = clock;
@@ -74,6 +80,7 @@ export class Trace {
             text: `${message}: ${lineFields['reason']} ${lineFields['stack'] ?? ''}`,
           });
         }
+        if (level !== 'info' && 'remedy' in rest && !ADVICE.test(message)) this.remedies.add(String(host));
         if (!always && !this.isPrinting) return;
         const { stack, ...details } = rest;
         this.note(

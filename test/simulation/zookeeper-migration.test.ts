@@ -1,17 +1,9 @@
-/** Simulates clusters that move their metadata from ZooKeeper to controllers during random faults. */
+/** Simulates rare situations of clusters that move their metadata from ZooKeeper to controllers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atDepth } from '../../src/base/random-tests.test-support.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
-import { runSeeds } from './cluster-seeds.ts';
 import { ClusterWorld } from './cluster-world.ts';
 import type { SimulatedHost } from './host.ts';
-
-const SEEDS = atDepth({ quick: 1, thorough: 3 });
-
-test('a cluster that moves from ZooKeeper to controllers loses and duplicates no records', async (context) => {
-  context.diagnostic(await runSeeds('migrating', SEEDS));
-});
 
 /** Lets a controller vote for a candidate in a future epoch. Returns whether it does. */
 function votesFor(host: SimulatedHost, candidate: number, epoch: number): boolean {

@@ -1,0 +1,94 @@
+/**
+ * Invariants of the nodes of a simulated cluster, checked after every event: there is one cluster id, each epoch of the quorum
+ * has one leader, and no broker sets the log of one of its replicas aside.
+ */
+import { SimulatedDirectory, type SimulatedNode } from '../../src/base/simulated-directory.ts';
+import { SimulatedFile } from '../../src/base/simulated-file.ts';
+import { parsePartitionDirectory } from '../../src/storage/log/log-files.ts';
+import { type ClusterInvariants, InvariantViolation } from './cluster-invariants.ts';
+import type { ClusterWorld } from './cluster-world.ts';
+import type { SimulatedHost } from './host.ts';
+
+const STRAY_SUFFIX = '-stray';
+
+export class NodeInvariants {
+  readonly #world: ClusterWorld;
+  readonly #partitions: Pick<ClusterInvariants, 'replicaSinceMs'>;
+  #clusterId: string | undefined;
+  /** The names of hosts, by the kind of quorum and its epoch. */
+  readonly #leaders = new Map<string, string>();
+  /** The number of disk operations at the last search for stray logs. */
+  readonly #searchedAt = new WeakMap<object, number>();
+  readonly #knownStrays = new Set<string>();
+
+  constructor(world: ClusterWorld, partitions: Pick<ClusterInvariants, 'replicaSinceMs'>) {
+    this.#world = world;
+    this.#partitions = partitions;
+  }
+
+  check(): void {
+    for (const host of [...this.#world.hosts, ...this.#world.copies]) {
+      this.#checkClusterId(host);
+      this.#checkLeader(host);
+      this.#checkStrays(host);
+    }
+  }
+
+  #fail(host: SimulatedHost, what: string): never {
+    throw new InvariantViolation(`at ${this.#world.clock.monotonicMs().toFixed(3)} ms, ${host.name}: ${what}`);
+  }
+
+  #checkClusterId(host: SimulatedHost): void {
+    const clusterId = host.services?.quorum.image().clusterId ?? '';
+    if (clusterId === '') return;
+    this.#clusterId ??= clusterId;
+    if (clusterId !== this.#clusterId) this.#fail(host, `a second cluster ${clusterId} beside ${this.#clusterId}`);
+  }
+
+  #checkLeader(host: SimulatedHost): void {
+    const { raftState, services } = host;
+    if (raftState?.role.kind === 'leader') this.#addLeader(host, `epoch ${raftState.epoch} of the quorum`);
+    else if (services?.quorum.isActiveController() === true && this.#world.ensemble !== undefined)
+      this.#addLeader(host, `controller epoch ${services.quorum.controllerEpoch()} in ZooKeeper`);
+  }
+
+  #addLeader(host: SimulatedHost, epoch: string): void {
+    const known = this.#leaders.get(epoch) ?? host.name;
+    if (known !== host.name) this.#fail(host, `${epoch} has two leaders: ${known} has led it too`);
+    this.#leaders.set(epoch, host.name);
+  }
+
+  #checkStrays(host: SimulatedHost): void {
+    const { disk } = host;
+    if (this.#searchedAt.get(disk) === disk.operations) return;
+    this.#searchedAt.set(disk, disk.operations);
+    const directories = [...(disk.find('/') as SimulatedDirectory).entries.values()].filter(isDirectory);
+    for (const { entries } of directories) {
+      for (const [name, log] of entries) {
+        if (!name.endsWith(STRAY_SUFFIX) || this.#knownStrays.has(name)) continue;
+        this.#knownStrays.add(name);
+        this.#checkStray(host, name, log, directories);
+      }
+    }
+  }
+
+  /** A broker may rename a log if the replica has left it at some time since before its start, or if it has another one. */
+  #checkStray(host: SimulatedHost, name: string, log: SimulatedNode, directories: readonly SimulatedDirectory[]): void {
+    const topicId = topicIdOf(log);
+    const id = parsePartitionDirectory(name)?.partition;
+    if (topicId === undefined || id === undefined) return;
+    const sinceMs = this.#partitions.replicaSinceMs(topicId, id.partition, host.brokerId);
+    if (sinceMs === undefined || sinceMs > host.startedMs) return;
+    if (directories.some(({ entries }) => topicIdOf(entries.get(`${id.topic}-${id.partition}`)) === topicId)) return;
+    this.#fail(host, `the log of a live topic was renamed to ${name}`);
+  }
+}
+
+function isDirectory(node: SimulatedNode | undefined): node is SimulatedDirectory {
+  return node instanceof SimulatedDirectory;
+}
+
+function topicIdOf(log: SimulatedNode | undefined): string | undefined {
+  const file = isDirectory(log) ? log.entries.get('partition.metadata') : undefined;
+  return file instanceof SimulatedFile ? /topic_id: (\S+)/.exec(file.content().toString())?.[1] : undefined;
+}
