@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describeAnomalies } from '../test/cluster/checker/anomalies.ts';
 import { killLeader } from '../test/cluster/faults/failover.ts';
-import { startCluster } from '../test/cluster/harness/cluster.ts';
+import { startCluster } from '../test/cluster/harness/start-cluster.ts';
 import type { SystemName } from '../test/cluster/harness/system.ts';
 import { startWorkload } from '../test/cluster/workload/workload.ts';
 
@@ -16,7 +16,7 @@ const PARTITIONS = 6;
 const IN_SYNC_TIMEOUT_MS = 90_000;
 const FIRST_WRITES_MS = 60_000;
 /** The broker with the only copy of the metadata is never killed. */
-const PROTECTED: Partial<Record<SystemName, number>> = { 'sluice-local': 1 };
+const PROTECTED: Partial<Record<SystemName, number>> = { 'sluice-one-voter': 1 };
 
 export interface FailoverOptions {
   readonly kills: number;

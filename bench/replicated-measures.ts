@@ -5,7 +5,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster } from '../test/cluster/harness/cluster.ts';
-import { startCluster } from '../test/cluster/harness/cluster.ts';
+import { startCluster } from '../test/cluster/harness/start-cluster.ts';
 import type { SystemName } from '../test/cluster/harness/system.ts';
 import { produce } from './generators.ts';
 import { flushPageCache, touchFreeMemory } from './page-cache.ts';

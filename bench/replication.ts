@@ -1,9 +1,9 @@
 /**
  * Compares clusters of three brokers with replication factor 3, acks=all and min.insync.replicas=2: Sluice with ZooKeeper
- * (`sluice`), on a Raft quorum (`sluice-raft`), as started by `start --brokers 3` (`sluice-local`), and Apache Kafka
+ * (`sluice`), on a Raft quorum (`sluice-raft`), as started by `start --brokers 3` (`sluice-one-voter`), and Apache Kafka
  * (`kafka`). Rounds alternate on the same machine with the same load. Prints a table and all samples as JSON.
  *
- * usage: node dist/bench/replication.js [--systems sluice,sluice-local,kafka] [--rounds 3] [--only NAME,...] [--smoke]
+ * usage: node dist/bench/replication.js [--systems sluice,sluice-one-voter,kafka] [--rounds 3] [--only NAME,...] [--smoke]
  *                                       [--kills N] [--partitions N] [--transactions]
  *
  * All replicas share one disk, which can limit all systems alike. TMPDIR=/dev/shm avoids that.
@@ -21,7 +21,7 @@ import { markdownTable, quantile, type Sample, summarize } from './report.ts';
 const LABELS: Readonly<Record<SystemName, string>> = {
   sluice: 'Sluice, ZooKeeper',
   'sluice-raft': 'Sluice, Raft quorum',
-  'sluice-local': 'Sluice, local quorum',
+  'sluice-one-voter': 'Sluice, one voter',
   kafka: `Apache Kafka ${KAFKA_VERSION}`,
 };
 const GAP = 'kill -9 of a leader: longest gap in acknowledged writes';

@@ -1,9 +1,10 @@
 /**
  * Runs random faults against a cluster for a given time, and then checks the history of its clients.
  *
- * usage: npm run chaos -- [--minutes 60] [--seed N] [--system sluice|sluice-raft|sluice-local|kafka] [--brokers 3] [--rate 400] [--secured]
+ * usage: npm run chaos -- [--minutes 60] [--seed N] [--layout VALUE,...] [--system sluice|kafka] [--brokers 3] [--rate 400]
  *                         [--only PART-OF-A-FAULT'S-NAME]... [--history FILE] [--keep DIRECTORY]
  *
+ * The seed draws a layout without ZooKeeper. --layout narrows the choices or replaces them, for example with zookeeper,secured.
  * Set CLIENT_LOGS=DIRECTORY to keep the debug logs of the librdkafka clients.
  *
  * Prints the seed, each fault and a summary. The exit code is 1 if anything was wrong.
@@ -12,11 +13,13 @@ import { cpSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { drawLayout, formatLayout } from '../support/layouts.ts';
 import { describeAnomalies } from './checker/anomalies.ts';
 import { type RoundsReport, runRounds } from './faults/rounds.ts';
-import { type Cluster, startCluster } from './harness/cluster.ts';
+import type { Cluster } from './harness/cluster.ts';
+import { KRAFT_NODES, layoutsUnderTest } from './harness/drawn-cluster.ts';
 import { insideSandbox, runInSandbox, sandboxPrefix } from './harness/sandbox.ts';
-import { SYSTEM_NAMES, type SystemName } from './harness/system.ts';
+import { type ClusterSetup, startCluster } from './harness/start-cluster.ts';
 import { RecreatedTopic } from './workload/recreated-topic.ts';
 import { type RunReport, startWorkload } from './workload/workload.ts';
 
@@ -28,10 +31,9 @@ const DISK_BYTES = 2 ** 30;
 interface ChaosOptions {
   readonly minutes: number;
   readonly seed: number;
-  readonly system: SystemName;
+  readonly setup: ClusterSetup;
   readonly brokers: number;
   readonly rate: number;
-  readonly secured: boolean;
   readonly only: readonly string[];
   readonly history: string;
   readonly keep: string | undefined;
@@ -45,20 +47,27 @@ function readOptions(): ChaosOptions {
       system: { type: 'string', default: 'sluice' },
       brokers: { type: 'string', default: '3' },
       rate: { type: 'string', default: '400' },
-      secured: { type: 'boolean', default: false },
+      layout: { type: 'string' },
       only: { type: 'string', multiple: true, default: [] },
       history: { type: 'string' },
       keep: { type: 'string' },
     },
   });
-  const system = SYSTEM_NAMES.find((name) => name === values.system);
-  if (system === undefined) throw new Error(`--system is one of ${SYSTEM_NAMES.join(', ')}`);
-  const { minutes, seed, brokers, rate, secured, only, keep } = values;
+  const { minutes, seed, system, brokers, rate, only, keep } = values;
+  if (system !== 'sluice' && system !== 'kafka') throw new Error('--system is sluice or kafka');
   const history = values.history ?? join(tmpdir(), `sluice-chaos-${seed}.jsonl`);
   const numbers = { minutes: Number(minutes), seed: Number(seed), brokers: Number(brokers), rate: Number(rate) };
   if (Object.values(numbers).some((number) => !Number.isFinite(number)))
     throw new Error('--minutes, --seed, --brokers and --rate need numbers');
-  return { ...numbers, system, secured, only, history, keep };
+  const layout = drawLayout(numbers.seed, layoutsUnderTest({ nodes: KRAFT_NODES }, values.layout));
+  if (layout.nodes === 'single') throw new Error('--layout single: the faults need several replicas');
+  const secured = values.layout?.includes('secured') === true;
+  return { ...numbers, setup: system === 'kafka' ? { system, secured } : { layout }, only, history, keep };
+}
+
+function setupOption({ setup }: ChaosOptions): string {
+  if ('layout' in setup) return `--layout ${formatLayout(setup.layout)}`;
+  return `--system ${setup.system}${setup.secured === true ? ' --layout secured' : ''}`;
 }
 
 function log(text: string): void {
@@ -66,12 +75,10 @@ function log(text: string): void {
 }
 
 async function run(options: ChaosOptions): Promise<boolean> {
-  log(
-    `chaos: --seed ${options.seed} --minutes ${options.minutes} --system ${options.system}${options.secured ? ' --secured' : ''}`,
-  );
+  log(`chaos: --seed ${options.seed} --minutes ${options.minutes} ${setupOption(options)}`);
   if (!insideSandbox()) log('no namespaces on this machine: no network or disk-full faults');
-  const { system, brokers, secured } = options;
-  const cluster = await startCluster({ system, brokers, secured, diskBytes: DISK_BYTES, faultyMachines: true });
+  const { setup, brokers } = options;
+  const cluster = await startCluster({ ...setup, brokers, diskBytes: DISK_BYTES, faultyMachines: true });
   let passed = false;
   try {
     await cluster.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
@@ -112,7 +119,7 @@ function summarize(options: ChaosOptions, { rounds, recreated, run }: Reports): 
   const problems = [...run.problems, ...recreated.problems];
   const injected = [...rounds.faults.values()].reduce((sum, count) => sum + count, 0);
   const lines = [
-    `seed ${options.seed}, ${options.minutes} minutes, ${options.system}, history in ${run.file}`,
+    `seed ${options.seed}, ${options.minutes} minutes, ${setupOption(options)}, history in ${run.file}`,
     `${rounds.rounds} rounds, ${injected} faults; longest recovery ${rounds.longestRecoveryMs} ms`,
     ...[...rounds.faults].map(([name, count]) => `  ${count} × ${name}`),
     `${check.sent} sent, ${check.acknowledged} acknowledged, ${check.unknown} with unknown outcome, ${check.recovered} unacknowledged but read`,

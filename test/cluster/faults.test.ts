@@ -1,10 +1,10 @@
 /**
- * Injects faults into brokers and ZooKeeper while clients write and read: first single faults, measured one by one,
+ * Injects faults into a cluster of a drawn layout while clients write and read: first single faults, measured one by one,
  * then random faults. At the end the history of the clients is checked.
  *
- * - SLUICE_CLUSTER_SYSTEM runs another system (sluice-raft, sluice-local, kafka).
+ * - SLUICE_LAYOUT and SLUICE_CLUSTER_SYSTEM choose another cluster; see harness/drawn-cluster.ts.
  * - SLUICE_CLUSTER_KILLS is the number of leaders to kill (5).
- * - SLUICE_SEED=n repeats the random faults.
+ * - SLUICE_SEED=n repeats the layout and the random faults.
  * - SLUICE_CLUSTER_MINUTES is the duration of the random faults (1).
  */
 import assert from 'node:assert/strict';
@@ -24,8 +24,9 @@ import {
   terminateLeader,
 } from './faults/failover.ts';
 import { runRounds } from './faults/rounds.ts';
-import { type Cluster, startCluster } from './harness/cluster.ts';
-import { systemUnderTest } from './harness/system.ts';
+import type { Cluster } from './harness/cluster.ts';
+import { clusterUnderTest, describeSetup, LIGHT_LAYOUTS } from './harness/drawn-cluster.ts';
+import { startCluster } from './harness/start-cluster.ts';
 import { findWorkloadClient } from './workload/programs.ts';
 import { STANDARD_CLIENTS, startWorkload, type Workload } from './workload/workload.ts';
 
@@ -48,10 +49,10 @@ test('a cluster under faults loses and duplicates no records and stays available
   for (const name of STANDARD_CLIENTS) {
     if (requireToolchain(context, await findWorkloadClient(name)) === undefined) return;
   }
-  const system = systemUnderTest();
-  context.diagnostic(`${system}, SLUICE_SEED=${freshSeed}`);
+  const setup = clusterUnderTest(freshSeed, LIGHT_LAYOUTS);
+  context.diagnostic(describeSetup(freshSeed, setup));
   const directory = mkdtempSync(join(tmpdir(), 'cluster-history-'));
-  const cluster = await startCluster({ system, diskBytes: DISK_BYTES, faultyMachines: true });
+  const cluster = await startCluster({ ...setup, diskBytes: DISK_BYTES, faultyMachines: true });
   context.after(() => cluster.close());
   await cluster.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
   const file = join(directory, 'history.jsonl');
@@ -70,7 +71,7 @@ test('a cluster under faults loses and duplicates no records and stays available
   await context.test('suspended brokers', async () => {
     const suspendedGapMs = await suspendBrokers(faultTest);
     // The connections of a killed broker close at once. A suspended broker is noticed only when its session expires.
-    if (system === 'sluice' && KILLS > 0)
+    if (cluster.system.name === 'sluice' && killGaps.length > 0)
       assert.ok(median(killGaps) < suspendedGapMs, `${killGaps} ms, ${suspendedGapMs} ms`);
   });
   await context.test(`random faults, ${MINUTES} min`, async () => {
@@ -98,15 +99,15 @@ async function killLeaders({ fixture, report }: FaultTest): Promise<number[]> {
   return gaps;
 }
 
-/** With a local quorum, the cluster cannot run without its first broker. */
+/** A cluster with one voter elects no leaders without it. */
 async function isProtected({ cluster }: FaultTest['fixture'], partition: number): Promise<boolean> {
-  if (cluster.system.name !== 'sluice-local') return false;
+  if (cluster.soleVoter === undefined) return false;
   const view = await cluster.view(TOPIC);
-  return view?.partitions[partition]?.leader === 1;
+  return view?.partitions[partition]?.leader === cluster.soleVoter;
 }
 
 async function killControllers({ fixture, report }: FaultTest): Promise<void> {
-  if (fixture.cluster.system.name === 'sluice-local') return;
+  if (fixture.cluster.soleVoter !== undefined) return;
   const all: number[] = [];
   const others: number[] = [];
   for (let kill = 0; kill < CONTROLLER_KILLS; kill++) {
@@ -143,7 +144,7 @@ async function suspendBrokers({ fixture, report }: FaultTest): Promise<number> {
   report('gap in acknowledged writes that a suspended follower causes', stalls);
   report('gap in acknowledged writes of partitions that the suspended broker leads', failovers);
   const longestMs = Math.max(...stalls, ...failovers);
-  if (fixture.cluster.system.name === 'sluice-local') return longestMs;
+  if (fixture.cluster.soleVoter !== undefined) return longestMs;
   const { gapMs, othersGapMs } = await suspendController(fixture);
   report('gap in acknowledged writes of partitions that a suspended controller leads', [gapMs]);
   report('the same, of partitions that it follows', [othersGapMs]);

@@ -3,7 +3,10 @@
  * missing. With CI=true, a missing program is an error. Run: node dist/test/cluster/prepare.js
  */
 import { kafkaClassPath } from '../compat/harness/kafka-jars.ts';
+import { releasedCommitOf } from '../support/layouts.ts';
+import { layoutsUnderTest } from './harness/drawn-cluster.ts';
 import { migrationsUnderTest } from './harness/migrations.ts';
+import { findReleasedSluice } from './harness/released-sluice.ts';
 import { sandboxPrefix } from './harness/sandbox.ts';
 import { findZooKeeper } from './harness/zookeeper.ts';
 import { findWorkloadClient, WORKLOAD_CLIENTS } from './workload/programs.ts';
@@ -17,6 +20,10 @@ async function main(): Promise<number> {
   report('ZooKeeper', (await findZooKeeper()).reason);
   for (const { release } of migrationsUnderTest())
     report(`Apache Kafka ${release}`, (await kafkaClassPath(release)).reason);
+  for (const origin of layoutsUnderTest({}).origin!) {
+    const commit = releasedCommitOf(origin);
+    if (commit !== undefined) report(`Sluice ${commit}`, (await findReleasedSluice(commit)).reason);
+  }
   for (const name of WORKLOAD_CLIENTS) report(name, (await findWorkloadClient(name)).reason);
   const permitted = sandboxPrefix() !== undefined;
   console.log(`namespaces: ${permitted ? 'permitted' : 'not permitted, so there are no network and disk-full faults'}`);

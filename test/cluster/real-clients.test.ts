@@ -7,13 +7,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { freshSeed } from '../../src/base/random-tests.test-support.ts';
 import type { Invocation } from '../compat/harness/toolchain.ts';
 import { requireToolchain } from '../compat/harness/toolchain.ts';
+import type { LayoutChoices } from '../support/layouts.ts';
 import { describeAnomalies } from './checker/anomalies.ts';
 import { distribution, killLeader } from './faults/failover.ts';
 import { pause } from './faults/fault.ts';
-import { startCluster } from './harness/cluster.ts';
-import { systemUnderTest } from './harness/system.ts';
+import { clusterUnderTest, describeSetup, LIGHT_LAYOUTS } from './harness/drawn-cluster.ts';
+import { startCluster } from './harness/start-cluster.ts';
 import { findWorkloadClient, WORKLOAD_CLIENTS, type WorkloadClient } from './workload/programs.ts';
 import { Workload } from './workload/workload.ts';
 
@@ -26,6 +28,7 @@ const KILL_INTERVAL_MS = 2000;
 /** Clients that support the consumer group protocol of KIP-848. */
 const CONSUMER_PROTOCOL: readonly WorkloadClient[] = ['confluent-kafka', 'franz-go', 'java'];
 const READS_TIMEOUT_MS = 60_000;
+const LAYOUTS: LayoutChoices = { ...LIGHT_LAYOUTS, nodes: [...LIGHT_LAYOUTS.nodes, 'zookeeper', 'migrating'] };
 
 test('every client continues to write and read after leaders and coordinators are killed', async (context) => {
   const clients = new Map<string, Invocation>();
@@ -35,7 +38,9 @@ test('every client continues to write and read after leaders and coordinators ar
     clients.set(name, found);
   }
   const directory = mkdtempSync(join(tmpdir(), 'cluster-clients-'));
-  const cluster = await startCluster({ system: systemUnderTest() });
+  const setup = clusterUnderTest(freshSeed, LAYOUTS);
+  context.diagnostic(describeSetup(freshSeed, setup));
+  const cluster = await startCluster(setup);
   context.after(() => cluster.close());
   await cluster.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
   const file = join(directory, 'history.jsonl');
@@ -56,11 +61,12 @@ test('every client continues to write and read after leaders and coordinators ar
   const gaps: number[] = [];
   const reads: number[] = [];
   for (const broker of [...cluster.brokers, ...cluster.brokers]) {
+    if (gaps.length > 0) await cluster.moveFromZooKeeper();
     await pause(KILL_INTERVAL_MS);
     const view = await cluster.view(TOPIC);
     const led = view?.partitions.find(({ leader }) => leader === broker.id);
-    // With a local quorum, the cluster cannot run without its first broker.
-    if (led === undefined || (cluster.system.name === 'sluice-local' && broker.id === 1)) continue;
+    // A cluster with one voter elects no leaders without it.
+    if (led === undefined || broker.id === cluster.soleVoter) continue;
     gaps.push((await killLeader({ cluster, workload }, led.partition)).gapMs);
     reads.push(await workload.waitForReaders(READS_TIMEOUT_MS));
   }

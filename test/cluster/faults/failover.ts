@@ -118,6 +118,8 @@ async function leaderOf(fixture: LoadedCluster, partition: number): Promise<Brok
 }
 
 async function controllerOf({ cluster, workload }: LoadedCluster): Promise<Broker> {
+  // Writes do not wait for a dedicated controller, so the election after the last fault may not be over.
+  await cluster.waitUntilVoting();
   const view = await cluster.view(workload.options.topic);
   if (view === undefined) throw new Error('no broker answers');
   return cluster.broker(view.controller);

@@ -9,7 +9,7 @@ export interface FaultWorld {
   readonly topic: string;
   readonly group: string;
   readonly random: Random;
-  /** Brokers that get no faults: with a local quorum, the cluster cannot run without its first broker. */
+  /** Brokers that get no faults: a cluster with one voter elects no leaders without it. */
   readonly protectedBrokers: ReadonlySet<number>;
   /** Brokers with an active fault. Each broker has only one at a time. */
   readonly faultyBrokers: Set<number>;
@@ -52,9 +52,9 @@ export function pause(milliseconds: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, milliseconds));
 }
 
-/** Running brokers without a fault. */
+/** Running nodes without a fault, dedicated controllers too. */
 export function healthyBrokers({ cluster, faultyBrokers, protectedBrokers }: FaultWorld): Broker[] {
-  return cluster.brokers.filter(
+  return cluster.nodes.filter(
     ({ id, running, suspended }) => running && !suspended && !faultyBrokers.has(id) && !protectedBrokers.has(id),
   );
 }
@@ -114,7 +114,7 @@ export function brokerFault(shape: BrokerFaultShape): FaultKind {
     name,
     weight,
     allowsWrites,
-    isSupported,
+    isSupported: (cluster) => isSupported(cluster) && (!needsAllReplicas || survivesLostReplica(cluster)),
     inject: async (world) => {
       if (needsAllReplicas && !(await hasAllReplicas(world))) return undefined;
       const broker = await pickBroker(pick(world.random, roles)!, world);
@@ -130,6 +130,11 @@ export function brokerFault(shape: BrokerFaultShape): FaultKind {
       };
     },
   };
+}
+
+/** Without directory ids and eligible leader replicas, the controller may elect a broker that has lost its data. */
+export function survivesLostReplica({ layout }: Cluster): boolean {
+  return layout.origin !== 'kafka-older';
 }
 
 /** Starts the broker if it does not run. */

@@ -10,8 +10,8 @@ const canCutEnsemble = (cluster: Cluster): boolean => canCut(cluster) && cluster
 type HostSelector = (cluster: Cluster, broker: Broker) => readonly Host[];
 type Direction = 'both' | 'out' | 'in';
 
-const peers: HostSelector = ({ brokers }, broker) =>
-  brokers.filter((each) => each !== broker).map(({ environment }) => environment.host);
+const peers: HostSelector = ({ nodes }, broker) =>
+  nodes.filter((each) => each !== broker).map(({ environment }) => environment.host);
 const ensemble: HostSelector = ({ ensembleHosts }) => ensembleHosts;
 const clients: HostSelector = ({ network }) => [network.hub];
 const everyone: HostSelector = (cluster, broker) => [

@@ -49,7 +49,7 @@ const killAll: FaultKind = {
   allowsWrites: never,
   isSupported: always,
   inject: async (world) => {
-    const victims = world.cluster.brokers.filter(({ id, running }) => running && !world.protectedBrokers.has(id));
+    const victims = world.cluster.nodes.filter(({ id, running }) => running && !world.protectedBrokers.has(id));
     return victims.length === 0 ? undefined : killTogether(world, victims);
   },
 };

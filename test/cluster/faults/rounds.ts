@@ -63,7 +63,7 @@ class Rounds {
     this.#kinds = supportedFaults(options.cluster, options.namePatterns);
     const { topic } = options.workload.options;
     const { cluster } = options;
-    const protectedBrokers = new Set(cluster.system.name === 'sluice-local' ? [1] : []);
+    const protectedBrokers = new Set(cluster.soleVoter === undefined ? [] : [cluster.soleVoter]);
     this.#context = {
       cluster,
       topic,
@@ -109,6 +109,7 @@ class Rounds {
   /** Checks that the cluster recovers, accepts writes despite one fault, and recovers again. */
   async #checkLiveness(): Promise<void> {
     await this.recover();
+    await this.#options.cluster.moveFromZooKeeper();
     await this.#inject(this.#kinds.filter((kind) => kind.allowsWrites(this.#options.cluster)));
     this.#log('waiting for writes despite the fault', {});
     await this.#options.workload.waitForWrites(LIVENESS_TIMEOUT_MS);
@@ -126,6 +127,7 @@ class Rounds {
     this.#log('all faults healed', {});
     await finishReassignments(this.#context);
     await this.#options.cluster.waitUntilInSync(this.#context.topic, IN_SYNC_TIMEOUT_MS);
+    await this.#options.cluster.waitUntilVoting();
     await this.#options.workload.waitForWrites(LIVENESS_TIMEOUT_MS);
     await this.#options.workload.waitForEachProducer(LIVENESS_TIMEOUT_MS);
     await this.#options.workload.waitForTransactions(LIVENESS_TIMEOUT_MS);

@@ -6,8 +6,9 @@
 import { existsSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Random } from '../../../src/base/random.ts';
-import type { Broker } from '../harness/broker.ts';
+import type { Broker, BrokerEnvironment } from '../harness/broker.ts';
 import { viewOf } from '../harness/cluster-view.ts';
+import { logDirectoriesOf } from '../harness/log-directories.ts';
 import {
   always,
   brokerFault,
@@ -19,6 +20,7 @@ import {
   pause,
   pick,
   restart,
+  survivesLostReplica,
 } from './fault.ts';
 
 const MAX_TORN_TAIL_BYTES = 400;
@@ -62,7 +64,11 @@ function damagedStorage(name: string, weight: number, damage: (broker: Broker, r
 }
 
 /** Returns the active segments of all partitions except for the metadata log. */
-function activeSegments(dataDirectory: string): string[] {
+function activeSegments(environment: BrokerEnvironment): string[] {
+  return logDirectoriesOf(environment).flatMap(({ path }) => activeSegmentsIn(path));
+}
+
+function activeSegmentsIn(dataDirectory: string): string[] {
   return readdirSync(dataDirectory, { withFileTypes: true })
     .filter((entry) => entry.isDirectory() && /-\d+$/.test(entry.name) && !entry.name.startsWith('__cluster_metadata'))
     .flatMap(({ name }) => {
@@ -72,7 +78,7 @@ function activeSegments(dataDirectory: string): string[] {
 }
 
 function tearTails({ environment }: Broker, random: Random): string {
-  for (const file of activeSegments(environment.dataDirectory)) {
+  for (const file of activeSegments(environment)) {
     const { length } = readFileSync(file);
     truncateSync(file, Math.max(0, length - random.below(MAX_TORN_TAIL_BYTES)));
   }
@@ -80,7 +86,7 @@ function tearTails({ environment }: Broker, random: Random): string {
 }
 
 function flipBits({ environment }: Broker, random: Random): string {
-  for (const file of activeSegments(environment.dataDirectory)) {
+  for (const file of activeSegments(environment)) {
     const bytes = readFileSync(file);
     if (bytes.length === 0) continue;
     const at = noticeableByte(bytes, Math.max(0, bytes.length - 1 - random.below(MAX_TORN_TAIL_BYTES)));
@@ -107,7 +113,7 @@ function noticeableByte(segment: Buffer, at: number): number {
 }
 
 function corruptIndexes({ environment }: Broker, random: Random): string {
-  for (const segment of activeSegments(environment.dataDirectory)) {
+  for (const segment of activeSegments(environment)) {
     const base = segment.slice(0, -'.log'.length);
     for (const file of [`${base}.index`, `${base}.timeindex`, `${base}.snapshot`]) {
       if (existsSync(file)) writeFileSync(file, random.bytes(random.below(500)));
@@ -117,7 +123,7 @@ function corruptIndexes({ environment }: Broker, random: Random): string {
 }
 
 function removeIndexes({ environment }: Broker): string {
-  for (const segment of activeSegments(environment.dataDirectory)) {
+  for (const segment of activeSegments(environment)) {
     const base = segment.slice(0, -'.log'.length);
     for (const file of [`${base}.index`, `${base}.timeindex`, `${base}.snapshot`]) rmSync(file, { force: true });
   }
@@ -125,18 +131,18 @@ function removeIndexes({ environment }: Broker): string {
 }
 
 /** Overwrites one checkpoint file: a leader-epoch checkpoint of one log, or a file with offsets of all logs. */
-function corruptCheckpoint({ environment: { dataDirectory } }: Broker, random: Random): string {
-  const epochs = activeSegments(dataDirectory).map((segment) => join(dirname(segment), 'leader-epoch-checkpoint'));
-  const shared = readdirSync(dataDirectory).filter((name) => name.endsWith('-checkpoint'));
-  const file = [...epochs, ...shared.map((name) => join(dataDirectory, name))];
+function corruptCheckpoint({ environment }: Broker, random: Random): string {
+  const epochs = activeSegments(environment).map((segment) => join(dirname(segment), 'leader-epoch-checkpoint'));
+  const shared = logDirectoriesOf(environment).flatMap(({ path }) => readdirSync(path).map((name) => join(path, name)));
+  const file = [...epochs, ...shared.filter((name) => name.endsWith('-checkpoint'))];
   const chosen = pick(random, file.filter(existsSync));
   if (chosen === undefined) return 'there is no checkpoint yet';
   writeFileSync(chosen, random.bytes(random.below(200)));
-  return `${chosen.slice(dataDirectory.length + 1)} contains random bytes`;
+  return `${chosen.slice(environment.dataDirectory.length + 1)} contains random bytes`;
 }
 
 function removeLogs({ environment }: Broker): string {
-  for (const segment of activeSegments(environment.dataDirectory)) rmSync(dirname(segment), { recursive: true });
+  for (const segment of activeSegments(environment)) rmSync(dirname(segment), { recursive: true });
   return 'all logs are removed, the other files remain';
 }
 
@@ -171,7 +177,7 @@ const lastWithoutDirectory: FaultKind = {
   name: 'last broker starts with an empty directory',
   weight: 2,
   allowsWrites: never,
-  isSupported: always,
+  isSupported: survivesLostReplica,
   inject: async (world) => {
     if (!(await hasAllReplicas(world))) return undefined;
     const victims = healthyBrokers(world);

@@ -1,4 +1,4 @@
-/** A broker process that can be started, stopped, killed and suspended repeatedly with the same data directory. */
+/** The process of a node, with the brokers that it supervises. It can be started, stopped, killed and suspended repeatedly with the same data directory. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import {
   cpSync,
@@ -12,6 +12,7 @@ import {
   rmSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { endChild, endWithThisProcess } from '../../compat/harness/program.ts';
 import { TestConnection } from '../../support/test-connection.ts';
 import type { FaultyMachine } from './faulty-machine.ts';
@@ -21,6 +22,8 @@ import type { SmallDisk } from './small-disk.ts';
 export interface BrokerCommand {
   readonly command: string;
   readonly parameters: readonly string[];
+  /** Set if the process is a supervisor: the number of brokers that it starts. */
+  readonly brokers?: number;
 }
 
 /** Where a broker runs. */
@@ -38,7 +41,9 @@ export interface BrokerEnvironment {
 /** Error messages contain only the last characters of the output, because it can be long. */
 const MAX_OUTPUT_TAIL_CHARACTERS = 3000;
 /** Where the data is set aside. Brokers ignore a directory that is not named like a partition. */
-const SET_ASIDE = 'aside';
+export const SET_ASIDE = 'aside';
+
+const EXIT_POLL_MS = 5;
 
 export class Broker {
   readonly environment: BrokerEnvironment;
@@ -94,8 +99,9 @@ export class Broker {
     if (!this.running) return;
     this.#expectsExit = true;
     const exited = new Promise<void>((resolve) => this.#child!.once('exit', () => resolve()));
-    this.#child!.kill('SIGKILL');
+    const supervised = this.#signal('SIGKILL');
     await exited;
+    while (supervised.some(isRunning)) await setTimeout(EXIT_POLL_MS);
     this.suspended = false;
   }
 
@@ -112,14 +118,30 @@ export class Broker {
   /** Sends SIGSTOP: connections stay open, but the process does not answer. */
   suspend(): void {
     if (!this.running) return;
-    this.#child!.kill('SIGSTOP');
+    this.#signal('SIGSTOP');
     this.suspended = true;
   }
 
   /** Sends SIGCONT. */
   resume(): void {
-    this.#child?.kill('SIGCONT');
+    if (this.running) this.#signal('SIGCONT');
     this.suspended = false;
+  }
+
+  /** Sends a signal to the process and to the brokers that it supervises. Returns the process ids of those. */
+  #signal(signal: NodeJS.Signals): number[] {
+    const child = this.#child!;
+    let supervised: number[] = [];
+    if (this.command.brokers !== undefined) {
+      // A suspended supervisor neither starts processes nor frees the ids of those that have ended.
+      child.kill('SIGSTOP');
+      supervised = (readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, 'utf8').match(/\d+/g) ?? []).map(
+        Number,
+      );
+      for (const pid of supervised) process.kill(pid, signal);
+    }
+    child.kill(signal);
+    return supervised;
   }
 
   /** Removes all data. The process must not run. */
@@ -178,5 +200,15 @@ export class Broker {
 
   outputTail(): string {
     return this.output().slice(-MAX_OUTPUT_TAIL_CHARACTERS);
+  }
+}
+
+/** False for a process that has ended, even if no parent has waited for it yet. */
+function isRunning(pid: number): boolean {
+  try {
+    const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+    return !/^State:\s+Z/m.test(status) || !/^Threads:\s+1$/m.test(status);
+  } catch {
+    return false;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Secures a test cluster: brokers and clients use TLS and SASL, and each client library has a user with a mechanism of its own
+ * Secures a test cluster: controllers, brokers and clients use TLS and SASL, and each client library has a user with a mechanism of its own
  * that may only read and write. The harness observes the cluster through a plain listener, whose clients may do everything.
  */
 import { systemRandom } from '../../../src/base/random.ts';
@@ -44,36 +44,29 @@ const RIGHTS = [
 
 export class ClusterSecurity {
   readonly #authority: TestAuthority;
-  readonly #environments: readonly BrokerEnvironment[];
+  readonly #brokers: readonly BrokerEnvironment[];
 
-  constructor(directory: string, environments: readonly BrokerEnvironment[]) {
-    this.#environments = environments;
+  /** `brokers` are the `environments` without dedicated controllers. */
+  constructor(directory: string, environments: readonly BrokerEnvironment[], brokers: readonly BrokerEnvironment[]) {
+    this.#brokers = brokers;
     this.#authority = new TestAuthority(directory);
     this.#authority.certify(BROKER, { hosts: environments.map(({ host }) => host.address) });
   }
 
   /** The addresses of the secured listeners. */
   get bootstrap(): string {
-    return this.#environments.map(({ host }) => `${host.address}:${SECURED_PORT}`).join(',');
+    return this.#brokers.map(({ host }) => `${host.address}:${SECURED_PORT}`).join(',');
   }
 
-  /** The properties of a broker, which has the given plain listeners. */
-  brokerProperties({ host }: BrokerEnvironment, listeners: string): Record<string, string> {
-    const secured = `SASL_SSL://${host.address}:${SECURED_PORT}`;
-    const users = [BROKER, ...usersWith('PLAIN')].map((name) => `user_${name}="${PASSWORD}"`);
+  /** The properties of a node that would have these `listeners` in an open cluster. */
+  nodeProperties(
+    environment: BrokerEnvironment,
+    listeners: string,
+    { usesControllerListener }: { readonly usesControllerListener: boolean },
+  ): Record<string, string> {
     return {
-      listeners: `${listeners},${secured}`,
-      'advertised.listeners': `${listeners.split(',')[0]},${secured}`,
-      'inter.broker.listener.name': 'SASL_SSL',
-      'sasl.mechanism.inter.broker.protocol': 'PLAIN',
-      'sasl.enabled.mechanisms': ['PLAIN', ...SCRAM_MECHANISMS].join(','),
-      'listener.name.sasl_ssl.plain.sasl.jaas.config': `${JAAS} username="${BROKER}" password="${PASSWORD}" ${users.join(' ')};`,
-      ...Object.fromEntries(
-        SCRAM_MECHANISMS.map((mechanism) => [
-          `listener.name.sasl_ssl.${mechanism.toLowerCase()}.sasl.jaas.config`,
-          'org.apache.kafka.common.security.scram.ScramLoginModule required;',
-        ]),
-      ),
+      ...(this.#brokers.includes(environment) ? brokerProperties(environment, listeners) : {}),
+      ...(usesControllerListener ? controllerListenerProperties() : {}),
       'ssl.keystore.type': 'PKCS12',
       'ssl.keystore.location': this.#authority.path(`${BROKER}.p12`),
       'ssl.keystore.password': 'secret',
@@ -115,6 +108,38 @@ export class ClusterSecurity {
       .filter((each) => each['errorCode'] !== 0);
     if (failed.length > 0) throw new Error(`cannot create users: ${JSON.stringify(failed)}`);
   }
+}
+
+function brokerProperties({ host }: BrokerEnvironment, listeners: string): Record<string, string> {
+  const secured = `SASL_SSL://${host.address}:${SECURED_PORT}`;
+  return {
+    listeners: `${listeners},${secured}`,
+    'advertised.listeners': `${listeners.split(',')[0]},${secured}`,
+    'inter.broker.listener.name': 'SASL_SSL',
+    'sasl.mechanism.inter.broker.protocol': 'PLAIN',
+    'sasl.enabled.mechanisms': ['PLAIN', ...SCRAM_MECHANISMS].join(','),
+    'listener.name.sasl_ssl.plain.sasl.jaas.config': plainJaas([BROKER, ...usersWith('PLAIN')]),
+    ...Object.fromEntries(
+      SCRAM_MECHANISMS.map((mechanism) => [
+        `listener.name.sasl_ssl.${mechanism.toLowerCase()}.sasl.jaas.config`,
+        'org.apache.kafka.common.security.scram.ScramLoginModule required;',
+      ]),
+    ),
+  };
+}
+
+function controllerListenerProperties(): Record<string, string> {
+  return {
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL',
+    'sasl.mechanism.controller.protocol': 'PLAIN',
+    'listener.name.controller.sasl.enabled.mechanisms': 'PLAIN',
+    'listener.name.controller.plain.sasl.jaas.config': plainJaas([BROKER]),
+  };
+}
+
+function plainJaas(users: readonly string[]): string {
+  const passwords = users.map((name) => `user_${name}="${PASSWORD}"`);
+  return `${JAAS} username="${BROKER}" password="${PASSWORD}" ${passwords.join(' ')};`;
 }
 
 function usersWith(mechanism: string): string[] {

@@ -85,7 +85,8 @@ export async function createTopic(
 
 type AskParameters = Parameters<TestConnection['send']>;
 
-async function sendRequest(
+/** Returns undefined if there is no response. Closes the connection. */
+export async function sendRequest(
   connection: TestConnection,
   api: AskParameters[0],
   version: number,

@@ -2,77 +2,26 @@
  * A cluster of real processes, and the operations that tests need on it. It ends only processes that it started.
  * Closing the cluster, or the end of this process, removes everything.
  */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { rmSync } from 'node:fs';
+import { Client } from '../../../src/index.ts';
+import type { Layout } from '../../support/layouts.ts';
 import { Broker, type BrokerEnvironment } from './broker.ts';
-import { ClusterSecurity } from './cluster-security.ts';
+import type { ClusterSecurity } from './cluster-security.ts';
 import { type ClusterView, coordinatorOf, createTopic, type NewTopic, viewOf } from './cluster-view.ts';
-import { buildFaultyMachine, createFaultyMachine } from './faulty-machine.ts';
-import { startKafkaSystem } from './kafka-system.ts';
-import { createNetwork, type Host, type Network } from './network.ts';
-import { startLocalSluiceSystem, startRaftSluiceSystem, startSluiceSystem } from './sluice-system.ts';
-import { mountSmallDisk } from './small-disk.ts';
-import type { PropertyChanges, RunningSystem, StartSystem, SystemName, SystemOptions } from './system.ts';
+import type { Host, Network } from './network.ts';
+import { CONTROLLERS, firstNodeId, isBroker } from './node-properties.ts';
+import { currentVoters } from './raft-controller.ts';
+import { SluiceSystem } from './sluice-system.ts';
+import type { PropertyChanges, RunningSystem } from './system.ts';
 
-const SYSTEMS: Readonly<Record<SystemName, StartSystem>> = {
-  sluice: startSluiceSystem,
-  'sluice-raft': startRaftSluiceSystem,
-  'sluice-local': startLocalSluiceSystem,
-  kafka: startKafkaSystem,
-};
-const PORT = 19_092;
+/** With `--brokers auto`, the ids of the brokers of one machine differ by multiples of this. */
+const ID_DISTANCE = 1000;
+const REPLICAS = 3;
 const POLL_MS = 50;
 const START_TIMEOUT_MS = 90_000;
 
-export interface ClusterOptions {
-  readonly system: SystemName;
-  readonly brokers?: number;
-  /** Puts each data directory on a disk of this size, if the machine permits it. */
-  readonly diskBytes?: number;
-  /** Allows disk and clock faults, if the machine has a C compiler. */
-  readonly faultyMachines?: boolean;
-  /** Brokers and clients use TLS, SASL and ACLs. */
-  readonly secured?: boolean;
-  readonly settings?: Readonly<Record<string, string>>;
-  /** Default 'tests'. */
-  readonly flags?: SystemOptions['flags'];
-  /** Only for Apache Kafka. Default: the current release with static voters. */
-  readonly kafka?: SystemOptions['kafka'];
-}
-
-export async function startCluster(options: ClusterOptions): Promise<Cluster> {
-  const home = mkdtempSync(join(tmpdir(), 'sluice-cluster-'));
-  const removeHome = (): void => rmSync(home, { recursive: true, force: true, maxRetries: 3 });
-  process.once('exit', removeHome);
-  const network = await createNetwork();
-  const library = options.faultyMachines === true ? await buildFaultyMachine(home) : undefined;
-  const environments: BrokerEnvironment[] = [];
-  for (let id = 1; id <= (options.brokers ?? 3); id++) {
-    const directory = join(home, `broker-${id}`);
-    const dataDirectory = join(directory, 'data');
-    mkdirSync(dataDirectory, { recursive: true });
-    const disk = options.diskBytes === undefined ? undefined : mountSmallDisk(dataDirectory, options.diskBytes);
-    const machine =
-      library === undefined ? undefined : createFaultyMachine(library, { home: directory, dataDirectory });
-    const host = await network.addHost(`b${id}`);
-    environments.push({ id, host, port: PORT, home: directory, dataDirectory, disk, machine });
-  }
-  const { settings = {}, flags = 'tests', kafka } = options;
-  const security = options.secured === true ? new ClusterSecurity(home, environments) : undefined;
-  const system = await SYSTEMS[options.system]({ network, home, environments, settings, flags, security, kafka });
-  const cluster = new Cluster({ home, network, system, environments, security });
-  try {
-    await cluster.startAll();
-    await security?.createUsers(cluster.brokers[0]!.connect());
-  } catch (error) {
-    await cluster.close();
-    throw error;
-  }
-  return cluster;
-}
-
 interface ClusterParts {
+  readonly layout: Layout;
   readonly home: string;
   readonly network: Network;
   readonly system: RunningSystem;
@@ -85,17 +34,38 @@ export class Cluster {
   readonly network: Network;
   readonly system: RunningSystem;
   readonly security: ClusterSecurity | undefined;
+  readonly layout: Layout;
+  /** One for each machine. */
+  readonly nodes: readonly Broker[];
+  /** The nodes without dedicated controllers. */
   readonly brokers: readonly Broker[];
   #closed = false;
   /** The topic whose state is part of error messages. */
   #topic: string | undefined;
 
-  constructor({ home, network, system, environments, security }: ClusterParts) {
+  constructor({ home, network, system, environments, security, layout }: ClusterParts) {
+    this.layout = layout;
     this.home = home;
     this.security = security;
     this.network = network;
     this.system = system;
-    this.brokers = environments.map((environment) => new Broker(environment, system.brokerCommand(environment)));
+    this.nodes = environments.map((environment) => new Broker(environment, system.brokerCommand(environment)));
+    this.brokers = this.nodes.filter(({ id }) => isBroker(layout, id));
+  }
+
+  get replicationFactor(): number {
+    return Math.min(REPLICAS, this.brokers.length);
+  }
+
+  /** The id of the only node with the metadata, without which the cluster cannot elect leaders. */
+  get soleVoter(): number | undefined {
+    const { nodes } = this.layout;
+    return nodes === 'single' || nodes === 'one-voter' ? firstNodeId(this.layout) : undefined;
+  }
+
+  /** Whether ZooKeeper has the metadata now. */
+  get usesZooKeeper(): boolean {
+    return this.system instanceof SluiceSystem && this.system.usesZooKeeper;
   }
 
   /** The addresses of all brokers, on listeners without authentication. */
@@ -108,17 +78,48 @@ export class Cluster {
   }
 
   broker(id: number): Broker {
-    const found = this.brokers.find((broker) => broker.id === id);
+    const found = this.nodes.find((node) => node.id === id);
     if (found === undefined) throw new Error(`there is no broker ${id}`);
     return found;
   }
 
   async startAll(): Promise<void> {
-    await Promise.all(this.brokers.map((broker) => this.startBroker(broker)));
+    await Promise.all(this.nodes.map((node) => this.startBroker(node)));
+    await this.waitUntilRegistered();
+  }
+
+  /** Resolves when each of these machines reports all brokers that they run. */
+  async waitUntilRegistered(brokers = this.brokers): Promise<void> {
+    const count = brokers.reduce((sum, { command }) => sum + (command.brokers ?? 1), 0);
     await this.waitUntil('all brokers are registered', START_TIMEOUT_MS, async () => {
-      const views = await Promise.all(this.brokers.map((broker) => viewOf(broker.connect(), '')));
-      return views.every((view) => view?.brokers.length === this.brokers.length);
+      const views = await Promise.all(brokers.map((broker) => viewOf(broker.connect(), '')));
+      return views.every((view) => view?.brokers.length === count);
     });
+  }
+
+  /** Resolves when all controllers of the layout are voters and have the whole metadata log. */
+  async waitUntilVoting(): Promise<void> {
+    if (this.usesZooKeeper) return;
+    const count = this.soleVoter === undefined ? CONTROLLERS : 1;
+    await this.waitUntil('all controllers are voters without lag', START_TIMEOUT_MS, async () => {
+      return (await currentVoters(this.brokers[0]!.connect())).length === count;
+    });
+  }
+
+  /** In the layout `migrating`, confirms the move of the metadata and waits for it. Otherwise does nothing. */
+  async moveFromZooKeeper(): Promise<void> {
+    const { system } = this;
+    if (this.layout.nodes !== 'migrating' || !(system instanceof SluiceSystem) || !system.usesZooKeeper) return;
+    await using client = new Client({ brokers: this.bootstrap });
+    const set = { 'sluice.zookeeper.migration.confirm': 'true' };
+    await this.waitUntil('the move is confirmed', START_TIMEOUT_MS, async () => {
+      const [outcome] = await client.admin().alterConfigs([{ type: 'broker', name: '', set }]);
+      return outcome!.ok;
+    });
+    await this.waitUntil('all brokers use the controllers', START_TIMEOUT_MS, async () =>
+      this.brokers.every((broker) => broker.output().includes('This broker uses the metadata of the controllers')),
+    );
+    system.usesZooKeeper = false;
   }
 
   async startBroker(broker: Broker, changes?: PropertyChanges): Promise<void> {
@@ -126,13 +127,17 @@ export class Cluster {
     broker.start();
   }
 
-  /** Returns the state that the first broker reports that answers and is not excluded. */
+  /** Returns the state that the first broker reports that answers and is not excluded. Its ids are those of `nodes`. */
   async view(topic: string, excluded: readonly number[] = []): Promise<ClusterView | undefined> {
     const asked = this.brokers.filter(({ running, suspended, id }) => running && !suspended && !excluded.includes(id));
     for (const broker of asked) {
       const view = await viewOf(broker.connect(), topic);
       if (view === undefined) continue;
-      return { ...view, controller: (await this.system.controller?.(broker.connect())) ?? view.controller };
+      const partitions = view.partitions.map(({ leader, inSync, replicas, ...rest }) => {
+        return { ...rest, leader: nodeOf(leader), inSync: inSync.map(nodeOf), replicas: replicas.map(nodeOf) };
+      });
+      const controller = (await this.system.controller(broker.connect())) ?? view.controller;
+      return { controller: nodeOf(controller), brokers: [...new Set(view.brokers.map(nodeOf))], partitions };
     }
     return undefined;
   }
@@ -140,7 +145,7 @@ export class Cluster {
   async coordinator(group: string): Promise<number | undefined> {
     for (const broker of this.brokers.filter(({ running, suspended }) => running && !suspended)) {
       const found = await coordinatorOf(broker.connect(), group);
-      if (found !== undefined) return found;
+      if (found !== undefined) return nodeOf(found);
     }
     return undefined;
   }
@@ -168,7 +173,7 @@ export class Cluster {
   async waitUntil(what: string, timeoutMs: number, condition: () => Promise<boolean>): Promise<void> {
     const deadline = performance.now() + timeoutMs;
     while (!(await condition())) {
-      const exits = this.brokers.flatMap(({ unexpectedExits }) => unexpectedExits);
+      const exits = this.nodes.flatMap(({ unexpectedExits }) => unexpectedExits);
       if (exits.length > 0) throw new Error(`${what}: ${exits.join('\n')}`);
       if (performance.now() > deadline) {
         const state = await this.#describe();
@@ -184,16 +189,21 @@ export class Cluster {
       const view = this.#topic === undefined ? undefined : await viewOf(broker.connect(), this.#topic);
       lines.push(`broker ${broker.id}, pid ${broker.pid}, suspended ${broker.suspended}, sees ${JSON.stringify(view)}`);
     }
-    return [...lines, ...this.brokers.map((broker) => `broker ${broker.id}:\n${broker.outputTail()}`)].join('\n');
+    return [...lines, ...this.nodes.map((node) => `node ${node.id}:\n${node.outputTail()}`)].join('\n');
   }
 
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    await Promise.all(this.brokers.map((broker) => broker.kill()));
+    await Promise.all(this.nodes.map((node) => node.kill()));
     await this.system.close();
-    for (const { environment } of this.brokers) environment.disk?.unmount();
+    for (const { environment } of this.nodes) environment.disk?.unmount();
     await this.network.close();
     rmSync(this.home, { recursive: true, force: true, maxRetries: 3 });
   }
+}
+
+/** The id of the first broker on the machine of a broker. */
+function nodeOf(brokerId: number): number {
+  return brokerId % ID_DISTANCE;
 }

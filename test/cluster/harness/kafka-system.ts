@@ -1,4 +1,4 @@
-/** Runs Apache Kafka. Each node is both broker and controller. */
+/** Runs Apache Kafka. Each of `environments` is both broker and controller, unless `prepare` gets other roles. */
 
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,14 @@ import { archiveFlags } from '../../compat/harness/class-archives.ts';
 import { KAFKA_VERSION, kafkaClassPath } from '../../compat/harness/kafka-jars.ts';
 import { runSuccessfully } from '../../compat/harness/program.ts';
 import { activeRaftController } from './raft-controller.ts';
-import { COMMON_SETTINGS, configFile, propertiesFile, type RunningSystem, type SystemOptions } from './system.ts';
+import {
+  COMMON_SETTINGS,
+  configFile,
+  type KafkaOrigin,
+  propertiesFile,
+  type RunningSystem,
+  type SystemOptions,
+} from './system.ts';
 
 const CONTROLLER_PORT = 19_093;
 /** Small heaps, because several nodes share one machine. */
@@ -35,12 +42,6 @@ export async function startKafkaSystem({
   const quorum = isDynamic
     ? { 'controller.quorum.bootstrap.servers': addresses.join(',') }
     : { 'controller.quorum.voters': voters.join(',') };
-  const formatFlags = [
-    ...(isDynamic
-      ? ['--initial-controllers', voters.map((voter) => `${voter}:${newUuid(systemRandom)}`).join(',')]
-      : []),
-    ...(kafka.metadataVersion === undefined ? [] : ['--release-version', kafka.metadataVersion]),
-  ];
   return {
     name: 'kafka',
     ensemble: undefined,
@@ -49,7 +50,7 @@ export async function startKafkaSystem({
       command: 'java',
       parameters: [...brokerFlags, LOGGING, '-cp', classPath, 'kafka.Kafka', configFile(environment)],
     }),
-    prepare: async (environment) => {
+    prepare: async (environment, changes) => {
       const { address } = environment.host;
       const listeners = `PLAINTEXT://${address}:${environment.port},CONTROLLER://${address}:${CONTROLLER_PORT}`;
       const properties = {
@@ -63,16 +64,26 @@ export async function startKafkaSystem({
         'advertised.listeners': `PLAINTEXT://${address}:${environment.port}`,
         'controller.listener.names': 'CONTROLLER',
         'inter.broker.listener.name': 'PLAINTEXT',
-        ...security?.brokerProperties(environment, listeners),
+        ...security?.nodeProperties(environment, listeners, { usesControllerListener: true }),
         'log.dirs': environment.dataDirectory,
         ...settings,
+        ...changes,
       };
       writeFileSync(configFile(environment), propertiesFile(properties));
       if (existsSync(join(environment.dataDirectory, 'meta.properties'))) return;
+      const formatFlags = formatFlagsOf(kafka, environments.includes(environment) ? voters : []);
       const format = ['format', '-t', clusterId, '-c', configFile(environment), ...formatFlags];
       await runSuccessfully('java', [...testFlags, LOGGING, '-cp', classPath, 'kafka.tools.StorageTool', ...format]);
     },
     controller: activeRaftController,
     close: async () => undefined,
   };
+}
+
+/** `voters` is empty for a node that is no controller. */
+function formatFlagsOf({ voters: kind, metadataVersion }: KafkaOrigin, voters: readonly string[]): string[] {
+  const level = metadataVersion === undefined ? [] : ['--release-version', metadataVersion];
+  if (kind === 'static') return level;
+  if (voters.length === 0) return ['--no-initial-controllers', ...level];
+  return ['--initial-controllers', voters.map((voter) => `${voter}:${newUuid(systemRandom)}`).join(','), ...level];
 }

@@ -1,20 +1,22 @@
-/**
- * Runs Sluice brokers with `sluice start --config FILE`, as users do. Their quorum is ZooKeeper, the first broker, or a Raft
- * quorum of up to three of them.
- */
-import { existsSync, writeFileSync } from 'node:fs';
+/** Runs the nodes of a layout with `sluice start --config FILE`, as users do. `origins.ts` takes them through their stages. */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { availableCores } from '../../../src/base/cores.ts';
 import { sluiceMain } from '../../compat/harness/sluice.ts';
+import type { Layout } from '../../support/layouts.ts';
+import type { TestConnection } from '../../support/test-connection.ts';
 import type { BrokerCommand, BrokerEnvironment } from './broker.ts';
-import { SECURED_PORT } from './cluster-security.ts';
+import type { Host } from './network.ts';
+import { nodeProperties, type Stage } from './node-properties.ts';
 import { activeRaftController } from './raft-controller.ts';
-import { COMMON_SETTINGS, configFile, propertiesFile, type RunningSystem, type SystemOptions } from './system.ts';
-import { startEnsemble } from './zookeeper.ts';
+import { configFile, type PropertyChanges, propertiesFile, type RunningSystem, type SystemOptions } from './system.ts';
+import { type Ensemble, startEnsemble } from './zookeeper.ts';
 
 const ENSEMBLE_SIZE = 3;
-const MAX_CONTROLLERS = 3;
-export const CONTROLLER_PORT = 19_093;
+/** All machines of a test share the cores of the real one. */
+const MAX_CORES = 2;
 
-export async function startSluiceSystem(options: SystemOptions): Promise<RunningSystem> {
+export async function startSluiceSystem(options: SystemOptions, layout: Layout): Promise<SluiceSystem> {
+  if (layout.nodes !== 'zookeeper' && layout.nodes !== 'migrating') return new SluiceSystem(options, layout);
   const hosts = await Promise.all(
     Array.from({ length: ENSEMBLE_SIZE }, (_, index) => options.network.addHost(`zk${index + 1}`)),
   );
@@ -22,84 +24,70 @@ export async function startSluiceSystem(options: SystemOptions): Promise<Running
     hosts: hosts.map(({ address }) => address),
     prefixes: hosts.map(({ prefix }) => prefix),
   });
-  const settings = { 'zookeeper.connect': ensemble.connect, ...options.settings };
-  return {
-    ...sluiceProcesses({ ...options, settings }),
-    name: 'sluice',
-    ensemble,
-    ensembleHosts: hosts,
-    close: () => ensemble.close(),
-  };
+  return new SluiceSystem(options, layout, ensemble, hosts);
 }
 
-/** The first broker stores the metadata; if it is lost, so is the metadata. */
-export async function startLocalSluiceSystem(options: SystemOptions): Promise<RunningSystem> {
-  const first = options.environments[0]!;
-  // Brokers connect to the controller as to each other.
-  const port = options.security === undefined ? first.port : SECURED_PORT;
-  const followers = {
-    'process.roles': 'broker',
-    'controller.quorum.voters': `${first.id}@${first.host.address}:${port}`,
-  };
-  return {
-    ...sluiceProcesses(options, (environment) => (environment === first ? {} : followers)),
-    name: 'sluice-local',
-  };
+export class SluiceSystem implements RunningSystem {
+  readonly name = 'sluice';
+  readonly options: SystemOptions;
+  readonly ensemble: Ensemble | undefined;
+  readonly ensembleHosts: readonly Host[];
+  /** Applies to each node from its next start on. */
+  stage: Stage;
+  /** Whether ZooKeeper has the metadata now. */
+  usesZooKeeper: boolean;
+
+  constructor(options: SystemOptions, layout: Layout, ensemble?: Ensemble, ensembleHosts: readonly Host[] = []) {
+    this.options = options;
+    this.ensemble = ensemble;
+    this.ensembleHosts = ensembleHosts;
+    this.stage = { layout, isAlone: false, hasBootstrapServers: layout.origin === 'kafka-dynamic' };
+    this.usesZooKeeper = ensemble !== undefined;
+  }
+
+  /** `main` is the main file of a version of Sluice. */
+  brokerCommand(environment: BrokerEnvironment, main?: string): BrokerCommand {
+    const { command, parameters } = sluiceCommand(environment, main);
+    if (this.stage.layout.nodes !== 'all-cores') return { command, parameters };
+    return {
+      command: 'taskset',
+      parameters: ['--cpu-list', usableCores().join(','), command, ...parameters, '--brokers', 'auto'],
+      brokers: usableCores().length,
+    };
+  }
+
+  properties(environment: BrokerEnvironment): PropertyChanges {
+    const zooKeeperConnect = this.ensemble?.connect;
+    return nodeProperties(environment, { ...this.options, ...this.stage, zooKeeperConnect });
+  }
+
+  async prepare(environment: BrokerEnvironment, changes?: PropertyChanges): Promise<void> {
+    writeFileSync(configFile(environment), propertiesFile({ ...this.properties(environment), ...changes }));
+  }
+
+  async controller(ask: TestConnection): Promise<number | undefined> {
+    if (!this.usesZooKeeper) return activeRaftController(ask);
+    ask.close();
+    return undefined;
+  }
+
+  async close(): Promise<void> {
+    await this.ensemble?.close();
+  }
 }
 
 /** Starts Sluice with the configuration of the broker, which can be that of Apache Kafka. */
-export function sluiceCommand(environment: BrokerEnvironment): BrokerCommand {
-  const main = sluiceMain();
+export function sluiceCommand(environment: BrokerEnvironment, main = sluiceMain()): BrokerCommand {
   if (!existsSync(main)) throw new Error(`${main} is missing: run npm run build`);
   return { command: process.execPath, parameters: [main, 'start', '--config', configFile(environment)] };
 }
 
-/** The first brokers are controllers too. */
-export async function startRaftSluiceSystem(options: SystemOptions): Promise<RunningSystem> {
-  const controllers = options.environments.slice(0, MAX_CONTROLLERS);
-  const voters = controllers.map(({ id, host }) => `${id}@${host.address}:${CONTROLLER_PORT}`).join(',');
-  return {
-    ...sluiceProcesses(options, (environment) => {
-      const isController = controllers.includes(environment);
-      const { address } = environment.host;
-      const listeners = `PLAINTEXT://${address}:${environment.port}`;
-      return {
-        'process.roles': isController ? 'broker,controller' : 'broker',
-        'controller.quorum.voters': voters,
-        'controller.listener.names': 'CONTROLLER',
-        ...(isController ? { listeners: `${listeners},CONTROLLER://${address}:${CONTROLLER_PORT}` } : {}),
-      };
-    }),
-    name: 'sluice-raft',
-    controller: activeRaftController,
-  };
-}
-
-function sluiceProcesses(
-  { settings, security }: SystemOptions,
-  extraProperties: (environment: BrokerEnvironment) => Readonly<Record<string, string>> = () => ({}),
-): RunningSystem {
-  return {
-    name: 'sluice',
-    ensemble: undefined,
-    ensembleHosts: [],
-    brokerCommand: sluiceCommand,
-    prepare: async (environment, changes) => {
-      const plain = `PLAINTEXT://${environment.host.address}:${environment.port}`;
-      const { listeners = plain, ...extra } = extraProperties(environment);
-      const properties = {
-        ...COMMON_SETTINGS,
-        'node.id': String(environment.id),
-        listeners,
-        'advertised.listeners': plain,
-        ...security?.brokerProperties(environment, listeners),
-        'log.dirs': environment.dataDirectory,
-        ...extra,
-        ...settings,
-        ...changes,
-      };
-      writeFileSync(configFile(environment), propertiesFile(properties));
-    },
-    close: async () => undefined,
-  };
+/** The numbers of the first cores that this process may use. */
+function usableCores(): number[] {
+  const ranges = /^Cpus_allowed_list:\s*(\S+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1]!.split(',');
+  const cores = ranges.flatMap((range) => {
+    const [first = 0, last = first] = range.split('-').map(Number);
+    return Array.from({ length: last - first + 1 }, (_, index) => first + index);
+  });
+  return cores.slice(0, Math.min(MAX_CORES, availableCores()));
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import * as batch from '../../../src/records/batch.ts';
 import type { ReplicaLine, StoredBatch } from '../checker/history.ts';
 import type { BrokerEnvironment } from './broker.ts';
+import { logDirectoriesOf } from './log-directories.ts';
 
 const PARTITION_DIRECTORY = /^(.+)-(\d+)$/;
 const SEGMENT = /^(\d{20})\.log$/;
@@ -26,7 +27,7 @@ interface Replica {
  */
 export function storedReplicas(environments: readonly BrokerEnvironment[], topic: string, at: number): ReplicaLine[] {
   const byPartition = new Map<string, Replica[]>();
-  for (const { id, dataDirectory } of environments) {
+  for (const { nodeId: id, path: dataDirectory } of environments.flatMap(logDirectoriesOf)) {
     const highWatermarks = readCheckpoint(join(dataDirectory, HIGH_WATERMARKS));
     const starts = readCheckpoint(join(dataDirectory, START_OFFSETS));
     for (const name of readdirSync(dataDirectory)) {

@@ -1,6 +1,6 @@
 /**
- * The interface of the systems that the harness can run: Sluice on ZooKeeper, on a Raft quorum or on a local quorum, and
- * Apache Kafka, which shows that the workload, the faults and the checker are right.
+ * The interface of the systems that the harness can run: Sluice in any layout, and Apache Kafka, which shows that the
+ * workload, the faults and the checker are right.
  */
 import { join } from 'node:path';
 import type { TestConnection } from '../../support/test-connection.ts';
@@ -35,22 +35,21 @@ export interface KafkaOrigin {
 export type PropertyChanges = Readonly<Record<string, string | undefined>>;
 
 export interface RunningSystem {
-  readonly name: SystemName;
+  readonly name: 'sluice' | 'kafka';
   /** The ZooKeeper ensemble, if the system has one. */
   readonly ensemble: Ensemble | undefined;
   readonly ensembleHosts: readonly Host[];
   brokerCommand(environment: BrokerEnvironment): BrokerCommand;
   /** Called before every start of a broker, because its data directory may be new. */
   prepare(environment: BrokerEnvironment, changes?: PropertyChanges): Promise<void>;
-  /** Returns the id of the active controller. Only needed if Metadata responses contain another id. */
-  controller?(ask: TestConnection): Promise<number | undefined>;
+  /** Returns the id of the active controller. Undefined if that is the id in Metadata responses. */
+  controller(ask: TestConnection): Promise<number | undefined>;
   close(): Promise<void>;
 }
 
-export const SYSTEM_NAMES = ['sluice', 'sluice-raft', 'sluice-local', 'kafka'] as const;
+/** Short names: Sluice in the plain layouts `zookeeper`, `combined` and `one-voter`, and Apache Kafka. */
+export const SYSTEM_NAMES = ['sluice', 'sluice-raft', 'sluice-one-voter', 'kafka'] as const;
 export type SystemName = (typeof SYSTEM_NAMES)[number];
-
-export type StartSystem = (plan: SystemOptions) => Promise<RunningSystem>;
 
 /** The properties that all test clusters share. */
 export const COMMON_SETTINGS: Readonly<Record<string, string>> = {
@@ -75,12 +74,4 @@ export function propertiesFile(settings: PropertyChanges): string {
     .filter(([, value]) => value !== undefined)
     .map(([key, value]) => `${key}=${value}\n`)
     .join('');
-}
-
-/** Returns the system in SLUICE_CLUSTER_SYSTEM. The default is Sluice on ZooKeeper. */
-export function systemUnderTest(): SystemName {
-  const wanted = process.env['SLUICE_CLUSTER_SYSTEM'] ?? 'sluice';
-  const found = SYSTEM_NAMES.find((name) => name === wanted);
-  if (found === undefined) throw new Error(`SLUICE_CLUSTER_SYSTEM=${wanted}: use one of ${SYSTEM_NAMES.join(', ')}`);
-  return found;
 }

@@ -12,8 +12,9 @@ import { seededRandom } from '../../../src/base/random.ts';
 import { freshSeed } from '../../../src/base/random-tests.test-support.ts';
 import { Client } from '../../../src/client/public/client.ts';
 import { string } from '../../../src/client/public/serializers.ts';
-import { type Cluster, startCluster } from '../../cluster/harness/cluster.ts';
-import { systemUnderTest } from '../../cluster/harness/system.ts';
+import type { Cluster } from '../../cluster/harness/cluster.ts';
+import { clusterUnderTest } from '../../cluster/harness/drawn-cluster.ts';
+import { startCluster } from '../../cluster/harness/start-cluster.ts';
 import { requireToolchain } from '../../compat/harness/toolchain.ts';
 import { SluiceCommand } from '../../support/sluice-command.ts';
 import { findWordCount, WordCountInstance } from './word-count.ts';
@@ -59,7 +60,10 @@ test('Kafka Streams counts every word exactly once while brokers and instances a
     'transaction.state.log.num.partitions': '6',
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1000',
   };
-  const cluster = await startCluster({ system: systemUnderTest(), settings });
+  const cluster = await startCluster({
+    ...clusterUnderTest(freshSeed, { nodes: ['combined'], origin: ['founded'], security: ['open'] }),
+    settings,
+  });
   context.after(() => cluster.close());
   for (const name of [INPUT, OUTPUT]) {
     await cluster.createTopic({ name, partitions: PARTITIONS, replicationFactor: 3 });

@@ -1,0 +1,32 @@
+/**
+ * Brings clusters of drawn layouts into being, and kills all their nodes at once. SLUICE_CLUSTER_LAYOUTS is their number, or
+ * `all` for a round with every pair of values.
+ */
+import { test } from 'node:test';
+import { freshSeed } from '../../src/base/random-tests.test-support.ts';
+import { drawLayout, formatLayout, roundLength } from '../support/layouts.ts';
+import { layoutsUnderTest } from './harness/drawn-cluster.ts';
+import { expectFirstRecords } from './harness/origins.ts';
+import { startCluster } from './harness/start-cluster.ts';
+
+const choices = layoutsUnderTest({});
+const count = process.env['SLUICE_CLUSTER_LAYOUTS'] ?? '1';
+const seeds =
+  count === 'all'
+    ? Array.from({ length: roundLength(choices) }, (_, index) => 1 + index)
+    : Array.from({ length: Number(count) }, (_, index) => freshSeed + index);
+
+for (const seed of seeds) {
+  const layout = drawLayout(seed, choices);
+  test(`a cluster keeps its first records and all its voters: SLUICE_LAYOUT=${formatLayout(layout)}`, async (context) => {
+    const cluster = await startCluster({ layout });
+    context.after(() => cluster.close());
+    await cluster.moveFromZooKeeper();
+    await cluster.waitUntilVoting();
+    await Promise.all(cluster.nodes.map((node) => node.kill()));
+    await cluster.startAll();
+    await cluster.createTopic({ name: 'later', partitions: 3, replicationFactor: cluster.replicationFactor });
+    await expectFirstRecords(cluster);
+    await cluster.waitUntilVoting();
+  });
+}
