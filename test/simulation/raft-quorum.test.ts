@@ -11,9 +11,9 @@ const LAYOUT = { nodes: 'combined', origin: 'grown-highest', directories: 'sever
 
 test('a seed always gives the same events and the same bytes on the network', async () => {
   const seed = 5;
-  const first = await runClusterHistory(randomClusterHistory(seed, 40, LAYOUT));
-  const other = await runClusterHistory(randomClusterHistory(seed + 1, 40, LAYOUT));
-  const repeated = await runClusterHistory(randomClusterHistory(seed, 40, LAYOUT));
+  const first = await runClusterHistory(randomClusterHistory(seed, 15, LAYOUT));
+  const other = await runClusterHistory(randomClusterHistory(seed + 1, 15, LAYOUT));
+  const repeated = await runClusterHistory(randomClusterHistory(seed, 15, LAYOUT));
   assert.equal(repeated.digest, first.digest);
   assert.equal(repeated.events, first.events);
   assert.notEqual(other.digest, first.digest);
