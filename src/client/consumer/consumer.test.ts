@@ -199,6 +199,22 @@ for (const groupProtocol of PROTOCOLS) {
     });
   }
 
+  test(`a ${groupProtocol} member that gives up a partition in the middle of its last batch does not commit the rest`, async () => {
+    const fixture = new Fixture();
+    fixture.logs.append('orders', 0, ['a', 'b', 'c', 'd', 'e', 'f']);
+    const reading = fixture.member({ groupProtocol, ...(groupProtocol === 'classic' && { assignors: ['range'] }) });
+    assert.equal(await reading.next(), 'a');
+    // A fast program gets its next record without a turn of the event loop.
+    const loop = reading.consumer[Symbol.asyncIterator]();
+    await fixture.during(loop.next().then(() => loop.next()));
+    fixture.group.revokesNext = true;
+    await fixture.brokers.pass(6000);
+    void loop.next();
+    await fixture.brokers.pass(6000);
+    assert.equal(fixture.group.committed.get('orders/0'), 3);
+    await fixture.end(reading);
+  });
+
   test(`a ${groupProtocol} consumer commits processed records periodically and when it is closed`, async () => {
     const fixture = new Fixture();
     fixture.logs.append('orders', 0, ['a', 'b', 'c', 'd']);

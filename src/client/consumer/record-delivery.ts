@@ -279,8 +279,11 @@ export class RecordDelivery<R> {
       this.#open ??= this.#takeResumed() ?? this.#takeFetched();
       const open = this.#open;
       if (open === undefined) return undefined;
-      if (open.assigned.isRevoked || open.assigned.position !== open.position) this.#open = undefined;
-      else if (open.assigned.paused || open.position.isHeld) {
+      if (open.assigned.isRevoked || open.assigned.position !== open.position) {
+        // Otherwise `skipGaps` would take the rest of the batch for offsets without records, and they would be committed.
+        this.#fetcher.drop([open.position]);
+        this.#open = undefined;
+      } else if (open.assigned.paused || open.position.isHeld) {
         this.#pausedBatches.push(open);
         this.#open = undefined;
       } else return open;

@@ -180,6 +180,8 @@ export class SimulatedGroup {
   generation = 0;
   /** How many times a member has left the group. */
   left = 0;
+  /** Whether the next heartbeat takes all partitions away. */
+  revokesNext = false;
   readonly #topicId: string;
   readonly #partitions: readonly number[];
 
@@ -213,7 +215,9 @@ export class SimulatedGroup {
       return { ...about, leader: memberId, memberId, members: [{ memberId, metadata }] };
     });
     brokers.serve(syncGroup, ({ assignments }) => ({ errorCode: 0, assignment: assignments[0]!.assignment }));
-    brokers.serve(heartbeat, () => ({ errorCode: this.heartbeatCodes.shift() ?? 0 }));
+    brokers.serve(heartbeat, () => ({
+      errorCode: this.#takeRevocation() ? ErrorCode.REBALANCE_IN_PROGRESS : (this.heartbeatCodes.shift() ?? 0),
+    }));
     brokers.serve(leaveGroup, () => {
       this.left++;
       return { errorCode: 0, members: [] };
@@ -229,10 +233,17 @@ export class SimulatedGroup {
       }
       const errorCode = memberEpoch === 0 ? 0 : (this.heartbeatCodes.shift() ?? 0);
       if (errorCode !== 0) return { ...about, errorCode, memberEpoch: 0 };
+      if (this.#takeRevocation()) return { ...about, memberEpoch, assignment: { topicPartitions: [] } };
       if (memberEpoch > 0) return { ...about, memberEpoch };
       const topicPartitions = [{ topicId: this.#topicId, partitions: this.#partitions }];
       return { ...about, memberEpoch: ++this.generation, assignment: { topicPartitions } };
     });
+  }
+
+  #takeRevocation(): boolean {
+    const { revokesNext } = this;
+    this.revokesNext = false;
+    return revokesNext;
   }
 
   #serveOffsets(brokers: SimulatedBrokers): void {
