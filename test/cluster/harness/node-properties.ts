@@ -55,6 +55,8 @@ export function nodeProperties(environment: BrokerEnvironment, plan: Plan): Prop
     ...directoryProperties(environment, layout),
     'zookeeper.connect': plan.zooKeeperConnect,
     ...quorum,
+    // A dedicated controller of this release does not start with the default address.
+    'sluice.http.listener': layout.origin === 'release-78167f8' && !isBroker(layout, id) ? 'none' : undefined,
     ...plan.security?.nodeProperties(environment, listeners, { usesControllerListener }),
     ...plan.settings,
   };
