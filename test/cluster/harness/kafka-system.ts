@@ -38,6 +38,7 @@ export async function startKafkaSystem({
   const brokerFlags = flags === 'benchmark' ? JVM_FLAGS.benchmark : testFlags;
   const addresses = environments.map(({ host }) => `${host.address}:${CONTROLLER_PORT}`);
   const voters = environments.map(({ id }, index) => `${id}@${addresses[index]}`);
+  const initialControllers = voters.map((voter) => `${voter}:${newUuid(systemRandom)}`);
   const isDynamic = kafka.voters === 'dynamic';
   const quorum = isDynamic
     ? { 'controller.quorum.bootstrap.servers': addresses.join(',') }
@@ -71,7 +72,7 @@ export async function startKafkaSystem({
       };
       writeFileSync(configFile(environment), propertiesFile(properties));
       if (existsSync(join(environment.dataDirectory, 'meta.properties'))) return;
-      const formatFlags = formatFlagsOf(kafka, environments.includes(environment) ? voters : []);
+      const formatFlags = formatFlagsOf(kafka, environments.includes(environment) ? initialControllers : []);
       const format = ['format', '-t', clusterId, '-c', configFile(environment), ...formatFlags];
       await runSuccessfully('java', [...testFlags, LOGGING, '-cp', classPath, 'kafka.tools.StorageTool', ...format]);
     },
@@ -80,10 +81,10 @@ export async function startKafkaSystem({
   };
 }
 
-/** `voters` is empty for a node that is no controller. */
+/** `voters` have the same directory ids for all controllers. There are none for a node that is no controller. */
 function formatFlagsOf({ voters: kind, metadataVersion }: KafkaOrigin, voters: readonly string[]): string[] {
   const level = metadataVersion === undefined ? [] : ['--release-version', metadataVersion];
   if (kind === 'static') return level;
   if (voters.length === 0) return ['--no-initial-controllers', ...level];
-  return ['--initial-controllers', voters.map((voter) => `${voter}:${newUuid(systemRandom)}`).join(','), ...level];
+  return ['--initial-controllers', voters.join(','), ...level];
 }
