@@ -67,6 +67,8 @@ const MAX_DRAWS = 20;
 export function isPossible({ nodes, origin, directories, security }: Layout): boolean {
   if (!NODES_BY_ORIGIN[origin].includes(nodes)) return false;
   if (nodes === 'zookeeper' && directories === 'separate-metadata') return false;
+  // A cluster of Apache Kafka that the harness formats in this way does not start.
+  if (origin === 'kafka-dynamic' && directories === 'separate-metadata') return false;
   // Several log directories need metadata.version 3.7-IV2.
   if (origin === 'kafka-older' && directories === 'several') return false;
   return origin !== 'release-786f72c' || security === 'open';
