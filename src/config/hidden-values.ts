@@ -1,14 +1,32 @@
 /** Hides the values of passwords and keys in messages and output. */
 import { findBrokerOption } from './broker-options.ts';
 import { isSensitive } from './option.ts';
+import type { Property } from './properties-file.ts';
 
 export const HIDDEN = '[hidden]';
 /** Names that do not belong to an option may be misspelt names of passwords. */
 const SECRET = /pass|pwd|secret|credential|jaas|token|key|cert/i;
+const SECRET_INSIDE = /(?:password|secret|user_\S+)\s*=|PRIVATE KEY/i;
+const OPTION_NAME = /^[a-z0-9]+(?:\.[a-z0-9_-]+)+$/;
 
 /** The value as messages and output show it. */
 export function shownValue(name: string, value: string): string {
   const option = findBrokerOption(name);
-  const isSecret = option === undefined ? SECRET.test(name) : isSensitive(option);
+  const isSecret = option === undefined ? SECRET.test(name) || SECRET_INSIDE.test(value) : isSensitive(option);
   return isSecret ? HIDDEN : value;
+}
+
+/**
+ * Without a backslash, the next lines of a key or a JAAS text become properties, whose names are secret too. `restOf`
+ * names the option that such a line belongs to.
+ */
+export function markRestsOfSecrets(properties: readonly Property[]): (Property & { readonly restOf?: string })[] {
+  let secret: string | undefined;
+  return properties.map((property) => {
+    const { name } = property;
+    const isOption = OPTION_NAME.test(name) || findBrokerOption(name) !== undefined;
+    if (!isOption && secret !== undefined) return { ...property, restOf: secret };
+    secret = shownValue(name, '') === HIDDEN ? name : undefined;
+    return property;
+  });
 }

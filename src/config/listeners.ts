@@ -153,11 +153,33 @@ export function interBrokerListener(config: BrokerConfig): string {
 export function unauthenticatedListeners(config: BrokerConfig): readonly Endpoint[] {
   const parsed = parseListeners(config);
   if (!parsed.ok) return [];
-  const needsCertificate = ({ listener, protocol }: Endpoint): boolean =>
-    usesTls(protocol) && config.getForListener(listener, 'ssl.client.auth') === 'required';
   return parsed.endpoints.filter(
-    (endpoint) => !isLoopback(endpoint.host) && !usesSasl(endpoint.protocol) && !needsCertificate(endpoint),
+    (endpoint) =>
+      !isLoopback(endpoint.host) && !usesSasl(endpoint.protocol) && clientAuthOf(config, endpoint) !== 'required',
   );
+}
+
+/** Whether clients need a certificate. As in Kafka, the general `ssl.client.auth` does not apply to SASL_SSL. */
+export function clientAuthOf(
+  config: BrokerConfig,
+  { listener, protocol }: Pick<Endpoint, 'listener' | 'protocol'>,
+): string {
+  const applies = protocol === 'SSL' || (protocol === 'SASL_SSL' && config.hasOwnValue(ownClientAuth(listener)));
+  return applies ? config.getForListener(listener, 'ssl.client.auth') : 'none';
+}
+
+/** The options that would make the general `ssl.client.auth` apply to the listeners that it leaves out. */
+export function missingClientAuthOptions(config: BrokerConfig): string[] {
+  const parsed = parseListeners(config);
+  if (!parsed.ok || config.get('ssl.client.auth') === 'none') return [];
+  const names = parsed.endpoints
+    .filter(({ protocol }) => protocol === 'SASL_SSL')
+    .map(({ listener }) => ownClientAuth(listener));
+  return names.filter((name) => !config.hasOwnValue(name));
+}
+
+function ownClientAuth(listener: string): string {
+  return `listener.name.${listener.toLowerCase()}.ssl.client.auth`;
 }
 
 /** Whether only programs on the same machine reach this host. */

@@ -5,7 +5,7 @@ import { canonicalOptionName, findBrokerOption, ignoredOptionReason, listenerVal
 import { brokerRuleViolations } from './broker-rules.ts';
 import { refusalOf } from './effect.ts';
 import { optionForVariable } from './environment.ts';
-import { shownValue } from './hidden-values.ts';
+import { markRestsOfSecrets, shownValue } from './hidden-values.ts';
 import { explainUnknownOption } from './hints.ts';
 import { parseValue } from './option.ts';
 import { parseProperties } from './properties-file.ts';
@@ -23,6 +23,13 @@ export interface BrokerConfigSources {
  * was set.
  */
 export function loadBrokerConfig(sources: BrokerConfigSources = {}): BrokerConfig {
+  const config = readBrokerConfig(sources);
+  refuseIfAny(brokerRuleViolations(config));
+  return config;
+}
+
+/** Like `loadBrokerConfig`, but checks only each option by itself. */
+export function readBrokerConfig(sources: BrokerConfigSources): BrokerConfig {
   const problems: string[] = [];
   const ignoredVariables: string[] = [];
   const given = new Map<string, GivenValue>();
@@ -38,9 +45,15 @@ export function loadBrokerConfig(sources: BrokerConfigSources = {}): BrokerConfi
     if (problem === undefined) given.set(name, value);
     else problems.push(problem);
   };
-  for (const { name, value, line, malformed } of parseProperties(sources.file?.text ?? '')) {
+  for (const { name, value, line, malformed, restOf } of markRestsOfSecrets(
+    parseProperties(sources.file?.text ?? ''),
+  )) {
     const origin = `${sources.file!.path}:${line}`;
-    if (malformed === undefined) take(name, { text: value, source: 'file', origin });
+    if (restOf !== undefined)
+      problems.push(
+        `${restOf}: a line after it is no option; end each line of its value but the last with a backslash (${origin})`,
+      );
+    else if (malformed === undefined) take(name, { text: value, source: 'file', origin });
     else problems.push(`${name}: not allowed; allowed: ${malformed} (${origin})`);
   }
   for (const [variable, value] of Object.entries(sources.environment ?? {})) {
@@ -53,12 +66,13 @@ export function loadBrokerConfig(sources: BrokerConfigSources = {}): BrokerConfi
     take(name, { text: value, source: 'flag', origin: 'command line' });
   }
   linkNodeIds(given, problems);
-  const config = createBrokerConfig(given, { variables: ignoredVariables.sort(), options: ignoredOptions });
-  if (problems.length === 0) problems.push(...brokerRuleViolations(config));
-  if (problems.length > 0) {
-    throw new SluiceError('INVALID_CONFIG', problems.join('\n'), { remedy: 'Correct the options named above.' });
-  }
-  return config;
+  refuseIfAny(problems);
+  return createBrokerConfig(given, { variables: ignoredVariables.sort(), options: ignoredOptions });
+}
+
+function refuseIfAny(problems: readonly string[]): void {
+  if (problems.length === 0) return;
+  throw new SluiceError('INVALID_CONFIG', problems.join('\n'), { remedy: 'Correct the options named above.' });
 }
 
 /** Returns why a broker would not start with this value, or undefined. */

@@ -4,8 +4,8 @@ import { formatEndpoint } from '../base/endpoint.ts';
 import type { FileSystem } from '../base/file-system.ts';
 import type { ClientDependencies } from '../client/dependencies.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { type Endpoint, usesSasl, usesTls } from '../config/listeners.ts';
-import { readTrustStore, splitCertificates } from '../security/tls/stores.ts';
+import { clientAuthOf, type Endpoint, usesSasl, usesTls } from '../config/listeners.ts';
+import { splitCertificates } from '../security/tls/stores.ts';
 import { keyMaterial, secureContextOptions, type TlsSettings } from '../security/tls/tls-options.ts';
 import { type Access, findAccess } from './api/access.ts';
 import { RequestError } from './api/request-error.ts';
@@ -24,9 +24,7 @@ export async function brokerAccess(
 }
 
 function listenerForUsers(endpoints: readonly Endpoint[], config: BrokerConfig): Endpoint {
-  const needsCertificate = ({ listener, protocol }: Endpoint): boolean =>
-    usesTls(protocol) && config.getForListener(listener, 'ssl.client.auth') === 'required';
-  const usable = endpoints.filter((endpoint) => !needsCertificate(endpoint));
+  const usable = endpoints.filter((endpoint) => clientAuthOf(config, endpoint) !== 'required');
   const found = usable.find(({ protocol }) => usesSasl(protocol)) ?? usable[0];
   if (found !== undefined) return found;
   throw new RequestError(
@@ -57,7 +55,5 @@ function tlsOptions(
 /** Without a trust store, the broker at least trusts itself. */
 function ownCertificates(settings: TlsSettings): Pick<ConnectionOptions, 'ca'> {
   const material = keyMaterial(settings);
-  if (material === undefined) return {};
-  if ('cert' in material) return { ca: splitCertificates(material.cert) };
-  return { ca: readTrustStore({ path: 'the key store', content: material.pfx, password: material.passphrase }) };
+  return material === undefined ? {} : { ca: splitCertificates(material.cert) };
 }

@@ -161,14 +161,17 @@ class SocketAcceptor implements Listener {
   }
 
   setTls(options: TlsOptions): void {
-    this.#server?.setTls?.(options);
+    this.#server?.setTls?.(this.#withHandshakeTimeout(options));
+  }
+
+  /** The handshake is the first part of the authentication. */
+  #withHandshakeTimeout(options: TlsOptions): TlsOptions {
+    return { handshakeTimeout: this.#deps.limits.authenticationMs, ...options };
   }
 
   async start(): Promise<void> {
     const { host, port } = this.#options;
-    // The handshake is the first part of the authentication.
-    const handshakeTimeout = this.#deps.limits.authenticationMs;
-    const tls = this.#options.tls && { handshakeTimeout, ...this.#options.tls };
+    const tls = this.#options.tls && this.#withHandshakeTimeout(this.#options.tls);
     try {
       this.#server = await this.#transport.listen(
         { host, port, backlog: this.#backlog, tls },

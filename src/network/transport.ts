@@ -3,16 +3,10 @@
  * implementation.
  */
 import { connect as connectSocket, createServer, isIP, type OnReadOpts, type Server, Socket } from 'node:net';
-import {
-  type ConnectionOptions,
-  createServer as createTlsServer,
-  connect as secureConnect,
-  TLSSocket,
-  type TlsOptions,
-} from 'node:tls';
+import { type ConnectionOptions, connect as secureConnect, TLSSocket, type TlsOptions } from 'node:tls';
 import { assert } from '../base/assert.ts';
 import { HostConnector } from './host-connector.ts';
-import { clientCertificateFailure, handshakeFailure } from './tls-failure.ts';
+import { subjectOf, TlsAcceptor } from './tls-acceptor.ts';
 
 /** Events of a socket. `onClose` is called at most once, and always last. */
 export interface SocketListener {
@@ -89,7 +83,7 @@ export interface TransportServer {
   readonly port: number;
   /** Stops accepting connections. Open connections are not affected. */
   close(): void;
-  /** Uses other certificates for new connections. */
+  /** Uses other certificates and options for new connections. */
   setTls?(options: TlsOptions): void;
 }
 
@@ -124,10 +118,6 @@ const MAPPED_IPV4 = '::ffff:';
 function plainAddress(address: string | undefined): string {
   if (address === undefined) return 'unknown';
   return address.startsWith(MAPPED_IPV4) ? address.slice(MAPPED_IPV4.length) : address;
-}
-
-function subjectOf(socket: TLSSocket): string | undefined {
-  return socket.getPeerX509Certificate()?.subject;
 }
 
 class NodeSocket implements TransportSocket {
@@ -239,34 +229,14 @@ function attach(socket: Socket, listener: SocketListener, { data }: { readonly d
   socket.on('close', () => listener.onClose(failure));
 }
 
-function reportHandshakeError(error: Error, socket: TLSSocket, listener: ServerListener): void {
-  const reason = handshakeFailure(error, socket);
-  if (reason !== undefined) listener.onHandshakeError?.(plainAddress(socket.remoteAddress), reason);
-  // After a timeout, Node leaves the connection open.
-  socket.destroy();
-}
-
-function serveSecure(socket: TLSSocket, { tls }: ListenAddress, listener: ServerListener): void {
-  // Even if a client certificate is optional, an invalid one is rejected.
-  if (tls?.requestCert === true && !socket.authorized && subjectOf(socket) !== undefined) {
-    listener.onHandshakeError?.(plainAddress(socket.remoteAddress), clientCertificateFailure(socket));
-    socket.destroy();
-    return;
-  }
-  socket.allowHalfOpen = true;
-  attach(socket, listener.onSocket(new NodeSocket(socket, true)), { data: true });
-}
-
 function listen(address: ListenAddress, listener: ServerListener): Promise<TransportServer> {
-  const secure = address.tls === undefined ? undefined : createTlsServer({ ...address.tls, allowHalfOpen: true });
-  /** Sockets with a pending TLS handshake by peer, because a TLSSocket does not expose the socket that it wraps. */
-  const handshaking = new Map<string, Socket>();
   // A failed handshake also closes the socket, which calls `onGone`.
-  secure?.on('tlsClientError', (error, socket) => reportHandshakeError(error, socket, listener));
-  secure?.on('secureConnection', (socket) => {
-    handshaking.delete(peerOf(socket));
-    serveSecure(socket, address, listener);
-  });
+  const secure =
+    address.tls &&
+    new TlsAcceptor(address.tls, {
+      onSecure: (socket) => attach(socket, listener.onSocket(new NodeSocket(socket, true)), { data: true }),
+      onFailure: (socket, reason) => listener.onHandshakeError?.(plainAddress(socket.remoteAddress), reason),
+    });
   /** Sockets that the listener has not decided about. */
   const undecided = new Set<Socket>();
   const serve = (accepted: Socket, remoteAddress: string): void => {
@@ -274,21 +244,11 @@ function listen(address: ListenAddress, listener: ServerListener): Promise<Trans
     const onread = readingInto(() => receiver);
     const adopted = secure === undefined ? adopt(accepted, onread) : undefined;
     const socket = adopted ?? accepted;
-    const peer = peerOf(socket);
-    socket.once('close', () => {
-      handshaking.delete(peer);
-      listener.onGone(remoteAddress);
-    });
+    socket.once('close', () => listener.onGone(remoteAddress));
     if (secure === undefined) {
       receiver = listener.onSocket(new NodeSocket(socket, false));
       attach(socket, receiver, { data: adopted === undefined });
-    } else {
-      // A client that disconnects during the handshake must free its place at once, not at the handshake timeout.
-      socket.allowHalfOpen = false;
-      socket.on('error', () => socket.destroy());
-      handshaking.set(peer, socket);
-      secure.emit('connection', socket);
-    }
+    } else secure.accept(socket);
   };
   // allowHalfOpen: a client that has closed its sending side still gets its responses. pauseOnConnect: nothing is read
   // before the decision.
@@ -310,15 +270,12 @@ function listen(address: ListenAddress, listener: ServerListener): Promise<Trans
       server.on('error', (error) => listener.onAcceptError(error));
       const close = (): void => {
         server.close();
-        for (const socket of [...undecided, ...handshaking.values()]) socket.destroy();
+        for (const socket of [...undecided]) socket.destroy();
+        secure?.close();
       };
-      resolve({ port: portOf(server), close, setTls: (options) => secure?.setSecureContext(options) });
+      resolve({ port: portOf(server), close, setTls: (options) => secure?.configure(options) });
     });
   });
-}
-
-function peerOf(socket: Socket): string {
-  return `${socket.remoteAddress}:${socket.remotePort}`;
 }
 
 function portOf(server: Server): number {

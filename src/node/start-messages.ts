@@ -1,6 +1,6 @@
 import { formatEndpoint } from '../base/endpoint.ts';
 import { libc } from '../base/libc.ts';
-import { unauthenticatedListeners } from '../config/listeners.ts';
+import { missingClientAuthOptions, unauthenticatedListeners } from '../config/listeners.ts';
 import { hasNativeCrc32c } from '../records/crc32c.ts';
 import type { NodeContext } from './node-context.ts';
 
@@ -15,6 +15,11 @@ export function logBrokerStart({ nodeId, logs, logger, config, staticConfig }: N
   if (open.length > 0) {
     const remedy = 'Let only trusted machines reach these ports, or secure them as docs/security.md describes.';
     logger.warn('Other machines can use this broker without authentication', { listeners: open, remedy });
+  }
+  const missing = missingClientAuthOptions(config());
+  if (missing.length > 0) {
+    const remedy = `If their clients need a certificate too, set ${missing.join(' and ')}.`;
+    logger.warn('ssl.client.auth does not apply to listeners with SASL', { remedy });
   }
   const ignored = staticConfig.withoutEffect().map(({ name, why }) => `${name}: ${why}`);
   if (ignored.length > 0) logger.warn('Some options have no effect', { options: ignored });

@@ -19,7 +19,7 @@ async function used(nodes: NodeProcesses): Promise<void> {
 
 const REFUSED: Readonly<Record<string, Case>> = {
   'an unknown option': () => ({ 'num.partitionz': '3' }),
-  'a key store in the format JKS': (nodes) => {
+  'a damaged key store': (nodes) => {
     writeFileSync(nodes.path(1, 'broker.jks'), Buffer.from('feedfeed0000000200000000', 'hex'));
     return { ...listener(nodes, 'SSL'), 'ssl.keystore.location': 'broker.jks' };
   },

@@ -234,7 +234,12 @@ describe('a secured broker', { skip: !hasOpenssl && 'openssl is not installed' }
       (await run('users list')).map(({ name }) => name),
       ['alice', 'carol'],
     );
-    await run('users delete carol');
+    await run('users create carol --mechanism SCRAM-SHA-512');
+    assert.deepEqual(
+      (await run('users delete carol')).map(({ mechanism }) => mechanism),
+      ['SCRAM-SHA-256', 'SCRAM-SHA-512'],
+    );
+    await assert.rejects(run('users delete carol'), /carol/);
     const refused = await sluice.run(['topics', 'list', '--command-config', carol]);
     assert.equal(refused.code, 1);
     assert.match(refused.stderr, /authentication .* failed/);

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
 import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { TlsOptions } from 'node:tls';
@@ -25,18 +26,17 @@ test('a listener uses a new certificate within a minute, and keeps the old one i
   const dependencies = { clock, logger: silentLogger, fileSystem: disk };
   const certificates = new ListenerCertificates(loadBrokerConfig({ overrides }), dependencies);
   const used: TlsOptions[] = [];
-  certificates.optionsFor('SSL');
-  certificates.renewFor({ name: 'SSL', setTls: (options: TlsOptions) => used.push(options) } as unknown as Listener);
+  certificates.optionsFor({ listener: 'SSL', protocol: 'SSL' });
+  for (const _address of ['127.0.0.1', '::1'])
+    certificates.renewFor({ name: 'SSL', setTls: (options: TlsOptions) => used.push(options) } as unknown as Listener);
   clock.advance(60_000);
   assert.equal(used.length, 0, 'nothing has changed');
   copyFileSync(authority.path('new.p12'), store);
   clock.advance(60_000);
-  assert.deepEqual(
-    used.map(({ pfx }) => pfx),
-    [disk.readFile(authority.path('new.p12'))],
-  );
+  const subjects = used.map(({ cert }) => new X509Certificate(cert as string).subject);
+  assert.deepEqual(subjects, ['CN=new', 'CN=new'], 'at both addresses');
   writeFileSync(store, 'nonsense');
   clock.advance(60_000);
-  assert.equal(used.length, 1);
+  assert.equal(used.length, 2);
   certificates.close();
 });

@@ -8,7 +8,7 @@ import type { FileSystem } from '../../base/file-system.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Listener } from '../../network/listener.ts';
-import { listenerTls } from './tls-settings.ts';
+import { listenerTls, type TlsEndpoint } from './tls-settings.ts';
 
 export interface ListenerCertificatesDependencies {
   readonly clock: Clock;
@@ -21,7 +21,7 @@ const CHECK_INTERVAL_MS = 60_000;
 export class ListenerCertificates {
   readonly #dependencies: ListenerCertificatesDependencies;
   readonly #listeners: Listener[] = [];
-  readonly #options = new Map<string, TlsOptions>();
+  readonly #current = new Map<string, { readonly endpoint: TlsEndpoint; options: TlsOptions }>();
   #config: BrokerConfig;
   #timer: Timer | undefined;
 
@@ -31,9 +31,9 @@ export class ListenerCertificates {
   }
 
   /** Throws like `listenerTls`. */
-  optionsFor(listener: string): TlsOptions {
-    const options = listenerTls(this.#config, listener, this.#dependencies.fileSystem);
-    this.#options.set(listener, options);
+  optionsFor(endpoint: TlsEndpoint): TlsOptions {
+    const options = listenerTls(this.#config, endpoint, this.#dependencies.fileSystem);
+    this.#current.set(endpoint.listener, { endpoint, options });
     return options;
   }
 
@@ -50,13 +50,13 @@ export class ListenerCertificates {
   /** After an error, the listener keeps its certificate. */
   #renew(): void {
     const { logger, fileSystem } = this.#dependencies;
-    for (const listener of this.#listeners) {
-      const { name } = listener;
+    for (const [name, current] of this.#current) {
       try {
-        const options = listenerTls(this.#config, name, fileSystem);
-        if (isDeepStrictEqual(options, this.#options.get(name))) continue;
-        listener.setTls(options);
-        this.#options.set(name, options);
+        const options = listenerTls(this.#config, current.endpoint, fileSystem);
+        if (isDeepStrictEqual(options, current.options)) continue;
+        // A host name with several addresses has a listener for each.
+        for (const listener of this.#listeners) if (listener.name === name) listener.setTls(options);
+        current.options = options;
         logger.info('Certificate renewed', { listener: name });
       } catch (error) {
         logger.error('Renewing a certificate failed', { listener: name, reason: messageOf(error) });

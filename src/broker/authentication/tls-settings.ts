@@ -1,8 +1,10 @@
 /** The TLS settings of a listener, and of connections to other brokers and to ZooKeeper. */
+
 import { type ConnectionOptions, createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/file-system.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
+import { clientAuthOf, type Endpoint } from '../../config/listeners.ts';
 import {
   clientTlsOptions,
   keyMaterial,
@@ -11,10 +13,12 @@ import {
   type TlsSettings,
 } from '../../security/tls/tls-options.ts';
 
+export type TlsEndpoint = Pick<Endpoint, 'listener' | 'protocol'>;
 type Files = Pick<FileSystem, 'readFile'>;
 
 /** Reads the files. Throws SluiceError KEY_STORE_UNREADABLE or INVALID_CONFIG. */
-export function listenerTls(config: BrokerConfig, listener: string, files: Files): TlsOptions {
+export function listenerTls(config: BrokerConfig, endpoint: TlsEndpoint, files: Files): TlsOptions {
+  const { listener } = endpoint;
   const settings = listenerSettings(config, listener, files);
   const key = keyMaterial(settings);
   if (key === undefined) {
@@ -22,7 +26,7 @@ export function listenerTls(config: BrokerConfig, listener: string, files: Files
       remedy: 'Set ssl.keystore.location, or ssl.keystore.key and ssl.keystore.certificate.chain.',
     });
   }
-  const clientAuth = config.getForListener(listener, 'ssl.client.auth');
+  const clientAuth = clientAuthOf(config, endpoint);
   return checked(`listener ${listener}`, {
     ...secureContextOptions(settings),
     ...key,

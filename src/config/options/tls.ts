@@ -9,12 +9,12 @@ export const BY_CONTENT = ignored('the content of the file shows its format');
 export const tlsOptions = {
   'ssl.client.auth': string(
     { ...TLS, default: 'none', allowed: ['required', 'requested', 'none'] },
-    'Whether clients need a certificate.',
+    'Whether clients need a certificate. For a SASL_SSL listener, only its own value counts.',
   ),
   'ssl.keystore.type': string({ ...TLS, default: 'JKS', effect: BY_CONTENT }, 'Format of the key store.'),
   'ssl.keystore.location': string(
     { ...TLS, default: null },
-    'File with the certificate and private key of this broker, in PEM or PKCS12.',
+    'File with the certificate and private key of this broker, in PEM, PKCS12 or JKS.',
   ),
   'ssl.keystore.password': password(TLS, 'Password of ssl.keystore.location.'),
   'ssl.keystore.key': password(TLS, 'Private key in PEM format.'),
@@ -23,7 +23,7 @@ export const tlsOptions = {
   'ssl.truststore.type': string({ ...TLS, default: 'JKS', effect: BY_CONTENT }, 'Format of the trust store.'),
   'ssl.truststore.location': string(
     { ...TLS, default: null },
-    'File with the trusted certificates, in PEM or PKCS12. If unset, those of Node.js.',
+    'File with the trusted certificates, in PEM, PKCS12 or JKS. If unset, those of Node.js.',
   ),
   'ssl.truststore.password': password(TLS, 'Password of ssl.truststore.location.'),
   'ssl.truststore.certificates': password(TLS, 'Trusted certificates in PEM format.'),
@@ -37,7 +37,7 @@ export const tlsOptions = {
   ),
   'ssl.cipher.suites': list(
     { ...TLS, default: '', mayBeEmpty: true },
-    'Cipher suites that clients can use. If empty, the defaults of Node.js.',
+    'Cipher suites that clients can use. A TLS version without one is off. If empty, the defaults of Node.js.',
   ),
   'ssl.endpoint.identification.algorithm': string(
     { ...TLS, default: 'https' },

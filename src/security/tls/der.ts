@@ -1,4 +1,4 @@
-/** Encodes values in DER, the binary form of certificates. */
+/** Encodes and splits values in DER, the binary form of certificates. */
 
 const LONG_FORM = 0x80;
 
@@ -13,6 +13,20 @@ function lengthBytes(length: number): number[] {
   const bytes: number[] = [];
   for (let rest = length; rest > 0; rest >>= 8) bytes.unshift(rest & 0xff);
   return [LONG_FORM | bytes.length, ...bytes];
+}
+
+/** The contents of the values that follow each other in `bytes`. Throws a RangeError if the last one is incomplete. */
+export function derValues(bytes: Buffer): Buffer[] {
+  const values: Buffer[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const first = bytes.readUInt8(at + 1);
+    const more = first < LONG_FORM ? 0 : first - LONG_FORM;
+    const start = at + 2 + more;
+    at = start + (first < LONG_FORM ? first : bytes.readUIntBE(at + 2, more));
+    if (at > bytes.length) throw new RangeError('a value is longer than the bytes that contain it');
+    values.push(bytes.subarray(start, at));
+  }
+  return values;
 }
 
 export function sequence(...parts: readonly Uint8Array[]): Buffer {

@@ -1,10 +1,12 @@
 /**
- * Key stores and trust stores in PEM and PKCS12. The format is detected from the content, because Java also accepts any
- * `ssl.keystore.type`. JKS is refused, and the error gives the command that converts it.
+ * Key stores and trust stores in PEM, PKCS12 and JKS. The format is detected from the content, because Java also accepts
+ * any `ssl.keystore.type`. Everything becomes PEM, so that only a trust store decides who is trusted.
  */
-import type Forge from 'node-forge';
+import { createHash } from 'node:crypto';
 import { SluiceError } from '../../base/errors.ts';
-import { loadPackage } from '../../base/load-package.ts';
+import { JKS_MAGIC, readJks } from './jks.ts';
+import { readPkcs12 } from './pkcs12.ts';
+import { chainOf, type StoreEntries, WrongPassword } from './store-entries.ts';
 
 export interface StoreFile {
   readonly path: string;
@@ -12,41 +14,33 @@ export interface StoreFile {
   readonly password: string | undefined;
 }
 
-/** A private key and its certificate, as options of `node:tls`. */
-export type KeyMaterial =
-  | { readonly key: string; readonly cert: string; readonly passphrase: string | undefined }
-  | { readonly pfx: Buffer; readonly passphrase: string | undefined };
+/** A private key and its chain of certificates, as options of `node:tls`. */
+export interface KeyMaterial {
+  readonly key: string;
+  readonly cert: string;
+  readonly passphrase: string | undefined;
+}
 
 const PEM_BEGIN = '-----BEGIN ';
 const DER_SEQUENCE = 0x30;
-/** The first bytes of JKS and JCEKS files. */
-const JAVA_FORMATS = new Set([0xfeedfeed, 0xcececece]);
+const JCEKS_MAGIC = 0xcececece;
 
 /** The certificate and private key in a file. Throws SluiceError KEY_STORE_UNREADABLE. */
-export function readKeyStore({ path, content, password }: StoreFile, keyPassword = password): KeyMaterial {
-  if (formatOf({ path, content, password }) === 'PKCS12') return { pfx: content, passphrase: password };
-  const pem = content.toString();
-  return { key: pem, cert: pem, passphrase: keyPassword };
+export function readKeyStore(file: StoreFile, keyPassword = file.password): KeyMaterial {
+  if (isPem(file)) return { key: file.content.toString(), cert: file.content.toString(), passphrase: keyPassword };
+  const { keys, certificates } = entriesOf(file);
+  for (const key of explained(file, () => keys(keyPassword ?? ''))) {
+    const cert = chainOf(key, certificates).join('');
+    if (cert !== '') return { key: String(key.export({ format: 'pem', type: 'pkcs8' })), cert, passphrase: undefined };
+  }
+  throw unreadable(file.path, 'it contains no private key with a certificate');
 }
 
 /** The trusted certificates in a file, in PEM. Throws SluiceError KEY_STORE_UNREADABLE. */
 export function readTrustStore(file: StoreFile): string[] {
-  if (formatOf(file) === 'PEM') return splitCertificates(file.content.toString());
-  const certificates = pkcs12Certificates(file);
+  const certificates = isPem(file) ? splitCertificates(file.content.toString()) : [...entriesOf(file).trusted];
   if (certificates.length === 0) throw unreadable(file.path, 'it contains no certificate');
   return certificates;
-}
-
-/** Throws for an unknown format. */
-function formatOf({ path, content }: StoreFile): 'PEM' | 'PKCS12' {
-  if (content.includes(PEM_BEGIN)) return 'PEM';
-  if (content.length >= 4 && JAVA_FORMATS.has(content.readUInt32BE(0))) {
-    throw new SluiceError('KEY_STORE_UNREADABLE', `${path} has the format JKS, which only Java reads`, {
-      remedy: `Convert it: keytool -importkeystore -srckeystore ${path} -destkeystore ${path}.p12 -deststoretype PKCS12`,
-    });
-  }
-  if (content[0] === DER_SEQUENCE) return 'PKCS12';
-  throw unreadable(path, 'it is neither PEM nor PKCS12');
 }
 
 /** Splits a PEM text into its certificates. Text between them is ignored. */
@@ -54,31 +48,41 @@ export function splitCertificates(pem: string): string[] {
   return pem.match(/-----BEGIN (?:TRUSTED )?CERTIFICATE-----[^-]+-----END (?:TRUSTED )?CERTIFICATE-----/g) ?? [];
 }
 
-/** Node reads PKCS12 files only if they have a private key, which a trust store does not have. */
-function pkcs12Certificates({ path, content, password }: StoreFile): string[] {
-  // Loaded only for this, because it is large.
-  const forge = loadPackage('node-forge') as typeof Forge;
-  try {
-    const store = forge.pkcs12.pkcs12FromAsn1(forge.asn1.fromDer(content.toString('latin1')), false, password ?? '');
-    const bags = store.getBags({ bagType: forge.pki.oids['certBag']! })[forge.pki.oids['certBag']!] ?? [];
-    return bags.flatMap(({ cert, asn1 }) => {
-      // The library decodes only certificates with RSA keys.
-      const certificate = cert === undefined || cert === null ? asn1 : forge.pki.certificateToAsn1(cert);
-      return certificate === undefined ? [] : [toPem(Buffer.from(forge.asn1.toDer(certificate).getBytes(), 'latin1'))];
-    });
-  } catch (error) {
-    const isWrongPassword = error instanceof Error && /password|MAC/i.test(error.message);
-    throw unreadable(
-      path,
-      isWrongPassword ? 'the password is wrong' : 'it is damaged, or encrypted in an unknown way',
-      error,
-    );
-  }
+function isPem({ content }: StoreFile): boolean {
+  return content.includes(PEM_BEGIN);
 }
 
-function toPem(der: Buffer): string {
-  const lines = der.toString('base64').match(/.{1,64}/g) ?? [];
-  return ['-----BEGIN CERTIFICATE-----', ...lines, '-----END CERTIFICATE-----', ''].join('\n');
+/** Listeners read their stores every minute, and decrypting one stops the event loop for up to some 100 ms. */
+const decrypted = new Map<string, StoreEntries>();
+const MAX_DECRYPTED_STORES = 16;
+
+function entriesOf(file: StoreFile): StoreEntries {
+  const id = `${createHash('sha256').update(file.content).digest('hex')} ${JSON.stringify(file.password)}`;
+  const entries = decrypted.get(id) ?? decrypt(file);
+  decrypted.delete(id);
+  decrypted.set(id, entries);
+  if (decrypted.size > MAX_DECRYPTED_STORES) decrypted.delete(decrypted.keys().next().value!);
+  return entries;
+}
+
+function decrypt(file: StoreFile): StoreEntries {
+  const { path, content, password } = file;
+  const magic = content.length >= 4 ? content.readUInt32BE(0) : 0;
+  if (magic === JKS_MAGIC) return explained(file, () => readJks(content, password));
+  if (content[0] === DER_SEQUENCE) return explained(file, () => readPkcs12(content, password ?? ''));
+  if (magic !== JCEKS_MAGIC) throw unreadable(path, 'it is neither PEM nor PKCS12 nor JKS');
+  throw new SluiceError('KEY_STORE_UNREADABLE', `${path} has the format JCEKS, which only Java reads`, {
+    remedy: `Convert it: keytool -importkeystore -srckeystore ${path} -destkeystore ${path}.p12 -deststoretype PKCS12`,
+  });
+}
+
+function explained<T>({ path }: StoreFile, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    const reason = error instanceof WrongPassword ? error.message : 'it is damaged, or encrypted in an unknown way';
+    throw unreadable(path, reason, error);
+  }
 }
 
 export function unreadable(path: string, reason: string, cause?: unknown): SluiceError {

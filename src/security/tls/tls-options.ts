@@ -45,20 +45,35 @@ export function clientTlsOptions(settings: TlsSettings): ConnectionOptions {
 
 /** Versions, cipher suites and trusted certificates. Throws like `clientTlsOptions`. */
 export function secureContextOptions(settings: TlsSettings): SecureContextOptions {
-  const enabled = settings.get('ssl.enabled.protocols') ?? VERSIONS.join(',');
-  const versions = VERSIONS.filter((version) => elements(enabled).includes(version));
-  if (versions.length === 0) {
-    throw new SluiceError('INVALID_CONFIG', `ssl.enabled.protocols=${enabled}: allowed: ${VERSIONS.join(', ')}`);
-  }
   const ciphers = elements(settings.get('ssl.cipher.suites') ?? '');
+  const versions = usableVersions(settings.get('ssl.enabled.protocols') ?? VERSIONS.join(','), ciphers);
   const ca = trustedCertificates(settings);
   return {
     minVersion: versions[0]!,
     maxVersion: versions.at(-1)!,
     ...(ciphers.length === 0 ? {} : { ciphers: ciphers.map(opensslName).join(':') }),
-    ...(ca === undefined ? {} : { ca }),
+    // Like Java, trust each certificate of the store, also one that is not a root.
+    ...(ca === undefined ? {} : { ca, allowPartialTrustChain: true }),
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
   };
+}
+
+/** OpenSSL has a list of suites for each version, and keeps its defaults for a version of which none is named. */
+function usableVersions(enabled: string, ciphers: readonly string[]): TlsVersion[] {
+  const versions = VERSIONS.filter((version) => elements(enabled).includes(version));
+  if (versions.length === 0) {
+    throw new SluiceError('INVALID_CONFIG', `ssl.enabled.protocols=${enabled}: allowed: ${VERSIONS.join(', ')}`);
+  }
+  if (ciphers.length === 0) return versions;
+  const usable = versions.filter((version) => ciphers.some((suite) => versionOf(suite) === version));
+  if (usable.length > 0) return usable;
+  throw new SluiceError('INVALID_CONFIG', `ssl.cipher.suites has no suite of ${versions.join(' or ')}`, {
+    remedy: 'Add one, or change ssl.enabled.protocols.',
+  });
+}
+
+function versionOf(suite: string): TlsVersion {
+  return /^TLS_(AES|CHACHA20)_/.test(suite) ? 'TLSv1.3' : 'TLSv1.2';
 }
 
 function elements(list: string): string[] {
@@ -75,6 +90,8 @@ function opensslName(suite: string): string {
     const [, exchange, signature, , bits, mode, digest] = match;
     return [exchange, signature, `AES${bits}`, ...(mode === 'GCM' ? ['GCM'] : []), digest].join('-');
   }
+  const rsa = /^TLS_RSA_WITH_AES_(128|256)_(GCM|CBC)_(SHA\d*)$/.exec(suite);
+  if (rsa !== null) return [`AES${rsa[1]}`, ...(rsa[2] === 'GCM' ? ['GCM'] : []), rsa[3]].join('-');
   const chacha = /^TLS_(ECDHE|DHE)_(RSA|ECDSA)_WITH_CHACHA20_POLY1305_SHA256$/.exec(suite);
   return chacha === null ? suite : `${chacha[1]}-${chacha[2]}-CHACHA20-POLY1305`;
 }
@@ -99,7 +116,11 @@ export function keyMaterial(settings: TlsSettings): KeyMaterial | undefined {
 /** Undefined if no trust store is configured. Node then uses its default certificate authorities. */
 function trustedCertificates(settings: TlsSettings): string[] | undefined {
   const text = settings.get('ssl.truststore.certificates');
-  if (text !== undefined && text !== '') return splitCertificates(withLineEnds(text));
+  if (text !== undefined && text !== '') {
+    const certificates = splitCertificates(withLineEnds(text));
+    if (certificates.length === 0) throw unreadable('ssl.truststore.certificates', 'it contains no certificate');
+    return certificates;
+  }
   const path = settings.get('ssl.truststore.location');
   if (path === undefined || path === '') return undefined;
   return readTrustStore(read(path, settings.get('ssl.truststore.password'), settings));

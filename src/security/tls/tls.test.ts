@@ -79,14 +79,30 @@ describe('key and trust stores', { skip: !hasOpenssl && 'openssl is not installe
     for (const name of ['ec.p12', 'rsa.p12']) createSecureContext(readKeyStore(store(name, 'secret')));
   });
 
+  it('are read with old encryption, without any, and with any password', () => {
+    const variants = [['-legacy'], ['-certpbe', 'NONE', '-keypbe', 'NONE'], ['-macalg', 'sha512'], []];
+    for (const [index, variant] of variants.entries()) {
+      for (const password of ['secret', '', 'geheim-ä€']) {
+        const name = index % 2 === 0 ? 'rsa' : 'ec';
+        const pair = ['-inkey', `${name}.key`, '-in', `${name}.crt`];
+        run('openssl', 'pkcs12', '-export', ...variant, ...pair, '-out', 'x.p12', '-passout', `pass:${password}`);
+        const material = readKeyStore(store('x.p12', password));
+        assert.equal(material.cert, readFileSync(join(directory, `${name}.crt`), 'utf8'), `${variant} ${password}`);
+        createSecureContext(material);
+      }
+    }
+  });
+
   it('name the cause if they cannot be read', () => {
     assert.throws(() => readTrustStore(store('trust.p12', 'wrong')), /trust\.p12: the password is wrong/);
-    const java = { path: 'kafka.jks', content: Buffer.from('feedfeed00000002', 'hex'), password: 'x' };
+    const java = { path: 'kafka.jks', content: Buffer.from('cececece00000002', 'hex'), password: 'x' };
     assert.throws(
       () => readTrustStore(java),
       ({ remedy }: { remedy: string }) => remedy.includes('keytool -importkeystore -srckeystore kafka.jks'),
     );
-    assert.throws(() => readKeyStore({ ...java, content: Buffer.from('hello') }), /neither PEM nor PKCS12/);
+    assert.throws(() => readKeyStore({ ...java, content: Buffer.from('hello') }), /neither PEM nor PKCS12 nor JKS/);
+    assert.throws(() => readKeyStore(store('trust.p12', 'secret')), /no private key/);
+    assert.throws(() => readTrustStore(store('ec.key')), /no certificate/);
     assert.throws(() => readTrustStore({ ...java, content: Buffer.from([0x30, 3, 2, 1, 1]) }), /damaged/);
   });
 });

@@ -1,12 +1,12 @@
 import { resolve } from 'node:path';
 import { disk } from '../../../base/disk.ts';
-import { formatEndpoint } from '../../../base/endpoint.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
-import { loadBrokerConfig } from '../../../config/load-broker-config.ts';
+import { loadBrokerConfig, readBrokerConfig } from '../../../config/load-broker-config.ts';
 import { decodeProperties } from '../../../config/properties-file.ts';
 import { keyAndValue, portNumber } from '../../input/arguments.ts';
 import { unreadableFile } from '../../input/input-file.ts';
+import { listenersWithFlags, openListener } from './listener-flags.ts';
 
 export interface ConfigurationOptions {
   readonly config?: string;
@@ -18,16 +18,11 @@ export interface ConfigurationOptions {
 
 /** Unlike Kafka's default, /tmp/kafka-logs, this directory survives a reboot. */
 const DEFAULT_DATA_DIRECTORY = 'sluice-data';
-/** Without authentication, a broker must not be reachable from other machines unless the user names an address. */
-const DEFAULT_HOST = 'localhost';
-const DEFAULT_PORT = '9092';
 
 /** Combines the command-line options with the configuration file and the environment. */
 export function loadConfiguration(options: ConfigurationOptions): BrokerConfig {
   const overrides: Record<string, string> = {};
   if (options.port !== undefined) portNumber(options.port);
-  const listener = `PLAINTEXT://${formatEndpoint({ host: options.host ?? DEFAULT_HOST, port: options.port ?? DEFAULT_PORT })}`;
-  if (options.port !== undefined || options.host !== undefined) overrides['listeners'] = listener;
   // resolve('') is the working directory: an unset variable in a script must not fill it with logs.
   if (options.dataDir === '') throw new SluiceError('INVALID_ARGUMENT', '--data-dir is empty: give a directory');
   if (options.dataDir !== undefined) overrides['log.dirs'] = resolve(options.dataDir);
@@ -39,9 +34,12 @@ export function loadConfiguration(options: ConfigurationOptions): BrokerConfig {
     environment: process.env,
     ...(options.config === undefined ? {} : { file: readConfigFile(options.config) }),
   };
+  if (options.port !== undefined || options.host !== undefined) {
+    overrides['listeners'] ??= listenersWithFlags(readBrokerConfig({ ...sources, overrides }), options);
+  }
   const config = loadBrokerConfig({ ...sources, overrides });
   const defaults: Record<string, string> = {};
-  if (config.sourceOf('listeners') === 'default') defaults['listeners'] = listener;
+  if (config.sourceOf('listeners') === 'default') defaults['listeners'] = openListener({});
   if (config.sourceOf('log.dirs') === 'default' && config.sourceOf('log.dir') === 'default') {
     defaults['log.dirs'] = resolve(DEFAULT_DATA_DIRECTORY);
   }

@@ -4,8 +4,6 @@ import { addClientOptions, type ClientOptions } from '../../connection/connectio
 import type { CreateUserOptions } from './create.ts';
 import type { DeleteUserOptions } from './delete.ts';
 
-const MECHANISM = ['--mechanism <mechanism>', 'SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-256'] as const;
-
 export function addUsersCommand(program: Command): void {
   const users = program.command('users').description('manage users that log in with a password (SCRAM)');
   const command = (usage: string, description: string): Command =>
@@ -18,14 +16,14 @@ export function addUsersCommand(program: Command): void {
 
   command('create <name>', 'create a user with a new random password, or change its password')
     .option('--password-file <file>', 'use the password in this file; - reads standard input')
-    .option(...MECHANISM)
+    .option('--mechanism <mechanism>', 'SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-256')
     .action(async (name: string, options: CreateUserOptions) => {
       const { createUser } = await import('./create.ts');
       await createUser(name, options);
     });
 
-  command('delete <name>', 'delete a user')
-    .option(...MECHANISM)
+  command('delete <name>', 'delete a user with all its passwords')
+    .option('--mechanism <mechanism>', 'delete only the password for SCRAM-SHA-256 or SCRAM-SHA-512')
     .action(async (name: string, options: DeleteUserOptions) => {
       const { deleteUser } = await import('./delete.ts');
       await deleteUser(name, options);

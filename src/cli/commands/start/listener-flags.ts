@@ -1,0 +1,41 @@
+/** What `--host` and `--port` do to `listeners`. They never remove a login or TLS that the configuration asks for. */
+import { formatEndpoint } from '../../../base/endpoint.ts';
+import { SluiceError } from '../../../base/errors.ts';
+import type { BrokerConfig } from '../../../config/broker-config.ts';
+import { controllerListeners, type Endpoint, isWildcard, parseListeners } from '../../../config/listeners.ts';
+
+export interface ListenerFlags {
+  readonly host?: string | undefined;
+  readonly port?: string | undefined;
+}
+
+/** Without authentication, a broker must not be reachable from other machines unless the user names an address. */
+const DEFAULT_HOST = 'localhost';
+const DEFAULT_PORT = '9092';
+
+export function openListener({ host = DEFAULT_HOST, port = DEFAULT_PORT }: ListenerFlags): string {
+  return `PLAINTEXT://${formatEndpoint({ host, port })}`;
+}
+
+/** The value of `listeners` with the flags. Throws SluiceError INVALID_CONFIG if it is unclear which listener they mean. */
+export function listenersWithFlags(config: BrokerConfig, { host, port }: ListenerFlags): string {
+  const [all, ofControllers] = [parseListeners(config), controllerListeners(config)];
+  if (!all.ok) throw new SluiceError('INVALID_CONFIG', all.error, { remedy: 'Correct the option, or remove it.' });
+  if (all.endpoints.every(({ protocol }) => protocol === 'PLAINTEXT')) return openListener({ host, port });
+  const isForClients = ({ listener }: Endpoint): boolean =>
+    !(ofControllers.ok && ofControllers.endpoints.some((each) => each.listener === listener));
+  const forClients = all.endpoints.filter(isForClients);
+  const text = config.text('listeners')!;
+  // A container passes --host 0.0.0.0 whatever its configuration says.
+  const hasHost = (each: Endpoint): boolean => each.host === host || (isWildcard(each.host) && isWildcard(host!));
+  if (port === undefined && forClients.every(hasHost)) return text;
+  if (forClients.length !== 1) {
+    throw new SluiceError('INVALID_CONFIG', `--host and --port cannot change the secured listeners ${text}`, {
+      remedy: 'Leave out --host and --port, and give the addresses in listeners.',
+    });
+  }
+  return all.endpoints
+    .map((each) => (isForClients(each) ? { ...each, host: host ?? each.host, port: port ?? each.port } : each))
+    .map((each) => `${each.listener}://${formatEndpoint(each)}`)
+    .join(',');
+}

@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { loadBrokerConfig } from './load-broker-config.ts';
+
+function refusalOf(...lines: string[]): string {
+  try {
+    loadBrokerConfig({ file: { path: 'f', text: lines.join('\n') } });
+  } catch (error) {
+    return (error as Error).message;
+  }
+  assert.fail('the file was accepted');
+}
+
+test('a forgotten backslash shows the line and its option, but not its text', () => {
+  for (const lines of [
+    ['sasl.jaas.config=a.b.PlainLoginModule required', '  user_alice="Kx81";'],
+    ['listener.name.a.plain.sasl.jaas.config=', 'a.b.PlainLoginModule required username="a" \\', 'password="Kx81";'],
+    ['ssl.keystore.key=-----BEGIN PRIVATE KEY-----', 'Kx81AAAA', '', 'Kx81\\uBBBB==', '-----END PRIVATE KEY-----'],
+  ]) {
+    const message = refusalOf(...lines);
+    assert.doesNotMatch(message, /Kx81/);
+    assert.ok(message.startsWith(`${lines[0]!.split('=')[0]}: a line after it is no option`), message);
+    assert.match(message, /backslash \(f:2\)/);
+  }
+});
+
+test('a misspelt option after a password is still named, and an unknown one does not show a password', () => {
+  assert.match(refusalOf('ssl.key.password=a', 'num.partitionz=3'), /^num\.partitionz=3: /);
+  assert.doesNotMatch(refusalOf('login=a.b.Module required password="Kx81";'), /Kx81/);
+});

@@ -1,0 +1,79 @@
+/** The server's side of TLS handshakes on accepted sockets. */
+import type { Socket } from 'node:net';
+import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
+import { clientCertificateFailure, handshakeFailure } from './tls-failure.ts';
+
+export interface HandshakeListener {
+  onSecure(socket: TLSSocket): void;
+  /** `accepted` is closed afterwards. */
+  onFailure(accepted: Socket, reason: string): void;
+}
+
+export class TlsAcceptor {
+  readonly #listener: HandshakeListener;
+  readonly #handshaking = new Set<Socket>();
+  #server: Server;
+
+  constructor(options: TlsOptions, listener: HandshakeListener) {
+    this.#listener = listener;
+    this.#server = this.#createServer(options);
+  }
+
+  /**
+   * Applies to new connections. `setSecureContext` would not change whether clients need a certificate. Sessions of the
+   * old server cannot be resumed, so every client passes the new checks.
+   */
+  configure(options: TlsOptions): void {
+    this.#server = this.#createServer(options);
+  }
+
+  accept(socket: Socket): void {
+    // A client that disconnects during the handshake must free its place at once, not at the handshake timeout.
+    socket.allowHalfOpen = false;
+    socket.on('error', () => socket.destroy());
+    socket.once('close', () => this.#handshaking.delete(socket));
+    this.#handshaking.add(socket);
+    this.#server.emit('connection', socket);
+  }
+
+  /** Ends the pending handshakes. */
+  close(): void {
+    for (const socket of [...this.#handshaking]) socket.destroy();
+  }
+
+  #createServer(options: TlsOptions): Server {
+    const server = createServer({ ...options, allowHalfOpen: true });
+    // A server does not pass this option on to its context.
+    if (options.allowPartialTrustChain === true)
+      (server as ServerInternals)._sharedCreds.context.setAllowPartialTrustChain();
+    server.on('tlsClientError', (error, socket) => this.#refuse(socket, handshakeFailure(error, socket)));
+    server.on('secureConnection', (socket) => {
+      // Even if a client certificate is optional, an invalid one is rejected.
+      const isInvalid = options.requestCert === true && !socket.authorized && subjectOf(socket) !== undefined;
+      if (isInvalid) return this.#refuse(socket, clientCertificateFailure(socket));
+      this.#handshaking.delete(acceptedSocket(socket));
+      socket.allowHalfOpen = true;
+      this.#listener.onSecure(socket);
+    });
+    return server;
+  }
+
+  #refuse(socket: TLSSocket, reason: string | undefined): void {
+    if (reason !== undefined) this.#listener.onFailure(acceptedSocket(socket), reason);
+    // After a timeout, Node leaves the connection open.
+    socket.destroy();
+  }
+}
+
+type ServerInternals = Server & { _sharedCreds: { context: { setAllowPartialTrustChain(): void } } };
+
+/** A TLSSocket that Node has closed no longer knows its peer. The socket that it wraps remembers it. */
+function acceptedSocket(socket: TLSSocket): Socket {
+  return (socket as TLSSocket & { _parent: Socket })._parent;
+}
+
+/** Undefined without a certificate. A certificate with only alternative names has the empty subject. */
+export function subjectOf(socket: TLSSocket): string | undefined {
+  const certificate = socket.getPeerX509Certificate();
+  return certificate === undefined ? undefined : (certificate.subject ?? '');
+}

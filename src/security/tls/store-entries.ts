@@ -1,0 +1,35 @@
+/** The content of a PKCS12 or JKS file. */
+import { type KeyObject, X509Certificate } from 'node:crypto';
+
+export interface StoreEntries {
+  /** All certificates, in PEM. */
+  readonly certificates: readonly string[];
+  /** The certificates that count if the file is a trust store. */
+  readonly trusted: readonly string[];
+  /** Throws WrongPassword. Only JKS has a separate password for keys. */
+  keys(password: string): readonly KeyObject[];
+}
+
+export class WrongPassword extends Error {
+  constructor(what = 'the password') {
+    super(`${what} is wrong`);
+  }
+}
+
+export function certificatePem(der: Buffer): string {
+  return new X509Certificate(der).toString();
+}
+
+/** The certificate of `key`, followed by those of its issuers. Empty if the key has no certificate. */
+export function chainOf(key: KeyObject, certificates: readonly string[]): string[] {
+  const rest = new Set(certificates.map((pem) => new X509Certificate(pem)));
+  const chain: X509Certificate[] = [];
+  let next = [...rest].find((each) => each.checkPrivateKey(key));
+  while (next !== undefined) {
+    const last = next;
+    chain.push(last);
+    rest.delete(last);
+    next = last.checkIssued(last) ? undefined : [...rest].find((each) => last.checkIssued(each));
+  }
+  return chain.map(String);
+}
