@@ -21,6 +21,7 @@ import type { ProducerIds } from './membership/producer-ids.ts';
 import type { ClientQuotas } from './quotas/client-quotas.ts';
 import type { FetchSessions } from './requests/fetch-sessions.ts';
 import type { FrameHandler } from './requests/internal-requests.ts';
+import type { ListenerRoles } from './requests/listener-apis.ts';
 import type { RequestStatistics } from './requests/request-statistics.ts';
 import type { ServingGate } from './requests/serving-gate.ts';
 import type { TopicCreation } from './topic-creation.ts';
@@ -54,6 +55,7 @@ export interface BrokerServices {
   readonly clock: Clock;
   /** The current configuration, including dynamic values. */
   config(): BrokerConfig;
+  readonly rolesOf: (listener: string) => ListenerRoles;
   readonly accessControl: AccessControl;
   readonly clientQuotas: ClientQuotas;
   readonly clientMetrics: ClientMetrics;

@@ -13,6 +13,7 @@ import { FetchSessions } from '../broker/requests/fetch-sessions.ts';
 import { HandlerFailures } from '../broker/requests/handler-failures.ts';
 import { createHandlers } from '../broker/requests/handlers.ts';
 import { type FrameHandler, frameHandlerOf, internalConnection } from '../broker/requests/internal-requests.ts';
+import { listenerRoles } from '../broker/requests/listener-apis.ts';
 import { RequestStatistics } from '../broker/requests/request-statistics.ts';
 import { ServingGate } from '../broker/requests/serving-gate.ts';
 import type { BrokerServices } from '../broker/services.ts';
@@ -62,6 +63,7 @@ export function createServices(
     brokerId,
     clock,
     config,
+    rolesOf: listenerRoles(context.staticConfig),
     accessControl: new AccessControl(context.staticConfig, { clock, logger, image }),
     clientQuotas: new ClientQuotas(context.staticConfig, { clock, image }),
     clientMetrics: new ClientMetrics({ clock, random, config, image }),
@@ -116,6 +118,7 @@ function createRequestHandlers(
   const dispatch = createDispatch(handlers, dependencies, {
     accessControl,
     authenticator: saslAuthenticator,
+    rolesOf: services.rolesOf,
     quotas,
     controllerGateway,
     servingGate,

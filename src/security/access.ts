@@ -40,6 +40,8 @@ export interface Denial {
 }
 
 const MAX_DECISIONS = 1000;
+/** The longest name of a topic. A longer name comes from the client alone, and could have 32 KiB or more. */
+const MAX_REMEMBERED_NAME_LENGTH = 249;
 
 /** Remembers the decisions for one client, because it repeats the same few operations with every request. */
 export class AclAccess implements Access {
@@ -65,6 +67,7 @@ export class AclAccess implements Access {
     let isAllowed = this.#decisions.get(key);
     if (isAllowed === undefined) {
       isAllowed = this.authorizer.decide(this.#requester, operation, resourceType, resourceName).isAllowed;
+      if (resourceName.length > MAX_REMEMBERED_NAME_LENGTH) return isAllowed;
       if (this.#decisions.size >= MAX_DECISIONS) this.#decisions.clear();
       this.#decisions.set(key, isAllowed);
     }

@@ -160,6 +160,18 @@ describe('a secured broker', { skip: !hasOpenssl && 'openssl is not installed' }
     await other.close();
   });
 
+  it('leaves forbidden topics out of a subscription by pattern', async () => {
+    const alice = clientFor('alice', 'alice-secret');
+    const options = { groupId: 'g', groupProtocol: 'consumer', offsetReset: 'earliest' } as const;
+    await using consumer = alice.consumer(options);
+    consumer.subscribe(/orders|secret/);
+    await alice.producer().send({ topic: 'orders', value: 'second' });
+    await consumer[Symbol.asyncIterator]().next();
+    const group = await clientFor('admin', 'admin-secret', 'PLAIN').admin().describeGroup('g');
+    assert.match(JSON.stringify(group), /orders/);
+    assert.doesNotMatch(JSON.stringify(group), /"secret"/);
+  });
+
   it('rejects wrong passwords, unknown users and other mechanisms', async () => {
     for (const [user, password, mechanism] of [
       ['alice', 'wrong', 'SCRAM-SHA-256'],

@@ -35,7 +35,8 @@ export function checkRights(
     const allowed = items.filter((item) => {
       const resource = resourceOf(right, item, topicName);
       if (resource === undefined || access.allows(operation, resource.type, resource.name)) return true;
-      refused.set(resource.type, [...(refused.get(resource.type) ?? []), item]);
+      if (!refused.has(resource.type)) refused.set(resource.type, []);
+      refused.get(resource.type)!.push(item);
       return false;
     });
     for (const [type, some] of refused) {

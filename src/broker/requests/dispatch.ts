@@ -32,6 +32,7 @@ import { principalOf } from './connection-principal.ts';
 import { errorResponse } from './error-response.ts';
 import { CLOSE, type Handler, NO_REPLY, type Outcome } from './handler.ts';
 import type { HandlerFailures } from './handler-failures.ts';
+import { type ListenerRoles, serves } from './listener-apis.ts';
 import type { ServingGate } from './serving-gate.ts';
 
 /** Forwards requests that only the active controller can handle. */
@@ -66,6 +67,8 @@ export interface Authenticator {
 
 export interface DispatchOptions {
   readonly authenticator?: Authenticator;
+  /** Default: every listener serves every API. */
+  readonly rolesOf?: (listener: string) => ListenerRoles;
   /** Default: every client may do everything. */
   readonly accessControl?: AccessControl;
   /** Default: clients have no quotas. */
@@ -116,7 +119,7 @@ class Dispatch {
   }
 
   handleFrame(frame: Buffer, connection: Connection): Reply | Promise<Reply> {
-    const { authenticator } = this.#options;
+    const { authenticator, rolesOf } = this.#options;
     const bareReply = connection.authenticated ? undefined : authenticator?.handleBareMessage(frame, connection);
     if (bareReply !== undefined) return bareReply;
     let request: DecodedRequest;
@@ -125,6 +128,10 @@ class Dispatch {
       const handler = this.#handlersByKey[header.apiKey];
       if (handler === undefined) return this.#closeConnection(connection, `API key ${header.apiKey} is not supported`);
       const { api } = handler;
+      if (rolesOf !== undefined && !serves(rolesOf(connection.listenerName), handler)) {
+        const role = handler.traits.interBroker === true ? 'controller' : 'broker';
+        return this.#closeConnection(connection, `${api.name} must be sent to a ${role} listener`);
+      }
       if (!includesVersion(api.request.versions, header.apiVersion)) {
         if (api.key === apiVersions.key) return unsupportedApiVersions(header);
         return this.#closeConnection(connection, `${api.name} version ${header.apiVersion} is not supported`);

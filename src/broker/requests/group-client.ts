@@ -1,11 +1,14 @@
 import type { GroupClient } from '../../coordinator/group/classic/context.ts';
+import { ResourceType } from '../../security/acl-types.ts';
+import { Operation } from '../../security/operations.ts';
 import type { RequestContext } from './handler.ts';
 
 /** Returns what a group stores about the client of a member. */
-export function groupClientOf({ header, connection }: RequestContext): GroupClient {
+export function groupClientOf({ header, connection, access }: RequestContext): GroupClient {
   return {
     clientId: header.clientId ?? '',
     clientHost: `/${connection.remoteAddress.replace(/^::ffff:/, '')}`,
     apiVersion: header.apiVersion,
+    mayDescribe: (topic) => access.has(Operation.describe, ResourceType.topic, topic),
   };
 }

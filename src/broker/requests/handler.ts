@@ -46,8 +46,7 @@ export interface HandlerTraits {
   /** With `forController`: returns true while this node responds itself, although it is not the active controller. */
   readonly handlesLocally?: () => boolean;
   /**
-   * Only brokers send this request. ApiVersions lists it only to nodes and on controller listeners, and the broker
-   * handles it even before it serves clients.
+   * Only nodes send this request, to the listener of a controller. It is handled even before the broker serves clients.
    */
   readonly interBroker?: boolean;
   /** Only clusters with a KRaft quorum of several controllers have this API. */

@@ -1,4 +1,4 @@
-/** All request handlers. ApiVersions lists these APIs, but inter-broker ones only to nodes and on controller listeners. */
+/** All request handlers. ApiVersions lists those that its listener serves. */
 
 import type { ApiVersionsResponse } from '../../protocol/apis/api-versions.ts';
 import type { BrokerServices } from '../services.ts';
@@ -78,6 +78,7 @@ import { handleUnregisterBroker } from './handlers/unregister-broker.ts';
 import { handleUnregisterController } from './handlers/unregister-controller.ts';
 import { handleUpdateFeatures } from './handlers/update-features.ts';
 import { handleWriteTxnMarkers } from './handlers/write-txn-markers.ts';
+import { serves } from './listener-apis.ts';
 
 const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleProduce,
@@ -161,13 +162,13 @@ export function createHandlers(services: BrokerServices): Handler[] {
   const handlers = HANDLER_FACTORIES.map((create) => create(services));
   const supportedApis = (listener: string, isNode: boolean): ApiVersionsResponse['apiKeys'] => {
     const hasRaft = services.quorum.peers !== undefined;
-    // Other nodes use the controller listeners, so these also offer the APIs between nodes.
-    const names = services.config().get('controller.listener.names');
-    const isForNodes = isNode || (hasRaft && names.some((name) => name.toUpperCase() === listener));
+    const roles = services.rolesOf(listener);
+    // Clients do not see the APIs of a controller that shares their listener.
+    const listed = roles.broker && !isNode ? { ...roles, controller: false } : roles;
     // A forwarded request reaches the controller as it is, so an older controller limits its versions.
     const ofController = services.controllerGateway.controllerVersions();
     return handlers
-      .filter(({ traits }) => (isForNodes || traits.interBroker !== true) && (hasRaft || traits.onlyWithRaft !== true))
+      .filter((each) => serves(listed, each) && (hasRaft || each.traits.onlyWithRaft !== true))
       .flatMap(({ api, traits }) => {
         const limit = traits.forController === true && ofController !== undefined ? ofController(api) : api.advertised;
         if (limit === undefined) return [];

@@ -1,4 +1,5 @@
 /** DescribeCluster (60), versions 0-2: the brokers with their endpoints, and the controller. */
+
 import {
   type DescribeClusterRequest,
   type DescribeClusterResponse,
@@ -6,6 +7,8 @@ import {
 } from '../../../protocol/apis/describe-cluster.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { clusterBits } from '../../../security/access.ts';
+import { CLUSTER_NAME, ResourceType } from '../../../security/acl-types.ts';
+import { Operation } from '../../../security/operations.ts';
 import { brokersOf, controllerForClients } from '../../membership/cluster-view.ts';
 import type { BrokerServices } from '../../services.ts';
 import { CLOSE, handler, type Outcome, type RequestContext } from '../handler.ts';
@@ -20,17 +23,31 @@ export const handleDescribeCluster = (services: BrokerServices) =>
     'none',
     async (request, context): Promise<Outcome<DescribeClusterResponse>> => {
       // Controllers send this request while they start, so it must not wait for the serving gate.
-      if (request.endpointType === CONTROLLER_ENDPOINTS && isOnControllerListener(services, context))
-        return controllersOf(services);
+      if (!services.rolesOf(context.connection.listenerName).broker)
+        return describeControllers(services, request, context);
       if (!services.servingGate.isOpen && !(await services.servingGate.pass())) return CLOSE;
       return describe(services, request, context);
     },
     { skipsServingGate: true },
   );
 
-function isOnControllerListener({ quorum, config }: BrokerServices, { connection }: RequestContext): boolean {
-  const names = config().get('controller.listener.names');
-  return quorum.peers !== undefined && names.some((name) => name.toUpperCase() === connection.listenerName);
+function describeControllers(
+  services: BrokerServices,
+  { endpointType }: DescribeClusterRequest,
+  { access }: RequestContext,
+): DescribeClusterResponse {
+  // Kafka asks for Alter. Nodes ask too, before they join, and may have only the right that they need afterwards.
+  const isNode = access.has(Operation.clusterAction, ResourceType.cluster, CLUSTER_NAME);
+  if (!isNode && !access.allows(Operation.alter, ResourceType.cluster, CLUSTER_NAME)) {
+    return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, clusterId: '', brokers: [] };
+  }
+  return endpointType === CONTROLLER_ENDPOINTS ? controllersOf(services) : otherEndpoints(endpointType, 'controller');
+}
+
+function otherEndpoints(endpointType: number, role: 'broker' | 'controller'): DescribeClusterResponse {
+  const isKnown = endpointType === BROKER_ENDPOINTS || endpointType === CONTROLLER_ENDPOINTS;
+  const errorCode = isKnown ? ErrorCode.MISMATCHED_ENDPOINT_TYPE : ErrorCode.UNSUPPORTED_ENDPOINT_TYPE;
+  return { errorCode, errorMessage: `${role}s return only ${role} endpoints`, clusterId: '', brokers: [] };
 }
 
 function describe(
@@ -39,12 +56,7 @@ function describe(
   context: RequestContext,
 ): DescribeClusterResponse {
   const { endpointType } = request;
-  if (endpointType !== BROKER_ENDPOINTS) {
-    const errorCode =
-      endpointType === CONTROLLER_ENDPOINTS ? ErrorCode.MISMATCHED_ENDPOINT_TYPE : ErrorCode.UNSUPPORTED_ENDPOINT_TYPE;
-    const errorMessage = 'brokers return only broker endpoints';
-    return { errorCode, errorMessage, clusterId: '', brokers: [] };
-  }
+  if (endpointType !== BROKER_ENDPOINTS) return otherEndpoints(endpointType, 'broker');
   return {
     endpointType,
     clusterId: services.quorum.image().clusterId,

@@ -42,13 +42,11 @@ export async function fetchMetadata(
  * controller in ZooKeeper at its inter-broker listener, and the leader of the new quorum at its controller listener.
  */
 export function isForRaftLog(
-  { quorum, config }: BrokerServices,
+  { quorum, rolesOf }: BrokerServices,
   { connection }: Pick<RequestContext, 'connection'>,
 ): boolean {
   if (quorum.peers === undefined) return false;
-  if (!quorum.stream.isOpen) return true;
-  const names = config().get('controller.listener.names');
-  return names.some((name) => name.toUpperCase() === connection.listenerName.toUpperCase());
+  return !quorum.stream.isOpen || !rolesOf(connection.listenerName).broker;
 }
 
 /** The nodes of a KRaft quorum replicate the log itself. */

@@ -37,13 +37,15 @@ async function handleRequest(
   request: FetchRequest,
   context: RequestContext,
 ): Promise<Outcome<FetchResponse>> {
-  if (isMetadataFetch(request)) {
+  const roles = services.rolesOf(context.connection.listenerName);
+  if (roles.controller && isMetadataFetch(request)) {
     if (!context.access.allows(Operation.clusterAction, ResourceType.cluster, CLUSTER_NAME)) {
       return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, sessionId: 0, responses: [] };
     }
     context.usage?.exempt();
     return fetchMetadata(services, request, context);
   }
+  if (!roles.broker) return { errorCode: ErrorCode.INVALID_REQUEST, sessionId: 0, responses: [] };
   if (!services.servingGate.isOpen && !(await services.servingGate.pass())) return CLOSE;
   const { clock } = services;
   const usesTopicIds = context.header.apiVersion >= MIN_TOPIC_ID_VERSION;

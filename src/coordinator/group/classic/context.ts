@@ -24,4 +24,6 @@ export interface GroupClient {
   /** In Kafka's format: `/127.0.0.1`. */
   readonly clientHost: string;
   readonly apiVersion: number;
+  /** Whether a pattern of this client may match the topic. Default: all topics. */
+  readonly mayDescribe?: (topic: string) => boolean;
 }

@@ -106,7 +106,7 @@ function join(contexts: GroupContexts, group: ConsumerGroup, joining: ClassicJoi
   if (isRequestError(admission)) return admission;
   const before = admission.member ?? newMember(memberId);
   const owned = ownedPartitions(context, subscription);
-  const update: MemberUpdate = { group, before, updated: applyRequest(before, joining), owned };
+  const update: MemberUpdate = { group, before, updated: applyRequest(before, joining), owned, client: joining.client };
   const previous = group.staticMember(instanceId);
   const needsDowngrade = previous !== undefined && isLastConsumerProtocolMember(contexts, group, previous);
   const result = applyMemberUpdate(context, update);

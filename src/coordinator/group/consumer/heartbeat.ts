@@ -71,7 +71,7 @@ function updateMember(
   if (isRequestError(admission)) return admission;
   const before = admission.member ?? newMember(memberId);
   const updated = applyRequest(before, request, client);
-  const result = applyMemberUpdate(context, { group, before, updated, owned });
+  const result = applyMemberUpdate(context, { group, before, updated, owned, client });
   if (isRequestError(result)) return result;
   found.onAccepted?.();
   startSession(context, groupId, result.member);

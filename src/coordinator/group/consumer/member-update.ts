@@ -5,6 +5,7 @@
  */
 
 import { pushAll } from '../../../base/push-all.ts';
+import type { GroupClient } from '../classic/context.ts';
 import type { GroupRecord } from '../records.ts';
 import type { ConsumerGroupContext } from './context.ts';
 import type { ConsumerGroup } from './group.ts';
@@ -27,6 +28,7 @@ export interface MemberUpdate {
   readonly updated: ConsumerMember;
   /** The partitions that the member reports as owned; null if the request does not contain them. */
   readonly owned: readonly TopicPartitionList[] | null;
+  readonly client: GroupClient;
 }
 
 export interface MemberUpdateResult {
@@ -43,7 +45,7 @@ export function applyMemberUpdate(
   // The member record of a static member that joins is still stored under its previous member id.
   if (!isRecorded(group, before) || !sameMetadata(before, updated)) records.push(memberRecord(group.groupId, updated));
   const namesChanged = !sameTopics(before.subscribedTopicNames, updated.subscribedTopicNames);
-  const patterns = updatePatterns(context, group, before, updated);
+  const patterns = updatePatterns(context, update);
   if (isRequestError(patterns)) return patterns;
   pushAll(records, patterns.records);
   const mustBumpEpoch =

@@ -3,8 +3,10 @@
  * and resolves it again when topics are created or after an interval. Matching all topics can take long, so it runs in
  * slices between other requests.
  */
+
 import type { MetadataImage } from '../../../metadata/image.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
+import type { GroupClient } from '../classic/context.ts';
 import { EMPTY_RESULT, type GroupRecord, type GroupResult } from '../records.ts';
 import type { ConsumerGroupContext } from './context.ts';
 import { ConsumerGroup } from './group.ts';
@@ -31,14 +33,20 @@ export interface PatternUpdate {
   readonly records: readonly GroupRecord[];
 }
 
+export interface PatternRequest {
+  readonly group: ConsumerGroup;
+  readonly before: ConsumerMember;
+  readonly updated: ConsumerMember;
+  /** As in Kafka, the rights of the member whose request starts the matching apply to the whole group. */
+  readonly client: GroupClient;
+}
+
 /**
  * Handles the change of a member's pattern, and starts to resolve patterns if necessary. Rejects an invalid pattern.
  */
 export function updatePatterns(
   context: ConsumerGroupContext,
-  group: ConsumerGroup,
-  before: ConsumerMember,
-  updated: ConsumerMember,
+  { group, before, updated, client }: PatternRequest,
 ): PatternUpdate | RequestError {
   const old = patternOf(before);
   const current = patternOf(updated);
@@ -49,7 +57,9 @@ export function updatePatterns(
     addCount(patterns, old, -1);
     addCount(patterns, current, 1);
   }
-  if (mustResolve(context, group, patterns)) startMatching(context, group.groupId, [...patterns.keys()]);
+  if (mustResolve(context, group, patterns)) {
+    startMatching(context, group.groupId, new PatternMatcher([...patterns.keys()], context.image(), client));
+  }
   return update;
 }
 
@@ -115,9 +125,7 @@ function timerKey(groupId: string): string {
 }
 
 /** Each slice is a timer, which runs as a request of the shard. The last slice writes the resolved patterns. */
-function startMatching(context: ConsumerGroupContext, groupId: string, texts: readonly string[]): void {
-  const image = context.image();
-  const matcher = new PatternMatcher(texts, image);
+function startMatching(context: ConsumerGroupContext, groupId: string, matcher: PatternMatcher): void {
   const timestamp = context.clock.wallMs();
   const runSlice = (): GroupResult<void> => {
     if (matcher.runSlice()) return writeResolvedPatterns(context, groupId, matcher.result(timestamp));
@@ -131,10 +139,12 @@ function startMatching(context: ConsumerGroupContext, groupId: string, texts: re
 class PatternMatcher {
   readonly #image: MetadataImage;
   readonly #names: Iterator<string>;
+  readonly #client: GroupClient;
   readonly #patterns: { readonly text: string; readonly pattern: Pattern; readonly topics: Set<string> }[] = [];
 
-  constructor(texts: readonly string[], image: MetadataImage) {
+  constructor(texts: readonly string[], image: MetadataImage, client: GroupClient) {
     this.#image = image;
+    this.#client = client;
     this.#names = image.topics.byName.keys();
     // A pattern that Kafka accepts but this broker does not is skipped.
     for (const text of texts) {
@@ -149,7 +159,9 @@ class PatternMatcher {
     while (this.#work() < limit) {
       const { value: name, done } = this.#names.next();
       if (done === true) return true;
-      for (const { pattern, topics } of this.#patterns) if (pattern.matches(name)) topics.add(name);
+      for (const { pattern, topics } of this.#patterns) {
+        if (pattern.matches(name) && this.#client.mayDescribe?.(name) !== false) topics.add(name);
+      }
     }
     return this.#patterns.length === 0;
   }
