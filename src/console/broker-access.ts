@@ -4,7 +4,7 @@ import { formatEndpoint } from '../base/endpoint.ts';
 import type { FileSystem } from '../base/file-system.ts';
 import type { ClientDependencies } from '../client/dependencies.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { clientAuthOf, type Endpoint, usesSasl, usesTls } from '../config/listeners.ts';
+import { clientAuthOf, type Endpoint, interBrokerListener, usesSasl, usesTls } from '../config/listeners.ts';
 import { splitCertificates } from '../security/tls/stores.ts';
 import { keyMaterial, secureContextOptions, type TlsSettings } from '../security/tls/tls-options.ts';
 import { type Access, findAccess } from './api/access.ts';
@@ -25,7 +25,9 @@ export async function brokerAccess(
 
 function listenerForUsers(endpoints: readonly Endpoint[], config: BrokerConfig): Endpoint {
   const usable = endpoints.filter((endpoint) => clientAuthOf(config, endpoint) !== 'required');
-  const found = usable.find(({ protocol }) => usesSasl(protocol)) ?? usable[0];
+  const withLogin = usable.filter(({ protocol }) => usesSasl(protocol));
+  // The inter-broker listener often knows only the brokers.
+  const found = withLogin.find(({ listener }) => listener !== interBrokerListener(config)) ?? withLogin[0] ?? usable[0];
   if (found !== undefined) return found;
   throw new RequestError(
     503,

@@ -68,6 +68,19 @@ it('lets users log in if one of the listeners needs it, over TLS and without the
   });
 });
 
+it('prefers the listener of clients to that of brokers', async () => {
+  const config = {
+    listeners: 'INTERNAL://localhost:0,CLIENT://localhost:0',
+    'listener.security.protocol.map': 'INTERNAL:SASL_PLAINTEXT,CLIENT:SASL_PLAINTEXT',
+    'inter.broker.listener.name': 'INTERNAL',
+    'listener.name.internal.sasl.enabled.mechanisms': 'SCRAM-SHA-512',
+    'listener.name.client.sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+  };
+  await withBroker(config, async (status) => {
+    assert.deepEqual((await brokerAccess(status, dependencies)).mechanisms, ['SCRAM-SHA-256']);
+  });
+});
+
 it('needs no login without users, and says that a browser cannot show a certificate', async () => {
   await withBroker({ listeners: 'PLAINTEXT://localhost:0' }, async (status) => {
     assert.equal((await brokerAccess(status, dependencies)).needsLogin, false);

@@ -70,6 +70,14 @@ describe('a console with users', () => {
     assert.equal(await page.failure('GET', '/api/topics'), 'LOGIN_REQUIRED');
   });
 
+  it('ends the session of a deleted user before its next change', async () => {
+    await admin.admin().createUsers([{ name: 'carol', password: 'secret' }]);
+    await logIn('carol', 'secret');
+    await admin.admin().deleteUsers([{ name: 'carol' }]);
+    assert.equal(await page.failure('POST', '/api/users', { name: 'carol', password: 'again' }), 'LOGIN_REQUIRED');
+    assert.equal(await page.failure('GET', '/api/topics'), 'LOGIN_REQUIRED');
+  });
+
   it('keeps the session in a cookie that scripts and other sites cannot use', async () => {
     const headers = { 'content-type': 'application/json', origin: page.url };
     const answer = await page.send('POST', '/api/session', headers, '{"user":"admin","password":"right"}');

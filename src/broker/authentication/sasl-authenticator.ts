@@ -70,6 +70,9 @@ export interface SaslAuthenticatorOptions {
   readonly protocols: ReadonlyMap<string, SecurityProtocol>;
 }
 
+/** Anybody can send a name of 64 KiB. */
+const MAX_LOGGED_NAME_LENGTH = 256;
+
 export class SaslAuthenticator {
   readonly #options: SaslAuthenticatorOptions;
   readonly #dependencies: SaslAuthenticatorDependencies;
@@ -237,7 +240,7 @@ export class SaslAuthenticator {
     const { user, reason } = failure;
     session.refusal = failure;
     this.#logger.warn('Authentication failed', {
-      user,
+      user: user?.slice(0, MAX_LOGGED_NAME_LENGTH),
       peer: formatEndpoint({ host, port }),
       listener,
       mechanism,

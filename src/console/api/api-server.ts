@@ -149,7 +149,7 @@ export class ApiServer {
       throw new RequestError(404, 'NOT_FOUND', 'The API has no such route.');
     }
     const { route, params } = found;
-    const { cluster, admin, snapshots } = this.#connectionOf(access, request);
+    const { cluster, admin, snapshots } = await this.#connectionOf(access, request, { isChange: method !== 'GET' });
     const closed = new AbortController();
     response.once('close', () => closed.abort());
     const { clock, logger } = this.#dependencies;
@@ -167,9 +167,13 @@ export class ApiServer {
     else sendJson(response, result ?? {});
   }
 
-  #connectionOf(access: Access, request: IncomingMessage): UserConnection {
+  async #connectionOf(
+    access: Access,
+    request: IncomingMessage,
+    use: { readonly isChange: boolean },
+  ): Promise<UserConnection> {
     if (!access.needsLogin) return this.#sharedConnection(access);
-    const session = this.#sessionsOf(access).find(cookieIn(request, cookieName(request)));
+    const session = await this.#sessionsOf(access).findValid(cookieIn(request, cookieName(request)), use);
     if (session !== undefined) return session.connection;
     throw new RequestError(401, 'LOGIN_REQUIRED', 'The session has ended.', 'Log in again.');
   }

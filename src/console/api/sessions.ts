@@ -18,6 +18,9 @@ export interface UserSession {
 interface OpenSession extends UserSession {
   readonly startedMs: number;
   usedMs: number;
+  /** When the last check of the password began. */
+  checkedMs: number;
+  isValid: Promise<boolean>;
 }
 
 /** Each session has a connection to every broker. */
@@ -27,6 +30,8 @@ const MAX_CONCURRENT_LOGINS = 4;
 const MAX_IDLE_MS = 60 * 60_000;
 const MAX_AGE_MS = 12 * 60 * 60_000;
 const CHECK_EVERY_MS = 60_000;
+/** A broker does not close the connections of a user who is deleted or gets another password. */
+const MAX_UNCHECKED_READ_MS = 10_000;
 const TOKEN_BYTES = 32;
 
 export class Sessions {
@@ -105,7 +110,14 @@ export class Sessions {
     const oldest = ofUser.length >= MAX_SESSIONS_OF_USER ? ofUser[0] : undefined;
     if (oldest !== undefined) this.#end(oldest[0]);
     else if (this.#sessions.size >= MAX_SESSIONS) this.#end(this.#sessions.keys().next().value!);
-    this.#sessions.set(keyOf(token), { user, connection, startedMs: nowMs, usedMs: nowMs });
+    this.#sessions.set(keyOf(token), {
+      user,
+      connection,
+      startedMs: nowMs,
+      usedMs: nowMs,
+      checkedMs: nowMs,
+      isValid: Promise.resolve(true),
+    });
     return token;
   }
 
@@ -122,6 +134,23 @@ export class Sessions {
     this.#sessions.delete(key);
     this.#sessions.set(key, session);
     return session;
+  }
+
+  /** Like `find`, but ends the session if the cluster no longer accepts its password. Each change needs a new check. */
+  async findValid(
+    token: string | undefined,
+    { isChange }: { readonly isChange: boolean },
+  ): Promise<UserSession | undefined> {
+    const session = this.find(token) as OpenSession | undefined;
+    if (session === undefined) return undefined;
+    const nowMs = this.#clock.monotonicMs();
+    if (isChange || nowMs - session.checkedMs > MAX_UNCHECKED_READ_MS) {
+      session.checkedMs = nowMs;
+      session.isValid = session.connection.mayLogIn();
+    }
+    if (await session.isValid) return session;
+    this.end(token);
+    return undefined;
   }
 
   end(token: string | undefined): void {

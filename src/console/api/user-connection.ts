@@ -21,12 +21,27 @@ export class UserConnection {
   readonly cluster: Cluster;
   readonly admin: Admin;
   readonly snapshots: Snapshots;
+  readonly #connect: () => Cluster;
   #features: Features | undefined;
 
   constructor(options: ClusterOptions, dependencies: ClientDependencies) {
-    this.cluster = new Cluster({ ...TIMEOUTS, clientId: 'sluice-console', ...options }, dependencies);
+    this.#connect = () => new Cluster({ ...TIMEOUTS, clientId: 'sluice-console', ...options }, dependencies);
+    this.cluster = this.#connect();
     this.admin = new Admin(this.cluster);
     this.snapshots = new Snapshots(new SnapshotReader(this.cluster, this.admin), dependencies.clock);
+  }
+
+  /** False if the cluster refuses a new login. If no broker responds, the user's request will say so. */
+  async mayLogIn(): Promise<boolean> {
+    const cluster = this.#connect();
+    try {
+      await cluster.connection('any');
+      return true;
+    } catch (error) {
+      return !(error instanceof SluiceError) || error.code !== 'AUTHENTICATION_FAILED';
+    } finally {
+      await cluster.close(0);
+    }
   }
 
   /** Which optional features the cluster has. Rejects if it does not respond. */
