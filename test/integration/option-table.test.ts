@@ -145,8 +145,8 @@ async function useSecuredCluster(): Promise<void> {
   await using provider = await IdentityProvider.start();
   const module = 'org.apache.kafka.common.security.plain.PlainLoginModule';
   const config = {
-    listeners: 'CLIENTS://localhost:0',
-    'listener.security.protocol.map': 'CLIENTS:SASL_SSL,CONTROLLERS:SASL_SSL',
+    listeners: 'CLIENTS://localhost:0,CERTIFIED://localhost:0',
+    'listener.security.protocol.map': 'CLIENTS:SASL_SSL,CERTIFIED:SSL,CONTROLLERS:SASL_SSL',
     'inter.broker.listener.name': 'CLIENTS',
     'sasl.enabled.mechanisms': 'PLAIN,OAUTHBEARER',
     'sasl.mechanism.inter.broker.protocol': 'PLAIN',

@@ -145,6 +145,7 @@ export class TestBroker {
       replicas: this.replication.replicas,
       fetchSessions: this.sessions,
       servingGate: { isOpen: true },
+      rolesOf: () => ({ broker: true, controller: false }),
     } as unknown as BrokerServices;
     for (const create of [handleProduce, handleFetch, handleListOffsets]) {
       const handler = create(services);
