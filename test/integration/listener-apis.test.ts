@@ -97,6 +97,17 @@ test('a controller without a listener of its own serves the metadata log only at
   assert.equal(await servesMetadataLog(broker, 'OUTSIDE'), false);
 });
 
+test('a single controller serves the listener that it names as its address', async () => {
+  const config = {
+    listeners: `OUTSIDE://localhost:${CONTROLLER_PORT},INSIDE://localhost:0`,
+    'listener.security.protocol.map': 'OUTSIDE:PLAINTEXT,INSIDE:PLAINTEXT',
+    'inter.broker.listener.name': 'INSIDE',
+    'controller.quorum.voters': `1@localhost:${CONTROLLER_PORT}`,
+  };
+  await using broker = await startTestBroker({ config });
+  assert.equal(await servesMetadataLog(broker, 'OUTSIDE'), true);
+});
+
 test('a user without rights does not see the controllers', async () => {
   await using broker = await startController({
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',

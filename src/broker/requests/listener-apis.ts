@@ -1,8 +1,13 @@
 /** Which listener serves which API, as in the field `listeners` of Kafka's definitions. */
 
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { usesZooKeeper } from '../../config/controller-quorum.ts';
-import { advertisedListeners, controllerListeners, interBrokerListener } from '../../config/listeners.ts';
+import { controllerChoice, usesZooKeeper } from '../../config/controller-quorum.ts';
+import {
+  advertisedListeners,
+  brokerListeners,
+  controllerListeners,
+  interBrokerListener,
+} from '../../config/listeners.ts';
 import { endpointsOf } from '../served-endpoints.ts';
 import type { Handler } from './handler.ts';
 
@@ -40,7 +45,7 @@ export function serves(roles: ListenerRoles, { api, traits }: Pick<Handler, 'api
 
 /**
  * Returns the roles by listener name. Other brokers reach a controller at the inter-broker listener if it has no listener of
- * its own, or ZooKeeper has elected it.
+ * its own, or ZooKeeper has elected it. A single controller can also name a listener of its broker as its address.
  */
 export function listenerRoles(config: BrokerConfig): (listener: string) => ListenerRoles {
   const own = endpointsOf(controllerListeners(config));
@@ -51,6 +56,12 @@ export function listenerRoles(config: BrokerConfig): (listener: string) => Liste
   if (usesZooKeeper(config) || (!hasOwn && isBoth)) {
     const names = endpointsOf(advertisedListeners(config, '')).map(({ listener }) => listener);
     roles.set(names.find((name) => name === interBrokerListener(config)) ?? names[0]!, ALL_ROLES);
+  }
+  const choice = usesZooKeeper(config) ? undefined : controllerChoice(config);
+  const named = choice?.ok === true && choice.choice.kind === 'self' ? choice.choice.named : undefined;
+  for (const endpoints of [advertisedListeners(config, ''), brokerListeners(config)]) {
+    const endpoint = endpointsOf(endpoints).find(({ port }) => port === named?.port);
+    if (endpoint !== undefined) roles.set(endpoint.listener, ALL_ROLES);
   }
   return (listener) => roles.get(listener) ?? BROKER;
 }

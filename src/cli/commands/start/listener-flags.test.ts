@@ -4,7 +4,7 @@ import { readBrokerConfig } from '../../../config/load-broker-config.ts';
 import { type ListenerFlags, listenersWithFlags } from './listener-flags.ts';
 
 function moved(listeners: string, flags: ListenerFlags): string {
-  const text = 'controller.listener.names=C\nlistener.security.protocol.map=A:PLAINTEXT,B:SASL_SSL,C:SSL';
+  const text = 'controller.listener.names=C\nlistener.security.protocol.map=A:PLAINTEXT,D:PLAINTEXT,B:SASL_SSL,C:SSL';
   return listenersWithFlags(
     readBrokerConfig({ file: { path: 'f', text }, environment: { KAFKA_LISTENERS: listeners } }),
     flags,
@@ -24,5 +24,6 @@ test('the flags move the only listener for clients, and keep all protocols', () 
 test('the flags are refused if they could mean one of several listeners, unless they change nothing', () => {
   assert.throws(() => moved('A://localhost:1,B://:2', { host: '0.0.0.0' }), /cannot change the secured listeners/);
   assert.throws(() => moved('A://:1,B://:2', { port: '3' }), /cannot change the secured listeners/);
-  assert.equal(moved('A://:1,B://:2', { host: '0.0.0.0' }), 'A://:1,B://:2');
+  for (const listeners of ['A://:1,B://:2', 'A://:1,D://:2'])
+    assert.equal(moved(listeners, { host: '0.0.0.0' }), listeners);
 });

@@ -21,14 +21,14 @@ export function openListener({ host = DEFAULT_HOST, port = DEFAULT_PORT }: Liste
 export function listenersWithFlags(config: BrokerConfig, { host, port }: ListenerFlags): string {
   const [all, ofControllers] = [parseListeners(config), controllerListeners(config)];
   if (!all.ok) throw new SluiceError('INVALID_CONFIG', all.error, { remedy: 'Correct the option, or remove it.' });
-  if (all.endpoints.every(({ protocol }) => protocol === 'PLAINTEXT')) return openListener({ host, port });
   const isForClients = ({ listener }: Endpoint): boolean =>
     !(ofControllers.ok && ofControllers.endpoints.some((each) => each.listener === listener));
   const forClients = all.endpoints.filter(isForClients);
   const text = config.text('listeners')!;
   // A container passes --host 0.0.0.0 whatever its configuration says.
   const hasHost = (each: Endpoint): boolean => each.host === host || (isWildcard(each.host) && isWildcard(host!));
-  if (port === undefined && forClients.every(hasHost)) return text;
+  if (all.endpoints.length > 1 && port === undefined && forClients.every(hasHost)) return text;
+  if (all.endpoints.every(({ protocol }) => protocol === 'PLAINTEXT')) return openListener({ host, port });
   if (forClients.length !== 1) {
     throw new SluiceError('INVALID_CONFIG', `--host and --port cannot change the secured listeners ${text}`, {
       remedy: 'Leave out --host and --port, and give the addresses in listeners.',

@@ -48,7 +48,7 @@ export class LeaderContact {
   recordOutcome(peer: Peer, outcome: Outcome): void {
     const key = peer.id ?? formatEndpoint(peer);
     this.#failures.delete(key);
-    const error = outcome.kind === 'failure' ? outcome.error : this.#olderEpochIn(outcome.response, peer);
+    const error = outcome.kind === 'failure' ? outcome.error : this.#mistakeIn(outcome.response, peer);
     if (outcome.kind === 'failure' || error !== undefined) {
       if (this.#failures.size >= MAX_PEERS) this.#failures.clear();
       this.#failures.set(key, { peer, error });
@@ -61,8 +61,9 @@ export class LeaderContact {
     else this.#lose();
   }
 
-  /** Lasts only if the leader has forgotten an election. */
-  #olderEpochIn(response: PeerResponse, { id }: Peer): string | undefined {
+  /** What an operator must correct, although the peer responds. */
+  #mistakeIn(response: PeerResponse, { id }: Peer): string | undefined {
+    if (response.errorCode === ErrorCode.UNKNOWN_TOPIC_ID) return 'this is not the listener of a controller';
     const { epoch } = this.#dependencies.state();
     if (response.kind !== 'fetch' || response.epoch >= epoch || response.leader === undefined) return undefined;
     if (id !== undefined && id !== response.leader.id) return undefined;
