@@ -26,5 +26,7 @@ test('a forgotten backslash shows the line and its option, but not its text', ()
 
 test('a misspelt option after a password is still named, and an unknown one does not show a password', () => {
   assert.match(refusalOf('ssl.key.password=a', 'num.partitionz=3'), /^num\.partitionz=3: /);
+  assert.doesNotMatch(refusalOf('sasl.jaas.config=a.B required', 'oauth.client.id="a"', 'b="Kx81";'), /Kx81/);
+  assert.doesNotMatch(refusalOf('ssl.client.auth=required \\', 'ssl.keystore.password=Kx81'), /Kx81/);
   assert.doesNotMatch(refusalOf('login=a.b.Module required password="Kx81";'), /Kx81/);
 });

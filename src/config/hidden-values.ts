@@ -5,15 +5,16 @@ import type { Property } from './properties-file.ts';
 
 export const HIDDEN = '[hidden]';
 /** Names that do not belong to an option may be misspelt names of passwords. */
-const SECRET = /pass|pwd|secret|credential|jaas|token|key|cert/i;
+const SECRET = /pass|pwd|secret|credential|jaas|token|key|cert|^user_/i;
 const SECRET_INSIDE = /(?:password|secret|user_\S+)\s*=|PRIVATE KEY/i;
 const OPTION_NAME = /^[a-z0-9]+(?:\.[a-z0-9_-]+)+$/;
 
 /** The value as messages and output show it. */
 export function shownValue(name: string, value: string): string {
   const option = findBrokerOption(name);
-  const isSecret = option === undefined ? SECRET.test(name) || SECRET_INSIDE.test(value) : isSensitive(option);
-  return isSecret ? HIDDEN : value;
+  const isSecret = option === undefined ? SECRET.test(name) : isSensitive(option);
+  // A surplus backslash appends the next line to a value.
+  return isSecret || SECRET_INSIDE.test(value) ? HIDDEN : value;
 }
 
 /**
@@ -24,9 +25,10 @@ export function markRestsOfSecrets(properties: readonly Property[]): (Property &
   let secret: string | undefined;
   return properties.map((property) => {
     const { name } = property;
-    const isOption = OPTION_NAME.test(name) || findBrokerOption(name) !== undefined;
-    if (!isOption && secret !== undefined) return { ...property, restOf: secret };
-    secret = shownValue(name, '') === HIDDEN ? name : undefined;
+    const isKnown = findBrokerOption(name) !== undefined;
+    if (secret !== undefined && !isKnown && !OPTION_NAME.test(name)) return { ...property, restOf: secret };
+    // Options in a JAAS text can have dots too, so only a known option ends a secret.
+    if (isKnown || secret === undefined) secret = shownValue(name, '') === HIDDEN ? name : undefined;
     return property;
   });
 }

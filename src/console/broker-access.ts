@@ -26,8 +26,15 @@ export async function brokerAccess(
 function listenerForUsers(endpoints: readonly Endpoint[], config: BrokerConfig): Endpoint {
   const usable = endpoints.filter((endpoint) => clientAuthOf(config, endpoint) !== 'required');
   const withLogin = usable.filter(({ protocol }) => usesSasl(protocol));
+  const hasPasswords = ({ listener }: Endpoint): boolean =>
+    config.getForListener(listener, 'sasl.enabled.mechanisms').some((name) => /^(PLAIN|SCRAM)/i.test(name));
+  const withPasswords = withLogin.filter(hasPasswords);
   // The inter-broker listener often knows only the brokers.
-  const found = withLogin.find(({ listener }) => listener !== interBrokerListener(config)) ?? withLogin[0] ?? usable[0];
+  const found =
+    withPasswords.find(({ listener }) => listener !== interBrokerListener(config)) ??
+    withPasswords[0] ??
+    withLogin[0] ??
+    usable[0];
   if (found !== undefined) return found;
   throw new RequestError(
     503,

@@ -79,6 +79,14 @@ it('prefers the listener of clients to that of brokers', async () => {
   await withBroker(config, async (status) => {
     assert.deepEqual((await brokerAccess(status, dependencies)).mechanisms, ['SCRAM-SHA-256']);
   });
+  const onlyTokens = {
+    'listener.name.client.sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'listener.name.client.oauthbearer.sasl.jaas.config':
+      'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
+  };
+  await withBroker({ ...config, ...onlyTokens }, async (status) => {
+    assert.deepEqual((await brokerAccess(status, dependencies)).mechanisms, ['SCRAM-SHA-512']);
+  });
 });
 
 it('needs no login without users, and says that a browser cannot show a certificate', async () => {

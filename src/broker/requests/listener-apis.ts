@@ -43,25 +43,30 @@ export function serves(roles: ListenerRoles, { api, traits }: Pick<Handler, 'api
   return roles.broker || traits.forController === true || OF_BOTH_ROLES.has(api.name);
 }
 
-/**
- * Returns the roles by listener name. Other brokers reach a controller at the inter-broker listener if it has no listener of
- * its own, or ZooKeeper has elected it. A single controller can also name a listener of its broker as its address.
- */
+/** Returns the roles by listener name. */
 export function listenerRoles(config: BrokerConfig): (listener: string) => ListenerRoles {
   const own = endpointsOf(controllerListeners(config));
   const roles = new Map(own.map(({ listener }) => [listener, CONTROLLER]));
   // Nobody can know a port that the system chooses.
   const hasOwn = own.some(({ port }) => port !== 0);
-  const isBoth = ['broker', 'controller'].every((role) => config.get('process.roles').includes(role));
-  if (usesZooKeeper(config) || (!hasOwn && isBoth)) {
-    const names = endpointsOf(advertisedListeners(config, '')).map(({ listener }) => listener);
-    roles.set(names.find((name) => name === interBrokerListener(config)) ?? names[0]!, ALL_ROLES);
-  }
-  const choice = usesZooKeeper(config) ? undefined : controllerChoice(config);
-  const named = choice?.ok === true && choice.choice.kind === 'self' ? choice.choice.named : undefined;
-  for (const endpoints of [advertisedListeners(config, ''), brokerListeners(config)]) {
-    const endpoint = endpointsOf(endpoints).find(({ port }) => port === named?.port);
-    if (endpoint !== undefined) roles.set(endpoint.listener, ALL_ROLES);
-  }
+  for (const listener of sharedListeners(config, hasOwn)) roles.set(listener, ALL_ROLES);
   return (listener) => roles.get(listener) ?? BROKER;
+}
+
+/** The listeners of the broker at which other brokers reach the controller on this node. */
+function sharedListeners(config: BrokerConfig, hasControllerListener: boolean): string[] {
+  const listeners = endpointsOf(brokerListeners(config));
+  // Each broker uses its own inter-broker listener, and they differ during a rolling change.
+  if (usesZooKeeper(config)) return listeners.map(({ listener }) => listener);
+  const result = controllerChoice(config);
+  if (listeners.length === 0 || !result.ok || result.choice.kind === 'other') return [];
+  const { choice } = result;
+  if (choice.kind === 'quorum' && !choice.isController) return [];
+  const advertised = endpointsOf(advertisedListeners(config, ''));
+  const [address] = [...config.get('controller.quorum.voters'), ...config.get('controller.quorum.bootstrap.servers')];
+  const named = [...advertised, ...listeners].filter(
+    ({ port }) => choice.kind === 'self' && address?.endsWith(`:${port}`),
+  );
+  const between = advertised.find(({ listener }) => listener === interBrokerListener(config)) ?? advertised[0]!;
+  return [...named, ...(hasControllerListener ? [] : [between])].map(({ listener }) => listener);
 }

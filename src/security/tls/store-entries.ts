@@ -20,9 +20,13 @@ export function certificatePem(der: Buffer): string {
   return new X509Certificate(der).toString();
 }
 
-/** The certificate of `key`, followed by those of its issuers. Empty if the key has no certificate. */
+/** The newest certificate of `key`, followed by those of its issuers. Empty if the key has no certificate. */
 export function chainOf(key: KeyObject, certificates: readonly string[]): string[] {
-  const rest = new Set(certificates.map((pem) => new X509Certificate(pem)));
+  const rest = new Set(
+    certificates
+      .map((pem) => new X509Certificate(pem))
+      .sort((left, right) => Date.parse(right.validTo) - Date.parse(left.validTo)),
+  );
   const chain: X509Certificate[] = [];
   let next = [...rest].find((each) => each.checkPrivateKey(key));
   while (next !== undefined) {

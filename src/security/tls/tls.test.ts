@@ -93,6 +93,13 @@ describe('key and trust stores', { skip: !hasOpenssl && 'openssl is not installe
     }
   });
 
+  it('give the newest certificate of a key', () => {
+    run('openssl', 'req', '-x509', '-key', 'ec.key', '-days', '9', '-subj', '/CN=renewed', '-out', 'renewed.crt');
+    const pair = ['-inkey', 'ec.key', '-in', 'ec.crt', '-certfile', 'renewed.crt'];
+    run('openssl', 'pkcs12', '-export', ...pair, '-out', 'renewed.p12', '-passout', 'pass:secret');
+    assert.equal(new X509Certificate(readKeyStore(store('renewed.p12', 'secret')).cert).subject, 'CN=renewed');
+  });
+
   it('name the cause if they cannot be read', () => {
     assert.throws(() => readTrustStore(store('trust.p12', 'wrong')), /trust\.p12: the password is wrong/);
     const java = { path: 'kafka.jks', content: Buffer.from('cececece00000002', 'hex'), password: 'x' };
