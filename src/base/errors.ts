@@ -30,8 +30,9 @@ export class SluiceError extends Error {
 
 /** The `code` of an error from the operating system (`ENOENT`, `EADDRINUSE`, ...), or undefined. */
 export function systemErrorCode(error: unknown): string | undefined {
-  if (error instanceof Error && 'code' in error && typeof error.code === 'string') return error.code;
-  return undefined;
+  // Under Jest, the errors of Node are no instances of the global Error.
+  const code = (error as { readonly code?: unknown } | null | undefined)?.code;
+  return typeof code === 'string' ? code : undefined;
 }
 
 /** The message of any thrown value. */

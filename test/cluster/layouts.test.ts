@@ -5,7 +5,7 @@
 import { test } from 'node:test';
 import { freshSeed } from '../../src/base/random-tests.test-support.ts';
 import { drawLayout, formatLayout, roundLength } from '../support/layouts.ts';
-import { layoutsUnderTest } from './harness/drawn-cluster.ts';
+import { layoutSeed, layoutsUnderTest } from './harness/drawn-cluster.ts';
 import { expectFirstRecords } from './harness/origins.ts';
 import { startCluster } from './harness/start-cluster.ts';
 
@@ -14,7 +14,7 @@ const count = process.env['SLUICE_CLUSTER_LAYOUTS'] ?? '1';
 const seeds =
   count === 'all'
     ? Array.from({ length: roundLength(choices) }, (_, index) => 1 + index)
-    : Array.from({ length: Number(count) }, (_, index) => freshSeed + index);
+    : Array.from({ length: Number(count) }, (_, index) => layoutSeed(freshSeed) + index);
 
 for (const seed of seeds) {
   const layout = drawLayout(seed, choices);

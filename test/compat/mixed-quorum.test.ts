@@ -1,4 +1,5 @@
 /** Controllers and brokers of Sluice and Apache Kafka form one cluster, and each kind takes over from the other. */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,6 +10,8 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { newUuid } from '../../src/base/uuid.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { Client } from '../../src/index.ts';
+import { emptyImage } from '../../src/metadata/image.ts';
+import { encodeSnapshot } from '../../src/metadata/quorums/snapshot-file.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
 import { startApacheKafka } from './harness/apache-kafka.ts';
@@ -81,12 +84,17 @@ test('two controllers of Sluice and one of Apache Kafka replicate metadata and r
   };
   const directoryOf = (nodeId: number): string => formattedDirectory(root, clusterId, nodeId);
   const startSluice = async (id: number): Promise<RunningNode> => {
+    const directory = directoryOf(id);
+    // As after `kafka-storage format`. Without this file, the directory would have lost its metadata.
+    const empty = { image: emptyImage(clusterId), quorumRecords: new Map() };
+    const bootstrap = await encodeSnapshot(empty, { nowMs: 0, lastContainedMs: 0 }, async () => undefined);
+    writeFileSync(join(directory, 'bootstrap.checkpoint'), bootstrap);
     const overrides = {
       ...settings,
       'node.id': String(id),
       listeners: `PLAINTEXT://127.0.0.1:${portOf(id)},CONTROLLER://127.0.0.1:${controllerPortOf(id)}`,
       'controller.listener.names': 'CONTROLLER',
-      'log.dirs': directoryOf(id),
+      'log.dirs': directory,
     };
     const broker = await startNode({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger });
     stops.push(() => broker.close());

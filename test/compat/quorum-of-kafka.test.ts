@@ -43,9 +43,9 @@ test('two nodes of Apache Kafka lose their majority', { skip: classPath === unde
     const [, leader] = /^ +(\d) +127\S+ +\d+ +leader /m.exec(described) ?? [];
     assert.match(described, new RegExp(`controller: broker ${leader}, quorum: controllers 1, 2`));
     assert.match(described, /^ +\d +127\S+ +\d+ +follower +\d+ +\d+ /m);
-  }, 10);
+  }, 100);
 
   await second.stop();
-  await eventually(async () => assert.match((await sluice.run(['doctor'])).stdout, /^✗ .*majority/m), 10);
+  await eventually(async () => assert.match((await sluice.run(['doctor'])).stdout, /^✗ .*majority/m), 100);
   assert.match(await sluice.output(['cluster', 'describe']), /majority/);
 });

@@ -29,7 +29,12 @@ export function clusterUnderTest(seed: number, choices: LayoutChoices): ClusterS
   const system = process.env['SLUICE_CLUSTER_SYSTEM'] ?? 'sluice';
   if (system === 'kafka') return { system };
   if (system !== 'sluice') throw new Error(`SLUICE_CLUSTER_SYSTEM=${system}: use sluice or kafka`);
-  return { layout: drawLayout(seed, layoutsUnderTest(choices)) };
+  return { layout: drawLayout(layoutSeed(seed), layoutsUnderTest(choices)) };
+}
+
+/** SLUICE_LAYOUT_SEED keeps the layouts while the faults change. */
+export function layoutSeed(seed: number): number {
+  return Number(process.env['SLUICE_LAYOUT_SEED'] ?? seed);
 }
 
 /** A clone without the history of the repository cannot build the releases, so it leaves them out. */

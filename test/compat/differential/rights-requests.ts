@@ -43,6 +43,9 @@ const DENIED = 29;
 const PRODUCER = { producerId: 1, producerEpoch: 0 };
 const named = (names: readonly string[]): Body[] => names.map((name) => ({ name }));
 const FIRST_PARTITION = [0];
+/** The two quorums have different voters, so only the check of the right is compared. */
+const isForbidden = ({ errorCode }: Body): Body => ({ isForbidden: errorCode === 31 });
+const OTHER_VOTER = { clusterId: 'another', voterId: 99, voterDirectoryId: 'xxxxxxxxxxxxxxxxxxxxxA' };
 
 const aclFilter = (principalFilter: string): Body => ({
   resourceTypeFilter: 1,
@@ -388,6 +391,13 @@ const CHANGES: readonly RightsRequest[] = [
   },
   { api: 'UnregisterBroker', body: () => ({ brokerId: 99 }) },
   { api: 'UnregisterController', body: () => ({ controllerId: 99 }) },
+  {
+    api: 'DescribeQuorum',
+    body: () => ({ topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }),
+    select: isForbidden,
+  },
+  { api: 'AddRaftVoter', body: () => ({ ...OTHER_VOTER, timeoutMs: 100, listeners: [] }), select: isForbidden },
+  { api: 'RemoveRaftVoter', body: () => OTHER_VOTER, select: isForbidden },
   {
     api: 'AlterReplicaLogDirs',
     body: () => ({
