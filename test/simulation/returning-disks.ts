@@ -3,7 +3,7 @@
  * has acknowledged meanwhile, and with `kraft.version` 0 no node can notice that. Raft survives it only if all other voters have
  * these records, which docs/operations.md requires of the operator.
  */
-import { latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
+import { latestKraftVersion, latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
 import type { RaftState } from '../../src/metadata/quorums/raft/raft-state.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { SimulatedHost } from './host.ts';
@@ -27,6 +27,8 @@ export class ReturningDisks {
   mayReturn(host: SimulatedHost): boolean {
     const forgotten = this.#states.get(host);
     if (forgotten === undefined) return true;
+    // The new disk takes the place of the old one in two steps. Between them, the old one would find itself removed for good.
+    if (forgotten.asksToVote && latestKraftVersion(forgotten.history) > 0) return false;
     const voters = latestVoters(forgotten.history).map(({ id }) => this.#world.host(id));
     if (!voters.includes(host)) return true;
     return voters.every((voter) => {
