@@ -3,8 +3,8 @@
  * what earlier ones have written.
  */
 import { startApacheKafka } from '../test/compat/harness/apache-kafka.ts';
-import { unusedPorts } from '../test/compat/harness/broker-process.ts';
 import { startSluice } from '../test/compat/harness/sluice.ts';
+import { unusedPorts } from '../test/support/ports.ts';
 import { firstAcknowledgement } from './first-record.ts';
 import { produce, type Reader, type ReadLoad, type ReadResult, readWithKcat } from './generators.ts';
 import { measureCompression, measureLatency, measureShareOfLimit } from './load-measures.ts';

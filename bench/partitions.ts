@@ -12,9 +12,10 @@ import { type Channel, connect } from '../src/network/channel.ts';
 import { createTopics } from '../src/protocol/apis/create-topics.ts';
 import { produce } from '../src/protocol/apis/produce.ts';
 import { buildBatch } from '../src/records/builder.ts';
-import { unusedPorts, waitUntilServing } from '../test/compat/harness/broker-process.ts';
+import { waitUntilServing } from '../test/compat/harness/broker-process.ts';
 import { endWithThisProcess } from '../test/compat/harness/program.ts';
 import { sluiceMain } from '../test/compat/harness/sluice.ts';
+import { unusedPorts } from '../test/support/ports.ts';
 import { firstAcknowledgement } from './first-record.ts';
 import { cpuSeconds, residentMebibytes } from './process-usage.ts';
 

@@ -8,9 +8,9 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
 import { JVM_FLAGS } from '../test/compat/harness/apache-kafka.ts';
-import { unusedPorts } from '../test/compat/harness/broker-process.ts';
 import { endChild, endWithThisProcess } from '../test/compat/harness/program.ts';
 import { findCommand } from '../test/compat/harness/toolchain.ts';
+import { unusedPorts } from '../test/support/ports.ts';
 
 export interface QueueBroker {
   readonly pid: number;

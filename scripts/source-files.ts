@@ -12,12 +12,17 @@ export interface SourceFile {
 }
 
 export function readSourceFiles(): SourceFile[] {
-  return FOLDERS.flatMap((folder) => {
-    const top = join(projectRoot, folder);
-    if (!existsSync(top)) return [];
-    return readdirSync(top, { recursive: true, encoding: 'utf8' })
-      .filter((file) => /\.tsx?$/.test(file) && !file.split(sep).includes('node_modules'))
-      .map((file) => join(top, file))
-      .map((path) => ({ path: relative(projectRoot, path).split(sep).join('/'), text: readFileSync(path, 'utf8') }));
+  return FOLDERS.map((folder) => join(projectRoot, folder))
+    .filter((folder) => existsSync(folder))
+    .flatMap(typeScriptFilesIn)
+    .map((path) => ({ path: relative(projectRoot, path).split(sep).join('/'), text: readFileSync(path, 'utf8') }));
+}
+
+/** Does not enter `node_modules`, where test clients have a link back to the project. */
+function typeScriptFilesIn(folder: string): string[] {
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) return entry.name === 'node_modules' ? [] : typeScriptFilesIn(path);
+    return /\.tsx?$/.test(entry.name) ? [path] : [];
   });
 }

@@ -6,7 +6,7 @@ import { after, before, describe, it } from 'node:test';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { createAuthority, createCertificate } from '../../src/security/tls/certificate-authority.ts';
-import { unusedPorts } from '../compat/harness/broker-process.ts';
+import { unusedPorts } from '../support/ports.ts';
 import { SluiceCommand } from '../support/sluice-command.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { type Ensemble, findZooKeeper, startEnsemble } from './harness/zookeeper.ts';

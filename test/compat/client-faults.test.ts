@@ -11,7 +11,8 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { UNRESOLVABLE_HOST } from '../../src/client/scripted-broker.test-support.ts';
 import { Client, type ClientOptions, PartitionError, SluiceError, string } from '../../src/index.ts';
-import { type RunningBroker, unusedPorts } from './harness/broker-process.ts';
+import { unusedPorts } from '../support/ports.ts';
+import type { RunningBroker } from './harness/broker-process.ts';
 import { startTarget, type TargetOptions } from './harness/target.ts';
 
 const SETTINGS = {

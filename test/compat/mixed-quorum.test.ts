@@ -14,8 +14,9 @@ import { emptyImage } from '../../src/metadata/image.ts';
 import { encodeSnapshot } from '../../src/metadata/quorums/snapshot-file.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
+import { unusedPorts } from '../support/ports.ts';
 import { startApacheKafka } from './harness/apache-kafka.ts';
-import { randomClusterId, unusedPorts } from './harness/broker-process.ts';
+import { randomClusterId } from './harness/broker-process.ts';
 import { kafkaClassPath } from './harness/kafka-jars.ts';
 
 const KAFKA_ID = 3;

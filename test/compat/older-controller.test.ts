@@ -16,9 +16,10 @@ import { startNode } from '../../src/node/node.ts';
 import { type ApiVersionsResponse, apiVersions } from '../../src/protocol/apis/api-versions.ts';
 import { type UpdateFeaturesResponse, updateFeatures } from '../../src/protocol/apis/update-features.ts';
 import { readMetaProperties, writeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
+import { unusedPorts } from '../support/ports.ts';
 import { TestConnection } from '../support/test-connection.ts';
 import { JVM_FLAGS, startApacheKafka } from './harness/apache-kafka.ts';
-import { randomClusterId, unusedPorts } from './harness/broker-process.ts';
+import { randomClusterId } from './harness/broker-process.ts';
 import { runSuccessfully } from './harness/program.ts';
 import { targetClassPath } from './harness/target.ts';
 

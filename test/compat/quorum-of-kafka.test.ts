@@ -8,9 +8,10 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { newUuid } from '../../src/base/uuid.ts';
 import { encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
 import { eventually } from '../support/node-processes.ts';
+import { unusedPorts } from '../support/ports.ts';
 import { SluiceCommand } from '../support/sluice-command.ts';
 import { startApacheKafka } from './harness/apache-kafka.ts';
-import { randomClusterId, unusedPorts } from './harness/broker-process.ts';
+import { randomClusterId } from './harness/broker-process.ts';
 import { kafkaClassPath } from './harness/kafka-jars.ts';
 
 const { value: classPath, reason } = await kafkaClassPath();

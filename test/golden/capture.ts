@@ -8,13 +8,13 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startApacheKafka } from '../compat/harness/apache-kafka.ts';
-import { unusedPorts } from '../compat/harness/broker-process.ts';
 import { type Client, type Operation, positionsFor } from '../compat/harness/client.ts';
 import { type ClientName, findClient } from '../compat/harness/clients.ts';
 import { KAFKA_VERSION, kafkaClassPath } from '../compat/harness/kafka-jars.ts';
 import { projectRoot } from '../compat/harness/paths.ts';
 import { type RecordedFrame, type RecordingProxy, startRecordingProxy } from '../compat/harness/recording-proxy.ts';
 import { makeCorpus } from '../compat/harness/records.ts';
+import { unusedPorts } from '../support/ports.ts';
 
 type CapturedClient = Exclude<ClientName, 'sluice' | 'sluice-kafkajs'>;
 

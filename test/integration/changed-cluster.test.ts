@@ -6,8 +6,8 @@ import { type TestContext, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Client } from '../../src/index.ts';
 import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
-import { unusedPorts } from '../compat/harness/broker-process.ts';
 import { eventually } from '../support/node-processes.ts';
+import { unusedPorts } from '../support/ports.ts';
 import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
 
 type Options = Readonly<Record<string, string>>;

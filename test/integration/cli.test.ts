@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { disk } from '../../src/base/disk.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { JSON_OUTPUT, mismatch } from '../../src/cli/output/json-output.ts';
+import { unusedPort } from '../support/ports.ts';
 import { type CommandResult, ended, MAIN, SluiceCommand } from '../support/sluice-command.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
@@ -19,15 +19,6 @@ let command: SluiceCommand;
 
 function sluice(args: readonly string[], input = ''): Promise<CommandResult> {
   return command.run(args, { input });
-}
-
-function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as { port: number };
-      server.close(() => resolve(port));
-    });
-  });
 }
 
 /** Starts `sluice start` and resolves with the line that it prints once the broker is ready. */
@@ -47,7 +38,7 @@ async function start(port: number, directory: string): Promise<{ child: ChildPro
 describe('the command line', () => {
   before(async () => {
     home = makeTemporaryDirectory('sluice-cli');
-    const port = await freePort();
+    const port = await unusedPort();
     address = `localhost:${port}`;
     command = new SluiceCommand({ brokers: address, cwd: home, configHome: join(home, 'config') });
     const { child, readyLine } = await start(port, join(home, 'data'));
@@ -185,7 +176,7 @@ describe('the command line', () => {
   });
 
   it('explains errors of an unreachable broker, a port in use and a directory in use', async () => {
-    const port = await freePort();
+    const port = await unusedPort();
     const absent = await sluice(['topics', 'list', '--brokers', `localhost:${port}`]);
     assert.equal(absent.code, 3);
     assert.match(absent.stderr, /error: .*\n(.*\n)*try: /);

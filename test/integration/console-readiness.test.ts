@@ -11,9 +11,9 @@ import { Client } from '../../src/client/public/client.ts';
 import { BrokerStatus } from '../../src/console/broker-status.ts';
 import { openHttpListener } from '../../src/console/http-listener.ts';
 import type { RunningNode } from '../../src/node/node.ts';
-import { unusedPorts } from '../compat/harness/broker-process.ts';
 import { startHeldBroker, until } from '../console/held-broker.ts';
 import { ClusterWorld } from '../simulation/cluster-world.ts';
+import { unusedPorts } from '../support/ports.ts';
 import { SluiceCommand } from '../support/sluice-command.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 

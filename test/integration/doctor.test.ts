@@ -1,4 +1,5 @@
 /** What `sluice doctor` finds in a healthy cluster, behind a wrong advertised listener, and where there is no broker. */
+
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -7,6 +8,7 @@ import { after, before, it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import type { Finding } from '../../src/client/checks/findings.ts';
 import { UNRESOLVABLE_HOST } from '../../src/client/scripted-broker.test-support.ts';
+import { unusedPort } from '../support/ports.ts';
 import { SluiceCommand } from '../support/sluice-command.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
 
@@ -28,15 +30,6 @@ before(async () => {
 });
 
 after(() => broker.close());
-
-function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as { port: number };
-      server.close(() => resolve(port));
-    });
-  });
-}
 
 function severitiesOf(report: Report, check: string): string[] {
   return report.findings.filter((finding) => finding.check === check).map(({ severity }) => severity);
@@ -72,7 +65,7 @@ it('names what Sluice lacks for a broker of Apache Kafka', async () => {
 });
 
 it('names an advertised listener that clients cannot resolve', async () => {
-  const port = await freePort();
+  const port = await unusedPort();
   const listeners = `PLAINTEXT://127.0.0.1:${port}`;
   const advertised = `PLAINTEXT://${UNRESOLVABLE_HOST}:9092`;
   const wrong = await startTestBroker({ config: { listeners, 'advertised.listeners': advertised } });

@@ -2,23 +2,15 @@
  * Brokers find their controller by `controller.quorum.voters`, which has its id and address, or by
  * `controller.quorum.bootstrap.servers`, which has the address alone.
  */
+
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { describeCluster } from '../../src/protocol/apis/describe-cluster.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
+import { unusedPort } from '../support/ports.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-
-async function unusedPort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  assert.ok(address !== null && typeof address === 'object');
-  return address.port;
-}
 
 it('brokers join through the controller listener, with either option', async () => {
   const port = await unusedPort();

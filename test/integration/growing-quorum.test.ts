@@ -8,7 +8,7 @@ import { Client } from '../../src/index.ts';
 import { addRaftVoter } from '../../src/protocol/apis/add-raft-voter.ts';
 import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { unusedPorts } from '../compat/harness/broker-process.ts';
+import { unusedPorts } from '../support/ports.ts';
 import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
 
 const NODES = [1, 2, 3];

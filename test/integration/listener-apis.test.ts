@@ -10,7 +10,7 @@ import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
 import { fetch } from '../../src/protocol/apis/fetch.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { unusedPorts } from '../compat/harness/broker-process.ts';
+import { unusedPorts } from '../support/ports.ts';
 import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
 import { TestConnection } from '../support/test-connection.ts';
 

@@ -127,12 +127,16 @@ function start(main: () => Promise<void>, options: CaptureOptions, continues: bo
   };
   const run = async (): Promise<CapturedRun> => {
     if (running++ === 0) callerDirectory = realProcess.cwd();
+    // Commander reads the real exit code, which the test runner sets after a test has failed.
+    const runnerCode = realProcess.exitCode;
+    realProcess.exitCode = undefined;
     try {
       if (options.cwd !== undefined) realProcess.chdir(options.cwd);
       await Promise.race([currentView.run(view, main), exited]);
       if (continues && events.listenerCount('SIGINT') > 0) await exited;
     } finally {
       if (--running === 0) realProcess.chdir(callerDirectory);
+      realProcess.exitCode ??= runnerCode;
     }
     const text = (chunks: Buffer[]) => Buffer.concat(chunks).toString('utf8');
     return { code: view.exitCode ?? 0, stdout: text(stdout), stderr: text(stderr) };

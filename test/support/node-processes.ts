@@ -6,9 +6,9 @@ import type { TestContext } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { unusedPorts } from '../compat/harness/broker-process.ts';
 import { endWithThisProcess } from '../compat/harness/program.ts';
 import { projectRoot } from './declared-schemas.ts';
+import { unusedPorts } from './ports.ts';
 import { ended, MAIN, SluiceCommand } from './sluice-command.ts';
 
 type Options = Readonly<Record<string, string>>;

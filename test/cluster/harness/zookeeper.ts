@@ -7,11 +7,11 @@ import { existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, wri
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { unusedPorts } from '../../compat/harness/broker-process.ts';
 import { mavenClassPath } from '../../compat/harness/maven-jars.ts';
 import { projectRoot } from '../../compat/harness/paths.ts';
 import { endChild, endWithThisProcess } from '../../compat/harness/program.ts';
 import type { Available } from '../../compat/harness/toolchain.ts';
+import { unusedPorts } from '../../support/ports.ts';
 
 export interface EnsembleOptions {
   /** The address of each server; loopback by default. */

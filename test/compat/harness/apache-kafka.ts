@@ -6,7 +6,8 @@ import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type RunningBroker, randomClusterId, unusedPorts, waitUntilServing } from './broker-process.ts';
+import { unusedPorts } from '../../support/ports.ts';
+import { type RunningBroker, randomClusterId, waitUntilServing } from './broker-process.ts';
 import { archiveFlags } from './class-archives.ts';
 import { endChild, endWithThisProcess, runSuccessfully } from './program.ts';
 

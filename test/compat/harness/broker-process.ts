@@ -3,8 +3,8 @@
  * when it answers an ApiVersions request.
  */
 import type { ChildProcess } from 'node:child_process';
-import { randomBytes, randomInt } from 'node:crypto';
-import { connect, createServer, type Server } from 'node:net';
+import { randomBytes } from 'node:crypto';
+import { connect } from 'node:net';
 
 export interface RunningBroker {
   readonly name: 'sluice' | 'kafka';
@@ -33,46 +33,6 @@ export function randomClusterId(): string {
     const id = randomBytes(16).toString('base64url');
     if (!id.startsWith('-')) return id;
   }
-}
-
-/** Systems use higher ports for outgoing connections, which could take one of several consecutive ports at any time. */
-const MIN_PORT = 20_000;
-const PORT_COUNT = 10_000;
-
-/** The first of several consecutive free ports of the loopback interface. */
-export async function unusedConsecutivePorts(count: number): Promise<number> {
-  for (;;) {
-    const first = MIN_PORT + randomInt(PORT_COUNT);
-    const ports = Array.from({ length: count }, (_, index) => first + index);
-    const areFree = await Promise.all(ports.map(isFree));
-    if (!areFree.includes(false)) return first;
-  }
-}
-
-export function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
-  });
-}
-
-/** Distinct ports of the loopback interface that are free at the moment. */
-export async function unusedPorts(count: number): Promise<number[]> {
-  const servers = await Promise.all(
-    Array.from(
-      { length: count },
-      () =>
-        new Promise<Server>((resolve, reject) => {
-          const server = createServer();
-          server.once('error', reject);
-          server.listen(0, '127.0.0.1', () => resolve(server));
-        }),
-    ),
-  );
-  const ports = servers.map((server) => (server.address() as { port: number }).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }
 
 export interface WaitOptions {

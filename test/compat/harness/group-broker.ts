@@ -5,7 +5,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type RunningBroker, unusedPorts } from './broker-process.ts';
+import { unusedPorts } from '../../support/ports.ts';
+import type { RunningBroker } from './broker-process.ts';
 import { startTarget, type TargetOptions, targetName } from './target.ts';
 
 /**

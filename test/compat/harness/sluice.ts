@@ -3,7 +3,8 @@ import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type RunningBroker, unusedConsecutivePorts, waitUntilServing } from './broker-process.ts';
+import { unusedConsecutivePorts } from '../../support/ports.ts';
+import { type RunningBroker, waitUntilServing } from './broker-process.ts';
 import { projectRoot } from './paths.ts';
 import { endChild, endWithThisProcess } from './program.ts';
 

@@ -3,8 +3,9 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { unusedPorts } from '../../support/ports.ts';
 import { type ApacheKafkaOptions, JVM_FLAGS, startApacheKafka } from './apache-kafka.ts';
-import { type RunningBroker, unusedPorts } from './broker-process.ts';
+import type { RunningBroker } from './broker-process.ts';
 import { endChild, endWithThisProcess } from './program.ts';
 
 const STOP_GRACE_MS = 10_000;

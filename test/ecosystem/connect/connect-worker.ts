@@ -2,10 +2,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { propertiesFile } from '../../cluster/harness/system.ts';
-import { unusedPorts } from '../../compat/harness/broker-process.ts';
 import { mavenClassPath } from '../../compat/harness/maven-jars.ts';
 import { projectRoot } from '../../compat/harness/paths.ts';
 import type { Available } from '../../compat/harness/toolchain.ts';
+import { unusedPorts } from '../../support/ports.ts';
 import { JavaProcess } from '../java-process.ts';
 
 /** The release of the file connectors, which work only with the same release of Kafka Connect. */

@@ -2,10 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { propertiesFile } from '../../cluster/harness/system.ts';
-import { unusedPorts } from '../../compat/harness/broker-process.ts';
 import { mavenClassPath } from '../../compat/harness/maven-jars.ts';
 import { projectRoot } from '../../compat/harness/paths.ts';
 import type { Available } from '../../compat/harness/toolchain.ts';
+import { unusedPorts } from '../../support/ports.ts';
 import { JavaProcess } from '../java-process.ts';
 
 export const MIRROR_MAKER_VERSION = '4.3.2';
