@@ -23,6 +23,8 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'ConsumerGroupDescribeResponse.groups.lastRebalance: unknown to Kafka': 'a tagged field, which other clients skip',
   'DescribeLogDirsRequest.wantsConsoleSample: unknown to Kafka': 'a tagged field, which other brokers skip',
   'DescribeLogDirsResponse.consoleSample: unknown to Kafka': 'only for requests with the field above',
+  'DescribeClusterRequest.addressTicket: unknown to Kafka': 'a tagged field, which other brokers skip',
+  'DescribeClusterResponse.ticketAddress: unknown to Kafka': 'only for requests with the field above',
   'ListConfigResourcesRequest.clientMetrics: unknown to Kafka': 'a tagged field, which other brokers skip',
   'ListConfigResourcesResponse.clients: unknown to Kafka': 'only for requests with the field above',
   'Produce: advertises 0-13, serves 3-13': 'librdkafka disables compression unless the range starts at 0',

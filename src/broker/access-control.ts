@@ -12,9 +12,11 @@ import { AclAuthorizer, type AclAuthorizerOptions } from '../security/acl-author
 import { ResourceType } from '../security/acl-types.ts';
 import { Operation } from '../security/operations.ts';
 import { formatPrincipal, type Principal } from '../security/principal.ts';
-import { principalOf } from './requests/connection-principal.ts';
+import { clientAddressOf, principalOf } from './requests/connection-principal.ts';
 
-const ACCESS = sessionKey<{ readonly principal: Principal; readonly access: AclAccess }>('access');
+const ACCESS = sessionKey<{ readonly principal: Principal; readonly host: string; readonly access: AclAccess }>(
+  'access',
+);
 
 export interface AccessControlDependencies {
   readonly clock: Clock;
@@ -57,9 +59,10 @@ export class AccessControl {
     const { authorizer } = this;
     if (authorizer === undefined) return FULL_ACCESS;
     const principal = principalOf(connection);
+    const host = clientAddressOf(connection);
     const known = connection.state.get(ACCESS);
-    if (known?.access.authorizer === authorizer && known.principal === principal) return known.access;
-    const host = connection.remoteAddress;
+    if (known?.access.authorizer === authorizer && known.principal === principal && known.host === host)
+      return known.access;
     const access = new AclAccess(authorizer, { principal, host }, ({ operation, resourceType, resourceName }) => {
       this.#logger.warn('Access denied', {
         user: formatPrincipal(principal),
@@ -68,7 +71,7 @@ export class AccessControl {
         resource: `${nameOf(ResourceType, resourceType)} ${resourceName}`,
       });
     });
-    connection.state.set(ACCESS, { principal, access });
+    connection.state.set(ACCESS, { principal, host, access });
     return access;
   }
 }

@@ -11,6 +11,7 @@ import type { Replicas, TopicLookup } from '../replication/replicas.ts';
 import type { ResourceType } from '../security/acl-types.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { AccessControl } from './access-control.ts';
+import type { AddressTickets } from './authentication/address-tickets.ts';
 import type { SaslAuthenticator } from './authentication/sasl-authenticator.ts';
 import type { ClientMetrics } from './client-metrics/client-metrics.ts';
 import type { InternalTopics } from './internal-topics.ts';
@@ -60,6 +61,7 @@ export interface BrokerServices {
   readonly clientQuotas: ClientQuotas;
   readonly clientMetrics: ClientMetrics;
   readonly saslAuthenticator: SaslAuthenticator;
+  readonly addressTickets: AddressTickets;
   readonly quorum: MetadataQuorum;
   readonly controller: Controller;
   readonly topics: TopicLookup;

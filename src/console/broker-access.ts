@@ -1,26 +1,27 @@
 /** How the console of a broker connects to it: like any client, through a listener where users log in if there is one. */
-import type { ConnectionOptions } from 'node:tls';
 import { formatEndpoint } from '../base/endpoint.ts';
 import type { FileSystem } from '../base/file-system.ts';
 import type { ClientDependencies } from '../client/dependencies.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { clientAuthOf, type Endpoint, interBrokerListener, usesSasl, usesTls } from '../config/listeners.ts';
-import { splitCertificates } from '../security/tls/stores.ts';
-import { keyMaterial, secureContextOptions, type TlsSettings } from '../security/tls/tls-options.ts';
 import { type Access, findAccess } from './api/access.ts';
 import { RequestError } from './api/request-error.ts';
 import type { BrokerStatus } from './broker-status.ts';
+import { brokerTrust } from './broker-trust.ts';
 
 export async function brokerAccess(
   { broker, services, reason }: BrokerStatus,
-  dependencies: Pick<ClientDependencies, 'connect'> & { readonly fileSystem: Pick<FileSystem, 'readFile'> },
+  dependencies: Pick<ClientDependencies, 'connect' | 'clock'> & { readonly fileSystem: Pick<FileSystem, 'readFile'> },
 ): Promise<Access> {
   if (broker === undefined || services === undefined) throw new RequestError(503, 'STARTING', reason);
   const config = services.config();
   const endpoint = listenerForUsers(broker.advertised, config);
   const bootstrapServers = formatEndpoint(endpoint);
   if (!usesTls(endpoint.protocol)) return findAccess({ bootstrapServers }, dependencies);
-  return findAccess({ bootstrapServers, tls: tlsOptions(config, endpoint, dependencies.fileSystem) }, dependencies);
+  return findAccess(
+    { bootstrapServers, tls: brokerTrust(endpoint.listener, { ...dependencies, config: () => services.config() })() },
+    dependencies,
+  );
 }
 
 function listenerForUsers(endpoints: readonly Endpoint[], config: BrokerConfig): Endpoint {
@@ -42,27 +43,4 @@ function listenerForUsers(endpoints: readonly Endpoint[], config: BrokerConfig):
     'Clients of this broker need a certificate, and a browser cannot use it here.',
     'Start sluice console with --command-config, or add a listener with SASL.',
   );
-}
-
-/** Omits the broker's private key, which would authenticate the console's user as a broker. */
-function tlsOptions(
-  config: BrokerConfig,
-  { listener }: Endpoint,
-  files: Pick<FileSystem, 'readFile'>,
-): ConnectionOptions {
-  const settings: TlsSettings = {
-    get: (name) => {
-      const value = config.getForListener(listener, name);
-      return typeof value === 'string' ? value : value?.join(',');
-    },
-    readFile: (path) => files.readFile(path),
-  };
-  const options = secureContextOptions(settings);
-  return options.ca === undefined ? { ...options, ...ownCertificates(settings) } : options;
-}
-
-/** Without a trust store, the broker at least trusts itself. */
-function ownCertificates(settings: TlsSettings): Pick<ConnectionOptions, 'ca'> {
-  const material = keyMaterial(settings);
-  return material === undefined ? {} : { ca: splitCertificates(material.cert) };
 }

@@ -1,6 +1,7 @@
 /** Builds the services that request handlers use, and connects them. */
 
 import { AccessControl } from '../broker/access-control.ts';
+import { AddressTickets } from '../broker/authentication/address-tickets.ts';
 import { SaslAuthenticator } from '../broker/authentication/sasl-authenticator.ts';
 import { ClientMetrics } from '../broker/client-metrics/client-metrics.ts';
 import { InternalTopics } from '../broker/internal-topics.ts';
@@ -68,6 +69,7 @@ export function createServices(
     clientQuotas: new ClientQuotas(context.staticConfig, { clock, image }),
     clientMetrics: new ClientMetrics({ clock, random, config, image }),
     saslAuthenticator: createSaslAuthenticator(context, nodeQuorum),
+    addressTickets: new AddressTickets(brokerId, { random, brokers: nodes.brokers }),
     quorum,
     controller: role.controller,
     topics,

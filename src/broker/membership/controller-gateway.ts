@@ -23,7 +23,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import { decodeResponseFrame, encodeRequestFrame } from '../../protocol/frames.ts';
 import type { Api, DecodedFields, Fields } from '../../protocol/schema.ts';
 import { encodePrincipal } from '../../security/principal.ts';
-import { principalOf } from '../requests/connection-principal.ts';
+import { clientAddressOf, principalOf } from '../requests/connection-principal.ts';
 
 export interface ControllerGatewayOptions {
   readonly requestTimeoutMs: number;
@@ -84,7 +84,7 @@ export class ControllerGateway {
     const body = {
       requestData: frame,
       requestPrincipal: encodePrincipal(principalOf(client)),
-      clientHostAddress: addressBytes(client.remoteAddress),
+      clientHostAddress: addressBytes(clientAddressOf(client)),
     };
     const deadlineMs = this.#nowMs() + maxControllerWaitMs;
     while (!this.isActiveController && !this.#isStopping && this.#nowMs() < deadlineMs) {

@@ -1,4 +1,4 @@
-/** The principal of a connection, which its authentication sets. */
+/** The principal of a connection, which its authentication sets, and the address of its client. */
 import type { Connection } from '../../network/connection.ts';
 import { sessionKey } from '../../network/session-slots.ts';
 import { ANONYMOUS, type Principal } from '../../security/principal.ts';
@@ -12,4 +12,15 @@ export function principalOf({ state }: Pick<Connection, 'state'>): Principal {
 
 export function setPrincipal({ state }: Pick<Connection, 'state'>, principal: Principal): void {
   state.set(PRINCIPAL, principal);
+}
+
+const CLIENT_ADDRESS = sessionKey<string>('clientAddress');
+
+/** The address that ACLs see: that of the browser if a console has opened the connection for it, otherwise that of the peer. */
+export function clientAddressOf({ state, remoteAddress }: Pick<Connection, 'state' | 'remoteAddress'>): string {
+  return state.get(CLIENT_ADDRESS) ?? remoteAddress;
+}
+
+export function setClientAddress({ state }: Pick<Connection, 'state'>, address: string): void {
+  state.set(CLIENT_ADDRESS, address);
 }

@@ -24,6 +24,8 @@ export const LANES = {
   markers: { maxConnections: 8 },
   /** AddPartitionsToTxn waits for the markers of the producer's previous transaction. */
   verification: { maxConnections: 8 },
+  /** A user of a console waits for them. The peer answers at once. */
+  addressTickets: { maxConnections: 1 },
   /** Requests for metrics and status, which nothing else depends on. */
   monitoring: { maxConnections: 1 },
 } as const;
