@@ -11,6 +11,7 @@ import { type Listener, listen } from '../network/listener.ts';
 import { MemoryBudget } from '../network/memory-budget.ts';
 import type { Transport } from '../network/transport.ts';
 import type { Quota } from '../security/quotas/quota-limits.ts';
+import type { AuditLog } from './audit/audit-log.ts';
 import { identifyByCertificate } from './authentication/certificate-principal.ts';
 import { ListenerCertificates } from './authentication/listener-certificates.ts';
 import { addressQuotas, connectionLimits, connectionQuotaConfig } from './connection-limits.ts';
@@ -52,6 +53,7 @@ export async function openListeners(
   dependencies: {
     readonly clock: Clock;
     readonly logger: Logger;
+    readonly auditLog?: AuditLog;
     readonly transport: Transport;
     readonly fileSystem: FileSystem;
   },
@@ -77,6 +79,11 @@ export async function openListeners(
         sendBufferBytes: sendBufferBytes(config, endpoint.listener),
         tls: usesTls(endpoint.protocol) ? certificates.optionsFor(endpoint) : undefined,
         onOpen: endpoint.protocol === 'SSL' ? identifyByCertificate(config, endpoint.listener) : undefined,
+        onHandshakeError: (peer, reason) =>
+          dependencies.auditLog?.recordFailedLogin(
+            { user: null, host: peer, listener: endpoint.listener },
+            { method: 'TLS', reason },
+          ),
         limits: connectionLimits(config, endpoint.listener),
         handler: options.handler,
       },

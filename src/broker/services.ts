@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import type { BrokerId } from '../base/units.ts';
-import type { BrokerConfig } from '../config/broker-config.ts';
+import type { BrokerConfig, DynamicValues } from '../config/broker-config.ts';
 import type { Controller } from '../controller/controller.ts';
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
@@ -11,6 +11,7 @@ import type { Replicas, TopicLookup } from '../replication/replicas.ts';
 import type { ResourceType } from '../security/acl-types.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { AccessControl } from './access-control.ts';
+import type { AuditLog } from './audit/audit-log.ts';
 import type { AddressTickets } from './authentication/address-tickets.ts';
 import type { SaslAuthenticator } from './authentication/sasl-authenticator.ts';
 import type { ClientMetrics } from './client-metrics/client-metrics.ts';
@@ -56,6 +57,9 @@ export interface BrokerServices {
   readonly clock: Clock;
   /** The current configuration, including dynamic values. */
   config(): BrokerConfig;
+  /** Why this node could not run with these dynamic values, of which those in `changed` are new. Undefined if it could. */
+  dynamicConfigProblem(values: DynamicValues, changed: readonly string[]): Promise<string | undefined>;
+  readonly auditLog: AuditLog;
   readonly rolesOf: (listener: string) => ListenerRoles;
   readonly accessControl: AccessControl;
   readonly clientQuotas: ClientQuotas;

@@ -29,6 +29,9 @@ export function brokerRuleViolations(config: BrokerConfig): string[] {
     above('log.cleaner.min.compaction.lag.ms', minLagMs, 'log.cleaner.max.compaction.lag.ms', maxLagMs));
   require(config.get('max.connections.per.ip') > 0 || config.get('max.connections.per.ip.overrides') !== '', () =>
     'max.connections.per.ip=0: allowed only with max.connections.per.ip.overrides');
+  for (const name of config.get('sluice.dynamic.configs.ignore')) {
+    require(findBrokerOption(name) !== undefined, () => `sluice.dynamic.configs.ignore: ${name} is not an option`);
+  }
   lines.push(
     ...groupRules(config),
     ...addressLimitRules(config),

@@ -106,7 +106,7 @@ function targetOf(
       return apiError(ErrorCode.INVALID_REQUEST, `The broker id must be a whole number, but it is: ${resourceName}`);
     }
     const id = Number(resourceName);
-    if (image.brokers.has(id)) return { kind: 'broker', id, broker: config };
+    if (image.brokers.has(id) || image.controllers.has(id)) return { kind: 'broker', id, broker: config };
     return apiError(ErrorCode.INVALID_REQUEST, `There is no broker with id ${id}.`);
   }
   if (resourceType === RESOURCE_TYPE.GROUP) {

@@ -17,7 +17,8 @@ import type { ConnectionLimits } from './connection-limits.ts';
 import { type ConnectionEvent, type ConnectionState, TRANSITIONS } from './connection-state.ts';
 import type { FrameMemory } from './frame-memory.ts';
 import { FRAME_PREFIX_BYTES, FrameReader, FrameRejected } from './frame-reader.ts';
-import type { BudgetWaiter, MemoryBudget } from './memory-budget.ts';
+import { LoginBudget, type LoginMemory } from './login-memory.ts';
+import type { BudgetWaiter, MemoryBudget, RequestBudget } from './memory-budget.ts';
 import { type Reply, ReplyQueue, type ReplySlot, releaseReply } from './reply-queue.ts';
 import { PeerGone, type SendStatistics } from './send-file.ts';
 import { SessionSlots } from './session-slots.ts';
@@ -67,6 +68,7 @@ export interface ConnectionDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly budget: MemoryBudget;
+  readonly loginMemory: LoginMemory;
   readonly memory: FrameMemory;
   readonly libc: Libc | undefined;
   readonly statistics: SendStatistics;
@@ -102,6 +104,7 @@ export class ServedConnection implements Connection {
   readonly #socket: TransportSocket;
   readonly #deps: ConnectionDependencies;
   readonly #limits: ConnectionLimits;
+  readonly #budget: RequestBudget;
   readonly #reader: FrameReader;
   readonly #replies = new ReplyQueue();
   readonly #writer: SocketWriter;
@@ -154,7 +157,8 @@ export class ServedConnection implements Connection {
     this.#openedMs = this.#lastActiveMs = this.#phaseSinceMs = deps.clock.monotonicMs();
     const maxBytes = (): number =>
       this.authenticated ? this.#limits.maxFrameBytes : this.#limits.maxUnauthenticatedFrameBytes;
-    this.#reader = new FrameReader({ minBytes: MIN_REQUEST_BYTES, maxBytes }, deps.budget, deps.memory);
+    this.#budget = this.authenticated ? deps.budget : new LoginBudget(this, deps.loginMemory, deps.budget);
+    this.#reader = new FrameReader({ minBytes: MIN_REQUEST_BYTES, maxBytes }, this.#budget, deps.memory);
     this.#writer = new SocketWriter({
       socket,
       libc: deps.libc,
@@ -212,6 +216,10 @@ export class ServedConnection implements Connection {
     this.#move('fail');
   }
 
+  evict(): void {
+    this.#fail('unfinished logins use too much memory, and this one is the oldest');
+  }
+
   #onData(chunk: Buffer): void {
     if (this.#phase !== 'serving') return;
     this.#events++;
@@ -224,6 +232,7 @@ export class ServedConnection implements Connection {
     else this.#sendReady();
     this.#reader.settle();
     this.#waitForBudget();
+    if (!this.authenticated) this.#deps.loginMemory.evictExcess();
   }
 
   onPeerEnd(listener: () => void): void {
@@ -305,7 +314,7 @@ export class ServedConnection implements Connection {
   #checkUnauthenticatedLimit(frame: Buffer): void {
     const { maxUnauthenticatedRequests } = this.#limits;
     if (this.#reader.framesRead <= maxUnauthenticatedRequests) return;
-    this.#deps.budget.release(frame.length + FRAME_PREFIX_BYTES);
+    this.#budget.release(frame.length + FRAME_PREFIX_BYTES);
     throw new FrameRejected(`more than ${maxUnauthenticatedRequests} requests before authentication`);
   }
 
@@ -343,11 +352,11 @@ export class ServedConnection implements Connection {
     this.#events++;
     if (this.#phase === 'closed' || this.#dropsResponses) releaseReply(reply);
     else this.#replies.answer(slot, reply);
-    this.#deps.budget.release(slot.requestBytes);
+    this.#budget.release(slot.requestBytes);
   }
 
   #handlerFailed(slot: ReplySlot, error: unknown): void {
-    this.#deps.budget.release(slot.requestBytes);
+    this.#budget.release(slot.requestBytes);
     this.#fail(`a request failed: ${messageOf(error)}`, error);
   }
 
@@ -390,7 +399,7 @@ export class ServedConnection implements Connection {
   }
 
   #waitForBudget(): void {
-    const { budget } = this.#deps;
+    const budget = this.#budget;
     if (!budget.exhausted || this.#waitingForBudget || this.#phase !== 'serving' || this.#reader.reserved) return;
     this.#waitingForBudget = true;
     this.#updateReading();
@@ -442,7 +451,7 @@ export class ServedConnection implements Connection {
   /** Discards received requests that were not handled yet. */
   #stopServing(): void {
     this.#throttle?.timer.cancel();
-    if (this.#waitingForBudget) this.#deps.budget.leave(this.#waiter);
+    if (this.#waitingForBudget) this.#budget.leave(this.#waiter);
     this.#waitingForBudget = false;
     this.#reader.discard();
   }

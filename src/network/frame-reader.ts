@@ -5,7 +5,7 @@
  * (`readInto`).
  */
 import { type FrameAllocator, freshMemory } from './frame-memory.ts';
-import type { MemoryBudget } from './memory-budget.ts';
+import type { RequestBudget } from './memory-budget.ts';
 
 export const FRAME_PREFIX_BYTES = 4;
 /** The memory of a frame is allocated when it is at most this many times the bytes that have arrived. */
@@ -41,7 +41,7 @@ export interface FrameLimits {
 
 export class FrameReader {
   readonly #limits: FrameLimits;
-  readonly #budget: MemoryBudget;
+  readonly #budget: RequestBudget;
   readonly #memory: FrameAllocator;
   /** The last chunk is valid only until `settle`. */
   #chunks: Buffer[] = [];
@@ -56,7 +56,7 @@ export class FrameReader {
   #framesRead = 0;
   #lastFrameBytes = 0;
 
-  constructor(limits: FrameLimits, budget: MemoryBudget, memory = freshMemory) {
+  constructor(limits: FrameLimits, budget: RequestBudget, memory = freshMemory) {
     this.#limits = limits;
     this.#budget = budget;
     this.#memory = memory;

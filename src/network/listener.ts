@@ -10,6 +10,7 @@ import { type Connection, type ConnectionDependencies, type RequestHandler, Serv
 import { type ConnectionLimits, DEFAULT_CONNECTION_LIMITS } from './connection-limits.ts';
 import { ConnectionQuotas, UNLIMITED_CONNECTIONS } from './connection-quotas.ts';
 import { FrameMemory } from './frame-memory.ts';
+import { LoginMemory } from './login-memory.ts';
 import { MemoryBudget } from './memory-budget.ts';
 import { createSendStatistics, type SendStatistics } from './send-file.ts';
 import { nodeTransport, type Transport, type TransportServer, type TransportSocket } from './transport.ts';
@@ -33,6 +34,7 @@ export interface ListenOptions {
   readonly authenticated?: boolean;
   readonly limits?: Partial<ConnectionLimits>;
   readonly handler: RequestHandler;
+  readonly onHandshakeError?: (remoteAddress: string, reason: string) => void;
   /** Called before the first request. `subject` is that of the client's certificate, if it has a valid one. */
   readonly onOpen?: ((connection: Connection, subject: string | undefined) => void) | undefined;
 }
@@ -77,6 +79,8 @@ export interface ConnectionUse {
 }
 
 const DEFAULT_BACKLOG = 50;
+/** The memory for the unfinished logins of a listener, unless a few requests need more. */
+const LOGIN_MEMORY_BYTES = 8 * 2 ** 20;
 const MAX_SWEEP_MS = 1000;
 const MIN_SWEEP_MS = 10;
 /** Interval at which the same warning can be logged. */
@@ -119,14 +123,16 @@ class SocketAcceptor implements Listener {
     this.#transport = deps.transport ?? nodeTransport;
     this.#quotas = deps.quotas ?? new ConnectionQuotas(UNLIMITED_CONNECTIONS);
     this.#onConnection = deps.onConnection ?? (() => undefined);
+    const limits = { ...DEFAULT_CONNECTION_LIMITS, ...options.limits };
     this.#deps = {
       clock: deps.clock,
       logger: deps.logger,
       budget: deps.budget ?? new MemoryBudget(-1),
+      loginMemory: new LoginMemory(Math.max(LOGIN_MEMORY_BYTES, 4 * limits.maxUnauthenticatedFrameBytes)),
       memory: new FrameMemory(),
       libc: deps.libc === null ? undefined : (deps.libc ?? systemLibc),
       statistics: this.statistics,
-      limits: { ...DEFAULT_CONNECTION_LIMITS, ...options.limits },
+      limits,
       handler: options.handler,
       lastRead: { connectionId: -1 },
     };
@@ -178,7 +184,11 @@ class SocketAcceptor implements Listener {
         {
           admit: (remoteAddress, decide) => this.#admit(remoteAddress, decide),
           onGone: (remoteAddress) => this.#quotas.release(remoteAddress, this.name),
-          onHandshakeError: (peer, reason) => this.#handshakeErrors.line({ listener: this.name, peer, reason }),
+          onHandshake: (remoteAddress) => this.#beginHandshake(remoteAddress),
+          onHandshakeError: (peer, reason) => {
+            this.#handshakeErrors.line({ listener: this.name, peer, reason });
+            this.#options.onHandshakeError?.(peer, reason);
+          },
           onSocket: (socket) => {
             const facts = {
               id: ++lastConnectionId,
@@ -188,7 +198,7 @@ class SocketAcceptor implements Listener {
             this.#setSendBuffer(socket);
             const connection = new ServedConnection(socket, facts, this.#deps);
             this.#open.add(connection);
-            if (!this.#unauthenticated.admits(connection)) this.#refuseUnauthenticated(connection);
+            if (!this.#admitsUnauthenticated(connection)) connection.destroy();
             this.#options.onOpen?.(connection, socket.peerSubject);
             connection.onClose(() => this.#forget(connection));
             if (this.#closing !== undefined) connection.destroy();
@@ -234,11 +244,17 @@ class SocketAcceptor implements Listener {
     if (descriptor >= 0) this.#deps.libc?.setSendBuffer(descriptor, sendBufferBytes!);
   }
 
-  #refuseUnauthenticated(connection: ServedConnection): void {
+  #beginHandshake(remoteAddress: string): (() => void) | undefined {
+    const peer = { remoteAddress, authenticated: false };
+    return this.#admitsUnauthenticated(peer) ? () => this.#unauthenticated.forget(peer) : undefined;
+  }
+
+  #admitsUnauthenticated(peer: Pick<Connection, 'remoteAddress' | 'authenticated'>): boolean {
+    if (this.#unauthenticated.admits(peer)) return true;
     const { maxUnauthenticatedPerAddress: count } = this.#deps.limits;
     const reason = `${count} connections from this address have not authenticated yet`;
-    this.#refusals.line({ listener: this.name, peer: connection.remoteAddress, reason });
-    connection.destroy();
+    this.#refusals.line({ listener: this.name, peer: peer.remoteAddress, reason });
+    return false;
   }
 
   #forget(connection: ServedConnection): void {

@@ -14,6 +14,9 @@ export interface BudgetWaiter {
   onBudget(finishFrame: boolean): void;
 }
 
+/** What a connection needs of a budget. */
+export type RequestBudget = Pick<MemoryBudget, 'exhausted' | 'take' | 'release' | 'wait' | 'leave'>;
+
 export class MemoryBudget {
   readonly #limitBytes: number;
   #usedBytes = 0;

@@ -11,7 +11,8 @@ export interface HandshakeListener {
 
 export class TlsAcceptor {
   readonly #listener: HandshakeListener;
-  readonly #handshaking = new Set<Socket>();
+  /** With the function to call when the handshake ends. */
+  readonly #handshaking = new Map<Socket, () => void>();
   #server: Server;
 
   constructor(options: TlsOptions, listener: HandshakeListener) {
@@ -27,18 +28,23 @@ export class TlsAcceptor {
     this.#server = this.#createServer(options);
   }
 
-  accept(socket: Socket): void {
+  accept(socket: Socket, onEnd: () => void = () => undefined): void {
     // A client that disconnects during the handshake must free its place at once, not at the handshake timeout.
     socket.allowHalfOpen = false;
     socket.on('error', () => socket.destroy());
-    socket.once('close', () => this.#handshaking.delete(socket));
-    this.#handshaking.add(socket);
+    socket.once('close', () => this.#end(socket));
+    this.#handshaking.set(socket, onEnd);
     this.#server.emit('connection', socket);
   }
 
   /** Ends the pending handshakes. */
   close(): void {
-    for (const socket of [...this.#handshaking]) socket.destroy();
+    for (const socket of [...this.#handshaking.keys()]) socket.destroy();
+  }
+
+  #end(socket: Socket): void {
+    this.#handshaking.get(socket)?.();
+    this.#handshaking.delete(socket);
   }
 
   #createServer(options: TlsOptions): Server {
@@ -51,7 +57,7 @@ export class TlsAcceptor {
       // Even if a client certificate is optional, an invalid one is rejected.
       const isInvalid = options.requestCert === true && !socket.authorized && subjectOf(socket) !== undefined;
       if (isInvalid) return this.#refuse(socket, clientCertificateFailure(socket));
-      this.#handshaking.delete(acceptedSocket(socket));
+      this.#end(acceptedSocket(socket));
       socket.allowHalfOpen = true;
       this.#listener.onSecure(socket);
     });

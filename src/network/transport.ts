@@ -71,6 +71,8 @@ export interface ServerListener {
   admit(remoteAddress: string, decide: (isAdmitted: boolean) => void): void;
   /** An accepted connection is closed. `onSocket` was not called for it if its TLS handshake failed. */
   onGone(remoteAddress: string): void;
+  /** A TLS handshake begins. Returns the function to call when it ends, or undefined to close the connection. */
+  onHandshake?(remoteAddress: string): (() => void) | undefined;
   /** A client and this server did not agree on TLS, or do not accept each other's certificate. */
   onHandshakeError?(remoteAddress: string, reason: string): void;
   /** A connection is ready. Returns the listener for its events. */
@@ -248,7 +250,11 @@ function listen(address: ListenAddress, listener: ServerListener): Promise<Trans
     if (secure === undefined) {
       receiver = listener.onSocket(new NodeSocket(socket, false));
       attach(socket, receiver, { data: adopted === undefined });
-    } else secure.accept(socket);
+      return;
+    }
+    const onEnd = listener.onHandshake === undefined ? () => undefined : listener.onHandshake(remoteAddress);
+    if (onEnd === undefined) socket.destroy();
+    else secure.accept(socket, onEnd);
   };
   // allowHalfOpen: a client that has closed its sending side still gets its responses. pauseOnConnect: nothing is read
   // before the decision.

@@ -1,5 +1,7 @@
 /** The checks of a start that need neither locks nor other nodes. The start and `sluice doctor` run the same ones. */
+
 import type { FileSystem } from '../base/file-system.ts';
+import { checkAuditFile } from '../broker/audit/audit-output.ts';
 import { checkSaslSettings } from '../broker/authentication/sasl-settings.ts';
 import { endpointsOf } from '../broker/served-endpoints.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -28,6 +30,12 @@ export async function checkStart(
 
 /** The first step of a start. Throws SluiceError INVALID_CONFIG. */
 export function checkConfiguration(config: BrokerConfig): void {
+  checkListenerLogins(config);
+  checkAuditFile(config);
+}
+
+/** Throws SluiceError INVALID_CONFIG. */
+export function checkListenerLogins(config: BrokerConfig): void {
   checkSaslSettings(config, endpointsOf(brokerListeners(config)));
   // A single node works even if nobody can log in at its controller listener.
   const named = ['controller.quorum.voters', 'controller.quorum.bootstrap.servers'] as const;

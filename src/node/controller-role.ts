@@ -18,6 +18,7 @@ import {
 } from '../config/listeners.ts';
 import { type BrokerReference, Controller } from '../controller/controller.ts';
 import { supportedFeatures } from '../controller/registration.ts';
+import { RESOURCE_TYPE } from '../metadata/config-resource.ts';
 import { supports } from '../metadata/metadata-version.ts';
 import { controllerRegistration } from '../protocol/apis/controller-registration.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
@@ -36,6 +37,8 @@ export class ControllerRole {
   readonly #quorum: NodeQuorum;
   #listening: Promise<void> | undefined;
   #listeners: OpenListeners | undefined;
+  /** Changes of the listeners are made one after the other. */
+  #configuring: Promise<unknown> = Promise.resolve();
 
   constructor(node: NodeContext, nodeQuorum: NodeQuorum) {
     const { config, clock, logger, random, lifecycle } = node;
@@ -120,8 +123,20 @@ export class ControllerRole {
   /** Call it when the metadata is available. */
   start(created: CreatedServices): void {
     if (this.endpoints.length === 0) return;
+    this.#configureListeners();
+    created.services.quorum.subscribe(({ changedConfigs }) => {
+      if (changedConfigs.some(({ resourceType }) => resourceType === RESOURCE_TYPE.BROKER)) this.#configureListeners();
+    });
     if (this.#quorum.usesHeartbeats()) this.#register(created);
     else this.#quorum.onMigrated?.(() => this.#register(created));
+  }
+
+  /** The listeners open before the metadata is available, so they begin with the static values. */
+  #configureListeners(): void {
+    const { config, logger } = this.#node;
+    this.#configuring = this.#configuring
+      .then(() => this.#listeners?.configure(config()))
+      .catch((error: unknown) => logger.error('Changing the connection limits failed', { reason: messageOf(error) }));
   }
 
   /** Kafka's controllers do not raise a feature level until all controllers have registered their features. */

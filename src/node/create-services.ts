@@ -1,6 +1,7 @@
 /** Builds the services that request handlers use, and connects them. */
 
 import { AccessControl } from '../broker/access-control.ts';
+import { RequestAudit } from '../broker/audit/request-audit.ts';
 import { AddressTickets } from '../broker/authentication/address-tickets.ts';
 import { SaslAuthenticator } from '../broker/authentication/sasl-authenticator.ts';
 import { ClientMetrics } from '../broker/client-metrics/client-metrics.ts';
@@ -64,6 +65,8 @@ export function createServices(
     brokerId,
     clock,
     config,
+    dynamicConfigProblem: context.dynamicConfigProblem,
+    auditLog: context.auditLog,
     rolesOf: listenerRoles(context.staticConfig),
     accessControl: new AccessControl(context.staticConfig, { clock, logger, image }),
     clientQuotas: new ClientQuotas(context.staticConfig, { clock, image }),
@@ -104,7 +107,7 @@ class InternalRequests {
 }
 
 function createRequestHandlers(
-  { clock, logger }: NodeContext,
+  { clock, logger, auditLog }: NodeContext,
   services: BrokerServices,
   { internal, interceptor }: { readonly internal: InternalRequests; readonly interceptor: RequestInterceptor },
 ): RequestHandler {
@@ -119,6 +122,7 @@ function createRequestHandlers(
   );
   const dispatch = createDispatch(handlers, dependencies, {
     accessControl,
+    audit: auditLog.isEnabled ? new RequestAudit(auditLog, { clock, topicName: accessControl.topicName }) : undefined,
     authenticator: saslAuthenticator,
     rolesOf: services.rolesOf,
     quotas,
@@ -131,13 +135,13 @@ function createRequestHandlers(
 }
 
 function createSaslAuthenticator(
-  { config, staticConfig, clock, random, logger, fileSystem, lifecycle }: NodeContext,
+  { config, staticConfig, clock, random, logger, auditLog, fileSystem, lifecycle }: NodeContext,
   { quorum }: NodeQuorum,
 ): SaslAuthenticator {
   const protocols = securityProtocols(staticConfig);
   const authenticator = new SaslAuthenticator(
     { config, protocols: typeof protocols === 'string' ? new Map() : protocols },
-    { clock, random, logger, fileSystem, image: () => quorum.image() },
+    { clock, random, logger, auditLog, fileSystem, image: () => quorum.image() },
   );
   lifecycle.onStop(() => authenticator.close());
   return authenticator;

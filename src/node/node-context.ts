@@ -3,7 +3,9 @@ import type { FileSystem } from '../base/file-system.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Random } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
+import type { AuditLog } from '../broker/audit/audit-log.ts';
 import type { ClusterNodes } from '../broker/membership/cluster-nodes.ts';
+import type { BrokerServices } from '../broker/services.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { Transport } from '../network/transport.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
@@ -17,10 +19,12 @@ export interface NodeContext {
   readonly staticConfig: BrokerConfig;
   /** The current configuration, including dynamic values. */
   readonly config: () => BrokerConfig;
+  readonly dynamicConfigProblem: BrokerServices['dynamicConfigProblem'];
   /** -1 until the broker has registered. */
   readonly brokerEpoch: () => number;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly auditLog: AuditLog;
   readonly random: Random;
   readonly fileSystem: FileSystem;
   readonly transport: Transport;

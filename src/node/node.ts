@@ -8,6 +8,8 @@ import { limitLines } from '../base/limited-logger.ts';
 import type { Logger } from '../base/logger.ts';
 import { type Random, systemRandom } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
+import { AuditLog } from '../broker/audit/audit-log.ts';
+import { auditOutput } from '../broker/audit/audit-output.ts';
 import { logDirectories } from '../broker/log-options.ts';
 import { createClusterNodes } from '../broker/membership/cluster-nodes.ts';
 import type { RequestInterceptor } from '../broker/requests/dispatch.ts';
@@ -25,6 +27,7 @@ import { createServices } from './create-services.ts';
 import { NodeDirectories } from './identity/node-directories.ts';
 import { nodeIdOf } from './identity/node-settings.ts';
 import { isStartCancelled, Lifecycle, startCancelled } from './lifecycle.ts';
+import { LiveConfig } from './live-config.ts';
 import { applyMinInSync } from './min-in-sync.ts';
 import type { NodeContext } from './node-context.ts';
 import { createQuorum } from './quorum/create-quorum.ts';
@@ -32,6 +35,8 @@ import { logBrokerStart } from './start-messages.ts';
 
 export interface NodeDependencies {
   readonly logger: Logger;
+  /** Gets the audit log at level info, unless that is a file. Default: `logger`. */
+  readonly auditLogger?: Logger;
   readonly clock?: Clock;
   readonly random?: Random;
   readonly fileSystem?: FileSystem;
@@ -74,6 +79,7 @@ export async function startNode(
     onServices: () => undefined,
     onFailure: () => undefined,
     interceptor: () => undefined,
+    auditLogger: dependencies.logger,
     ...dependencies,
     clock,
     logger: limitLines(dependencies.logger, clock),
@@ -100,7 +106,7 @@ class Node implements RunningNode {
   failure: Error | undefined;
   readonly #dependencies: Required<NodeDependencies>;
   readonly #context: NodeContext;
-  #config: BrokerConfig;
+  readonly #config: LiveConfig;
   #services: BrokerServices | undefined;
   #controller: ControllerRole | undefined;
   #broker: BrokerRole | undefined;
@@ -109,10 +115,10 @@ class Node implements RunningNode {
   constructor(staticConfig: BrokerConfig, dependencies: Required<NodeDependencies>) {
     const { clock, logger, random, fileSystem, transport } = dependencies;
     const nodeId = nodeIdOf(staticConfig);
-    const config = (): BrokerConfig => this.#config;
+    const config = (): BrokerConfig => this.#config.current;
     const image = () => this.#services?.quorum.image() ?? emptyImage('');
     this.brokerId = nodeId;
-    this.#config = staticConfig;
+    this.#config = new LiveConfig(staticConfig, nodeId, dependencies);
     this.#dependencies = dependencies;
     const logs = createLogManager(
       {
@@ -129,9 +135,13 @@ class Node implements RunningNode {
       nodeId,
       staticConfig,
       config,
+      dynamicConfigProblem: (values, changed) => this.#config.problemWith(values, changed),
       brokerEpoch: () => this.#broker?.membership.brokerEpoch ?? -1,
       clock,
       logger,
+      auditLog: new AuditLog(auditOutput(staticConfig, { node: nodeId, clock, logger: dependencies.auditLogger }), {
+        clock,
+      }),
       random,
       fileSystem,
       transport,
@@ -172,6 +182,7 @@ class Node implements RunningNode {
     const node = this.#context;
     const { staticConfig, lifecycle, nodes, logs, directories, logger } = node;
     checkConfiguration(staticConfig);
+    lifecycle.onStop(() => node.auditLog.close());
     lifecycle.onStop(() => nodes.client.close());
     lifecycle.onCancel(() => nodes.client.stopAttempts());
     lifecycle.onStop(() => directories.release());
@@ -189,6 +200,8 @@ class Node implements RunningNode {
     lifecycle.check();
     this.#configure(quorum.quorum);
     quorum.quorum.subscribe(() => this.#configure(quorum.quorum));
+    await this.#config.start();
+    lifecycle.check();
     controller.start(created);
     await applyMinInSync(node, created.services, { isSoleVoter: quorum.isSoleVoter() });
     lifecycle.check();
@@ -203,7 +216,7 @@ class Node implements RunningNode {
   }
 
   #configure(quorum: MetadataQuorum): void {
-    this.#config = this.#context.staticConfig.withDynamic(brokerConfigsOf(quorum.image(), this.brokerId));
+    this.#config.apply(brokerConfigsOf(quorum.image(), this.brokerId));
   }
 
   #directoryFailed(): void {

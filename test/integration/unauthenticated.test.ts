@@ -1,13 +1,17 @@
 /** Sends every API in every version without authentication. Only the requests of a login get a response. */
+
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFileSync, rmSync } from 'node:fs';
 import { after, before, test } from 'node:test';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { seededRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { Client } from '../../src/index.ts';
 import type { Api } from '../../src/protocol/schema.ts';
 import { hasOpenssl, TestAuthority } from '../support/certificates.ts';
 import { declaredSchemas } from '../support/declared-schemas.ts';
+import { eventually } from '../support/node-processes.ts';
 import { randomValue } from '../support/schema-values.ts';
 import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
 import { TestConnection } from '../support/test-connection.ts';
@@ -87,4 +91,67 @@ test('on a TLS listener that requires a certificate, no request gets a response'
   assert.deepEqual(new Set(counts), new Set([0]));
   const reasons = broker.lines.filter(({ message }) => message === 'TLS handshake failed');
   assert.match(String(reasons[0]?.fields['reason']), /the client has no certificate/);
+  const audited = broker.lines.find(({ message }) => message === 'Audit')?.fields;
+  assert.deepEqual(
+    [audited?.['action'], audited?.['host'], audited?.['details']],
+    ['Login', '127.0.0.1', { method: 'TLS' }],
+  );
+});
+
+test('unfinished logins keep neither users nor new logins waiting, and the oldest are closed', async () => {
+  const limits = { 'queued.max.request.bytes': '1048576', 'socket.request.max.bytes': '1048576' };
+  const sasl = {
+    'sasl.enabled.mechanisms': 'PLAIN',
+    'sasl.jaas.config': JAAS,
+    'sluice.authentication.timeout.ms': '600000',
+  };
+  await using small = await startTestBroker({
+    config: { listeners: 'SASL_PLAINTEXT://127.0.0.1:0', ...sasl, ...limits },
+  });
+  const begun = Buffer.alloc(64_004);
+  begun.writeInt32BE(65_000);
+  const strangers = Array.from({ length: 200 }, () => small.connect());
+  const client = new Client({
+    brokers: `127.0.0.1:${small.port}`,
+    sasl: { mechanism: 'PLAIN', username: 'a', password: 'b' },
+  });
+  try {
+    for (const stranger of strangers) await stranger.write(begun);
+    await eventually(async () => assert.ok(strangers.filter(({ isOpen }) => isOpen).length <= 131));
+    await client.admin().createTopic({ name: 'orders' });
+    await client.producer().send({ topic: 'orders', value: Buffer.alloc(900_000) });
+    assert.ok(strangers.filter(({ isOpen }) => isOpen).length > 100);
+  } finally {
+    for (const stranger of strangers) stranger.close();
+    await client.close();
+  }
+});
+
+test('pending TLS handshakes count against the limit of their address, and finished ones do not', {
+  skip,
+}, async () => {
+  const store = { 'ssl.keystore.location': `${directory}/broker.p12`, 'ssl.keystore.password': 'secret' };
+  const limits = { 'sluice.unauthenticated.connections.per.ip': '3', 'sluice.authentication.timeout.ms': '600000' };
+  await using limited = await startTestBroker({ config: { listeners: 'SSL://127.0.0.1:0', ...store, ...limits } });
+  const silent = Array.from({ length: 5 }, () => limited.connect());
+  const secured: TLSSocket[] = [];
+  const shakeHands = async (): Promise<void> => {
+    secured.push(connectTls({ host: '127.0.0.1', port: limited.port, ca: readFileSync(`${directory}/ca.crt`) }));
+    await once(secured.at(-1)!, 'session');
+  };
+  try {
+    for (const connection of silent) await connection.connect();
+    await eventually(async () =>
+      assert.deepEqual(
+        silent.map(({ isOpen }) => isOpen),
+        [true, true, true, false, false],
+      ),
+    );
+    silent[0]!.close();
+    await eventually(shakeHands);
+    for (let count = 0; count < 5; count++) await shakeHands();
+  } finally {
+    for (const connection of silent) connection.close();
+    for (const socket of secured) socket.destroy();
+  }
 });

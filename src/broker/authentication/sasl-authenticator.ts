@@ -2,6 +2,7 @@
  * Authenticates the clients of SASL listeners: SaslHandshake chooses the mechanism, and SaslAuthenticate carries its messages.
  * After a handshake of version 0, they arrive without a request header.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import type { FileSystem } from '../../base/file-system.ts';
@@ -37,6 +38,7 @@ import {
   scramKeys,
 } from '../../security/sasl/scram-keys.ts';
 import { type ScramCredential, ScramServer } from '../../security/sasl/scram-server.ts';
+import type { AuditLog } from '../audit/audit-log.ts';
 import { principalOf, setPrincipal } from '../requests/connection-principal.ts';
 import { ProviderKeys } from './provider-keys.ts';
 import { type SaslSettings, saslSettings } from './sasl-settings.ts';
@@ -60,6 +62,7 @@ export interface SaslAuthenticatorDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly auditLog: AuditLog;
   readonly fileSystem: FileSystem;
   readonly image: () => MetadataImage;
 }
@@ -239,6 +242,10 @@ export class SaslAuthenticator {
     const { mechanism } = session;
     const { user, reason } = failure;
     session.refusal = failure;
+    this.#dependencies.auditLog.recordFailedLogin(
+      { user: user ?? null, host, listener },
+      { method: mechanism, reason },
+    );
     this.#logger.warn('Authentication failed', {
       user: user?.slice(0, MAX_LOGGED_NAME_LENGTH),
       peer: formatEndpoint({ host, port }),

@@ -14,16 +14,19 @@ import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
 import type { Reply } from '../../network/reply-queue.ts';
 import { apiVersions } from '../../protocol/apis/api-versions.ts';
 import { produce } from '../../protocol/apis/produce.ts';
+import { joinParts } from '../../protocol/codec.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import {
   decodeRequestBody,
   decodeRequestHeader,
   decodeResponseFrame,
+  encodeRequestFrame,
   encodeResponseFrame,
   type RequestHeader,
 } from '../../protocol/frames.ts';
 import { includesVersion } from '../../protocol/versions.ts';
 import { type Access, FULL_ACCESS } from '../../security/access.ts';
+import type { RequestAudit } from '../audit/request-audit.ts';
 import { type ClientQuotas, RequestUsage } from '../quotas/client-quotas.ts';
 import { throttleResponse } from '../quotas/throttle-response.ts';
 import { cancellationOf } from './cancellation.ts';
@@ -71,6 +74,8 @@ export interface DispatchOptions {
   readonly rolesOf?: (listener: string) => ListenerRoles;
   /** Default: every client may do everything. */
   readonly accessControl?: AccessControl;
+  /** Default: changes are not recorded. */
+  readonly audit?: RequestAudit | undefined;
   /** Default: clients have no quotas. */
   readonly quotas?: ClientQuotas;
   /** Only for tests of clients. */
@@ -119,7 +124,7 @@ class Dispatch {
   }
 
   handleFrame(frame: Buffer, connection: Connection): Reply | Promise<Reply> {
-    const { authenticator, rolesOf } = this.#options;
+    const { authenticator, rolesOf, audit } = this.#options;
     const bareReply = connection.authenticated ? undefined : authenticator?.handleBareMessage(frame, connection);
     if (bareReply !== undefined) return bareReply;
     let request: DecodedRequest;
@@ -150,7 +155,8 @@ class Dispatch {
     const intercepted = this.#options.interceptor?.(request.handler.api.name);
     const reply = intercepted === undefined ? this.#route(request) : this.#routeAfter(intercepted, request);
     request.usage?.endWork();
-    return reply;
+    const { api } = request.handler;
+    return audit?.covers(api) === true ? audit.follow({ ...request, api }, reply) : reply;
   }
 
   /** Only clients have quotas: a throttled broker could be fenced. */
@@ -171,11 +177,36 @@ class Dispatch {
   /** Waits until the broker serves clients if the API requires it. Then handles or forwards the request. */
   #route(request: DecodedRequest): Reply | Promise<Reply> {
     const { traits } = request.handler;
-    const { servingGate, controllerGateway } = this.#options;
+    const { servingGate, controllerGateway, accessControl } = this.#options;
     if (servingGate?.isOpen === false && traits.interBroker !== true && traits.skipsServingGate !== true) {
       return servingGate.pass().then((isOpen) => (isOpen ? this.#route(request) : 'close'));
     }
     if (traits.forController !== true || traits.handlesLocally?.() === true) return this.#handle(request);
+    // Without a gateway, the request comes from a node, which has checked it.
+    const check = controllerGateway === undefined ? undefined : traits.checkBeforeForwarding;
+    const checking = check?.(request.body as never, accessControl?.accessOf(request.connection) ?? FULL_ACCESS);
+    return checking === undefined ? this.#toController(request) : this.#toControllerAfter(checking, request);
+  }
+
+  /** The controller gets only those parts of the request that have passed the check. */
+  async #toControllerAfter(checking: Promise<CheckedRequest>, request: DecodedRequest): Promise<Reply> {
+    const { api } = request.handler;
+    const { header } = request;
+    try {
+      const { request: body, denied } = await checking;
+      if (denied === undefined) return await this.#toController(request);
+      if (body === undefined) return this.#encode(request, denied);
+      const frame = withoutSize(encodeRequestFrame(api, header.apiVersion, header, body as Values));
+      const reply = await this.#toController({ ...request, body, frame, usage: undefined });
+      if (typeof reply === 'string') return reply;
+      return this.#encode(request, merge(decodeResponseFrame(api, header.apiVersion, withoutSize(reply)).body, denied));
+    } catch (error) {
+      return this.#fail(request, error);
+    }
+  }
+
+  #toController(request: DecodedRequest): Reply | Promise<Reply> {
+    const { controllerGateway } = this.#options;
     if (controllerGateway === undefined || controllerGateway.isActiveController)
       return this.#handleAsController(request);
     // If no controller responds, the handler of this broker responds with NOT_CONTROLLER.
@@ -286,6 +317,10 @@ function withSize(response: Buffer): readonly ReplyPart[] {
   const size = Buffer.allocUnsafe(FRAME_PREFIX_BYTES);
   size.writeInt32BE(response.length);
   return [size, response];
+}
+
+function withoutSize(parts: readonly ReplyPart[]): Buffer {
+  return joinParts(parts).subarray(FRAME_PREFIX_BYTES);
 }
 
 function replyOf(api: Handler['api'], header: RequestHeader, outcome: Outcome<unknown>): Reply {

@@ -3,6 +3,7 @@ import type { Api, DecodedFields, EncodableFields, Fields } from '../../protocol
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
 import type { Access } from '../../security/access.ts';
 import type { RequestUsage } from '../quotas/client-quotas.ts';
+import type { CheckedRequest } from './check-rights.ts';
 import type { Rights } from './rights.ts';
 
 export interface RequestHeader {
@@ -45,6 +46,11 @@ export interface HandlerTraits {
   readonly forController?: boolean;
   /** With `forController`: returns true while this node responds itself, although it is not the active controller. */
   readonly handlesLocally?: () => boolean;
+  /**
+   * With `forController`: checks a client's request on the node that has received it. Returns undefined if there is nothing
+   * to check.
+   */
+  readonly checkBeforeForwarding?: (request: never, access: Access) => Promise<CheckedRequest> | undefined;
   /**
    * Only nodes send this request, to the listener of a controller. It is handled even before the broker serves clients.
    */

@@ -110,7 +110,7 @@ export const networkOptions = {
   ),
   'sluice.unauthenticated.connections.per.ip': int(
     { perListener: true, default: 1000, min: 1 },
-    'Maximum number of connections from one address that have not authenticated yet, on listeners with SASL.',
+    'Maximum number of connections from one address that have not finished their TLS handshake or their login yet.',
   ),
   'sluice.authentication.timeout.ms': int(
     { perListener: true, default: 10000, min: 1 },

@@ -185,6 +185,11 @@ export const serverOptions = {
     'Cluster id of an Apache Kafka cluster in ZooKeeper. If its brokers still run, this broker starts and waits until they have stopped.',
   ),
 
+  'sluice.audit.log': string({ default: 'stderr' }, 'Where the audit log goes: stderr, the path of a file, or none.'),
+  'sluice.dynamic.configs.ignore': list(
+    { default: '', mayBeEmpty: true },
+    'Options whose stored dynamic values this node ignores, for example because one of them locks everybody out.',
+  ),
   'sluice.older.metadata.accept': bool(
     { default: false },
     'Whether a broker starts with metadata that is older than its log directories, such as a backup. It then renames the logs that this metadata does not know.',

@@ -20,6 +20,8 @@ export const LANES = {
   controller: { maxConnections: 4 },
   /** Requests of clients for the controller. Some wait for many seconds, such as AddRaftVoter. */
   forwarding: { maxConnections: 8 },
+  /** A broker checks a change of its options. It passes the request on to the controller. */
+  configCheck: { maxConnections: 1 },
   /** Transaction markers wait for the followers of their partitions. */
   markers: { maxConnections: 8 },
   /** AddPartitionsToTxn waits for the markers of the producer's previous transaction. */

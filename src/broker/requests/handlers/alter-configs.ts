@@ -1,12 +1,15 @@
 /** AlterConfigs (33), versions 0-2: replaces all configs of a resource. The controller handles it. */
 
-import { alterConfigs } from '../../../protocol/apis/alter-configs.ts';
+import { type AlterConfigsRequest, alterConfigs } from '../../../protocol/apis/alter-configs.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
+import { checkBrokerConfigs } from '../check-broker-configs.ts';
 import { handler } from '../handler.ts';
 import { onConfigs } from '../rights.ts';
 
 export const handleAlterConfigs = (services: BrokerServices) =>
   handler(alterConfigs, [onConfigs(Operation.alterConfigs)], (request) => services.controller.alterConfigs(request), {
     forController: true,
+    checkBeforeForwarding: (request: AlterConfigsRequest, access) =>
+      checkBrokerConfigs(services, request, { access, replacesAll: true }),
   });

@@ -8,6 +8,7 @@ import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes
 import { allowedBits, clusterBits } from '../../../security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../../security/acl-types.ts';
 import { Operation, TOPIC_OPERATIONS } from '../../../security/operations.ts';
+import { actorOf, eventOf } from '../../audit/request-audit.ts';
 import { brokersForClients, controllerForClients, partitionsOf } from '../../membership/cluster-view.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler, type RequestContext } from '../handler.ts';
@@ -92,9 +93,10 @@ async function topicsOf(
 async function topicsByName(
   names: readonly string[],
   allowsCreation: boolean,
-  { access, usage }: RequestContext,
+  context: RequestContext,
   services: BrokerServices,
 ): Promise<TopicResponse[]> {
+  const { access, usage } = context;
   const unknown = names.filter((name) => !services.quorum.image().topics.byName.has(name));
   const createsTopics = allowsCreation && services.config().get('auto.create.topics.enable');
   const canCreate = (name: string): boolean =>
@@ -106,6 +108,14 @@ async function topicsByName(
   const mayCreate = (name: string): boolean => canCreate(name) && (quota === undefined || quota.admit(partitions));
   const created = createsTopics ? unknown.filter(mayCreate) : [];
   const failures = created.length > 0 ? await services.topicCreation.create(created) : new Map<string, Code>();
+  const record = (resourceName: string, errorCode: Code): void =>
+    services.auditLog.record(
+      actorOf(context),
+      eventOf('AutoCreateTopics', { resourceType: 'topic', resourceName, errorCode }),
+    );
+  for (const name of created) record(name, failures.get(name) ?? ErrorCode.NONE);
+  for (const name of createsTopics ? unknown : [])
+    if (!canCreate(name)) record(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   return names.map((name) => {
     const topic = services.quorum.image().topics.byName.get(name);
     if (topic !== undefined) return topicResponse(topic, services);

@@ -25,7 +25,11 @@ const LOG_FILES = ['/var/log/syslog', '/var/log/dpkg.log', '/var/log/system.log'
 const LICENSE = packageFile('LICENSE');
 
 /** Allows short sessions, so that the group notices the killed worker soon. */
-const BROKER_OPTIONS = ['group.min.session.timeout.ms=1000', 'group.initial.rebalance.delay.ms=500'];
+const BROKER_OPTIONS = [
+  'group.min.session.timeout.ms=1000',
+  'group.initial.rebalance.delay.ms=500',
+  'sluice.audit.log=none',
+];
 
 export async function runDemo(givenFile: string | undefined, options: DemoOptions): Promise<void> {
   const speed = Number(options.speed);

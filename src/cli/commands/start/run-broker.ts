@@ -54,6 +54,8 @@ export async function runBroker(
     { config, signal: start.signal },
     {
       logger,
+      // A higher level must not end the audit log.
+      auditLogger: createLogger(options.logLevel === 'silent' ? 'silent' : 'info'),
       onFailure,
       onServices: (services) => {
         status.services = services;

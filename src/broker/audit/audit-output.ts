@@ -1,0 +1,48 @@
+/** Where the audit log goes (`sluice.audit.log`). */
+import { accessSync, appendFileSync, constants, existsSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import { messageOf, SluiceError } from '../../base/errors.ts';
+import type { Logger } from '../../base/logger.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import type { AuditOutput } from './audit-log.ts';
+
+const OPTION = 'sluice.audit.log';
+const MESSAGE = 'Audit';
+
+/** Undefined if there is no audit log. */
+export function auditOutput(
+  config: BrokerConfig,
+  { node, clock, logger }: { readonly node: number; readonly clock: Clock; readonly logger: Logger },
+): AuditOutput | undefined {
+  const target = config.get(OPTION);
+  if (target === 'none') return undefined;
+  if (target === 'stderr') return (fields) => logger.info(MESSAGE, { node, ...fields });
+  return (fields) => {
+    const line = { level: 'info', time: new Date(clock.wallMs()).toISOString(), node, ...fields, msg: MESSAGE };
+    try {
+      // Opened for each line, so that other programs can rotate the file, and the brokers of a host can share it.
+      appendFileSync(target, `${JSON.stringify(line)}\n`, { mode: 0o600 });
+    } catch (error) {
+      logger.error(MESSAGE, { node, ...fields, notWrittenBecause: messageOf(error) });
+    }
+  };
+}
+
+/** Throws SluiceError INVALID_CONFIG if the audit log is a file that cannot be written. Creates nothing. */
+export function checkAuditFile(config: BrokerConfig): void {
+  const target = config.get(OPTION);
+  if (target === 'none' || target === 'stderr') return;
+  try {
+    if (target === '') throw new Error('it is empty');
+    const exists = existsSync(target);
+    if (exists && statSync(target).isDirectory()) throw new Error('it is a directory');
+    // With the slash, a file in the place of the directory is an error too.
+    accessSync(exists ? target : `${dirname(target)}/`, constants.W_OK);
+  } catch (cause) {
+    throw new SluiceError('INVALID_CONFIG', `${OPTION}=${target}: cannot be written: ${messageOf(cause)}`, {
+      remedy: 'Name a file in a directory that exists and that this user can write to, or stderr, or none.',
+      cause,
+    });
+  }
+}

@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { systemClock } from '../base/clock.ts';
+import { disk } from '../base/disk.ts';
+import { silentLogger } from '../base/logger.ts';
+import { systemRandom } from '../base/random.ts';
+import { loadBrokerConfig } from '../config/load-broker-config.ts';
+import { LiveConfig } from './live-config.ts';
+
+const OPTION = 'listener.name.sasl_plaintext.plain.sasl.jaas.config';
+const jaas = (password: string) =>
+  `org.apache.kafka.common.security.plain.PlainLoginModule required user_a="${password}";`;
+
+test('if broken security options reach a running node, the former ones stay and the other options change', async () => {
+  const overrides = {
+    listeners: 'SASL_PLAINTEXT://localhost:0',
+    'sasl.enabled.mechanisms': 'PLAIN',
+    [OPTION]: jaas('file'),
+  };
+  const errors: string[] = [];
+  const logger = { ...silentLogger, error: (message: string) => errors.push(message) };
+  const config = new LiveConfig(loadBrokerConfig({ overrides }), 1, {
+    clock: systemClock,
+    random: systemRandom,
+    fileSystem: disk,
+    logger,
+  });
+  const apply = (values: Record<string, string>) =>
+    config.apply({ perBroker: new Map(Object.entries(values)), clusterDefault: new Map() });
+  await config.start();
+  apply({ [OPTION]: jaas('live') });
+  apply({ [OPTION]: 'broken', 'max.connections': '7' });
+  assert.deepEqual(
+    [config.current.text(OPTION), config.current.get('max.connections'), errors.length],
+    [jaas('live'), 7, 1],
+  );
+  await assert.rejects(config.start(), /was changed while node 1 ran/);
+  apply({});
+  assert.equal(config.current.text(OPTION), jaas('file'));
+});

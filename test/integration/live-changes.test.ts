@@ -1,0 +1,158 @@
+/** Changes of options in a running broker pass the checks of a start, and an operator can override stored values. */
+import assert from 'node:assert/strict';
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, type TestContext, test } from 'node:test';
+import { connect } from 'node:tls';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { Client } from '../../src/index.ts';
+import { alterConfigs } from '../../src/protocol/apis/alter-configs.ts';
+import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts';
+import { TestAuthority } from '../support/certificates.ts';
+import { eventually } from '../support/node-processes.ts';
+import { unusedPort } from '../support/ports.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
+
+const directory = makeTemporaryDirectory('sluice-live-changes');
+const authority = new TestAuthority(directory);
+for (const name of ['old', 'new']) authority.certify(name);
+after(() => rmSync(directory, { recursive: true, force: true }));
+
+const jaas = (users: string) => `org.apache.kafka.common.security.plain.PlainLoginModule required ${users}`;
+const JAAS_OPTION = 'listener.name.sasl_plaintext.plain.sasl.jaas.config';
+const STORE_OPTION = 'listener.name.ssl.ssl.keystore.location';
+const CONFIG = {
+  listeners: 'PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0',
+  'sasl.enabled.mechanisms': 'PLAIN',
+  'sasl.jaas.config': jaas('user_admin="secret";'),
+  'ssl.keystore.location': authority.path('old.p12'),
+  'ssl.keystore.password': 'secret',
+  'connection.failed.authentication.delay.ms': '0',
+};
+
+const resourceOf = (id: number | '', name: string, value: string | null) => ({
+  resourceType: 4,
+  resourceName: String(id),
+  configs: [{ name, value, configOperation: value === null ? 1 : 0 }],
+});
+
+async function alter(broker: TestBroker, ...resources: readonly object[]): Promise<(string | null)[]> {
+  const connection = broker.connect();
+  const { responses } = await connection
+    .request(incrementalAlterConfigs, 1, { resources })
+    .finally(() => connection.close());
+  return (responses as { errorMessage: string | null }[]).map(({ errorMessage }) => errorMessage);
+}
+
+async function logIn(broker: TestBroker, password: string): Promise<void> {
+  const sasl = { mechanism: 'PLAIN', username: 'admin', password };
+  const client = new Client({ brokers: `127.0.0.1:${broker.ports.get('SASL_PLAINTEXT')}`, sasl });
+  await client
+    .admin()
+    .listTopics()
+    .finally(() => client.close());
+}
+
+function subjectAt(port: number): Promise<string | undefined> {
+  return new Promise((resolve, reject) => {
+    const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false }, () => {
+      resolve(socket.getPeerX509Certificate()?.subject);
+      socket.destroy();
+    }).on('error', reject);
+  });
+}
+
+function dataDirectoryOf(context: TestContext): string {
+  return join(directory, context.name.replaceAll(/\W/g, '').slice(0, 40));
+}
+
+test('a change that a start would refuse is refused, whichever broker receives it', async () => {
+  await using first = await startTestBroker({ config: CONFIG });
+  const member = { 'node.id': '2', 'process.roles': 'broker', 'controller.quorum.voters': `1@127.0.0.1:${first.port}` };
+  await using second = await startTestBroker({ config: { ...CONFIG, ...member } });
+  for (const [name, value, message] of [
+    [JAAS_OPTION, jaas('user_admin="secret"'), /sasl\.jaas\.config/],
+    ['listener.name.sasl_plaintext.sasl.enabled.mechanisms', 'GSSAPI', /GSSAPI/],
+    [STORE_OPTION, authority.path('typo.p12'), /typo\.p12/],
+    ['listener.name.ssl.ssl.keystore.password', 'wrong', /password/],
+    ['listener.name.ssl.ssl.truststore.location', authority.path('old.key'), /certificate/],
+    ['cordoned.log.dirs', '/nowhere', /not in log\.dirs/],
+  ] as const) {
+    for (const receiver of [first, second]) {
+      const [problem] = await alter(receiver, resourceOf(2, name, value));
+      assert.match(problem ?? 'accepted', message);
+      assert.doesNotMatch(problem!, /"secret"/);
+    }
+  }
+  await logIn(second, 'secret');
+
+  const connection = second.connect();
+  await makeTopic(connection, 'orders');
+  const resources = [
+    { resourceType: 4, resourceName: '2', configs: [{ name: JAAS_OPTION, value: 'broken' }] },
+    { resourceType: 2, resourceName: 'orders', configs: [{ name: 'retention.ms', value: '5000' }] },
+  ];
+  const { responses } = await connection.request(alterConfigs, 2, { resources }).finally(() => connection.close());
+  const codes = (responses as { resourceName: string; errorCode: number }[]).map((each) => [
+    each.resourceName,
+    each.errorCode,
+  ]);
+  assert.deepEqual(Object.fromEntries(codes), { 2: 42, orders: 0 });
+
+  assert.deepEqual(await alter(first, resourceOf(2, STORE_OPTION, authority.path('new.p12'))), [null]);
+  await eventually(async () => assert.equal(await subjectAt(second.ports.get('SSL')!), 'CN=new'));
+});
+
+test('a stored value that locks everybody out can be ignored, and then corrected', async (context) => {
+  const dataDirectory = dataDirectoryOf(context);
+  {
+    await using broker = await startTestBroker({ dataDirectory, config: CONFIG });
+    assert.deepEqual(await alter(broker, resourceOf(1, JAAS_OPTION, jaas('user_admin="forgotten";'))), [null]);
+    await assert.rejects(logIn(broker, 'secret'));
+  }
+  {
+    const config = { ...CONFIG, 'sluice.dynamic.configs.ignore': JAAS_OPTION };
+    await using broker = await startTestBroker({ dataDirectory, config });
+    await logIn(broker, 'secret');
+    assert.ok(broker.lines.some(({ level, message }) => level === 'warn' && message.includes('are ignored')));
+    assert.match(String(await alter(broker, resourceOf(1, JAAS_OPTION, 'broken'))), /sasl\.jaas\.config/);
+    assert.deepEqual(await alter(broker, resourceOf(1, JAAS_OPTION, jaas('user_admin="corrected";'))), [null]);
+  }
+  await using broker = await startTestBroker({ dataDirectory, config: CONFIG });
+  await logIn(broker, 'corrected');
+});
+
+test('a start with a stored value that no longer works names the option that overrides it', async (context) => {
+  const dataDirectory = dataDirectoryOf(context);
+  const path = authority.path('temporary.p12');
+  cpSync(authority.path('new.p12'), path);
+  {
+    await using broker = await startTestBroker({ dataDirectory, config: CONFIG });
+    assert.deepEqual(await alter(broker, resourceOf(1, STORE_OPTION, path)), [null]);
+  }
+  rmSync(path);
+  const error = await startTestBroker({ dataDirectory, config: CONFIG }).then(
+    () => assert.fail('started'),
+    (thrown) => thrown,
+  );
+  assert.match(error.message, /was changed while node 1 ran.*temporary\.p12/);
+  const [, name, value] = /--set (\S+?)=(\S+)/.exec(error.remedy)!;
+  await using broker = await startTestBroker({ dataDirectory, config: { ...CONFIG, [name!]: value! } });
+  assert.equal(await subjectAt(broker.ports.get('SSL')!), 'CN=old');
+});
+
+test('a change reaches the listener of a controller, also after a restart', async (context) => {
+  const port = await unusedPort();
+  const config = {
+    ...CONFIG,
+    listeners: `PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:${port}`,
+    'controller.listener.names': 'CONTROLLER',
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:SSL',
+  };
+  const change = resourceOf(1, 'listener.name.controller.ssl.keystore.location', authority.path('new.p12'));
+  for (const changes of [[change], []]) {
+    await using broker = await startTestBroker({ dataDirectory: dataDirectoryOf(context), config });
+    await alter(broker, ...changes);
+    await eventually(async () => assert.equal(await subjectAt(port), 'CN=new'));
+  }
+});
