@@ -62,7 +62,8 @@ export type FetchPosition =
 /** Finds the position for a follower whose log ends at `offset` with a record of `epoch`. */
 export function findPosition(log: LogSummary, offset: Offset, epoch: LeaderEpoch): FetchPosition {
   const latest = log.snapshots[0];
-  const earliest = log.snapshots.at(-1);
+  // A crash can leave snapshots that end before the log begins. Their epochs say nothing about its start.
+  const earliest = log.snapshots.findLast((id) => id.offset >= log.startOffset);
   if (offset === 0 && latest !== undefined) return { kind: 'snapshot', id: latest };
   if (offset === 0 && log.startOffset === 0) return { kind: 'records' };
   if (latest !== undefined && earliest !== undefined) {

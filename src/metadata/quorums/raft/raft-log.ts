@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import { makeDurableDirectory } from '../../../base/durable-directory.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import type { BrokerId, Offset } from '../../../base/units.ts';
+import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import { ControlType, readQuorumControl } from '../../../records/control.ts';
 import type { Log, LogDependencies } from '../../../storage/log/log.ts';
@@ -102,7 +102,7 @@ export class RaftLog implements RaftStorage {
     const next = newest.image.offset + 1;
     const log = await openMetadataLog({ directory, segmentBytes, segmentMs, recoveryPoint: next }, dependencies);
     // The process ended before a fetched snapshot had replaced the log.
-    if (log.endOffset < next) log.truncateFullyAndStartAt(next);
+    if (log.endOffset < next || (await endsBeforeEpoch(log, newest.image.epoch))) log.truncateFullyAndStartAt(next);
     if (log.startOffset > next) {
       log.abandon();
       throw new SluiceError(
@@ -259,10 +259,11 @@ export class RaftLog implements RaftStorage {
     const { directory, clusterId, configuredVoters } = this.#options;
     const { fileSystem, logger, onReplaced } = this.#dependencies;
     const loaded: LoadedSnapshot = decodeSnapshot(content, id, clusterId);
-    const older = this.snapshots();
+    const older = this.snapshots().filter(({ offset }) => offset < id.offset);
     await fileSystem.replaceFileAsync(join(directory, snapshotFileName(id)), content);
-    const isNewer = id.epoch > this.log.epochs.latest || id.offset > this.log.endOffset;
-    if (!isNewer) return undefined;
+    const { epochs, endOffset, highWatermark } = this.log;
+    const hasDiverged = id.offset > highWatermark && epochs.epochOf(id.offset - 1) !== id.epoch;
+    if (id.epoch <= epochs.latest && id.offset <= endOffset && !hasDiverged) return undefined;
     this.log.truncateFullyAndStartAt(id.offset);
     this.log.updateHighWatermark(id.offset);
     for (const old of older) removeSnapshot(directory, old, fileSystem);
@@ -314,6 +315,13 @@ export class RaftLog implements RaftStorage {
     if (this.log.offline) this.log.abandon();
     else await this.log.close();
   }
+}
+
+/** Whether the last batch is from an earlier epoch. The batch decides, because the file with the epochs may be outdated. */
+async function endsBeforeEpoch(log: Log, epoch: LeaderEpoch): Promise<boolean> {
+  if (log.endOffset === log.startOffset || log.epochs.latest >= epoch) return false;
+  const [last] = splitBatches(await readBatches(log, log.endOffset - 1, 1));
+  return last !== undefined && last.epoch < epoch;
 }
 
 /** The voters and `kraft.version` in the control records of a snapshot. */
