@@ -122,6 +122,7 @@ export class DirectoryReporter {
       if (!isOnline || id === undefined) continue;
       for (const { topic, partition } of logs) actual.set(`${topic}/${partition}`, id);
     }
+    const outdated = directories.flatMap(({ formerIds = [] }) => formerIds);
     const defaultDirectory = online.length === 1 ? online[0]! : UNASSIGNED_DIRECTORY;
     const changes: Assignment[] = [];
     for (const { id: topicId, name, partitions } of image.topics.byId.values()) {
@@ -134,6 +135,8 @@ export class DirectoryReporter {
         // a log that is recorded as lost stays so until it exists again.
         const mustWait = !isKnown && (replicas.length === 1 || recorded === LOST_DIRECTORY);
         if (mustWait && !actual.has(`${name}/${partition}`)) continue;
+        // The controller believes that a single replica has moved with all its records, which is not true for an older copy.
+        if (!isKnown && replicas.length === 1 && outdated.includes(recorded)) continue;
         // A log that is in no online directory may be in one that failed.
         const expected = isKnown || !allOnline ? recorded : defaultDirectory;
         const isLost = this.#dependencies.hasLost?.({ topic: name, partition }) === true;

@@ -43,6 +43,7 @@ export interface DirectoryContent {
   readonly futures: readonly { readonly name: string; readonly id: string; readonly partition: TopicPartition }[];
 }
 
+const MAX_FORMER_IDS = 32;
 const METADATA_LOG = '__cluster_metadata-0';
 const NO_OFFSETS: ReadonlyMap<string, Offset> = new Map();
 
@@ -128,9 +129,10 @@ export class LogDirectory {
   replaceId(id: Uuid): void {
     const { clusterId, nodeId, directoryId } = this.properties ?? {};
     if (clusterId === undefined || nodeId === undefined || directoryId === undefined) return;
+    const formerIds = [this.id!, ...(this.properties?.formerIds ?? [])].slice(0, MAX_FORMER_IDS);
     const identity = this.#fileSystem.exists(`${this.path}/${METADATA_LOG}`)
-      ? { clusterId, nodeId, directoryId, replicaDirectoryId: id }
-      : { clusterId, nodeId, directoryId: id };
+      ? { clusterId, nodeId, directoryId, replicaDirectoryId: id, formerIds }
+      : { clusterId, nodeId, directoryId: id, formerIds };
     writeMetaProperties(this.path, identity, this.#fileSystem);
     this.properties = identity;
   }

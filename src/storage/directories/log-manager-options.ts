@@ -73,6 +73,8 @@ export interface LogDirectoryState {
   readonly path: string;
   /** Undefined if the directory failed before its id was read. */
   readonly id: Uuid | undefined;
+  /** The ids of the directories of which this one is an older copy. */
+  readonly formerIds?: readonly Uuid[] | undefined;
   readonly online: boolean;
   readonly failure: Error | undefined;
   readonly logs: readonly Log[];

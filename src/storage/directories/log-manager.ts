@@ -567,6 +567,7 @@ export class LogManager {
     return this.#directories.map((directory) => ({
       path: directory.path,
       id: directory.id,
+      formerIds: directory.properties?.formerIds,
       online: directory.online,
       failure: directory.failure,
       logs: [...directory.logs.values()],

@@ -12,8 +12,9 @@ import { copiedDirectory, foreignDirectory } from './log-directory-errors.ts';
 
 export const META_PROPERTIES_FILE = 'meta.properties';
 const VERSION = 1;
-/** Kafka ignores this key. See `LogDirectory.replaceId`. */
+/** Kafka ignores these keys. See `LogDirectory.replaceId`. */
 const REPLICA_DIRECTORY_KEY = 'sluice.replica.directory.id';
+const FORMER_IDS_KEY = 'sluice.former.directory.ids';
 const KNOWN_KEYS = ['version', 'cluster.id', 'node.id', 'broker.id', 'directory.id'];
 
 export interface MetaProperties {
@@ -23,6 +24,8 @@ export interface MetaProperties {
   readonly directoryId: Uuid | undefined;
   /** Set if the replicas in the directory go by another id than `directoryId`. */
   readonly replicaDirectoryId?: Uuid;
+  /** The ids of the directories of which this one is an older copy. */
+  readonly formerIds?: readonly Uuid[];
 }
 
 /** Reads the file in `directory`. Undefined if there is none. Throws SluiceError CORRUPT_META_PROPERTIES. */
@@ -41,13 +44,19 @@ export function readMetaProperties(directory: string, fileSystem: FileSystem): M
   }
   const directoryId = values.get('directory.id');
   const replicaDirectoryId = values.get(REPLICA_DIRECTORY_KEY);
-  for (const id of [directoryId, replicaDirectoryId]) {
+  const formerIds = values.get(FORMER_IDS_KEY)?.split(',');
+  for (const id of [directoryId, replicaDirectoryId, ...(formerIds ?? [])]) {
     if (id !== undefined && uuidToBytes(id) === undefined)
       throw corrupt(path, `the directory id '${id}' is not a UUID`);
   }
   const clusterId = writtenId === '' ? undefined : writtenId;
-  const properties = { clusterId, nodeId: node === undefined ? undefined : Number(node), directoryId };
-  return replicaDirectoryId === undefined ? properties : { ...properties, replicaDirectoryId };
+  return {
+    clusterId,
+    nodeId: node === undefined ? undefined : Number(node),
+    directoryId,
+    ...(replicaDirectoryId !== undefined && { replicaDirectoryId }),
+    ...(formerIds !== undefined && { formerIds }),
+  };
 }
 
 /** Returns why the directories cannot all be those of one node, or undefined if they can. */
@@ -86,6 +95,7 @@ export interface DirectoryIdentity {
   readonly nodeId: BrokerId;
   readonly directoryId: Uuid;
   readonly replicaDirectoryId?: Uuid;
+  readonly formerIds?: readonly Uuid[];
 }
 
 /**
@@ -109,6 +119,7 @@ export function encodeMetaProperties(properties: DirectoryIdentity, version = VE
   ];
   if (properties.replicaDirectoryId !== undefined)
     lines.push(`${REPLICA_DIRECTORY_KEY}=${properties.replicaDirectoryId}`);
+  if (properties.formerIds !== undefined) lines.push(`${FORMER_IDS_KEY}=${properties.formerIds.join(',')}`);
   return Buffer.from(`${lines.join('\n')}\n`, 'latin1');
 }
 

@@ -81,7 +81,8 @@ export function beginIncarnation(
             directory: directory.path,
             formerId,
             id: directory.id,
-            remedy: 'If the newer content still exists, stop the broker, restore it, and start the broker again.',
+            remedy:
+              'If the newer content still exists, stop the broker, restore it, and start the broker again. If it is lost for good, partitions without another replica need: sluice cluster elect-leaders --unclean.',
           },
         );
       }
