@@ -198,3 +198,13 @@ test('a voter becomes an observer only if the other voters stay the same', () =>
   assert.equal(decideIdentity({ ...NODES.observer, voters: [2, 3] }, directories).kind, 'join');
   assert.equal(decideIdentity({ ...NODES.observer, voters: [2, 3, 7] }, directories).kind, 'refuse');
 });
+
+test('mistyped voters are refused while the metadata is still in ZooKeeper', () => {
+  const node = NODES['leaving ZooKeeper'];
+  assert.equal(outcome(node, ['metadata of three voters']), 'join');
+  for (const voters of [[1], [1, 2, 3, 8, 9]])
+    assert.match(
+      outcome({ ...node, voters }, ['metadata of three voters']),
+      /are 1, 2, 3, but the configuration names/,
+    );
+});

@@ -112,7 +112,12 @@ function refuse(error: SluiceError): Identity {
 /** The node has its log. It must not vote with other voters than those that it has acknowledged records for. */
 function continueWith({ loggedVoters, formerVoters }: StoredLog, node: NodeSettings, clusterId: string): Identity {
   const member = { kind: 'join', clusterId, onlyVoter: undefined, asksToVote: false } as const;
-  if (node.zooKeeper?.hasMigrated === false) return member;
+  if (node.zooKeeper?.hasMigrated === false) {
+    // The metadata can move at any moment. Mistyped voters would then stay, and the right ones would be refused.
+    const former = formerVoters ?? [];
+    const isChanged = former.includes(node.nodeId) && node.voters.length > 0 && !differInOne(former, node.voters);
+    return isChanged ? refuse(refusals.votersChangedBeforeMove(former, node.voters)) : member;
+  }
   if (!node.isController) {
     // A voter would store mistyped voters as an observer, and then refuse the right ones.
     const former = loggedVoters === undefined ? (formerVoters ?? []) : [];

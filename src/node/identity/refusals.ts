@@ -86,6 +86,13 @@ export function votersAreFixed(voters: readonly BrokerId[]): SluiceError {
   });
 }
 
+export function votersChangedBeforeMove(former: readonly BrokerId[], configured: readonly BrokerId[]): SluiceError {
+  return new SluiceError('INVALID_CONFIG', votersChanged(former, configured).message, {
+    remedy:
+      'Correct controller.quorum.voters. To choose other controllers while the metadata is still in ZooKeeper, stop all brokers and delete their folders __cluster_metadata-0.',
+  });
+}
+
 export function votersChanged(former: readonly BrokerId[], configured: readonly BrokerId[]): SluiceError {
   const message = `the controllers of this cluster are ${former.join(', ')}, but the configuration names ${configured.join(', ')}`;
   return new SluiceError('INVALID_CONFIG', message, {
