@@ -19,7 +19,7 @@ import {
 } from './cluster-checks.ts';
 import { checkAdvertisedListeners, checkBootstrapServers } from './connection-checks.ts';
 import type { Findings } from './findings.ts';
-import { checkController } from './quorum-checks.ts';
+import { checkController, checkObservers } from './quorum-checks.ts';
 
 /** Returns the brokers that clients can reach, or undefined if no address responds. */
 export async function checkConnections(
@@ -85,10 +85,13 @@ export async function checkCluster(
   }
   // The connection checks have reported the others, and requests to them would only time out.
   const brokers = availableBrokers(state).filter((id) => reachable.has(id));
-  const hasController = checkController(state.controllerId, await describeQuorum(cluster, brokers), findings);
+  const quorum = await describeQuorum(cluster, brokers);
+  const hasController = checkController(state.controllerId, quorum, findings);
+  const nodes = { registered: state.brokers.map(({ id }) => id), reachable: brokers };
   checkBrokers(state, findings);
   const topics = [...new Set(state.partitions.map(({ topic }) => topic))];
   const checks: Check[] = [
+    ['quorum', async () => (quorum.kind === 'led' ? checkObservers(admin, quorum, nodes, findings) : undefined)],
     ['rights', () => checkClusterRights(cluster, findings)],
     ['rights', () => checkUsedResources(cluster, used, findings)],
     ['partitions', async () => checkPartitions(state, await readMinIsr(admin, topics), findings)],

@@ -2,11 +2,16 @@
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { formatCounted } from '../../base/quantities.ts';
 import type { BrokerId } from '../../base/units.ts';
+import type { Admin } from '../admin/admin.ts';
 import { type LedQuorum, type QuorumReplica, type QuorumReport, quorumProblem, spareVoters } from '../admin/quorum.ts';
 import type { Findings } from './findings.ts';
 
 const MAJORITY_REMEDY =
   'Start the missing controllers, or repair the network between them. Until then, leaders and topics cannot change. If the disks of a majority are lost: docs/operations.md, "A lost majority".';
+
+const OBSERVER_REMEDY =
+  'If it should vote and controller.quorum.voters names it, restart it. If not named there, add it with kafka-metadata-quorum add-controller.';
+const ROLE_OPTIONS = ['process.roles', 'controller.quorum.voters'];
 
 /** `controllerId` is the one that brokers give to clients. Returns whether the cluster has an active controller. */
 export function checkController(controllerId: BrokerId, report: QuorumReport, findings: Findings): boolean {
@@ -40,6 +45,29 @@ function checkVoters(quorum: LedQuorum, findings: Findings): void {
       const remedy = 'If the lag does not fall, see its log, and check that its metadata disk is not full or slow.';
       findings.warning('quorum', `${nameOf(voter)} is behind${lagText}`, remedy, id);
     } else if (state === 'follower') findings.ok('quorum', `${nameOf(voter)} follows${lagText}`, id);
+  }
+}
+
+/** Finds controllers that follow the log without a vote. An observer that is no broker can only be a controller. */
+export async function checkObservers(
+  admin: Pick<Admin, 'describeConfigs'>,
+  { observers }: LedQuorum,
+  brokers: { readonly registered: readonly BrokerId[]; readonly reachable: readonly BrokerId[] },
+  findings: Findings,
+): Promise<void> {
+  const running = observers.filter(({ state }) => state === 'follower').map(({ id }) => id);
+  const isController = async (id: BrokerId): Promise<boolean> => {
+    if (!brokers.reachable.includes(id)) return !brokers.registered.includes(id);
+    const [described] = await admin.describeConfigs([{ type: 'broker', name: String(id), options: ROLE_OPTIONS }]);
+    const [roles, voters] = ROLE_OPTIONS.map((option) => {
+      const value = described?.ok === true ? described.entries.find(({ name }) => name === option)?.value : undefined;
+      return (value ?? '').split(',').map((each) => each.trim());
+    });
+    return roles!.includes('controller') || voters!.some((voter) => voter.startsWith(`${id}@`));
+  };
+  const areControllers = await Promise.all(running.map(isController));
+  for (const id of running.filter((_, at) => areControllers[at])) {
+    findings.warning('quorum', `controller ${id} runs, but is not a voter`, OBSERVER_REMEDY, id);
   }
 }
 

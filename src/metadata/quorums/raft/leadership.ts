@@ -32,6 +32,7 @@ export function becomeLeader(turn: Turn, grantedBy: readonly BrokerId[]): void {
   const role: LeaderRole = {
     kind: 'leader',
     startOffset: state.log.endOffset,
+    sinceMs: turn.now.ms,
     replicas: new Map(),
     fetched: new Set(),
     resignAtMs: resignationMs(turn),

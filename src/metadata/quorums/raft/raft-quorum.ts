@@ -30,7 +30,7 @@ import type { Leader, Peer, PeerRequest } from './messages.ts';
 import { PeerClient } from './peer-client.ts';
 import { PeerServer } from './peer-server.ts';
 import { PendingAppends } from './pending-appends.ts';
-import { latestVoters } from './quorum-history.ts';
+import { latestKraftVersion, latestVoters } from './quorum-history.ts';
 import { RaftLog } from './raft-log.ts';
 import { type Outcome, RaftNode } from './raft-node.ts';
 import type { RaftOptions, RaftState } from './raft-state.ts';
@@ -106,6 +106,8 @@ export class RaftQuorum implements MetadataQuorum {
   #preparedEpoch: LeaderEpoch = -1;
   #failure: SluiceError | undefined;
   #isComplete = false;
+  /** Whether this controller is no voter, and does not ask to become one. */
+  #isLeftOut = false;
   #isClosed = false;
   #closing: Promise<void> | undefined;
   readonly #complete: Promise<void>;
@@ -194,7 +196,12 @@ export class RaftQuorum implements MetadataQuorum {
       node,
       client: new PeerClient({ ...this.#options, clusterId, ...raft }, this.#dependencies),
       snapshots: this.#createSnapshotWriter(log, node),
-      addresses: new VoterAddresses({ configuredVoters, bootstrapServers: raft.bootstrapServers, voters }),
+      addresses: new VoterAddresses({
+        configuredVoters,
+        bootstrapServers: raft.bootstrapServers,
+        ownAddresses: raft.endpoints,
+        voters,
+      }),
       contact: new LeaderContact(self, {
         ...this.#dependencies,
         state: () => node.state,
@@ -265,9 +272,30 @@ export class RaftQuorum implements MetadataQuorum {
     if (!isLeader && before.role.kind === 'leader') this.#stopLeading();
     if (isLeader) this.#prepareIfEstablished(state);
     this.#checkComplete(state);
+    this.#checkMembership(state);
     const { role } = state;
     const others = latestVoters(state.history).filter(({ id }) => id !== this.#options.nodeId);
     if (role.kind !== 'resigned' || others.every(({ id }) => role.acknowledged.has(id))) this.#onResigned();
+  }
+
+  /**
+   * The log does not say who has removed a voter: an administrator, or the node itself while it ran with another disk. So the
+   * node does not ask again, and leaves the decision to the operator.
+   */
+  #checkMembership({ role, history, highWatermark, asksToVote }: RaftState): void {
+    const { nodeId, raft } = this.#options;
+    if (!raft.isController || role.kind !== 'follower' || latestKraftVersion(history) === 0) return;
+    if (role.committedEnd < 0 || highWatermark < role.committedEnd) return;
+    const voters = latestVoters(history).map(({ id }) => id);
+    const wasLeftOut = this.#isLeftOut;
+    this.#isLeftOut = !voters.includes(nodeId) && !asksToVote && !raft.joinsAutomatically;
+    if (!this.#isLeftOut || wasLeftOut) return;
+    this.#dependencies.logger.warn('This controller is not a voter', {
+      voters,
+      remedy: raft.isNamedVoter
+        ? 'If it should vote, restart it. Otherwise remove it from controller.quorum.voters.'
+        : 'If it should vote, add it with kafka-metadata-quorum add-controller.',
+    });
   }
 
   #applyCommitted(): void {

@@ -81,6 +81,8 @@ export interface VoterChange {
 
 export interface LeaderRole {
   readonly kind: 'leader';
+  /** When the node became the leader. */
+  readonly sinceMs: number;
   /** The offset of the first record of the epoch. Records of earlier epochs are committed only together with it. */
   readonly startOffset: Offset;
   readonly replicas: ReadonlyMap<BrokerId, Replica>;

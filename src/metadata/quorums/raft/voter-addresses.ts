@@ -14,14 +14,31 @@ export interface VoterAddressesOptions {
   readonly configuredVoters: VoterSet;
   /** `controller.quorum.bootstrap.servers`. */
   readonly bootstrapServers: readonly Address[];
+  /** The controller listeners of this node. */
+  readonly ownAddresses: readonly Address[];
   /** The voters that the log names now. */
   readonly voters: () => VoterSet;
 }
 
+/** The address at which a voter is tried. */
+interface Attempt {
+  readonly address: Address;
+  /** Whether it is a bootstrap server, which may belong to any node. */
+  readonly isGuess: boolean;
+  /** Responses with an error since the last one without. */
+  errors: number;
+  hasFailed: boolean;
+}
+
+/**
+ * A node without a leader does not say who it is, so a guess may be a controller that is no voter. The limit leaves enough
+ * time for an election, whose requests name their receiver.
+ */
+const MAX_ERRORS_OF_GUESS = 30;
+
 export class VoterAddresses {
   readonly #options: VoterAddressesOptions;
-  /** How many addresses of each voter have failed. */
-  readonly #failures = new Map<BrokerId, number>();
+  readonly #attempts = new Map<BrokerId, Attempt>();
 
   constructor(options: VoterAddressesOptions) {
     this.#options = options;
@@ -31,20 +48,30 @@ export class VoterAddresses {
   choose(peer: Peer): Peer {
     const { id } = peer;
     if (id === undefined) return peer;
-    const { configuredVoters, bootstrapServers, voters } = this.#options;
-    const configured = configuredVoters.find((voter) => voter.id === id)?.endpoints ?? [];
-    const taken = voters().flatMap(({ endpoints }) => endpoints);
+    const { configuredVoters, bootstrapServers, ownAddresses, voters } = this.#options;
+    const known = [...(configuredVoters.find((voter) => voter.id === id)?.endpoints ?? []), peer];
+    const taken = [...ownAddresses, ...voters().flatMap(({ endpoints }) => endpoints)];
     const unassigned = bootstrapServers.filter((server) => !taken.some((other) => isSame(other, server)));
-    const candidates = [...configured, peer, ...unassigned].filter(
+    const candidates = [...known, ...unassigned].filter(
       (address, index, all) => all.findIndex((other) => isSame(other, address)) === index,
     );
-    const { host, port } = candidates[(this.#failures.get(id) ?? 0) % candidates.length]!;
-    return { id, host, port };
+    const last = this.#attempts.get(id);
+    const at = last === undefined ? -1 : candidates.findIndex((other) => isSame(other, last.address));
+    const isKept = at >= 0 && !last!.hasFailed;
+    const address = candidates[isKept ? at : (at + 1) % candidates.length]!;
+    const isGuess = unassigned.includes(address);
+    this.#attempts.set(id, { address, isGuess, errors: isKept ? last!.errors : 0, hasFailed: false });
+    return { id, host: address.host, port: address.port };
   }
 
   /** `peer` is a result of `choose`. */
-  recordOutcome({ id }: Peer, outcome: Outcome): void {
-    if (id !== undefined && isWrongAddress(id, outcome)) this.#failures.set(id, (this.#failures.get(id) ?? 0) + 1);
+  recordOutcome(peer: Peer, outcome: Outcome): void {
+    const attempt = peer.id === undefined ? undefined : this.#attempts.get(peer.id);
+    if (attempt === undefined || !isSame(attempt.address, peer)) return;
+    const isAccepted = outcome.kind === 'response' && outcome.response.errorCode === ErrorCode.NONE;
+    attempt.errors = isAccepted ? 0 : attempt.errors + 1;
+    attempt.hasFailed ||=
+      isWrongAddress(peer.id!, outcome) || (attempt.isGuess && attempt.errors >= MAX_ERRORS_OF_GUESS);
   }
 }
 

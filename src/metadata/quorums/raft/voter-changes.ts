@@ -20,6 +20,7 @@ import type { Turn } from './turn.ts';
 import {
   hasChanged,
   isSameReplica,
+  majorityOf,
   matchesVoter,
   type Voter,
   type VoterSet,
@@ -104,15 +105,30 @@ export function handleRemoveVoter(
     const reason = voter === undefined ? 'is not a voter' : 'is the only voter';
     return changeReply('removeVoter', ErrorCode.VOTER_NOT_FOUND, `node ${replica.id} with this directory ${reason}`);
   }
+  const remaining = withoutVoter(turn.voters, replica.id);
+  const absent = remaining.filter((other) => isAbsent(turn, other)).map(({ id }) => id);
+  // The change could not be committed, and no leader could be elected to undo it.
+  if (remaining.length - absent.length < majorityOf(remaining)) {
+    const reason = `the remaining voters would have no majority, because these do not follow the leader: ${absent.join(', ')}. Start or remove them first`;
+    return changeReply('removeVoter', ErrorCode.REQUEST_TIMED_OUT, reason);
+  }
   beginChange(turn, {
     kind: 'removeVoter',
     requestId,
     candidate: undefined,
     waitsForCommit: true,
-    offset: appendVoters(turn, withoutVoter(turn.voters, replica.id)),
+    offset: appendVoters(turn, remaining),
     expiresAtMs: turn.now.ms + turn.options.requestTimeoutMs,
   });
   return undefined;
+}
+
+/** Whether the voter has stopped fetching, or its node runs with another directory. */
+function isAbsent({ state: { role }, options, now }: Turn, voter: Voter): boolean {
+  if (role.kind !== 'leader' || matchesVoter(voter, options.self)) return false;
+  const replica = role.replicas.get(voter.id);
+  if (replica !== undefined && !matchesVoter(voter, replica.key)) return true;
+  return now.ms - Math.max(role.sinceMs, replica?.fetchedMs ?? -1) > options.fetchTimeoutMs;
 }
 
 /** Why the voters cannot change now. */
