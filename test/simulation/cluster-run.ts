@@ -164,8 +164,8 @@ export class ClusterRun {
     const voter = latestVoters(leader.history).find(({ id }) => id === host.brokerId);
     if (voter === undefined || host.raftState?.mayVote !== true) return true;
     if (voter.directoryId === ZERO_UUID || host === this.controller) return false;
-    const fetchedMs = leader.role.replicas.get(voter.id)?.fetchedMs ?? -1;
-    return fetchedMs < host.startedMs;
+    const replica = leader.role.replicas.get(voter.id);
+    return replica?.key.directoryId !== voter.directoryId || replica.fetchedMs < host.startedMs;
   }
 
   #controllerImage() {

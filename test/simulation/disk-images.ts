@@ -19,6 +19,14 @@ export function replaceDirectory(
   return former;
 }
 
+/** Returns a function that exchanges what is at the path and `content`. Each further call exchanges them again. */
+export function directorySwap(disk: SimulatedDisk, path: string, content: SimulatedNode | undefined): () => void {
+  let other = content;
+  return () => {
+    other = replaceDirectory(disk, path, other);
+  };
+}
+
 /** Copies a directory at one instant, like a snapshot of its volume. */
 export function copyDirectory(disk: SimulatedDisk, path: string): SimulatedNode | undefined {
   const node = disk.find(path);

@@ -5,6 +5,7 @@
 import type { Random } from '../../src/base/random.ts';
 import { SimulatedDirectory } from '../../src/base/simulated-directory.ts';
 import { METADATA_TOPIC } from '../../src/metadata/quorums/metadata-log.ts';
+import { MigratingQuorum } from '../../src/metadata/quorums/migrating-quorum.ts';
 import { latestKraftVersion, latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
 import { addRaftVoter } from '../../src/protocol/apis/add-raft-voter.ts';
 import { removeRaftVoter } from '../../src/protocol/apis/remove-raft-voter.ts';
@@ -12,7 +13,7 @@ import { ErrorCode, errorName } from '../../src/protocol/error-codes.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import { moveVotersToLog, retry } from './cluster-origins.ts';
 import type { ClusterRun } from './cluster-run.ts';
-import { copyDirectory, directoriesIn, replaceDirectory } from './disk-images.ts';
+import { copyDirectory, directoriesIn, directorySwap, replaceDirectory } from './disk-images.ts';
 import type { SimulatedHost } from './host.ts';
 import { addressOf, CONTROLLER_LISTENER, CONTROLLER_PORT } from './node-properties.ts';
 import { expectRemedy, makeMistake, startInAnyOrder, work } from './operator-mistake.ts';
@@ -65,7 +66,11 @@ async function loseDirectory(run: ClusterRun, random: Random): Promise<boolean> 
   const paths = directoriesIn(hosts[0]!.properties);
   const path = oneOf(paths, random)!;
   // If no voter has any directory left, nothing tells their start from the first start of a cluster.
-  const leavesNoTrace = paths.length === 1 && world.ensemble === undefined;
+  // Before the move from ZooKeeper, that is already true without the metadata log: deleting it is how operators begin again.
+  const isBeforeMove = world.controllers.some(
+    ({ services }) => services?.quorum instanceof MigratingQuorum && !services.quorum.hasMigrated,
+  );
+  const leavesNoTrace = isBeforeMove ? path === paths[0] : paths.length === 1 && world.ensemble === undefined;
   if (leavesNoTrace && world.controllers.every((host) => hosts.includes(host))) {
     const spared = oneOf(world.controllers, random);
     hosts = hosts.filter((host) => host !== spared);
@@ -74,11 +79,9 @@ async function loseDirectory(run: ClusterRun, random: Random): Promise<boolean> 
   await createInternalTopics(run);
   const isEmpty = random.below(2) === 0;
   note(run, `${path} is ${isEmpty ? 'empty' : 'missing'}`, hosts);
-  const change = ({ disk }: SimulatedHost) => {
-    const content = replaceDirectory(disk, path, isEmpty ? new SimulatedDirectory() : undefined);
-    return () => void replaceDirectory(disk, path, content);
-  };
-  await makeMistake(run, random, { hosts, change, losesData: true });
+  const switchOf = ({ disk }: SimulatedHost) =>
+    directorySwap(disk, path, isEmpty ? new SimulatedDirectory() : undefined);
+  await makeMistake(run, random, { hosts, switchOf, losesData: true });
   return true;
 }
 
@@ -116,11 +119,8 @@ async function restoreBackup(run: ClusterRun, random: Random): Promise<boolean> 
   await run.expectRecovery({ awaitsMove: false });
   createTopic(run, random);
   await work(run, random, WORK_MS);
-  const change = (host: SimulatedHost) => {
-    const content = replaceDirectory(host.disk, path, backups.get(host));
-    return () => void replaceDirectory(host.disk, path, content);
-  };
-  await makeMistake(run, random, { hosts, change, losesData: true });
+  const switchOf = (host: SimulatedHost) => directorySwap(host.disk, path, backups.get(host));
+  await makeMistake(run, random, { hosts, switchOf, losesData: true });
   return true;
 }
 
@@ -138,13 +138,13 @@ async function mistypeOption(run: ClusterRun, random: Random): Promise<boolean> 
   const [what, mistake] = oneOf(possible, random)!;
   const hosts = candidates.filter(({ properties }) => mistake(properties) !== undefined);
   note(run, what, hosts);
-  const change = (host: SimulatedHost) => {
-    host.changes = mistake(host.properties)!;
+  const switchOf = (host: SimulatedHost) => {
+    let other = mistake(host.properties)!;
     return () => {
-      host.changes = {};
+      [host.changes, other] = [other, host.changes];
     };
   };
-  await makeMistake(run, random, { hosts, change, losesData: false });
+  await makeMistake(run, random, { hosts, switchOf, losesData: false });
   return true;
 }
 

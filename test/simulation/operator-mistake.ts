@@ -4,6 +4,10 @@
  */
 import { SluiceError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
+import { allPartitions } from '../../src/controller/elections.ts';
+import { directoryOf, isOnlineDirectory } from '../../src/controller/log-directories.ts';
+import { NO_LEADER } from '../../src/metadata/image.ts';
+import { latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import type { ClusterRun } from './cluster-run.ts';
 import type { SimulatedHost } from './host.ts';
@@ -11,8 +15,8 @@ import { shuffled } from './random-choices.ts';
 
 export interface Mistake {
   readonly hosts: readonly SimulatedHost[];
-  /** Called for each host while all of them are stopped. Returns the function that undoes the change. */
-  readonly change: (host: SimulatedHost) => () => void;
+  /** Returns a function that makes the change on a stopped host. Its next call undoes the change, and so on. */
+  readonly switchOf: (host: SimulatedHost) => () => void;
   /** Whether the change takes records from the hosts, and so does undoing it. */
   readonly losesData: boolean;
 }
@@ -20,6 +24,7 @@ export interface Mistake {
 const MAX_START_PAUSE_MS = 1500;
 const MIN_MISTAKE_MS = 1500;
 const MAX_MISTAKE_MS = 5000;
+const SETTLE_MS = 15_000;
 const MAX_WORK_PAUSE_MS = 600;
 /** A node that waits says so after a few seconds. One that waits for its only controller gives up after a minute. */
 const OUTCOME_TIMEOUT_MS = 70_000;
@@ -31,7 +36,8 @@ export async function makeMistake(run: ClusterRun, random: Random, mistake: Mist
   await run.stopNodes(hosts, isKilled);
   await letVotersCatchUp(run, mistake);
   if (mistake.losesData) for (const host of hosts) run.hostsWithOtherData.add(host);
-  const undos = hosts.map(mistake.change);
+  const switches = new Map(hosts.map((host) => [host, mistake.switchOf(host)]));
+  for (const change of switches.values()) change();
   world.trace.remedies.clear();
   await startInAnyOrder(run, random, hosts, { maxPauseMs: MAX_START_PAUSE_MS, isHeld: true });
   await work(run, random, MIN_MISTAKE_MS + random.below(MAX_MISTAKE_MS - MIN_MISTAKE_MS));
@@ -39,10 +45,61 @@ export async function makeMistake(run: ClusterRun, random: Random, mistake: Mist
   await run.stopNodes(hosts, isKilled);
   await letVotersCatchUp(run, mistake);
   world.trace.note('--', 'undo the mistake');
-  for (const undo of undos) undo();
+  for (const undo of switches.values()) undo();
   await startInAnyOrder(run, random, hosts, { maxPauseMs: MAX_START_PAUSE_MS });
+  if (mistake.losesData) await restartRemovedVoters(run, hosts);
+  if (mistake.losesData && hosts.length > 1) await lendDirectories(run, mistake, switches);
   await run.expectRecovery({ awaitsMove: false });
   run.hostsWithOtherData.clear();
+}
+
+/** The wrong directory may have removed the right one from the voters. The node then logs that it needs a restart. */
+async function restartRemovedVoters(run: ClusterRun, hosts: readonly SimulatedHost[]): Promise<void> {
+  if (await run.world.runUntil(() => run.findUnrecovered({ awaitsMove: false }) === undefined, SETTLE_MS)) return;
+  for (const host of hosts) {
+    const state = run.world.controllers.includes(host) ? host.raftState : undefined;
+    if (state === undefined || latestVoters(state.history).some(({ id }) => id === host.brokerId)) continue;
+    run.world.trace.note('--', `restart ${host.name}, which is no voter`);
+    await run.stopNodes([host]);
+    run.startNode(host);
+  }
+}
+
+/**
+ * Replicas have caught up in the wrong directories, and undoing the mistake has taken all of those away at once. If the other
+ * replicas were killed, only such a directory is sure to have all records, so its partition waits for it. The operator does
+ * what the broker's log says, and mounts it until the others have copied the records.
+ */
+async function lendDirectories(
+  run: ClusterRun,
+  mistake: Mistake,
+  switches: ReadonlyMap<SimulatedHost, () => void>,
+): Promise<void> {
+  const { world } = run;
+  for (const [host, change] of switches) {
+    if (await world.runUntil(() => run.findUnrecovered({ awaitsMove: false }) === undefined, SETTLE_MS)) return;
+    if (!isDirectoryAwaited(run, host)) continue;
+    for (const what of ['mount the awaited directory on', 'return the own directory to']) {
+      world.trace.note('--', `${what} ${host.name}`);
+      await run.stopNodes([host]);
+      await letVotersCatchUp(run, { ...mistake, hosts: [host] });
+      change();
+      run.startNode(host);
+      await world.runFor(SETTLE_MS);
+    }
+  }
+}
+
+/** Whether a partition has no leader, and may elect the host as soon as that has the recorded directory again. */
+function isDirectoryAwaited({ controller }: ClusterRun, { brokerId }: SimulatedHost): boolean {
+  const image = controller?.services?.quorum.image();
+  if (image === undefined) return false;
+  return [...allPartitions(image)].some(
+    ({ partition }) =>
+      partition.leader === NO_LEADER &&
+      [...partition.isr, ...partition.eligibleLeaderReplicas, ...partition.lastKnownElr].includes(brokerId) &&
+      !isOnlineDirectory(image, brokerId, directoryOf(partition, brokerId)),
+  );
 }
 
 /** A voter may get an older directory only if the other voters have all metadata, as docs/operations.md says. */
