@@ -23,6 +23,9 @@ export const HANDSHAKE_VERSIONS = [3, 0] as const;
  */
 const HANDSHAKE_TIMEOUT_MS = 4000;
 
+const METADATA_KEY = 3;
+const BROKER_REGISTRATION_KEY = 62;
+
 /** A feature at the level that is active in the cluster, such as `transaction.version`. */
 export interface FinalizedFeature {
   readonly name: string;
@@ -55,6 +58,11 @@ export class BrokerVersions {
    */
   choose(api: Api, atMost: number = Infinity): number {
     return commonVersion(api, this.ranges.get(api.key), atMost);
+  }
+
+  /** Whether these are the versions of a controller listener, which serves other nodes and no clients. */
+  get isController(): boolean {
+    return !this.ranges.has(METADATA_KEY) && this.ranges.has(BROKER_REGISTRATION_KEY);
   }
 
   serves(api: Api): boolean {

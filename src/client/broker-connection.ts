@@ -4,7 +4,7 @@ import type { Channel } from '../network/channel.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
 import { onAbort } from './abort.ts';
 import { type BrokerVersions, HANDSHAKE_VERSIONS, requestApiVersions } from './api-versions.ts';
-import type { Endpoint } from './bootstrap.ts';
+import { type Endpoint, formatEndpoint } from './bootstrap.ts';
 import { withCertificateProblem } from './certificate-errors.ts';
 import type { ClientDependencies } from './dependencies.ts';
 import { clientClosed } from './errors.ts';
@@ -99,7 +99,7 @@ export class BrokerConnection {
     try {
       version = this.versions.choose(api, options.atMostVersion);
     } catch (error) {
-      return Promise.reject(error);
+      return Promise.reject(this.versions.isController ? controllerPort(this.endpoint, api) : error);
     }
     return this.#channel.request(api, version, body, options);
   }
@@ -117,4 +117,11 @@ export class BrokerConnection {
   close(timeoutMs?: number): Promise<void> {
     return this.#channel.close(timeoutMs);
   }
+}
+
+function controllerPort(endpoint: Endpoint, api: Api): SluiceError {
+  const message = `${formatEndpoint(endpoint)} is the port of a controller, which does not serve ${api.name} requests`;
+  return new SluiceError('UNSUPPORTED_VERSION', message, {
+    remedy: 'Use the port of a broker: a listener that is not in controller.listener.names.',
+  });
 }

@@ -16,6 +16,7 @@ import { remedyForRefusedToken } from './clock-checks.ts';
 import type { Findings } from './findings.ts';
 
 const SLOW_RESPONSE_MS = 500;
+const IS_CONTROLLER = Symbol('the port of a controller');
 
 /** The metadata that one broker returns. */
 export interface BrokerMetadata {
@@ -35,6 +36,7 @@ async function probe(endpoint: Endpoint, options: ConnectionOptions): Promise<Pr
   let connection: BrokerConnection | undefined;
   try {
     connection = await BrokerConnection.open(endpoint, options, systemDependencies);
+    if (connection.versions.isController) return { ok: false, error: IS_CONTROLLER };
     const startedMs = clock.monotonicMs();
     const response = await connection.request(metadata, { topics: [], allowAutoTopicCreation: false });
     const latencyMs = clock.monotonicMs() - startedMs;
@@ -168,6 +170,7 @@ function isTimeout(error: unknown): boolean {
 
 /** The text after the address in a message. */
 function describeFailure(error: unknown): string {
+  if (error === IS_CONTROLLER) return 'is the port of a controller, which serves no clients';
   const code = causeCode(error);
   if (code !== undefined && Object.hasOwn(FAILURES, code)) return FAILURES[code]!;
   switch (error instanceof SluiceError ? error.code : undefined) {
@@ -184,6 +187,7 @@ function describeFailure(error: unknown): string {
 }
 
 function remedyFor(error: unknown, { host, port }: Endpoint): string {
+  if (error === IS_CONTROLLER) return 'Use the port of a broker: a listener that is not in controller.listener.names.';
   switch (causeCode(error)) {
     case 'ENOTFOUND':
     case 'EAI_AGAIN':

@@ -23,6 +23,6 @@ export async function createUser(name: string, options: CreateUserOptions): Prom
   const password = given ?? systemRandom.bytes(RANDOM_PASSWORD_BYTES).toString('base64url');
   await using cluster = await openCluster(options, 'sluice-users');
   allOrThrow(await new Admin(cluster).createUsers([{ name, mechanism, password }]));
-  const row: Record<string, string> = { name, mechanism, ...(given === undefined ? { password } : {}) };
-  printRows([row], { json: options.json, columns: Object.keys(row) });
+  const columns = given === undefined ? ['name', 'mechanism', 'password'] : ['name', 'mechanism'];
+  printRows([{ name, mechanism, password: given === undefined ? password : null }], { json: options.json, columns });
 }
