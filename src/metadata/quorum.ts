@@ -7,6 +7,7 @@ import type { MetadataDelta } from './delta.ts';
 import type { MetadataImage } from './image.ts';
 import type { PeerServer } from './quorums/raft/peer-server.ts';
 import type { MetadataRecord } from './records.ts';
+import type { SecurityImage } from './security-image.ts';
 import type { RecordStream } from './stream/record-stream.ts';
 
 export type MetadataListener = (delta: MetadataDelta, image: MetadataImage) => void;
@@ -26,6 +27,11 @@ export interface MetadataQuorum {
   readonly isComplete: boolean;
   /** The latest committed image. */
   image(): MetadataImage;
+  /**
+   * The newest users and ACLs that this node knows before `isComplete`, even if they are not committed. Controllers must log
+   * in to each other before they can commit anything. Only KRaft quorums have this.
+   */
+  provisionalSecurity?(): SecurityImage;
   /** Whether this broker is the active controller, so that `append` may be called. */
   isActiveController(): boolean;
   /** The id of the active controller; -1 if none is known. */

@@ -108,6 +108,13 @@ export class SecurityImageBuilder {
   }
 }
 
+/** Applies those of the records that are about security. */
+export function withSecurityRecords(image: SecurityImage, records: Iterable<MetadataRecord>): SecurityImage {
+  const builder = new SecurityImageBuilder(image);
+  for (const record of records) if (isSecurityRecord(record)) builder.apply(record);
+  return builder.finish();
+}
+
 /** Converts the image to records. */
 export function* securityRecords(image: SecurityImage): Generator<MetadataRecord> {
   for (const quota of image.clientQuotas.values()) yield newRecord('clientQuota', { ...quota, remove: false });

@@ -2,6 +2,7 @@
 
 import type { FileSystem } from '../base/file-system.ts';
 import { checkAuditFile } from '../broker/audit/audit-output.ts';
+import { configuredUsers } from '../broker/authentication/first-users.ts';
 import { checkSaslSettings } from '../broker/authentication/sasl-settings.ts';
 import { endpointsOf } from '../broker/served-endpoints.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -31,6 +32,7 @@ export async function checkStart(
 /** The first step of a start. Throws SluiceError INVALID_CONFIG. */
 export function checkConfiguration(config: BrokerConfig): void {
   checkListenerLogins(config);
+  configuredUsers(config);
   checkAuditFile(config);
 }
 

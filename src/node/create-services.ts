@@ -22,6 +22,8 @@ import type { BrokerServices } from '../broker/services.ts';
 import { TopicCreation } from '../broker/topic-creation.ts';
 import { TransactionVerifier } from '../broker/transactions/transaction-verifier.ts';
 import { securityProtocols } from '../config/listeners.ts';
+import type { MetadataImage } from '../metadata/image.ts';
+import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { RequestHandler } from '../network/connection.ts';
 import { alterPartition } from '../protocol/apis/alter-partition.ts';
 import type { TopicLookup } from '../replication/replicas.ts';
@@ -68,7 +70,7 @@ export function createServices(
     dynamicConfigProblem: context.dynamicConfigProblem,
     auditLog: context.auditLog,
     rolesOf: listenerRoles(context.staticConfig),
-    accessControl: new AccessControl(context.staticConfig, { clock, logger, image }),
+    accessControl: new AccessControl(context.staticConfig, { clock, logger, image: () => imageForLogins(quorum) }),
     clientQuotas: new ClientQuotas(context.staticConfig, { clock, image }),
     clientMetrics: new ClientMetrics({ clock, random, config, image }),
     saslAuthenticator: createSaslAuthenticator(context, nodeQuorum),
@@ -134,6 +136,12 @@ function createRequestHandlers(
   return services.requestStatistics.measure(handlers, dispatch);
 }
 
+/** Until the metadata is complete, only controller listeners are open. */
+function imageForLogins(quorum: MetadataQuorum): MetadataImage {
+  if (quorum.isComplete || quorum.provisionalSecurity === undefined) return quorum.image();
+  return { ...quorum.image(), security: quorum.provisionalSecurity() };
+}
+
 function createSaslAuthenticator(
   { config, staticConfig, clock, random, logger, auditLog, fileSystem, lifecycle }: NodeContext,
   { quorum }: NodeQuorum,
@@ -141,7 +149,15 @@ function createSaslAuthenticator(
   const protocols = securityProtocols(staticConfig);
   const authenticator = new SaslAuthenticator(
     { config, protocols: typeof protocols === 'string' ? new Map() : protocols },
-    { clock, random, logger, auditLog, fileSystem, image: () => quorum.image() },
+    {
+      clock,
+      random,
+      logger,
+      auditLog,
+      fileSystem,
+      image: () => imageForLogins(quorum),
+      isComplete: () => quorum.isComplete,
+    },
   );
   lifecycle.onStop(() => authenticator.close());
   return authenticator;

@@ -18,6 +18,7 @@ let sluice: SluiceCommand;
 before(async () => {
   assert.ok(sensitive.length >= 10, String(sensitive));
   const config = Object.fromEntries(sensitive.map((name) => [name, SECRET]));
+  config['sluice.initial.scram.credentials'] = `SCRAM-SHA-256=[name=first,password=${SECRET}]`;
   broker = await startTestBroker({ dataDirectory: join(home, 'data'), config });
   sluice = new SluiceCommand({ brokers: `127.0.0.1:${broker.port}`, cwd: home, configHome: join(home, 'config') });
 });

@@ -13,6 +13,7 @@ import { tokenSourceOf } from '../../network/oauth/token-settings.ts';
 import type { SaslLogin } from '../../network/sasl-login.ts';
 import { createClientExchange } from '../../security/sasl/client-exchange.ts';
 import { OAUTHBEARER } from '../../security/sasl/oauthbearer.ts';
+import { isScramMechanism, type ScramMechanism } from '../../security/sasl/scram-keys.ts';
 import { jaasEntry, SASL_MECHANISMS } from './sasl-settings.ts';
 import { interBrokerTls } from './tls-settings.ts';
 import { loginSettings } from './token-settings.ts';
@@ -40,9 +41,33 @@ export function outgoingSecurity(
   };
 }
 
-function saslLogin(config: BrokerConfig, listener: string, dependencies: OutgoingSecurityDependencies): SaslLogin {
+/** The user as which this node logs in at `listener` of other nodes. Undefined unless it does so with SCRAM. */
+export function scramLoginAt(
+  config: BrokerConfig,
+  listener: string,
+): { readonly mechanism: ScramMechanism; readonly username: string; readonly password: string } | undefined {
+  const protocols = securityProtocols(config);
+  const protocol = typeof protocols === 'string' ? undefined : protocols.get(listener);
+  const mechanism = config.getForListener(listener, mechanismOption(config, listener)).toUpperCase();
+  if (protocol === undefined || !usesSasl(protocol) || !isScramMechanism(mechanism)) return undefined;
+  try {
+    const { options } = jaasEntry(config, listener, mechanism);
+    const [username, password] = [options.get('username'), options.get('password')];
+    return username && password ? { mechanism, username, password } : undefined;
+  } catch (error) {
+    // A single node needs no user. The others report the error when they connect.
+    if (error instanceof SluiceError) return undefined;
+    throw error;
+  }
+}
+
+function mechanismOption(config: BrokerConfig, listener: string) {
   const isController = config.get('controller.listener.names').some((name) => name.toUpperCase() === listener);
-  const option = isController ? 'sasl.mechanism.controller.protocol' : 'sasl.mechanism.inter.broker.protocol';
+  return isController ? 'sasl.mechanism.controller.protocol' : 'sasl.mechanism.inter.broker.protocol';
+}
+
+function saslLogin(config: BrokerConfig, listener: string, dependencies: OutgoingSecurityDependencies): SaslLogin {
+  const option = mechanismOption(config, listener);
   const mechanism = config.getForListener(listener, option).toUpperCase();
   if (!SASL_MECHANISMS.includes(mechanism)) {
     throw new SluiceError('INVALID_CONFIG', `${option}=${mechanism}: is not supported`, {

@@ -34,12 +34,14 @@ import {
   MIN_ITERATIONS,
   type ScramMechanism,
   saltPassword,
+  saltPasswordSync,
   scramCode,
   scramKeys,
 } from '../../security/sasl/scram-keys.ts';
 import { type ScramCredential, ScramServer } from '../../security/sasl/scram-server.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
 import { principalOf, setPrincipal } from '../requests/connection-principal.ts';
+import { scramLoginAt } from './outgoing-security.ts';
 import { ProviderKeys } from './provider-keys.ts';
 import { type SaslSettings, saslSettings } from './sasl-settings.ts';
 import type { VerificationSettings } from './token-settings.ts';
@@ -53,9 +55,13 @@ interface Session {
   refusal?: SaslFailure;
   /** The monotonic time by which the client must re-authenticate. */
   expiresMs: number;
+  /** Set if the login began before the metadata was complete. Returns whether its credential still exists. */
+  confirm?: () => boolean;
 }
 
 const SESSION = sessionKey<Session>('sasl');
+/** `Session.confirm` of the last successful login, until the metadata has confirmed it. */
+const UNCONFIRMED = sessionKey<Session['confirm']>('unconfirmed login');
 const NO_BYTES = Buffer.alloc(0);
 
 export interface SaslAuthenticatorDependencies {
@@ -65,6 +71,8 @@ export interface SaslAuthenticatorDependencies {
   readonly auditLog: AuditLog;
   readonly fileSystem: FileSystem;
   readonly image: () => MetadataImage;
+  /** False while the users in `image` may be outdated or not committed. */
+  readonly isComplete: () => boolean;
 }
 
 export interface SaslAuthenticatorOptions {
@@ -125,15 +133,15 @@ export class SaslAuthenticator {
       connection.close();
       return { errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms };
     }
-    const exchange = this.#exchange(mechanism, listener, settings);
+    const exchange = this.#exchange(mechanism, connection, settings);
     const expiresMs = previous?.expiresMs ?? Number.POSITIVE_INFINITY;
     connection.state.set(SESSION, { mechanism, exchange, hasRequestHeaders: version > 0, expiresMs });
     return { errorCode: ErrorCode.NONE, mechanisms };
   }
 
-  #exchange(mechanism: string, listener: string, { plainUsers, tokens }: SaslSettings): ServerExchange {
-    if (isScramMechanism(mechanism)) return this.#scram(mechanism);
-    if (mechanism === OAUTHBEARER) return new OAuthBearerServer(this.#tokenVerifier(listener, tokens!));
+  #exchange(mechanism: string, connection: Connection, { plainUsers, tokens }: SaslSettings): ServerExchange {
+    if (isScramMechanism(mechanism)) return this.#scram(mechanism, connection);
+    if (mechanism === OAUTHBEARER) return new OAuthBearerServer(this.#tokenVerifier(connection.listenerName, tokens!));
     return new PlainServer(plainUsers);
   }
 
@@ -153,10 +161,32 @@ export class SaslAuthenticator {
     return keys;
   }
 
-  #scram(mechanism: ScramMechanism): ScramServer {
-    const findCredential = async (name: string, { isToken }: { readonly isToken: boolean }) =>
-      isToken ? this.#findToken(name, mechanism) : this.#findUser(name, mechanism);
+  #scram(mechanism: ScramMechanism, { state, listenerName }: Connection): ScramServer {
+    const { image, isComplete } = this.#dependencies;
+    const findCredential = async (name: string, { isToken }: { readonly isToken: boolean }) => {
+      const user = isToken ? undefined : this.#findUser(name, mechanism);
+      const confirm = (): boolean =>
+        user === undefined
+          ? image().security.delegationTokens.has(name)
+          : this.#isCurrent(user, mechanism, listenerName);
+      if (!isComplete()) state.get(SESSION)!.confirm = confirm;
+      return isToken ? this.#findToken(name, mechanism) : user;
+    };
     return new ScramServer({ mechanism, findCredential, secret: this.#secret }, this.#dependencies);
+  }
+
+  /** Whether the user still has the password of this credential. */
+  #isCurrent(used: ScramCredential, mechanism: ScramMechanism, listener: string): boolean {
+    const current = this.#findUser(used.principal.name, mechanism);
+    if (current === undefined) return false;
+    if (current.storedKey.equals(used.storedKey)) return true;
+    // Each node of a new cluster has chosen another salt for the user of the nodes.
+    const own = scramLoginAt(this.#options.config(), listener);
+    if (own?.username !== used.principal.name) return false;
+    return [used, current].every(({ salt, iterations, storedKey }) => {
+      const salted = saltPasswordSync(mechanism, { password: own.password, salt, iterations });
+      return scramKeys(mechanism, salted).storedKey.equals(storedKey);
+    });
   }
 
   /** Derives the keys even for an unknown token, so that the response time does not show whether it exists. */
@@ -205,6 +235,7 @@ export class SaslAuthenticator {
     session.exchange = undefined;
     setPrincipal(connection, principal!);
     connection.authenticated = true;
+    connection.state.set(UNCONFIRMED, session.confirm);
     const { clock } = this.#dependencies;
     const { listenerName } = connection;
     const configured = this.#options
@@ -270,6 +301,12 @@ export class SaslAuthenticator {
   /** Whether the client should have authenticated again by now. */
   hasExpired({ state }: Connection): boolean {
     const session = state.get(SESSION);
-    return session !== undefined && session.expiresMs <= this.#dependencies.clock.monotonicMs();
+    if (session === undefined) return false;
+    const confirm = state.get(UNCONFIRMED);
+    if (confirm !== undefined && this.#dependencies.isComplete()) {
+      if (!confirm()) return true;
+      state.set(UNCONFIRMED, undefined);
+    }
+    return session.expiresMs <= this.#dependencies.clock.monotonicMs();
   }
 }

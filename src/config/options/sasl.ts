@@ -33,6 +33,10 @@ export const saslOptions = {
     'SASL mechanism between brokers and controllers.',
   ),
   'sasl.jaas.config': password(SASL, 'Users and passwords of a SASL mechanism, in JAAS syntax.'),
+  'sluice.initial.scram.credentials': password(
+    {},
+    'The users of a new KRaft cluster, as for `kafka-storage format --add-scram`, separated by semicolons. It has no effect on a cluster that exists.',
+  ),
   'sasl.server.callback.handler.class': className(
     { default: null, effect: javaLogin(TOKEN_VALIDATORS) },
     'Java class that checks credentials.',

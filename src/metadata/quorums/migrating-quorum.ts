@@ -15,6 +15,7 @@ import { imageDifference } from '../image-difference.ts';
 import { recordsOf } from '../image-records.ts';
 import type { MetadataListener, MetadataQuorum, RoleListener, UnreadableTopics } from '../quorum.ts';
 import type { MetadataRecord } from '../records.ts';
+import type { SecurityImage } from '../security-image.ts';
 import type { RecordStream } from '../stream/record-stream.ts';
 import type { PeerServer } from './raft/peer-server.ts';
 import type { RaftQuorum } from './raft/raft-quorum.ts';
@@ -154,6 +155,10 @@ export class MigratingQuorum implements MetadataQuorum {
 
   image(): MetadataImage {
     return this.#current.image();
+  }
+
+  provisionalSecurity(): SecurityImage {
+    return this.#dependencies.controllers.provisionalSecurity();
   }
 
   isActiveController(): boolean {

@@ -79,6 +79,10 @@ function settingsOf(config: BrokerConfig, { voters: named, servers, isController
   const advertised = endpointsOf(advertisedControllerListeners(config, hostname()));
   // The port of such a listener changes with every start.
   const endpoints = advertised.flatMap(({ listener: name, host, port }) => (port === 0 ? [] : [{ name, host, port }]));
+  // `controller.quorum.voters` has the address at which the others reach this controller. While the cluster moves to another
+  // listener, some of them use that one.
+  const own = voters.find(({ id }) => id === nodeId)?.endpoints;
+  const ownEndpoints = own === undefined ? endpoints : [...own, ...endpoints.filter(({ name }) => name !== listener)];
   return {
     node: {
       nodeId,
@@ -90,8 +94,7 @@ function settingsOf(config: BrokerConfig, { voters: named, servers, isController
     voters,
     bootstrapServers: servers,
     listener,
-    // `controller.quorum.voters` has the address at which the others reach this controller.
-    self: voters.find(({ id }) => id === nodeId) ?? voterAt(nodeId, isController ? endpoints : []),
+    self: voterAt(nodeId, isController || own !== undefined ? ownEndpoints : []),
     onlyController: undefined,
   };
 }

@@ -1,6 +1,7 @@
 /** Joins a KRaft quorum: as its only voter, as one of several, or as an observer. */
 import { join } from 'node:path';
 import { newUuid, type Uuid } from '../../base/uuid.ts';
+import { firstCredentials } from '../../broker/authentication/first-users.ts';
 import { metadataLogDirectory } from '../../metadata/quorums/metadata-log.ts';
 import { askNode } from '../../metadata/quorums/raft/ask-node.ts';
 import type { Peer } from '../../metadata/quorums/raft/messages.ts';
@@ -56,6 +57,7 @@ export function createRaftQuorum(
       nodeId,
       configuredVoters: settings.voters,
       bootstrapRecords: bootstrapRecords(config),
+      firstCredentials: () => firstCredentials(config, node.random),
       awaitsMetadata,
       brokerEpoch: node.brokerEpoch,
       raft: {

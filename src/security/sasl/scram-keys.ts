@@ -1,5 +1,5 @@
 /** The keys of SCRAM (RFC 5802). The broker stores keys that are derived from a password, and never the password. */
-import { createHash, createHmac, pbkdf2 } from 'node:crypto';
+import { createHash, createHmac, pbkdf2, pbkdf2Sync } from 'node:crypto';
 import { promisify } from 'node:util';
 
 export const SCRAM_MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const;
@@ -43,6 +43,15 @@ export function saltPassword(
   const digest = digestOf(mechanism);
   // Kafka's ScramFormatter uses the UTF-8 bytes as they are, without the SASLprep of RFC 5802.
   return derive(password, salt, iterations, digest === 'sha256' ? 32 : 64, digest);
+}
+
+/** Blocks for some milliseconds, so it is not for logins. */
+export function saltPasswordSync(
+  mechanism: ScramMechanism,
+  { password, salt, iterations }: Parameters<typeof saltPassword>[1],
+): Buffer {
+  const digest = digestOf(mechanism);
+  return pbkdf2Sync(password, salt, iterations, digest === 'sha256' ? 32 : 64, digest);
 }
 
 export interface ScramKeys {

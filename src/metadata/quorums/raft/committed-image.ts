@@ -7,7 +7,8 @@ import type { MetadataDelta } from '../../delta.ts';
 import type { MetadataImage } from '../../image.ts';
 import { applyRecords } from '../../image-builder.ts';
 import { imageDifference } from '../../image-difference.ts';
-import type { MetadataRecord } from '../../records.ts';
+import { METADATA_VERSION_FEATURE, type MetadataRecord } from '../../records.ts';
+import { type SecurityImage, withSecurityRecords } from '../../security-image.ts';
 import { TransactionFilter, unpack } from '../metadata-batches.ts';
 import type { LogBatch } from './log-batch.ts';
 
@@ -24,6 +25,8 @@ export class CommittedImage {
   /** Batches of the log that are not committed, as far as this node knows. */
   #uncommitted: LogBatch[] = [];
   #transactions = new TransactionFilter();
+  /** The result of `latestSecurity`, and the last batch with records that it includes. */
+  #latest: { readonly security: SecurityImage; readonly last: LogBatch } | undefined;
 
   constructor(image: MetadataImage, timestamp: Timestamp) {
     this.#image = image;
@@ -44,6 +47,21 @@ export class CommittedImage {
     return this.#transactions.isOpen;
   }
 
+  /** The users and ACLs at the end of the log. Undefined if the log has no metadata. Throws like `commit`. */
+  latestSecurity(): SecurityImage | undefined {
+    const last = this.#uncommitted.findLast(hasRecords);
+    if (last === undefined)
+      return this.#image.features.has(METADATA_VERSION_FEATURE) ? this.#image.security : undefined;
+    if (this.#latest?.last !== last) {
+      this.#latest = { last, security: withSecurityRecords(this.#image.security, this.#uncommittedRecords()) };
+    }
+    return this.#latest.security;
+  }
+
+  *#uncommittedRecords(): Generator<MetadataRecord> {
+    for (const each of this.#uncommitted) if (hasRecords(each)) yield* each.records ?? unpack(each.bytes, 0);
+  }
+
   append(batches: readonly LogBatch[]): void {
     pushAll(this.#uncommitted, batches);
   }
@@ -58,6 +76,7 @@ export class CommittedImage {
     const committed = this.#uncommitted.splice(0, count < 0 ? this.#uncommitted.length : count);
     const last = committed.at(-1);
     if (last === undefined) return undefined;
+    this.#latest = undefined;
     const records: MetadataRecord[] = [];
     let size = 0;
     for (const { bytes, records: known } of committed) {
@@ -80,4 +99,8 @@ export class CommittedImage {
     this.#transactions = new TransactionFilter();
     return { image, delta, bytes: 0 };
   }
+}
+
+function hasRecords({ bytes }: LogBatch): boolean {
+  return !batch.isControl(batch.attributes(bytes, 0));
 }

@@ -14,8 +14,17 @@ import type { Address } from '../../../network/nodes/node-connector.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { LogDependencies } from '../../../storage/log/log.ts';
 import { emptyImage, type MetadataImage } from '../../image.ts';
+import { applyRecords } from '../../image-builder.ts';
+import { supports } from '../../metadata-version.ts';
 import type { MetadataListener, MetadataQuorum, RoleListener } from '../../quorum.ts';
 import { METADATA_VERSION_FEATURE, type MetadataRecord, newRecord } from '../../records.ts';
+import {
+  EMPTY_SECURITY,
+  type ScramCredential,
+  type SecurityImage,
+  scramKey,
+  withSecurityRecords,
+} from '../../security-image.ts';
 import { RecordStream } from '../../stream/record-stream.ts';
 import { packFor } from '../metadata-batches.ts';
 import { metadataLogDirectory } from '../metadata-log.ts';
@@ -46,6 +55,8 @@ export interface RaftQuorumOptions {
   readonly configuredVoters: VoterSet;
   /** The first records of a new cluster, unless `kafka-storage format` has chosen others. */
   readonly bootstrapRecords: readonly MetadataRecord[];
+  /** The users of a new cluster, besides those that `kafka-storage format` has added. Called at most once. */
+  readonly firstCredentials?: () => readonly ScramCredential[];
   /** Whether the first metadata come from another quorum. Until `importMetadata`, no node is the active controller. */
   readonly awaitsMetadata?: boolean | undefined;
   /** The epoch of this broker, -1 before it has registered. */
@@ -101,6 +112,7 @@ export class RaftQuorum implements MetadataQuorum {
   #running: Running | undefined;
   #peers: PeerServer | undefined;
   readonly #appends: PendingAppends;
+  #firstCredentials: readonly ScramCredential[] | undefined;
   #isActive = false;
   /** The last epoch in which this node prepared to be the active controller. */
   #preparedEpoch: LeaderEpoch = -1;
@@ -379,16 +391,38 @@ export class RaftQuorum implements MetadataQuorum {
   }
 
   #firstRecords(): MetadataRecord[] {
-    const { committed, bootstrapRecords } = this.#running!.log;
+    const { committed } = this.#running!.log;
     const records: MetadataRecord[] = [];
     if (committed.isInTransaction) {
       const reason = 'the controller stopped before the end of the transaction';
       records.push(newRecord('abortTransaction', { reason }));
     }
-    if (!committed.image.features.has(METADATA_VERSION_FEATURE)) {
-      pushAll(records, bootstrapRecords.length > 0 ? bootstrapRecords : this.#options.bootstrapRecords);
-    }
+    if (!committed.image.features.has(METADATA_VERSION_FEATURE)) pushAll(records, this.#bootstrapRecords());
     return records;
+  }
+
+  #bootstrapRecords(): readonly MetadataRecord[] {
+    const formatted = this.#running?.log.bootstrapRecords ?? [];
+    const records = formatted.length > 0 ? formatted : this.#options.bootstrapRecords;
+    this.#firstCredentials ??= this.#options.firstCredentials?.() ?? [];
+    if (this.#firstCredentials.length === 0) return records;
+    const { image } = applyRecords(emptyImage(''), records, 0, 0);
+    if (!supports(image, 'scram')) return records;
+    const missing = this.#firstCredentials.filter((each) => !image.security.scramCredentials.has(scramKey(each)));
+    return [...records, ...missing.map((each) => newRecord('userScramCredential', each))];
+  }
+
+  /** The first users of a cluster count only while the log has no metadata, so that they can be changed and deleted. */
+  provisionalSecurity(): SecurityImage {
+    try {
+      return (
+        this.#running?.log.committed.latestSecurity() ?? withSecurityRecords(EMPTY_SECURITY, this.#bootstrapRecords())
+      );
+    } catch (error) {
+      // The node fails with this error when the record is committed.
+      if (error instanceof SluiceError) return this.image().security;
+      throw error;
+    }
   }
 
   #becomeActive(epoch: LeaderEpoch): void {
