@@ -1,4 +1,4 @@
-/** Converts IP addresses between text and the bytes that Envelope requests contain. */
+/** Converts IP addresses between bytes and the text forms of Node and Java. */
 import { isIP, SocketAddress } from 'node:net';
 
 /** Returns 4 or 16 bytes, or none if the text is not an address. */
@@ -26,6 +26,25 @@ export function addressBytes(address: string): Buffer {
 export function addressText(bytes: Buffer): string {
   if (bytes.length === 4) return bytes.join('.');
   if (bytes.length !== 16) return '';
-  const groups = Array.from({ length: 8 }, (_, index) => bytes.readUInt16BE(2 * index).toString(16));
-  return new SocketAddress({ address: groups.join(':'), family: 'ipv6' }).address;
+  return new SocketAddress({ address: groupsText(bytes), family: 'ipv6' }).address;
+}
+
+const MAPPED_IPV4 = Buffer.from('00000000000000000000ffff', 'hex');
+
+/** Like `addressBytes`, but an IPv4 address in the form of IPv6 (`::ffff:10.0.0.1`) has 4 bytes, as in Java. */
+export function plainAddressBytes(address: string): Buffer {
+  const bytes = addressBytes(address);
+  return MAPPED_IPV4.equals(bytes.subarray(0, MAPPED_IPV4.length)) ? bytes.subarray(MAPPED_IPV4.length) : bytes;
+}
+
+/** An address as Java's InetAddress.getHostAddress writes it: `::1` is `0:0:0:0:0:0:0:1`. Other text stays as it is. */
+export function javaAddressText(address: string): string {
+  if (!address.includes(':')) return address;
+  const bytes = plainAddressBytes(address);
+  if (bytes.length !== 16) return addressText(bytes) || address;
+  return groupsText(bytes) + (/%.*/.exec(address)?.[0] ?? '');
+}
+
+function groupsText(bytes: Buffer): string {
+  return Array.from({ length: 8 }, (_, index) => bytes.readUInt16BE(2 * index).toString(16)).join(':');
 }

@@ -1,5 +1,5 @@
 /** The connection limits of the broker configuration. Host names in them are resolved to addresses. */
-import { isIPv4, isIPv6, SocketAddress } from 'node:net';
+import { addressText, plainAddressBytes } from '../base/ip-address.ts';
 import { messageOf, SluiceError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -106,10 +106,8 @@ export async function addressQuotas(
 
 /** Returns addresses in the format of `socket.remoteAddress`. */
 async function addressesOf(host: string, resolve: ResolveHost): Promise<readonly string[]> {
-  if (isIPv4(host)) return [host];
-  if (isIPv6(host))
-    return [new SocketAddress({ address: host, family: 'ipv6' }).address.replace(/^::ffff:(?=.*\.)/, '')];
-  return resolve(host);
+  const address = addressText(plainAddressBytes(host.replace(/^\[(.*)\]$/, '$1')));
+  return address === '' ? resolve(host) : [address];
 }
 
 export function connectionLimits(config: BrokerConfig, listener: string): Partial<ConnectionLimits> {

@@ -9,7 +9,7 @@ import type { AccessControlEntry } from '../metadata/security-image.ts';
 import type { CreateAclsRequest, CreateAclsResponse } from '../protocol/apis/create-acls.ts';
 import type { DeleteAclsRequest, DeleteAclsResponse } from '../protocol/apis/delete-acls.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import { parseSubnet } from '../security/acl-authorizer.ts';
+import { isSubnet } from '../security/acl-hosts.ts';
 import { filterProblem, matchesFilter } from '../security/acl-filter.ts';
 import { CLUSTER_NAME, PatternType, Permission, ResourceType, WILDCARD } from '../security/acl-types.ts';
 import { Operation } from '../security/operations.ts';
@@ -72,7 +72,7 @@ function creationProblem(creation: Creation): string | undefined {
   }
   if (!principal.includes(':')) return `The principal ${principal} needs a type and a name, such as User:alice`;
   if (host === '') return 'The host is empty';
-  if (host.includes('/') && host !== WILDCARD && parseSubnet(host) === undefined) return `Invalid subnet ${host}`;
+  if (host.includes('/') && host !== WILDCARD && !isSubnet(host)) return `Invalid subnet ${host}`;
   return undefined;
 }
 

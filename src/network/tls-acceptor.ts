@@ -1,4 +1,5 @@
 /** The server's side of TLS handshakes on accepted sockets. */
+import { certificateSubject } from '../security/tls/distinguished-name.ts';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
 import { clientCertificateFailure, handshakeFailure } from './tls-failure.ts';
@@ -78,8 +79,8 @@ function acceptedSocket(socket: TLSSocket): Socket {
   return (socket as TLSSocket & { _parent: Socket })._parent;
 }
 
-/** Undefined without a certificate. A certificate with only alternative names has the empty subject. */
+/** The subject as Java writes it. Undefined without a certificate, and empty for one with only alternative names. */
 export function subjectOf(socket: TLSSocket): string | undefined {
   const certificate = socket.getPeerX509Certificate();
-  return certificate === undefined ? undefined : (certificate.subject ?? '');
+  return certificate === undefined ? undefined : certificateSubject(certificate.raw);
 }

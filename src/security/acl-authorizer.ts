@@ -2,11 +2,12 @@
  * Decides by ACLs what users may do, like Kafka's StandardAuthorizer: a matching ACL that denies wins over one that allows,
  * and super users may do everything.
  */
-import { BlockList, isIP } from 'node:net';
 import type { AccessControlEntryRecord } from '../protocol/state/metadata-records.ts';
+import { matchesHost } from './acl-hosts.ts';
 import { PatternType, Permission, type ResourceType, WILDCARD } from './acl-types.ts';
 import { Operation } from './operations.ts';
-import { formatPrincipal, type Principal } from './principal.ts';
+import type { Principal } from './principal.ts';
+import { spellingsOf } from './tls/earlier-names.ts';
 
 type Acl = Readonly<AccessControlEntryRecord>;
 
@@ -70,10 +71,12 @@ export class AclAuthorizer {
     if (this.#isSuperUser(requester)) return { isAllowed: true, reason: 'super user' };
     let allowing: Acl | undefined;
     let hasAcls = false;
+    const principals = principalTexts(requester.principal);
     for (const acls of this.#aclsFor(resourceType, resourceName)) {
       hasAcls = true;
       for (const acl of acls) {
-        if (!matchesRequester(acl, requester) || !covers(acl, operation)) continue;
+        if (acl.principal !== ANY_USER && !principals.includes(acl.principal)) continue;
+        if (!covers(acl, operation) || !matchesHost(acl.host, requester.host)) continue;
         if (acl.permissionType === Permission.deny) return { isAllowed: false, reason: acl };
         allowing ??= acl;
       }
@@ -99,7 +102,7 @@ export class AclAuthorizer {
   }
 
   #isSuperUser({ principal }: Requester): boolean {
-    return this.#options.superUsers.has(formatPrincipal(principal));
+    return principalTexts(principal).some((text) => this.#options.superUsers.has(text));
   }
 
   *#aclsFor(resourceType: number, name: string): Generator<readonly Acl[]> {
@@ -119,9 +122,8 @@ function keyOf(resourceType: number, name: string): string {
   return `${resourceType} ${name}`;
 }
 
-function matchesRequester(acl: Acl, { principal, host }: Requester): boolean {
-  const isUser = acl.principal === ANY_USER || acl.principal === formatPrincipal(principal);
-  return isUser && (acl.host === WILDCARD || acl.host === host || isInSubnet(host, acl.host));
+function principalTexts({ type, name }: Principal): string[] {
+  return spellingsOf(name).map((spelling) => `${type}:${spelling}`);
 }
 
 function covers({ operation, permissionType }: Acl, requested: Operation): boolean {
@@ -129,34 +131,4 @@ function covers({ operation, permissionType }: Acl, requested: Operation): boole
   if (permissionType === Permission.deny) return false;
   if (requested === Operation.describe) return IMPLY_DESCRIBE.has(operation);
   return requested === Operation.describeConfigs && operation === Operation.alterConfigs;
-}
-
-/** Whether an address is in a subnet such as `10.0.0.0/8`. */
-function isInSubnet(address: string, pattern: string): boolean {
-  const subnet = parseSubnet(pattern);
-  const version = isIP(address);
-  return subnet !== undefined && version !== 0 && subnet.check(address, version === 6 ? 'ipv6' : 'ipv4');
-}
-
-const subnets = new Map<string, BlockList | undefined>();
-const MAX_KNOWN_SUBNETS = 10_000;
-
-/** Returns undefined if the text is not a subnet. */
-export function parseSubnet(text: string): BlockList | undefined {
-  if (!text.includes('/')) return undefined;
-  if (!subnets.has(text)) {
-    if (subnets.size >= MAX_KNOWN_SUBNETS) subnets.clear();
-    subnets.set(text, newSubnet(text));
-  }
-  return subnets.get(text);
-}
-
-function newSubnet(text: string): BlockList | undefined {
-  const [address = '', bits = '', ...rest] = text.split('/');
-  const version = isIP(address);
-  const length = /^\d{1,3}$/.test(bits) ? Number(bits) : Number.NaN;
-  if (version === 0 || rest.length > 0 || !(length <= (version === 6 ? 128 : 32))) return undefined;
-  const subnet = new BlockList();
-  subnet.addSubnet(address, length, version === 6 ? 'ipv6' : 'ipv4');
-  return subnet;
 }

@@ -3,7 +3,7 @@ import { SluiceError } from '../../base/errors.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Connection } from '../../network/connection.ts';
 import { userPrincipal } from '../../security/principal.ts';
-import { distinguishedName, mapPrincipal, parseMappingRules } from '../../security/tls/principal-mapping.ts';
+import { mapPrincipal, parseMappingRules } from '../../security/tls/principal-mapping.ts';
 import { setPrincipal } from '../requests/connection-principal.ts';
 
 /** Throws SluiceError INVALID_CONFIG. Clients whose name matches no rule are disconnected. */
@@ -14,13 +14,13 @@ export function identifyByCertificate(
   const text = config.getForListener(listener, 'ssl.principal.mapping.rules');
   const rules = parseMappingRules(text);
   if (typeof rules === 'string') {
-    throw new SluiceError('INVALID_CONFIG', `ssl.principal.mapping.rules: ${rules} is not a rule`, {
-      remedy: 'Use DEFAULT or RULE:pattern/replacement/ with L or U at the end, separated by commas.',
+    throw new SluiceError('INVALID_CONFIG', `ssl.principal.mapping.rules: ${rules}`, {
+      remedy: 'Use DEFAULT or RULE:pattern/replacement/ with L or U at the end, separated by commas. docs/security.md says what a pattern may contain.',
     });
   }
   return (connection, subject) => {
     if (subject === undefined) return;
-    const name = mapPrincipal(rules, distinguishedName(subject));
+    const name = mapPrincipal(rules, subject);
     if (name === undefined) connection.close();
     else setPrincipal(connection, userPrincipal(name));
   };

@@ -1,3 +1,4 @@
+import { javaAddressText } from '../../base/ip-address.ts';
 import type { GroupClient } from '../../coordinator/group/classic/context.ts';
 import { ResourceType } from '../../security/acl-types.ts';
 import { Operation } from '../../security/operations.ts';
@@ -7,7 +8,7 @@ import type { RequestContext } from './handler.ts';
 export function groupClientOf({ header, connection, access }: RequestContext): GroupClient {
   return {
     clientId: header.clientId ?? '',
-    clientHost: `/${connection.remoteAddress.replace(/^::ffff:/, '')}`,
+    clientHost: `/${javaAddressText(connection.remoteAddress)}`,
     apiVersion: header.apiVersion,
     mayDescribe: (topic) => access.has(Operation.describe, ResourceType.topic, topic),
   };

@@ -1,4 +1,5 @@
 /** Finds the quota of a client. Of all quotas that match its user and client id, the most specific one applies. */
+import { spellingsOf } from '../tls/earlier-names.ts';
 import { EntityType } from './quota-names.ts';
 
 export interface Quota {
@@ -43,7 +44,7 @@ export class QuotaLimits {
   }
 
   find({ user, clientId }: QuotaClient): ClientLimit | undefined {
-    for (const userName of [user, null, undefined]) {
+    for (const userName of [...spellingsOf(user), null, undefined]) {
       const byClientId = this.#limits.get(userName);
       if (byClientId === undefined) continue;
       // As in Kafka, quotas of client ids do not apply to clients without one.

@@ -17,16 +17,55 @@ function lengthBytes(length: number): number[] {
 
 /** The contents of the values that follow each other in `bytes`. Throws a RangeError if the last one is incomplete. */
 export function derValues(bytes: Buffer): Buffer[] {
-  const values: Buffer[] = [];
+  return taggedValues(bytes).map(({ content }) => content);
+}
+
+export interface TaggedValue {
+  readonly tag: number;
+  readonly content: Buffer;
+}
+
+const MAX_DEPTH = 32;
+
+/** Like `derValues`, with the tags. Also reads values without a length (BER), which some programs write into key stores. */
+export function taggedValues(bytes: Buffer): TaggedValue[] {
+  const values: TaggedValue[] = [];
   for (let at = 0; at < bytes.length; ) {
-    const first = bytes.readUInt8(at + 1);
-    const more = first < LONG_FORM ? 0 : first - LONG_FORM;
-    const start = at + 2 + more;
-    at = start + (first < LONG_FORM ? first : bytes.readUIntBE(at + 2, more));
-    if (at > bytes.length) throw new RangeError('a value is longer than the bytes that contain it');
-    values.push(bytes.subarray(start, at));
+    const { start, end, next } = boundsAt(bytes, at, 0);
+    values.push({ tag: bytes[at]!, content: bytes.subarray(start, end) });
+    at = next;
   }
   return values;
+}
+
+function boundsAt(bytes: Buffer, at: number, depth: number): { start: number; end: number; next: number } {
+  const first = bytes.readUInt8(at + 1);
+  const more = first < LONG_FORM ? 0 : first - LONG_FORM;
+  const start = at + 2 + more;
+  if (first === LONG_FORM) {
+    if (depth > MAX_DEPTH) throw new RangeError('values are nested too deeply');
+    let end = start;
+    while (bytes.readUInt16BE(end) !== 0) end = boundsAt(bytes, end, depth + 1).next;
+    return { start, end, next: end + 2 };
+  }
+  const end = start + (first < LONG_FORM ? first : bytes.readUIntBE(at + 2, more));
+  if (end > bytes.length) throw new RangeError('a value is longer than the bytes that contain it');
+  return { start, end, next: end };
+}
+
+/** The text of an object identifier, from its content. */
+export function objectIdText(content: Buffer): string {
+  const numbers: bigint[] = [];
+  let number = 0n;
+  for (const byte of content) {
+    number = (number << 7n) | BigInt(byte & 0x7f);
+    if (byte >= 0x80) continue;
+    numbers.push(number);
+    number = 0n;
+  }
+  const [both = 0n, ...rest] = numbers;
+  const first = both < 80n ? both / 40n : 2n;
+  return [first, both - first * 40n, ...rest].join('.');
 }
 
 export function sequence(...parts: readonly Uint8Array[]): Buffer {
@@ -44,14 +83,14 @@ export function bitString(content: Uint8Array, unusedBits = 0): Buffer {
 
 /** An object identifier, such as `2.5.4.3`. */
 export function objectId(text: string): Buffer {
-  const [first = 0, second = 0, ...rest] = text.split('.').map(Number);
-  return der(0x06, Buffer.of(first * 40 + second, ...rest.flatMap(base128)));
+  const [first = 0n, second = 0n, ...rest] = text.split('.').map(BigInt);
+  return der(0x06, Buffer.from([first * 40n + second, ...rest].flatMap(base128)));
 }
 
 /** Seven bits per byte. All but the last one have the highest bit set. */
-function base128(value: number): number[] {
-  const bytes = [value & 0x7f];
-  for (let rest = value >> 7; rest > 0; rest >>= 7) bytes.unshift((rest & 0x7f) | 0x80);
+function base128(value: bigint): number[] {
+  const bytes = [Number(value & 0x7fn)];
+  for (let rest = value >> 7n; rest > 0n; rest >>= 7n) bytes.unshift(Number(rest & 0x7fn) | 0x80);
   return bytes;
 }
 

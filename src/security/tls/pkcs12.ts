@@ -1,49 +1,74 @@
 /**
- * Reads PKCS12 files. Node's own reader is not used: it trusts the authorities in a key store, cannot read a store
+ * Reads PKCS12 files (RFC 7292). Node's own reader is not used: it trusts the authorities in a key store, cannot read a store
  * without a key, and lacks the old encryption (RC2) that Java 8 and cert-manager write.
  */
-import { createPrivateKey } from 'node:crypto';
-import type Forge from 'node-forge';
-import { loadPackage } from '../../base/load-package.ts';
-import { bitString, sequence } from './der.ts';
+import { createPrivateKey, type KeyObject } from 'node:crypto';
+import { derValues, objectIdText, type TaggedValue, taggedValues } from './der.ts';
+import { decrypt, hasValidMac } from './pkcs12-encryption.ts';
 import { certificatePem, type StoreEntries, WrongPassword } from './store-entries.ts';
 
-/** Throws WrongPassword, or any error if the file is damaged. */
+const [DATA, ENCRYPTED_DATA] = ['1.2.840.113549.1.7.1', '1.2.840.113549.1.7.6'];
+const BAG = '1.2.840.113549.1.12.10.1';
+const [KEY_BAG, ENCRYPTED_KEY_BAG, CERTIFICATE_BAG] = [`${BAG}.1`, `${BAG}.2`, `${BAG}.3`];
+const CONSTRUCTED = 0x20;
+
+/** Throws WrongPassword, or any error if the file is damaged. Ignores entries that TLS does not need, such as secret keys. */
 export function readPkcs12(content: Buffer, password: string): StoreEntries {
-  // Loaded only for this, because it is large.
-  const forge = loadPackage('node-forge') as typeof Forge;
-  const toDer = (value: Forge.asn1.Asn1): Buffer => Buffer.from(forge.asn1.toDer(value).getBytes(), 'latin1');
-  const bags = decrypt(forge, content, password).safeContents.flatMap(({ safeBags }) => safeBags);
-  const isCertificate = ({ type }: Forge.pkcs12.Bag): boolean => type === forge.pki.oids['certBag'];
-  // The library decodes RSA keys and their certificates, and leaves all others in `asn1`.
-  const certificates = bags.filter(isCertificate).map(({ cert, asn1 }) => {
-    if (cert === undefined || cert === null) return certificatePem(toDer(asn1));
-    // `certificateToAsn1` may write the algorithm differently from its signed copy, which follows the serial number.
-    const signed = (cert as unknown as { tbsCertificate: Forge.asn1.Asn1 }).tbsCertificate;
-    const algorithm = (signed.value as Forge.asn1.Asn1[]).find(({ type }) => type === forge.asn1.Type.SEQUENCE)!;
-    return certificatePem(sequence(toDer(signed), toDer(algorithm), bitString(Buffer.from(cert.signature, 'latin1'))));
-  });
-  const keys = bags
-    .filter((bag) => !isCertificate(bag))
-    .map(({ key, asn1 }) => {
-      if (key !== undefined && key !== null) return createPrivateKey(forge.pki.privateKeyToPem(key));
-      return createPrivateKey({ key: toDer(asn1), format: 'der', type: 'pkcs8' });
-    });
-  return { certificates, trusted: certificates, keys: () => keys };
+  const [, safe, mac] = derValues(inside(content));
+  const signed = octets(taggedValues(typed(safe!).value)[0]!);
+  if (mac !== undefined && !hasValidMac(mac, signed, password)) throw new WrongPassword();
+  const bags = derValues(inside(signed)).flatMap((part) => derValues(inside(plainPart(part, password))).map(typed));
+  const valuesOf = (type: string): Buffer[] => bags.filter((bag) => bag.type === type).map(({ value }) => value);
+  const certificates = valuesOf(CERTIFICATE_BAG).map((bag) =>
+    certificatePem(octets(taggedValues(typed(inside(bag)).value)[0]!)),
+  );
+  let known: { readonly keyPassword: string; readonly keys: KeyObject[] } | undefined;
+  const keys = (keyPassword: string): KeyObject[] => {
+    if (known?.keyPassword !== keyPassword) {
+      const decrypted = valuesOf(ENCRYPTED_KEY_BAG).map((bag) => decryptKey(bag, [password, keyPassword]));
+      known = { keyPassword, keys: [...valuesOf(KEY_BAG).map(privateKey), ...decrypted] };
+    }
+    return known.keys;
+  };
+  return { certificates, trusted: certificates, keys };
 }
 
-function decrypt(forge: typeof Forge, content: Buffer, password: string): Forge.pkcs12.Pkcs12Pfx {
-  const parse = (): Forge.asn1.Asn1 => forge.asn1.fromDer(content.toString('latin1'));
-  try {
-    return forge.pkcs12.pkcs12FromAsn1(parse(), false, password);
-  } catch (error) {
-    if (error instanceof Error && /MAC could not be verified/.test(error.message)) throw new WrongPassword();
-    const bytes = Buffer.from(password).toString('latin1');
-    if (bytes === password) throw error;
-    // The checksum uses the password in UTF-16 and AES uses it in UTF-8, but the library gives both the same text. The
-    // checksum was right, so the second attempt goes without it.
-    const store = parse();
-    store.value = (store.value as Forge.asn1.Asn1[]).slice(0, 2);
-    return forge.pkcs12.pkcs12FromAsn1(store, false, bytes);
+function inside(value: Buffer): Buffer {
+  return derValues(value)[0]!;
+}
+
+/** Parts and bags begin with their type. */
+function typed(fields: Buffer): { readonly type: string; readonly value: Buffer } {
+  const [type, value] = derValues(fields);
+  return { type: objectIdText(type!), value: value! };
+}
+
+/** BER can split a string into pieces. */
+function octets({ tag, content }: TaggedValue): Buffer {
+  return tag & CONSTRUCTED ? Buffer.concat(taggedValues(content).map(octets)) : content;
+}
+
+function plainPart(part: Buffer, password: string): Buffer {
+  const { type, value } = typed(part);
+  if (type === DATA) return octets(taggedValues(value)[0]!);
+  if (type !== ENCRYPTED_DATA) throw new Error(`a part has the unknown type ${type}`);
+  const [, algorithm, encrypted] = taggedValues(derValues(inside(value))[1]!);
+  return decrypt(algorithm!.content, octets(encrypted!), password);
+}
+
+function decryptKey(bag: Buffer, passwords: readonly string[]): KeyObject {
+  const [algorithm, encrypted] = taggedValues(inside(bag));
+  let failure: unknown;
+  for (const password of new Set(passwords)) {
+    try {
+      return privateKey(decrypt(algorithm!.content, octets(encrypted!), password));
+    } catch (error) {
+      failure = error;
+    }
   }
+  throw failure instanceof WrongPassword ? new WrongPassword('the password of the key (ssl.key.password)') : failure;
+}
+
+function privateKey(key: Buffer): KeyObject {
+  return createPrivateKey({ key, format: 'der', type: 'pkcs8' });
 }

@@ -1,51 +1,97 @@
 /** `ssl.principal.mapping.rules`: turns the distinguished name of a client certificate into the name of a user. */
+import { compileJavaPattern, type JavaPattern } from '../../base/java-pattern.ts';
+
+/** Text, and the numbers of groups. */
+type Replacement = readonly (string | number)[];
 
 type Rule =
   | { readonly kind: 'default' }
-  | { readonly kind: 'replace'; readonly pattern: RegExp; readonly replacement: string; readonly case: string };
+  | {
+      readonly kind: 'replace';
+      readonly text: string;
+      readonly pattern: JavaPattern;
+      readonly replacement: Replacement;
+      readonly case: string;
+    };
 
-const RULE = /\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))\s*(?:,|$)/y;
+const RULE = /\s*(?:(DEFAULT)|(RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))|)\s*(?:,|$)/y;
 
-/** Returns the rules, or the invalid part of `text` if it cannot be parsed. */
+/** Returns the rules, or a message that names the invalid one. */
 export function parseMappingRules(text: string): readonly Rule[] | string {
   const rules: Rule[] = [];
-  let at = 0;
-  while (text.slice(at).trim() !== '') {
+  for (let at = 0; at < text.length; ) {
     RULE.lastIndex = at;
     const match = RULE.exec(text);
-    if (match === null) return text.slice(at).trim();
+    if (match === null) return `${text.slice(at).trim()} is not a rule`;
     at = RULE.lastIndex;
-    const [, isDefault, pattern = '', replacement = '', letters = ''] = match;
-    if (isDefault !== undefined) {
-      rules.push({ kind: 'default' });
-      continue;
-    }
-    try {
-      rules.push({ kind: 'replace', pattern: new RegExp(`^(?:${pattern})$`), replacement, case: letters });
-    } catch {
-      return pattern;
-    }
+    const [, isDefault, rule, patternText = '', replacementText = '', letters = ''] = match;
+    if (isDefault !== undefined) rules.push({ kind: 'default' });
+    if (rule === undefined) continue;
+    const pattern = compileJavaPattern(patternText);
+    if (typeof pattern === 'string') return `the pattern of ${rule} cannot be used: ${pattern}`;
+    const replacement = parseReplacement(replacementText, pattern);
+    if (typeof replacement === 'string') return `the replacement of ${rule} cannot be used: ${replacement}`;
+    rules.push({ kind: 'replace', text: rule, pattern, replacement, case: letters });
   }
   return rules;
 }
 
-/** The first rule that matches decides. Returns undefined if none does. */
+/** Follows Java's Matcher.appendReplacement. Returns the reason if Kafka would fail with this replacement. */
+function parseReplacement(text: string, { groupCount, groupNames }: JavaPattern): Replacement | string {
+  // Kafka takes a reference to a missing group as text, but only one, and only if the pattern has groups.
+  const missing = [...text.matchAll(/(\\?)\$([1-9])/g)].filter(([, , digit]) => Number(digit) > groupCount);
+  if (groupCount > 0 && (missing.length > 1 || missing[0]?.[1])) return `there is no group ${missing[0]![2]}`;
+  const parts: (string | number)[] = [];
+  for (const [all, escaped, digits, name] of text.matchAll(/\\(.)|\$(?:(\d+)|\{(\w+)\})?|[^\\$]+/gs)) {
+    if (name !== undefined) {
+      if (!groupNames.has(name)) return `there is no group ${name}`;
+      parts.push(groupNames.get(name)!);
+    } else if (digits !== undefined && Number(digits[0]) <= groupCount) {
+      let length = 1;
+      while (length < digits.length && Number(digits.slice(0, length + 1)) <= groupCount) length++;
+      parts.push(Number(digits.slice(0, length)), digits.slice(length));
+    } else if (digits !== undefined && groupCount === 0) return `there is no group ${digits}`;
+    else if (all === '$') return 'a group is $1 or ${name}, and a dollar sign is \\$';
+    else parts.push(escaped ?? all);
+  }
+  return parts;
+}
+
+/** The first rule that matches the whole name decides. Returns undefined if none does. */
 export function mapPrincipal(rules: readonly Rule[], distinguishedName: string): string | undefined {
   for (const rule of rules) {
     if (rule.kind === 'default') return distinguishedName;
-    if (!rule.pattern.test(distinguishedName)) continue;
-    const name = distinguishedName.replace(rule.pattern, rule.replacement);
+    if (!rule.pattern.whole.test(distinguishedName)) continue;
+    const name = replaceAll(distinguishedName, rule.pattern, rule.replacement);
     if (rule.case === 'L') return name.toLowerCase();
     return rule.case === 'U' ? name.toUpperCase() : name;
   }
   return undefined;
 }
 
-/** Converts the subject of a certificate, which Node gives line by line, to the form of Java: `CN=alice,OU=a,O=b`. */
-export function distinguishedName(subject: string): string {
-  return subject
-    .split('\n')
-    .filter((line) => line !== '')
-    .reverse()
-    .join(',');
+/** Like Kafka, searches again and replaces each match. So `.*` is replaced twice: it also matches the empty end. */
+function replaceAll(text: string, { search }: JavaPattern, replacement: Replacement): string {
+  let [result, at] = ['', 0];
+  for (const match of text.matchAll(search)) {
+    const group = (number: number): string => (number === 0 ? match[0] : (match.groups![`g${number}`] ?? ''));
+    result += text.slice(at, match.index);
+    result += replacement.map((part) => (typeof part === 'number' ? group(part) : part)).join('');
+    at = match.index + match[0].length;
+  }
+  return result + text.slice(at);
+}
+
+/** Attributes and separators that only OpenSSL writes. */
+const EARLIER_SPELLING = /\b(?:emailAddress|serialNumber|street|title|[GS]N|postalCode|description|dnQualifier)=| \\\+ /;
+
+/** The rules that can give other names than in earlier releases, which read them as JavaScript does. */
+export function rulesWithChangedMeaning(rules: readonly Rule[]): string[] {
+  return rules.flatMap((rule) => {
+    if (rule.kind === 'default') return [];
+    const [, pattern = '', replacement = ''] = /^RULE:((?:\\.|[^\\/])*)\/(.*)/s.exec(rule.text)!;
+    const mayStopEarly = !pattern.endsWith('$') && /\||[*+?}]\?\)*$/.test(pattern);
+    const matchesAgain = !pattern.startsWith('^') && rule.pattern.whole.test('');
+    const hasJavaSyntax = /\\[pPQAzZhae]|&&/.test(pattern) || /\\|\$[0{]/.test(replacement);
+    return mayStopEarly || matchesAgain || hasJavaSyntax || EARLIER_SPELLING.test(pattern) ? [rule.text] : [];
+  });
 }

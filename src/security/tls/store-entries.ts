@@ -6,7 +6,7 @@ export interface StoreEntries {
   readonly certificates: readonly string[];
   /** The certificates that count if the file is a trust store. */
   readonly trusted: readonly string[];
-  /** Throws WrongPassword. Only JKS has a separate password for keys. */
+  /** Throws WrongPassword. Keys can have a password of their own. */
   keys(password: string): readonly KeyObject[];
 }
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, before, describe, it, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
-import { distinguishedName, mapPrincipal, parseMappingRules } from './principal-mapping.ts';
+import { mapPrincipal, parseMappingRules } from './principal-mapping.ts';
 import { readKeyStore, readTrustStore } from './stores.ts';
 
 const directory = makeTemporaryDirectory('sluice-stores');
@@ -112,10 +112,6 @@ describe('key and trust stores', { skip: !hasOpenssl && 'openssl is not installe
     assert.throws(() => readTrustStore(store('ec.key')), /no certificate/);
     assert.throws(() => readTrustStore({ ...java, content: Buffer.from([0x30, 3, 2, 1, 1]) }), /damaged/);
   });
-});
-
-test('distinguished names are formatted as in Java', () => {
-  assert.equal(distinguishedName('C=DE\nO=a\\, b\nCN=alice'), 'CN=alice,O=a\\, b,C=DE');
 });
 
 test('mapping rules work as in Kafka', () => {
