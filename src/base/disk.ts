@@ -3,6 +3,7 @@
  * retries a failed sync.
  */
 import {
+  chmodSync,
   closeSync,
   constants,
   existsSync,
@@ -46,13 +47,45 @@ const fsyncAsync = promisify(fsync);
 /** Windows cannot open a directory for fsync. It does not need to, because NTFS journals directories. */
 const canSyncDirectories = process.platform !== 'win32';
 
+const [OWNER_BITS, OTHER_BITS] = [0o700, 0o077];
+
+/** A file in a private directory is private too, so that it stays so in a copy or a backup. */
+function newFileMode(path: string): number {
+  const directory = statSync(dirname(path), { throwIfNoEntry: false });
+  return directory !== undefined && (directory.mode & OTHER_BITS) === 0 ? 0o600 : 0o644;
+}
+
+function makePrivate(parent: string, prefix: string): void {
+  const restrict = (path: string): void => {
+    const { mode } = statSync(path);
+    if ((mode & OTHER_BITS) !== 0) chmodSync(path, mode & OWNER_BITS);
+  };
+  const restrictTree = (directory: string): void => {
+    restrict(directory);
+    for (const name of readdirSync(directory)) ifPossible(() => restrict(join(directory, name)));
+  };
+  ifPossible(() => {
+    for (const name of readdirSync(parent))
+      if (name.startsWith(prefix)) ifPossible(() => restrictTree(join(parent, name)));
+  });
+}
+
+/** Files can belong to another user, and some volumes have no modes. A failed disk shows at the next read or write. */
+function ifPossible(change: () => void): void {
+  try {
+    change();
+  } catch (error) {
+    if (systemErrorCode(error) === undefined) throw error;
+  }
+}
+
 class DiskFile implements FileHandle {
   readonly path: string;
   readonly fd: number;
 
   constructor(path: string, flags: string | number) {
     this.path = path;
-    this.fd = openSync(path, flags, 0o644);
+    this.fd = openSync(path, flags, typeof flags === 'number' ? newFileMode(path) : undefined);
   }
 
   size(): number {
@@ -143,7 +176,7 @@ function syncDirectory(path: string): void {
  */
 const replacements = new Map<string, { latest: number; tail: Promise<void>; pending: number }>();
 
-function replaceFile(path: string, content: Uint8Array, mode = 0o644): void {
+function replaceFile(path: string, content: Uint8Array, mode = newFileMode(path)): void {
   const pending = replacements.get(path);
   if (pending !== undefined) pending.latest++;
   const temporary = `${path}.tmp`;
@@ -206,7 +239,7 @@ function releaseReplacementSlot(): void {
 /** Keeps the existing file if `isLatest` returns false after the write, because a newer replacement has begun. */
 async function replaceOnThreadPool(path: string, content: Uint8Array, isLatest: () => boolean): Promise<void> {
   const temporary = `${path}.async.tmp`;
-  const fd = await openAsync(temporary, 'w', 0o644);
+  const fd = await openAsync(temporary, 'w', newFileMode(path));
   try {
     for (let at = 0; at < content.length; ) {
       at += (await writeAsync(fd, content, at, content.length - at, at)).bytesWritten;
@@ -298,6 +331,7 @@ export const disk: FileSystem = {
   replaceFileAsync,
   list,
   makeDirectory: (path) => void mkdirSync(path, { recursive: true }),
+  makePrivate,
   rename: (from, to) => renameSync(from, to),
   // In most calls the file is absent, and lstat detects that faster than rm.
   remove: (path) => {

@@ -63,7 +63,7 @@ export interface FileSystem {
   readFile(path: string): Buffer;
   /**
    * Replaces the file atomically and durably: writes and syncs a temporary file, renames it, syncs the directory. `mode` says
-   * who may read it; default 0o644.
+   * who may read it; default 0o644, or 0o600 in a private directory.
    */
   replaceFile(path: string, content: Uint8Array, mode?: number): void;
   /** Like `replaceFile`, but on the thread pool. */
@@ -72,6 +72,11 @@ export interface FileSystem {
   list(path: string): FileEntry[];
   /** Creates a directory and its parents; does nothing if it exists. */
   makeDirectory(path: string): void;
+  /**
+   * Lets only the owner use the directories in `parent` whose names begin with `prefix`, with their present and future files.
+   * Skips what this process may not change.
+   */
+  makePrivate(parent: string, prefix: string): void;
   rename(from: string, to: string): void;
   /** Removes a file; does nothing if it is absent. */
   remove(path: string): void;

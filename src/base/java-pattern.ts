@@ -150,7 +150,8 @@ class Translator {
     // JavaScript skips empty repetitions.
     if (!isOptional && atom.mayBeEmpty) throw unsupported('repeating what can be empty');
     // Java keeps the text that an inner group had in another repetition.
-    if (!isOptional && groupCount > Number(atom.source.startsWith('(?<g'))) throw unsupported('a group in a repetition');
+    if (!isOptional && groupCount > Number(atom.source.startsWith('(?<g')))
+      throw unsupported('a group in a repetition');
     const isLazy = mode === '?';
     const optional = isLazy ? `(?:|${atom.source})` : `(?:${atom.source}|)`;
     const source = isOptional ? optional : `(?:${atom.source}){${min},${upper}}${isLazy ? '?' : ''}`;
@@ -186,7 +187,8 @@ class Translator {
   /** A reference to a group without a match fails in Java, and matches in JavaScript. */
   #backReference([text, digits, name]: RegExpExecArray): Part {
     const number = name === undefined ? Number(digits) : this.#groupNames.get(name);
-    if (number === undefined || !this.#matched.includes(number)) throw unsupported(`${text}, whose group may not match,`);
+    if (number === undefined || !this.#matched.includes(number))
+      throw unsupported(`${text}, whose group may not match,`);
     if (this.#flags.includes('i')) throw unsupported(`${text} with (?i)`);
     return { source: `\\k<g${number}>`, mayBeEmpty: true, groups: [] };
   }

@@ -457,6 +457,10 @@ class SimulatedProcess implements FileSystem {
     return this.room(this.#disk.capacityBytes);
   }
 
+  makePrivate(): void {
+    // The simulated disk has one user.
+  }
+
   lock(directory: string): DirectoryLock {
     this.begin('create', directory);
     if (this.#locks.has(directory)) throw new SluiceError('DIRECTORY_LOCKED', `${directory} is in use`);

@@ -1,6 +1,7 @@
 /** The connection limits of the broker configuration. Host names in them are resolved to addresses. */
-import { addressText, plainAddressBytes } from '../base/ip-address.ts';
+
 import { messageOf, SluiceError } from '../base/errors.ts';
+import { addressText, plainAddressBytes } from '../base/ip-address.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { parseAddressLimits } from '../config/broker-rules.ts';

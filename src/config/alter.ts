@@ -3,10 +3,12 @@
  * pure: they return the records to write, or the reason why the change is invalid. Either all changes of a resource apply
  * or none.
  */
+
 import type { BrokerConfig } from './broker-config.ts';
 import { findBrokerOption, isBrokerOption, listenerValueProblem } from './broker-options.ts';
 import { brokerRuleViolations } from './broker-rules.ts';
 import { clientMetricsProblem } from './client-metrics-config.ts';
+import { liveReferenceProblem } from './config-providers.ts';
 import { refusalOf } from './effect.ts';
 import { validateGroupConfigs } from './group-config.ts';
 import { shownValue } from './hidden-values.ts';
@@ -193,7 +195,7 @@ function brokerProblem(
     const shown = shownValue(name, value);
     const parsed = parseValue(option, value);
     if (!parsed.ok) return refused('INVALID_REQUEST', `${name}=${shown}: not allowed; allowed: ${parsed.allowed}`);
-    const refusal = refusalOf(option.effect, value) ?? listenerValueProblem(name);
+    const refusal = refusalOf(option.effect, value) ?? listenerValueProblem(name) ?? liveReferenceProblem(name, value);
     if (refusal !== undefined) return refused('INVALID_REQUEST', `${name}=${shown}: ${refusal}`);
   }
   return ruleProblem(target, next);

@@ -2,6 +2,7 @@
  * The configuration of a broker. Combines static and dynamic values, and finds the one that applies. A `BrokerConfig`
  * never changes; dynamic changes create a new one. `loadBrokerConfig` reads the static values.
  */
+
 import {
   type BrokerOptionName,
   type BrokerOptionValue,
@@ -9,10 +10,12 @@ import {
   brokerOptions,
   findBrokerOption,
 } from './broker-options.ts';
+import { hasReference } from './config-providers.ts';
 import type { Effect } from './effect.ts';
 import { intendedVariable } from './environment.ts';
 import { shownValue } from './hidden-values.ts';
-import { canonicalText, type Option, type OptionValue, parseValue } from './option.ts';
+import type { JaasFile } from './jaas-file.ts';
+import { canonicalText, isSensitive, type Option, type OptionValue, parseValue } from './option.ts';
 
 /** Sources of a value. Each one overrides those before it. */
 export type ConfigSource = 'default' | 'file' | 'environment' | 'flag' | 'dynamic-default' | 'dynamic-broker';
@@ -61,6 +64,8 @@ export interface BrokerConfig {
   /** Static values by name. */
   readonly given: ReadonlyMap<string, GivenValue>;
   readonly dynamic: DynamicValues;
+  /** The JAAS file that KAFKA_OPTS names. */
+  readonly jaasFile: JaasFile | undefined;
   /** Environment variables that begin with KAFKA_ but do not match an option. */
   readonly ignoredVariables: readonly string[];
   /** Variables that are probably misspelled, with the correct name. */
@@ -82,6 +87,8 @@ function highestPrecedenceValue(
       [dynamic.clusterDefault, 'dynamic-default'],
     ] as const) {
       const text = values.get(name);
+      // Kafka can have stored a reference for a config provider, which must not become the password.
+      if (text !== undefined && isSensitive(option) && hasReference(text)) continue;
       if (text !== undefined && parseValue(option, text).ok) return { text, source, origin: 'cluster metadata' };
     }
   }
@@ -106,6 +113,7 @@ function decidingOption(name: BrokerOptionName, textOf: (name: string) => string
 export function createBrokerConfig(
   given: ReadonlyMap<string, GivenValue>,
   ignored: { readonly variables: readonly string[]; readonly options: ReadonlyMap<string, string> },
+  jaasFile?: JaasFile,
   dynamic: DynamicValues = { perBroker: new Map(), clusterDefault: new Map() },
 ): BrokerConfig {
   const cache = new Map<string, OptionValue>();
@@ -150,6 +158,7 @@ export function createBrokerConfig(
     withoutEffect: () => withoutEffect(given, ignored.options),
     given,
     dynamic,
+    jaasFile,
     ignoredVariables: ignored.variables,
     misspeltVariables: new Map(
       ignored.variables.flatMap((variable) => {
@@ -157,7 +166,7 @@ export function createBrokerConfig(
         return intended === undefined ? [] : [[variable, intended] as const];
       }),
     ),
-    withDynamic: (next) => createBrokerConfig(given, ignored, next),
+    withDynamic: (next) => createBrokerConfig(given, ignored, jaasFile, next),
   };
 }
 

@@ -2,7 +2,9 @@
  * Reads options from environment variables, named as in Kafka's container image: KAFKA_LOG_RETENTION_MS sets
  * log.retention.ms.
  */
+
 import { brokerOptionNames, findBrokerOption } from './broker-options.ts';
+import { isProviderSetting } from './config-providers.ts';
 import { nearestName } from './suggest.ts';
 
 const PREFIX = 'KAFKA_';
@@ -14,7 +16,7 @@ const PREFIX = 'KAFKA_';
 export function optionForVariable(variable: string): string | undefined {
   if (!variable.startsWith(PREFIX)) return undefined;
   const name = spelledName(variable);
-  if (findBrokerOption(name) !== undefined) return name;
+  if (findBrokerOption(name) !== undefined || isProviderSetting(name)) return name;
   // Names of variables are in capitals, and one option has a capital letter (zookeeper.clientCnxnSocket).
   return brokerOptionNames.find((each) => each.toLowerCase() === name);
 }

@@ -1,5 +1,7 @@
 /** Hides the values of passwords and keys in messages and output. */
+
 import { findBrokerOption } from './broker-options.ts';
+import { isProviderSetting } from './config-providers.ts';
 import { isSensitive } from './option.ts';
 import type { Property } from './properties-file.ts';
 
@@ -25,7 +27,7 @@ export function markRestsOfSecrets(properties: readonly Property[]): (Property &
   let secret: string | undefined;
   return properties.map((property) => {
     const { name } = property;
-    const isKnown = findBrokerOption(name) !== undefined;
+    const isKnown = findBrokerOption(name) !== undefined || isProviderSetting(name);
     if (secret !== undefined && !isKnown && !OPTION_NAME.test(name)) return { ...property, restOf: secret };
     // Options in a JAAS text can have dots too, so only a known option ends a secret.
     if (isKnown || secret === undefined) secret = shownValue(name, '') === HIDDEN ? name : undefined;

@@ -1,12 +1,15 @@
 /** Reads a broker's configuration from a properties file, the environment and flags, and checks it. */
+
 import { SluiceError } from '../base/errors.ts';
 import { type BrokerConfig, createBrokerConfig, type GivenValue } from './broker-config.ts';
 import { canonicalOptionName, findBrokerOption, ignoredOptionReason, listenerValueProblem } from './broker-options.ts';
 import { brokerRuleViolations } from './broker-rules.ts';
+import { ConfigProviders, type Environment, hasReference, isProviderSetting } from './config-providers.ts';
 import { refusalOf } from './effect.ts';
 import { optionForVariable } from './environment.ts';
-import { markRestsOfSecrets, shownValue } from './hidden-values.ts';
+import { HIDDEN, markRestsOfSecrets, shownValue } from './hidden-values.ts';
 import { explainUnknownOption } from './hints.ts';
+import { jaasFileOf } from './jaas-file.ts';
 import { parseValue } from './option.ts';
 import { parseProperties } from './properties-file.ts';
 
@@ -32,19 +35,8 @@ export function loadBrokerConfig(sources: BrokerConfigSources = {}): BrokerConfi
 export function readBrokerConfig(sources: BrokerConfigSources): BrokerConfig {
   const problems: string[] = [];
   const ignoredVariables: string[] = [];
-  const given = new Map<string, GivenValue>();
-  const ignoredOptions = new Map<string, string>();
-  const take = (givenName: string, value: GivenValue): void => {
-    const name = canonicalOptionName(givenName);
-    const ignored = ignoredOptionReason(name);
-    if (ignored !== undefined) {
-      ignoredOptions.set(name, ignored);
-      return;
-    }
-    const problem = optionProblem(name, value);
-    if (problem === undefined) given.set(name, value);
-    else problems.push(problem);
-  };
+  const written: [string, GivenValue][] = [];
+  const take = (name: string, value: GivenValue): void => void written.push([canonicalOptionName(name), value]);
   for (const { name, value, line, malformed, restOf } of markRestsOfSecrets(
     parseProperties(sources.file?.text ?? ''),
   )) {
@@ -65,9 +57,38 @@ export function readBrokerConfig(sources: BrokerConfigSources): BrokerConfig {
   for (const [name, value] of Object.entries(sources.overrides ?? {})) {
     take(name, { text: value, source: 'flag', origin: 'command line' });
   }
+  const { given, ignoredOptions } = checkedValues(written, sources.environment ?? process.env, problems);
   linkNodeIds(given, problems);
   refuseIfAny(problems);
-  return createBrokerConfig(given, { variables: ignoredVariables.sort(), options: ignoredOptions });
+  const jaasFile = jaasFileOf(sources.environment ?? {});
+  const variables = ignoredVariables.filter((name) => name !== 'KAFKA_OPTS' || jaasFile === undefined).sort();
+  return createBrokerConfig(given, { variables, options: ignoredOptions }, jaasFile);
+}
+
+/** Resolves the references in the values, and checks each one. Later values override earlier ones. */
+function checkedValues(
+  written: readonly (readonly [string, GivenValue])[],
+  environment: Environment,
+  problems: string[],
+): { readonly given: Map<string, GivenValue>; readonly ignoredOptions: Map<string, string> } {
+  const providers = new ConfigProviders(new Map(written.map(([name, { text }]) => [name, text])), environment);
+  const last = new Map(written);
+  const given = new Map<string, GivenValue>();
+  const ignoredOptions = new Map<string, string>();
+  for (const [name, value] of written) {
+    const ignored = ignoredOptionReason(name);
+    if (ignored !== undefined) ignoredOptions.set(name, ignored);
+    if (ignored !== undefined || isProviderSetting(name)) continue;
+    // What an overridden value refers to need not exist.
+    if (last.get(name) !== value && hasReference(value.text)) continue;
+    const resolved = providers.resolve(value.text, { isSecret: shownValue(name, '') === HIDDEN });
+    const problem = resolved.ok
+      ? optionProblem(name, { ...value, text: resolved.text }, value.text)
+      : `${name}: ${resolved.problem} (${value.origin})`;
+    if (problem !== undefined) problems.push(problem);
+    else if (resolved.ok) given.set(name, { ...value, text: resolved.text });
+  }
+  return { given, ignoredOptions };
 }
 
 function refuseIfAny(problems: readonly string[]): void {
@@ -75,12 +96,16 @@ function refuseIfAny(problems: readonly string[]): void {
   throw new SluiceError('INVALID_CONFIG', problems.join('\n'), { remedy: 'Correct the options named above.' });
 }
 
-/** Returns why a broker would not start with this value, or undefined. */
-export function optionProblem(name: string, value: Pick<GivenValue, 'text' | 'origin'>): string | undefined {
+/** Returns why a broker would not start with this value, or undefined. The message has the value as it was `written`. */
+export function optionProblem(
+  name: string,
+  value: Pick<GivenValue, 'text' | 'origin'>,
+  written = value.text,
+): string | undefined {
   const option = findBrokerOption(name);
   if (option === undefined)
-    return `${name}=${shownValue(name, value.text)}: ${explainUnknownOption(name)} (${value.origin})`;
-  const shown = shownValue(name, value.text);
+    return `${name}=${shownValue(name, written)}: ${explainUnknownOption(name)} (${value.origin})`;
+  const shown = shownValue(name, written);
   const parsed = parseValue(option, value.text);
   if (!parsed.ok) return `${name}=${shown}: not allowed; allowed: ${parsed.allowed} (${value.origin})`;
   const refusal = refusalOf(option.effect, value.text) ?? listenerValueProblem(name);

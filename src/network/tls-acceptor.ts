@@ -1,7 +1,8 @@
 /** The server's side of TLS handshakes on accepted sockets. */
-import { certificateSubject } from '../security/tls/distinguished-name.ts';
+
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
+import { certificateSubject } from '../security/tls/distinguished-name.ts';
 import { clientCertificateFailure, handshakeFailure } from './tls-failure.ts';
 
 export interface HandshakeListener {

@@ -12,7 +12,7 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { controllerChoice, usesZooKeeper } from '../config/controller-quorum.ts';
 import { advertisedControllerListeners } from '../config/listeners.ts';
 import type { MetadataImage } from '../metadata/image.ts';
-import { METADATA_TOPIC, metadataLogDirectory } from '../metadata/quorums/metadata-log.ts';
+import { METADATA_TOPIC, metadataLogDirectory, protectMetadata } from '../metadata/quorums/metadata-log.ts';
 import { writeQuorumState } from '../metadata/quorums/quorum-state.ts';
 import { OWN_KRAFT_VERSIONS } from '../metadata/quorums/raft/leadership.ts';
 import { changeRecord } from '../metadata/quorums/raft/log-batch.ts';
@@ -78,6 +78,7 @@ export async function replaceMetadataLog(
     else setAside({ directory, name: UNFINISHED, topic: METADATA_TOPIC, partition: 0 }, dependencies);
   }
   makeDurableDirectory(unfinished, fileSystem);
+  protectMetadata(directory, fileSystem);
   const state = { leaderId: -1, leaderEpoch: position.epoch, votedId: -1, votedDirectoryId: ZERO_UUID };
   writeQuorumState(unfinished, state, { voters: hasVoterRecords ? undefined : [node.nodeId] }, fileSystem);
   const changes = hasVoterRecords ? [{ kraftVersion: 1 }, { voters: [ownVoter(node, directoryId)] }] : [];

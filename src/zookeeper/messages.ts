@@ -25,6 +25,8 @@ export const OP = {
   EXISTS: 3,
   GET_DATA: 4,
   SET_DATA: 5,
+  GET_ACL: 6,
+  SET_ACL: 7,
   SYNC: 9,
   PING: 11,
   GET_CHILDREN_2: 12,
@@ -33,6 +35,7 @@ export const OP = {
   CREATE_2: 15,
   AUTH: 100,
   SET_WATCHES: 101,
+  SASL: 102,
   CLOSE_SESSION: -11,
   ERROR: -1,
 } as const;
@@ -105,7 +108,11 @@ export function writeCreate(writer: JuteWriter, path: string, data: Buffer, opti
   writer.int(createFlags(options));
 }
 
-function writeAcl(writer: JuteWriter, acl: readonly Acl[]): void {
+export function readAcl(reader: JuteReader): Acl[] {
+  return reader.vector(() => ({ permissions: reader.int(), scheme: reader.string(), id: reader.string() }));
+}
+
+export function writeAcl(writer: JuteWriter, acl: readonly Acl[]): void {
   writer.vector(acl, ({ permissions, scheme, id }) => writer.int(permissions).string(scheme).string(id));
 }
 

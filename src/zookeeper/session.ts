@@ -15,6 +15,7 @@ import type { Random } from '../base/random.ts';
 import type { Transport } from '../network/transport.ts';
 import { type EnsembleAddress, isPath, parseConnectString, type ServerAddress } from './connect-string.ts';
 import { Connection } from './connection.ts';
+import { type DigestUser, digestResponse } from './digest-login.ts';
 import { failedWith, reasonOf, ZooKeeperError, type ZooKeeperReason } from './errors.ts';
 import { type JuteReader, JuteWriter, MalformedJute } from './jute.ts';
 import { fetchLatestZxid } from './latest-zxid.ts';
@@ -26,9 +27,11 @@ import {
   OP,
   PASSWORD_BYTES,
   type ReplyHeader,
+  readAcl,
   readEvent,
   readMulti,
   readStat,
+  writeAcl,
   writeCreate,
   writeHeader,
   writeMulti,
@@ -61,9 +64,13 @@ export interface SessionOptions {
   readonly maxRequestBytes?: number;
   /** Credentials, for example scheme `digest` and secret `user:password`. */
   readonly auth?: { readonly scheme: string; readonly secret: string } | undefined;
-  /** The access control list of znodes that are created without one. Default: open to all. */
-  readonly acl?: readonly Acl[];
+  /** Logs in with SASL at each server. */
+  readonly login?: DigestUser | undefined;
+  /** The access control list of a znode that is created without one. Default: open to all. */
+  readonly aclOf?: (path: string) => readonly Acl[];
 }
+
+const NONCE_BYTES = 16;
 
 export interface SessionDependencies {
   readonly clock: Clock;
@@ -205,26 +212,25 @@ class Session implements ZooKeeper {
     const names = this.#address.root.split('/').slice(1);
     for (let count = 1; count <= names.length; count++) {
       const path = `/${names.slice(0, count).join('/')}`;
-      await this.#createAt(path, Buffer.alloc(0), {}).catch((error: unknown) => {
+      await this.#createAt(path, Buffer.alloc(0), this.#withAcl('/')).catch((error: unknown) => {
         if (!failedWith(error, 'NODE_EXISTS')) throw error;
       });
     }
   }
 
   create(path: string, data: Buffer, options: CreateOptions = {}): Promise<{ path: string; stat: Stat }> {
-    return this.#createAt(this.#toServerPath(path, options.sequential === true), data, options);
+    return this.#createAt(this.#toServerPath(path, options.sequential === true), data, this.#withAcl(path, options));
   }
 
   #createAt(path: string, data: Buffer, options: CreateOptions): Promise<{ path: string; stat: Stat }> {
-    const complete = this.#withAcl(options);
     return this.#request(
-      { kind: OP.CREATE_2, what: `create ${path}`, write: (writer) => writeCreate(writer, path, data, complete) },
+      { kind: OP.CREATE_2, what: `create ${path}`, write: (writer) => writeCreate(writer, path, data, options) },
       (reader) => ({ path: this.#fromServerPath(reader.string()), stat: readStat(reader) }),
     );
   }
 
-  #withAcl(options: CreateOptions = {}): CreateOptions {
-    const { acl } = this.#options;
+  #withAcl(path: string, options: CreateOptions = {}): CreateOptions {
+    const acl = this.#options.aclOf?.(path);
     return acl === undefined ? options : { acl, ...options };
   }
 
@@ -283,6 +289,23 @@ class Session implements ZooKeeper {
     );
   }
 
+  getAcl(path: string): Promise<{ acl: readonly Acl[]; stat: Stat }> {
+    const serverPath = this.#toServerPath(path);
+    return this.#request(
+      { kind: OP.GET_ACL, what: `read the ACL of ${serverPath}`, write: (writer) => writer.string(serverPath) },
+      (reader) => ({ acl: readAcl(reader), stat: readStat(reader) }),
+    );
+  }
+
+  async setAcl(path: string, acl: readonly Acl[]): Promise<void> {
+    const serverPath = this.#toServerPath(path);
+    const write = (writer: JuteWriter): void => {
+      writeAcl(writer.string(serverPath), acl);
+      writer.int(ANY_VERSION);
+    };
+    await this.#request({ kind: OP.SET_ACL, what: `set the ACL of ${serverPath}`, write }, readStat);
+  }
+
   getChildren(path: string, watcher?: Watcher): Promise<{ children: readonly string[]; stat: Stat }> {
     const serverPath = this.#toServerPath(path);
     return this.#request(
@@ -302,7 +325,7 @@ class Session implements ZooKeeper {
     assert(operations.length > 0, 'a multi has operations');
     const serverOps = operations.map((operation): Operation => {
       if (operation.kind !== 'create') return { ...operation, path: this.#toServerPath(operation.path) };
-      const options = this.#withAcl(operation.options);
+      const options = this.#withAcl(operation.path, operation.options);
       return { ...operation, path: this.#toServerPath(operation.path, options.sequential === true), options };
     });
     const what = `a write of ${operations.length} operations`;
@@ -414,10 +437,43 @@ class Session implements ZooKeeper {
       this.#end('expired');
       return;
     }
-    this.#failures = 0;
     this.#sessionId = sessionId;
     this.#password = password;
     this.#timeoutMs = timeoutMs;
+    const { login } = this.#options;
+    if (login === undefined) this.#onLoggedIn();
+    else this.#logIn(login);
+  }
+
+  /** No other request is sent meanwhile, because the server would judge it without the user. */
+  #logIn(user: DigestUser): void {
+    this.#sendSasl(Buffer.alloc(0), (challenge) => {
+      const step = digestResponse(challenge, user, this.#dependencies.random.bytes(NONCE_BYTES).toString('hex'));
+      if (step === undefined) this.#end('refused');
+      else
+        this.#sendSasl(step.response, (proof) =>
+          proof.equals(step.proof) ? this.#onLoggedIn() : this.#end('refused'),
+        );
+    });
+  }
+
+  #sendSasl(token: Buffer, onToken: (token: Buffer) => void): void {
+    const request: Request = {
+      kind: OP.SASL,
+      what: 'log in',
+      write: (writer) => writer.buffer(token),
+      accept: (header, reader) => (header.error === 0 ? onToken(reader.buffer()) : this.#end('refused')),
+      // The next connection logs in again.
+      reject: () => undefined,
+      deadlineMs: 0,
+      xid: 0,
+    };
+    this.#connection!.write(this.#encode(request));
+    this.#inFlight.push(request);
+  }
+
+  #onLoggedIn(): void {
+    this.#failures = 0;
     const connection = this.#connection!;
     const { auth } = this.#options;
     if (auth !== undefined) connection.write(encodeAuth(auth.scheme, auth.secret));

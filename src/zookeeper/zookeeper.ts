@@ -122,6 +122,8 @@ export interface ZooKeeper {
   exists(path: string, watcher?: Watcher): Promise<Stat | undefined>;
   getData(path: string, watcher?: Watcher): Promise<{ readonly data: Buffer; readonly stat: Stat }>;
   setData(path: string, data: Buffer, version?: number): Promise<Stat>;
+  getAcl(path: string): Promise<{ readonly acl: readonly Acl[]; readonly stat: Stat }>;
+  setAcl(path: string, acl: readonly Acl[]): Promise<void>;
   /** The names are not sorted. */
   getChildren(path: string, watcher?: Watcher): Promise<{ readonly children: readonly string[]; readonly stat: Stat }>;
   /** Applies all operations atomically. Rejects with the error of the first one that fails. */

@@ -201,6 +201,8 @@ const changeable = brokerOptionNames.filter(
     brokerOptions[name].effect.kind === 'honoured' &&
     // Refused without ZooKeeper. The simulation of migrations uses it.
     name !== 'sluice.zookeeper.migration.confirm' &&
+    // Clients must not make a broker read files.
+    name !== 'config.providers' &&
     !isSecurityOption(name),
 );
 /** Options are changed in so many groups, because neighbours in the table can hide each other's effects. */

@@ -23,6 +23,7 @@ export interface LogLine {
 export interface TestBrokerOptions {
   readonly dataDirectory?: string;
   readonly config?: Readonly<Record<string, string>>;
+  readonly environment?: Readonly<Record<string, string>>;
   readonly fileSystem?: FileSystem;
   readonly clock?: Clock;
   readonly transport?: Transport;
@@ -53,6 +54,7 @@ export async function startTestBroker(options: TestBrokerOptions = {}): Promise<
   };
   const lines: LogLine[] = [];
   const config = loadBrokerConfig({
+    environment: options.environment ?? {},
     overrides: {
       ...{ listeners: 'PLAINTEXT://127.0.0.1:0', 'log.dirs': dataDirectory, 'node.id': '1' },
       ...KEEP_OLD_RECORDS,

@@ -15,7 +15,8 @@ export function identifyByCertificate(
   const rules = parseMappingRules(text);
   if (typeof rules === 'string') {
     throw new SluiceError('INVALID_CONFIG', `ssl.principal.mapping.rules: ${rules}`, {
-      remedy: 'Use DEFAULT or RULE:pattern/replacement/ with L or U at the end, separated by commas. docs/security.md says what a pattern may contain.',
+      remedy:
+        'Use DEFAULT or RULE:pattern/replacement/ with L or U at the end, separated by commas. docs/security.md says what a pattern may contain.',
     });
   }
   return (connection, subject) => {

@@ -1,10 +1,12 @@
 /** The SASL settings of a listener. Those that cannot work are refused before the broker starts. */
+
 import { SluiceError } from '../../base/errors.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { type Endpoint, usesSasl } from '../../config/listeners.ts';
-import { type JaasEntry, parseJaas, plainUsers } from '../../security/sasl/jaas.ts';
+import { type JaasEntry, plainUsers } from '../../security/sasl/jaas.ts';
 import { OAUTHBEARER } from '../../security/sasl/oauthbearer.ts';
 import { isScramMechanism, SCRAM_MECHANISMS } from '../../security/sasl/scram-keys.ts';
+import { jaasOptionName, listenerJaas } from './listener-jaas.ts';
 import { type VerificationSettings, verificationSettings } from './token-settings.ts';
 
 export const SASL_MECHANISMS: readonly string[] = ['PLAIN', ...SCRAM_MECHANISMS, OAUTHBEARER];
@@ -41,9 +43,8 @@ function reasonFor(mechanism: string): string {
 
 /** The JAAS entry of a mechanism. Throws SluiceError INVALID_CONFIG, without any secret. */
 export function jaasEntry(config: BrokerConfig, listener: string, mechanism: string): JaasEntry {
-  const option = `listener.name.${listener.toLowerCase()}.${mechanism.toLowerCase()}.sasl.jaas.config`;
-  const text = config.getForListener(listener, 'sasl.jaas.config', mechanism);
-  const parsed = text === null || text === '' ? 'is missing' : parseJaas(text);
+  const option = jaasOptionName(listener, mechanism);
+  const parsed = listenerJaas(config, listener, mechanism);
   if (typeof parsed !== 'string') return parsed;
   const module = isScramMechanism(mechanism) ? 'scram.ScramLoginModule' : 'plain.PlainLoginModule';
   const user = isScramMechanism(mechanism) ? '' : ' user_alice="..."';

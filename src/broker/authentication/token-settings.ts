@@ -4,8 +4,8 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import { TOKEN_VALIDATORS } from '../../config/options/sasl.ts';
 import { httpOrFileUrl, type TokenOption, type TokenSettings } from '../../network/oauth/token-settings.ts';
 import type { TokenRules } from '../../security/oauth/signed-tokens.ts';
-import { parseJaas } from '../../security/sasl/jaas.ts';
 import { OAUTHBEARER } from '../../security/sasl/oauthbearer.ts';
+import { listenerJaas } from './listener-jaas.ts';
 import type { ProviderKeysOptions } from './provider-keys.ts';
 
 type JaasOptions = ReadonlyMap<string, string>;
@@ -81,7 +81,7 @@ function keysOptions(config: BrokerConfig, listener: string, url: string): Provi
 
 /** Undefined if the listener has no entry for OAUTHBEARER. The general `sasl.jaas.config` can be for another mechanism. */
 export function jaasOptions(config: BrokerConfig, listener: string): JaasOptions | undefined {
-  const entry = parseJaas(config.getForListener(listener, 'sasl.jaas.config', OAUTHBEARER) ?? '');
+  const entry = listenerJaas(config, listener, OAUTHBEARER);
   return typeof entry === 'string' || entry.module !== MODULE ? undefined : entry.options;
 }
 

@@ -2,7 +2,9 @@
  * Collects the metrics of clients (KIP-714). An administrator defines subscriptions. A client asks which metrics the broker wants,
  * and sends them at the interval of the subscription. The broker keeps the last values of each client.
  */
+
 import type { Clock } from '../../base/clock.ts';
+import { javaAddressText } from '../../base/ip-address.ts';
 import type { Random } from '../../base/random.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { newUuid, type Uuid, ZERO_UUID } from '../../base/uuid.ts';
@@ -227,7 +229,7 @@ export class ClientMetrics {
       client_id: client.clientId,
       client_software_name: client.software?.name,
       client_software_version: client.software?.version,
-      client_source_address: client.address,
+      client_source_address: javaAddressText(client.address),
       client_source_port: String(client.port),
     };
     const matching = this.#subscriptions.filter(({ match }) =>

@@ -1,5 +1,5 @@
 /** Options of the node itself: its id and roles, authorization, the metadata log and limits. */
-import { ignored, ignoredYet, refused } from '../effect.ts';
+import { ignored, ignoredYet } from '../effect.ts';
 import { bool, className, INT_MAX, int, list, long, password, string } from '../option.ts';
 import { JAVA_METRICS, JAVA_POLICY, JAVA_THREADS } from './reasons.ts';
 
@@ -73,16 +73,8 @@ export const serverOptions = {
     'Listeners that open before the authorizer is ready.',
   ),
   'config.providers': list(
-    {
-      default: '',
-      mayBeEmpty: true,
-      mode: 'cluster-wide',
-      effect: refused({
-        why: 'placeholders in values are not resolved',
-        remedy: 'Write the values themselves, or give them in the environment (KAFKA_LOG_DIRS sets log.dirs).',
-      }),
-    },
-    'Java classes that replace placeholders in values.',
+    { default: '', mayBeEmpty: true, mode: 'cluster-wide' },
+    'Names of the providers that replace references to variables and files in values. They apply at the start, and not to live changes.',
   ),
   'num.io.threads': int(
     { default: 8, min: 1, mode: 'cluster-wide', effect: JAVA_THREADS },
@@ -174,7 +166,7 @@ export const serverOptions = {
   ),
   'zookeeper.set.acl': bool(
     { default: false },
-    'Whether only brokers can change the znodes that they create. Needs sluice.zookeeper.credentials.',
+    'Whether only brokers can change their znodes, and read those with secrets. Needs sluice.zookeeper.credentials or a JAAS file.',
   ),
   'sluice.zookeeper.credentials': password(
     {},

@@ -1,6 +1,8 @@
 /** Opens and reads the log `__cluster_metadata-0`. */
+
 import { join } from 'node:path';
 import { SluiceError } from '../../base/errors.ts';
+import type { FileSystem } from '../../base/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
 import { METADATA_TOPIC_UUID } from '../../base/uuid.ts';
@@ -16,6 +18,11 @@ const READ_BYTES = 4 * 2 ** 20;
 /** The directory of the log in metadata.log.dir. */
 export function metadataLogDirectory(metadataDirectory: string): string {
   return join(metadataDirectory, partitionName(METADATA_TOPIC, 0));
+}
+
+/** The log, its snapshots and the copies that repairs set aside contain SCRAM keys and passwords. */
+export function protectMetadata(metadataDirectory: string, fileSystem: FileSystem): void {
+  fileSystem.makePrivate(metadataDirectory, METADATA_TOPIC);
 }
 
 export interface MetadataLogOptions {

@@ -8,7 +8,7 @@ import type { BrokerId } from '../../base/units.ts';
 import { newUuid, type Uuid } from '../../base/uuid.ts';
 import { logDirectories } from '../../broker/log-options.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { METADATA_TOPIC, metadataLogDirectory } from '../../metadata/quorums/metadata-log.ts';
+import { METADATA_TOPIC, metadataLogDirectory, protectMetadata } from '../../metadata/quorums/metadata-log.ts';
 import { isFormatted, readStoredLog } from '../../metadata/quorums/raft/stored-log.ts';
 import { RECOVERY_POINT_FILE } from '../../storage/directories/log-directory.ts';
 import type { LogManager } from '../../storage/directories/log-manager.ts';
@@ -93,6 +93,7 @@ export class NodeDirectories {
         return fileSystem.lock(this.metadataPath);
       });
     }
+    for (const path of new Set([this.metadataPath, ...logDirectories(this.#config)])) protectMetadata(path, fileSystem);
     const failures = new Map(logs.directories().map(({ path, failure }) => [path, failure]));
     return readDirectories(this.#config, fileSystem).map((state) => ({
       ...state,

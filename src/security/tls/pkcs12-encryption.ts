@@ -88,7 +88,8 @@ export function decrypt(algorithm: Buffer, encrypted: Buffer, password: string):
 
 /** Undefined if the key is wrong. */
 function decipher(cipher: string, key: Buffer, vector: Buffer, encrypted: Buffer): Buffer | undefined {
-  const padded = cipher === 'rc2' ? decipherRc2(key, vector, encrypted) : decipherBlocks(cipher, key, vector, encrypted);
+  const padded =
+    cipher === 'rc2' ? decipherRc2(key, vector, encrypted) : decipherBlocks(cipher, key, vector, encrypted);
   const padding = padded.at(-1) ?? 0;
   const isPadded = padding >= 1 && padding <= vector.length && padded.subarray(-padding).every((n) => n === padding);
   return isPadded && padded[0] === SEQUENCE ? padded.subarray(0, -padding) : undefined;
@@ -141,7 +142,8 @@ function deriveKey({ hash, secret, salt, iterations }: KeyInput, purpose: number
   while (key.length < length) {
     let digest = Buffer.concat([Buffer.alloc(blockBytes, purpose), input]).toString('latin1');
     // Strings take half the time of buffers, each of which has memory outside the heap.
-    for (let round = 0; round < iterations; round++) digest = createHash(hash).update(digest, 'latin1').digest('binary');
+    for (let round = 0; round < iterations; round++)
+      digest = createHash(hash).update(digest, 'latin1').digest('binary');
     key = Buffer.concat([key, Buffer.from(digest, 'latin1')]);
     const addend = Buffer.alloc(blockBytes, digest, 'latin1');
     for (let block = 0; block < input.length; block += blockBytes) {

@@ -51,7 +51,8 @@ function parseReplacement(text: string, { groupCount, groupNames }: JavaPattern)
       while (length < digits.length && Number(digits.slice(0, length + 1)) <= groupCount) length++;
       parts.push(Number(digits.slice(0, length)), digits.slice(length));
     } else if (digits !== undefined && groupCount === 0) return `there is no group ${digits}`;
-    else if (all === '$') return 'a group is $1 or ${name}, and a dollar sign is \\$';
+    else if (all === '$')
+      return 'a dollar sign needs the number of a group or {name} after it, or a backslash before it';
     else parts.push(escaped ?? all);
   }
   return parts;
@@ -82,7 +83,8 @@ function replaceAll(text: string, { search }: JavaPattern, replacement: Replacem
 }
 
 /** Attributes and separators that only OpenSSL writes. */
-const EARLIER_SPELLING = /\b(?:emailAddress|serialNumber|street|title|[GS]N|postalCode|description|dnQualifier)=| \\\+ /;
+const EARLIER_SPELLING =
+  /\b(?:emailAddress|serialNumber|street|title|[GS]N|postalCode|description|dnQualifier)=| \\\+ /;
 
 /** The rules that can give other names than in earlier releases, which read them as JavaScript does. */
 export function rulesWithChangedMeaning(rules: readonly Rule[]): string[] {

@@ -30,7 +30,7 @@ export function readKeyStore(file: StoreFile, keyPassword = file.password): KeyM
   if (isPem(file)) return { key: file.content.toString(), cert: file.content.toString(), passphrase: keyPassword };
   const { keys, certificates } = entriesOf(file);
   for (const key of explained(file, () => keys(keyPassword ?? ''))) {
-    const cert = chainOf(key, certificates).join('');
+    const cert = explained(file, () => chainOf(key, certificates).join(''));
     if (cert !== '') return { key: String(key.export({ format: 'pem', type: 'pkcs8' })), cert, passphrase: undefined };
   }
   throw unreadable(file.path, 'it contains no private key with a certificate');

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { X509Certificate } from 'node:crypto';
+import { pbkdf2Sync, X509Certificate } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
+import fc from 'fast-check';
 import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
 import { mapPrincipal, parseMappingRules } from './principal-mapping.ts';
 import { readKeyStore, readTrustStore } from './stores.ts';
@@ -81,6 +82,12 @@ describe('key and trust stores', { skip: !hasOpenssl && 'openssl is not installe
 
   it('are read with old encryption, without any, and with any password', () => {
     const variants = [['-legacy'], ['-certpbe', 'NONE', '-keypbe', 'NONE'], ['-macalg', 'sha512'], []];
+    variants.push(
+      ['-macalg', 'sha224'],
+      ['-nomac'],
+      ['-keypbe', 'PBE-SHA1-2DES', '-certpbe', 'aes-128-cbc'],
+      ['-nomaciter'],
+    );
     for (const [index, variant] of variants.entries()) {
       for (const password of ['secret', '', 'geheim-ä€']) {
         const name = index % 2 === 0 ? 'rsa' : 'ec';
@@ -91,6 +98,48 @@ describe('key and trust stores', { skip: !hasOpenssl && 'openssl is not installe
         createSecureContext(material);
       }
     }
+  });
+
+  it('need little more time than OpenSSL for many iterations', () => {
+    const pair = ['-inkey', 'ec.key', '-in', 'ec.crt', '-iter', '100000'];
+    run('openssl', 'pkcs12', '-export', ...pair, '-out', 'slow.p12', '-passout', 'pass:secret');
+    const cpuTime = (work: () => unknown): number => {
+      const before = process.cpuUsage();
+      work();
+      const { user, system } = process.cpuUsage(before);
+      return user + system;
+    };
+    const native = cpuTime(() => pbkdf2Sync('secret', 'salt', 300_000, 32, 'sha256'));
+    assert.ok(cpuTime(() => readKeyStore(store('slow.p12', 'secret'))) < 25 * native);
+  });
+
+  it('are read or refused if a byte has changed', () => {
+    run(
+      'openssl',
+      'pkcs12',
+      '-export',
+      '-nomac',
+      '-noiter',
+      '-inkey',
+      'ec.key',
+      '-in',
+      'ec.crt',
+      '-out',
+      'y.p12',
+      '-passout',
+      'pass:a',
+    );
+    const file = store('y.p12', 'a');
+    const damage = (at: number, mask: number): void => {
+      const content = Buffer.from(file.content);
+      content[at]! ^= mask;
+      try {
+        readKeyStore({ ...file, content });
+      } catch (error) {
+        assert.equal((error as { code?: string }).code, 'KEY_STORE_UNREADABLE', String(error));
+      }
+    };
+    fc.assert(fc.property(fc.nat(file.content.length - 1), fc.integer({ min: 1, max: 255 }), damage), { seed: 1 });
   });
 
   it('give the newest certificate of a key', () => {

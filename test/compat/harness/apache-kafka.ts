@@ -17,6 +17,8 @@ export interface ApacheKafkaOptions {
   readonly zooKeeper?: string;
   /** JVM flags: 'tests' starts fast with a small heap, 'benchmark' is what Kafka's own start script uses. */
   readonly flags?: 'tests' | 'benchmark';
+  /** More JVM flags, as in KAFKA_OPTS. */
+  readonly javaOptions?: readonly string[];
   /** The advertised listener as host:port. By default the address that the broker listens on. */
   readonly advertised?: string;
   readonly port?: number;
@@ -65,9 +67,13 @@ export async function startApacheKafka(options: ApacheKafkaOptions): Promise<Run
   const jvmFlags =
     options.flags === 'benchmark' ? JVM_FLAGS.benchmark : [...JVM_FLAGS.tests, ...archiveFlags(options.classPath)];
   const startedAt = performance.now();
-  const child = spawn('java', [...jvmFlags, LOG_LEVEL, '-cp', options.classPath, 'kafka.Kafka', configFile], {
-    stdio: ['ignore', log, log],
-  });
+  const child = spawn(
+    'java',
+    [...jvmFlags, ...(options.javaOptions ?? []), LOG_LEVEL, '-cp', options.classPath, 'kafka.Kafka', configFile],
+    {
+      stdio: ['ignore', log, log],
+    },
+  );
   endWithThisProcess(child);
   closeSync(log);
   try {

@@ -32,6 +32,7 @@ import { LiveConfig } from '../../../node/live-config.ts';
 import { readMetadataLog } from '../../../repair/read-metadata-log.ts';
 import { roleOf } from '../../../repair/replace-metadata-log.ts';
 import { findLogs } from '../../../repair/stored-logs.ts';
+import { parseMappingRules, rulesWithChangedMeaning } from '../../../security/tls/principal-mapping.ts';
 import { readCleanShutdown } from '../../../storage/recovery/clean-shutdown.ts';
 import { newestBrokerEpoch } from '../../../storage/recovery/incarnations.ts';
 import { loadConfiguration } from '../start/configuration.ts';
@@ -52,6 +53,7 @@ export async function checkConfigFile(path: string, findings: Findings): Promise
   try {
     config = loadConfiguration({ config: path, set: [] });
     noteIgnored(config.withoutEffect(), findings);
+    checkMappingRules(config, findings);
     await checkHttpListener(config);
     await checkStart(config, dependencies);
     const image = storedImage(config);
@@ -70,6 +72,20 @@ export async function checkConfigFile(path: string, findings: Findings): Promise
     else findings.error(CHECK, `Sluice does not start with ${path}: ${error.message}`, error.remedy ?? START_REMEDY);
   }
   return config;
+}
+
+/** If a rule gives a certificate another name than before, the ACLs of the former name no longer apply to it. */
+function checkMappingRules({ given }: BrokerConfig, findings: Findings): void {
+  for (const [name, { text }] of given) {
+    const rules = name.endsWith('ssl.principal.mapping.rules') ? parseMappingRules(text) : [];
+    for (const rule of typeof rules === 'string' ? [] : rulesWithChangedMeaning(rules)) {
+      findings.warning(
+        CHECK,
+        `${name}: ${rule} works as in Kafka, and can give other user names than with earlier versions of Sluice`,
+        'After an upgrade of Sluice, check the ACLs, quotas and super.users of these users, above all ACLs that deny.',
+      );
+    }
+  }
 }
 
 async function checkHttpListener(config: BrokerConfig): Promise<void> {

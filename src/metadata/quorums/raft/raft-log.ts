@@ -3,7 +3,7 @@
  * image that the committed records lead to.
  */
 
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { makeDurableDirectory } from '../../../base/durable-directory.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
@@ -12,7 +12,7 @@ import { ControlType, readQuorumControl } from '../../../records/control.ts';
 import type { Log, LogDependencies } from '../../../storage/log/log.ts';
 import { recordsOf } from '../../image-records.ts';
 import type { MetadataRecord } from '../../records.ts';
-import { openMetadataLog, readBatches } from '../metadata-log.ts';
+import { openMetadataLog, protectMetadata, readBatches } from '../metadata-log.ts';
 import type { QuorumControlRecords } from '../quorum-control-records.ts';
 import { readQuorumState, writeQuorumState } from '../quorum-state.ts';
 import {
@@ -95,6 +95,7 @@ export class RaftLog implements RaftStorage {
     const { directory, clusterId, configuredVoters, segmentBytes, segmentMs } = options;
     const { fileSystem } = dependencies;
     makeDurableDirectory(directory, fileSystem);
+    protectMetadata(dirname(directory), fileSystem);
     const ids = listSnapshots(directory, fileSystem);
     const bootstrap = ids.find(({ offset }) => offset === 0);
     const written = ids.filter(({ offset }) => offset > 0);

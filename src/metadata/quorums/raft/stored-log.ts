@@ -1,5 +1,5 @@
 /** The directory of a metadata log before it is opened: what it says about its node, and how a new one is prepared. */
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { makeDurableDirectory } from '../../../base/durable-directory.ts';
 import type { FileSystem } from '../../../base/file-system.ts';
 import type { BrokerId, LeaderEpoch } from '../../../base/units.ts';
@@ -7,6 +7,7 @@ import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import * as batch from '../../../records/batch.ts';
 import { matchesChecksum, wholeBatchBytes } from '../../../records/bounds.ts';
 import { LOG_SUFFIX, offsetFileName } from '../../../storage/log/log-files.ts';
+import { protectMetadata } from '../metadata-log.ts';
 import { readQuorumState, writeQuorumState } from '../quorum-state.ts';
 import { listSnapshots, snapshotFileName } from '../snapshot-file.ts';
 import { quorumChanges } from './log-batch.ts';
@@ -86,6 +87,7 @@ export interface NewLog {
 /** Creates an empty log. The segment comes last, because the log exists with it. Throws the system's error. */
 export function createStoredLog(directory: string, log: NewLog, fileSystem: FileSystem): void {
   makeDurableDirectory(directory, fileSystem);
+  protectMetadata(dirname(directory), fileSystem);
   if (log.isRestoring) setMarker(join(directory, RESTORING_FILE), true, fileSystem);
   if (log.isJoining) setMarker(join(directory, JOINING_FILE), true, fileSystem);
   const state = { leaderId: -1, leaderEpoch: log.epoch, votedId: -1, votedDirectoryId: ZERO_UUID };

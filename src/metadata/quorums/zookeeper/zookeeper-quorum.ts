@@ -54,6 +54,7 @@ import { ElectionEligibility } from './election-eligibility.ts';
 import { findRunningKafka } from './kafka-members.ts';
 import { LiveBrokers } from './live-brokers.ts';
 import { checkCredentials, sessionOptions, type ZooKeeperQuorumOptions } from './quorum-options.ts';
+import { protectSecretZnodes } from './secret-znodes.ts';
 import { loadImage } from './store/load-image.ts';
 import { DEFAULT_LIMITS } from './store/plan-writes.ts';
 import { CONTROLLER, MOVED, movedData } from './store/znodes.ts';
@@ -397,7 +398,8 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
     this.#resign('the ZooKeeper session ended');
     if (session.state === 'refused') {
       throw new SluiceError('ZOOKEEPER_AUTH_FAILED', 'ZooKeeper rejected the credentials', {
-        remedy: 'Check sluice.zookeeper.credentials.',
+        remedy:
+          'Check sluice.zookeeper.credentials, or the section Client of the JAAS file and that ZooKeeper has SASL.',
       });
     }
     if (session.state === 'expired') this.#dependencies.logger.warn('ZooKeeper session expired, opening a new one');
@@ -457,6 +459,8 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
     // A running member stays in its cluster even if a Kafka broker registers there by mistake.
     if (!this.#hasJoined) await checkNoKafkaMembers(session, this.#options);
     await createPersistentZnodes(session);
+    if (this.#options.setAcl === true && !this.#hasJoined)
+      await protectSecretZnodes(session, this.#dependencies.logger);
     const proposed = newUuid(this.#dependencies.random);
     const clusterId = await getOrCreateClusterId(session, { proposed, known });
     this.#preparedSession = session;
