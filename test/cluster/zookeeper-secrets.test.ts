@@ -55,7 +55,10 @@ describe('secrets in ZooKeeper', { skip }, () => {
     const server = jaasOption('server', `Server { ${MODULE} user_kafka="geheim-ä"; };`);
     ensemble = await startEnsemble(1, {
       prefixes: [['env', `JAVA_TOOL_OPTIONS=${server}`]],
-      settings: { 'authProvider.1': 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider' },
+      settings: {
+        'fips-mode': 'false',
+        'authProvider.1': 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
+      },
     });
   });
 
@@ -86,7 +89,7 @@ describe('secrets in ZooKeeper', { skip }, () => {
       {
         await using broker = await start(scheme, options);
         await run(broker.port, 'users create alice');
-        await run(broker.port, 'config set --broker 1 log.retention.ms=1000000');
+        await run(broker.port, 'config alter broker 1 --set log.retention.ms=1000000');
         await assertHidden();
       }
       for (const path of SECRETS) await owner.setAcl(path, CREATOR_AND_READERS);

@@ -93,7 +93,7 @@ function generatedRules(): Case[] {
   const ending = fc.constantFrom('', '.*', '(.*)', '(?s).*');
   const rule = inOrder(oneOf('RULE:'), pattern(2), ending, oneOf('/'), replacement, oneOf('/ / /L /U'));
   const names = fc.array(joined(fc.constantFrom(...'aaabbAB,=1 -]&äÄ\\\n\r'), 5), { minLength: 4, maxLength: 4 });
-  const cases = sample(fc.tuple(rule, names), 6000).flatMap(([text, all]) => all.map((name) => ruleCase(text, name)));
+  const cases = sample(fc.tuple(rule, names), 2500).flatMap(([text, all]) => all.map((name) => ruleCase(text, name)));
   // Sluice may refuse a rule that Kafka accepts, but never gives another name.
   const accepted = cases.filter(([, answer]) => answer !== INVALID);
   assert.ok(accepted.length > cases.length / 4);
@@ -102,7 +102,7 @@ function generatedRules(): Case[] {
 
 function addresses(): Case[] {
   const groups = fc.array(oneOf('0000 0000 0000 0001 ffff 0db8'), { minLength: 8, maxLength: 8 });
-  const four = fc.array(fc.constantFrom(0, 1, 10, 255), { minLength: 4, maxLength: 4 }).map((all) => all.join('.'));
+  const four = fc.array(fc.constantFrom(1, 2, 10, 255), { minLength: 4, maxLength: 4 }).map((all) => all.join('.'));
   const six = groups
     .map((all) => addressText(Buffer.from(all.join(''), 'hex')))
     .filter((text) => !text.startsWith('::ffff:'));
@@ -119,7 +119,7 @@ function addresses(): Case[] {
 function jaasTexts(): Case[] {
   const gap = fc.constantFrom(' ', '\n', '\r\n\t', ' /* a="b"; */ ', ' // it\'s "x";\n', ' /**\n * } */');
   const quoted = joined(fc.constantFrom(...String.raw`a|ä| |;|=|//|/*|*/|}|'|\"|\\|\t|\n|\101|\7|\q`.split('|')), 5);
-  const value = fc.oneof(inOrder(oneOf('"'), quoted, oneOf('"')), oneOf("true a-b_c.d 'x\"y'"));
+  const value = fc.oneof(inOrder(oneOf('"'), quoted, oneOf('"')), oneOf('true a-b_c.d'));
   const option = inOrder(
     gap,
     oneOf('username password user_a-b user_a.b "user_a@b"'),

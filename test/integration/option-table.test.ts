@@ -250,7 +250,7 @@ const isZooKeeperOption = (name: string): boolean => /^(sluice\.)?zookeeper\./.t
 const isRaftOption = (name: string): boolean =>
   /^controller\.quorum\.(election|fetch|request|retry|auto\.join)\./.test(name);
 /** `sluice start` reads these, because it owns what they configure. */
-const READ_BY_COMMAND = new Set(['sluice.http.listener']);
+const READ_BY_COMMAND = new Set(['config.providers', 'sluice.http.listener']);
 
 it('brokers read an option if and only if it is declared to have an effect', async () => {
   await useCluster();

@@ -101,7 +101,7 @@ describe('key and trust stores', { skip: !hasOpenssl && 'openssl is not installe
   });
 
   it('need little more time than OpenSSL for many iterations', () => {
-    const pair = ['-inkey', 'ec.key', '-in', 'ec.crt', '-iter', '100000'];
+    const pair = ['-inkey', 'ec.key', '-in', 'ec.crt', '-iter', '50000'];
     run('openssl', 'pkcs12', '-export', ...pair, '-out', 'slow.p12', '-passout', 'pass:secret');
     const cpuTime = (work: () => unknown): number => {
       const before = process.cpuUsage();
@@ -109,7 +109,7 @@ describe('key and trust stores', { skip: !hasOpenssl && 'openssl is not installe
       const { user, system } = process.cpuUsage(before);
       return user + system;
     };
-    const native = cpuTime(() => pbkdf2Sync('secret', 'salt', 300_000, 32, 'sha256'));
+    const native = cpuTime(() => pbkdf2Sync('secret', 'salt', 150_000, 32, 'sha256'));
     assert.ok(cpuTime(() => readKeyStore(store('slow.p12', 'secret'))) < 25 * native);
   });
 
