@@ -2,10 +2,11 @@
  * Kafka's config providers (KIP-297 and 421), which replace `${provider:path:key}` in values with a variable of the
  * environment, a property of a file, or a file of a directory. Messages contain references, and never what they stand for.
  */
-import { readFileSync, realpathSync, statSync } from 'node:fs';
-import { basename, isAbsolute, join, relative, sep } from 'node:path';
-import { messageOf, systemErrorCode } from '../base/errors.ts';
+
+import { basename, isAbsolute, join } from 'node:path';
+import { messageOf } from '../base/errors.ts';
 import { compileJavaPattern } from '../base/java-pattern.ts';
+import { readSmallFile, realPathInside } from '../base/referenced-files.ts';
 import { decodeProperties, parseProperties } from './properties-file.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -13,7 +14,6 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 const REFERENCE = /\$\{([^}:$]*):(?:([^}:]*):)?([^}]*)\}/g;
 const PROVIDER_NAME = /^[\w.-]+$/;
 const PACKAGE = 'org.apache.kafka.common.config.provider';
-const MAX_FILE_BYTES = 2 ** 20;
 
 /** Whether the option is the class or a parameter of a provider. */
 export function isProviderSetting(name: string): boolean {
@@ -103,12 +103,8 @@ export class ConfigProviders {
     if (allowed === '') return path;
     const roots = allowed.split(',').map((root) => root.trim());
     if (!roots.every(isAbsolute)) throw new Error(`${option} needs absolute paths`);
-    const real = realpathSync(path);
-    const contains = (root: string): boolean => {
-      const way = relative(realpathSync(root), real);
-      return !isAbsolute(way) && way.split(sep)[0] !== '..';
-    };
-    if (!roots.some(contains)) throw new Error(`${option} does not allow the path`);
+    const real = realPathInside(roots, path);
+    if (real === undefined) throw new Error(`${option} does not allow the path`);
     return real;
   }
 }
@@ -118,15 +114,4 @@ function propertyOf(path: string, key: string): string {
   if (property === undefined) throw new Error('the file has no such property');
   if (property.malformed !== undefined) throw new Error(`line ${property.line} needs ${property.malformed}`);
   return property.value;
-}
-
-/** Throws an Error that names the path. A device or a pipe could be endless. */
-export function readSmallFile(path: string): Buffer {
-  try {
-    const status = statSync(path);
-    if (!status.isFile() || status.size > MAX_FILE_BYTES) throw new Error(`${path} is not a file of at most 1 MiB`);
-    return readFileSync(path);
-  } catch (error) {
-    throw systemErrorCode(error) === 'ENOENT' ? new Error(`${path} does not exist`) : error;
-  }
 }
