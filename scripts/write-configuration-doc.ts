@@ -9,6 +9,7 @@ import { brokerOptions, IGNORED_FAMILIES } from '../src/config/broker-options.ts
 import { describeAllowed, type Option } from '../src/config/option.ts';
 import { coordinationOptions } from '../src/config/options/coordination.ts';
 import { delegationTokenOptions } from '../src/config/options/delegation-tokens.ts';
+import { httpOptions } from '../src/config/options/http.ts';
 import { logOptions } from '../src/config/options/log.ts';
 import { networkOptions } from '../src/config/options/network.ts';
 import { replicationOptions } from '../src/config/options/replication.ts';
@@ -21,6 +22,7 @@ import { topicOptions, topicSynonyms } from '../src/config/topic-options.ts';
 const SECTIONS: readonly (readonly [string, Readonly<Record<string, Option>>])[] = [
   ['The node, its metadata and its limits', serverOptions],
   ['Listeners and connections', networkOptions],
+  ['HTTP listener and web console', httpOptions],
   ['TLS', tlsOptions],
   ['SASL', saslOptions],
   ['Delegation tokens', delegationTokenOptions],

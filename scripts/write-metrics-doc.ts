@@ -21,8 +21,6 @@ curl localhost:8092/health/live     # 200 while the process responds
 Use \`/health/ready\` for load balancers, and \`/health/quorum\` for alerts: brokers serve clients without a controller too.
 
 \`sluice.http.listener\` sets another address, for example \`10.0.0.1:8092\` for a Prometheus server on another machine, or \`none\`.
-Metrics and health checks need no login: let only trusted hosts reach them. On the loopback interface, requests need a host name such as
-\`localhost\`, so that web pages cannot read the responses.
 
 \`\`\`yaml
 scrape_configs:
@@ -34,6 +32,20 @@ scrape_configs:
 The names are those of Strimzi's rules for Kafka's JMX metrics, and of kafka_exporter, so their Grafana dashboards work. You need no
 exporter. The leader of a partition reports its offsets and replicas, and the coordinator of a group reports its lag, so sums over
 all brokers are right. The panels about the JVM (heap, garbage collection, threads) stay empty.
+
+## Who can read them
+
+Without a token, metrics need no login: let only trusted hosts reach them. On the loopback interface, requests then need a host name such
+as \`localhost\`, so that web pages cannot read the responses. Requests that a [proxy of the console](console.md#behind-a-proxy) forwards
+are refused.
+
+\`\`\`properties
+sluice.http.metrics.token=A-LONG-RANDOM-TEXT
+\`\`\`
+
+With this option, \`/metrics\` needs the header \`Authorization: Bearer A-LONG-RANDOM-TEXT\`. Prometheus sends it if its job has
+\`authorization: { credentials_file: FILE }\`. Add [TLS](console.md#tls), or the token can be read on the network. Health checks never
+need the token.
 
 ## Metrics of clients
 

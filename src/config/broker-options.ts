@@ -2,6 +2,7 @@
 import type { Option, ValueOf } from './option.ts';
 import { coordinationOptions } from './options/coordination.ts';
 import { delegationTokenOptions } from './options/delegation-tokens.ts';
+import { httpOptions } from './options/http.ts';
 import { logOptions } from './options/log.ts';
 import { networkOptions } from './options/network.ts';
 import { oauthBearerOptions } from './options/oauth-bearer.ts';
@@ -14,6 +15,7 @@ import { zooKeeperTlsOptions } from './options/zookeeper-tls.ts';
 export const brokerOptions = {
   ...serverOptions,
   ...networkOptions,
+  ...httpOptions,
   ...logOptions,
   ...replicationOptions,
   ...coordinationOptions,

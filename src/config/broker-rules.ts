@@ -3,6 +3,7 @@ import type { BrokerConfig } from './broker-config.ts';
 import { findBrokerOption } from './broker-options.ts';
 import { controllerViolations } from './controller-quorum.ts';
 import { shownValue } from './hidden-values.ts';
+import { consoleListenerViolations, httpViolations } from './http-rules.ts';
 import { listenerViolations } from './listeners.ts';
 import { splitList } from './option.ts';
 
@@ -39,6 +40,8 @@ export function brokerRuleViolations(config: BrokerConfig): string[] {
     ...listenerValueRules(config),
     ...controllerViolations(config),
     ...cordonedDirectoryRules(config),
+    ...httpViolations(config),
+    ...consoleListenerViolations(config),
   );
   return lines;
 }

@@ -1,41 +1,92 @@
 /** How the console of a broker connects to it: like any client, through a listener where users log in if there is one. */
 import { formatEndpoint } from '../base/endpoint.ts';
 import type { FileSystem } from '../base/file-system.ts';
+import { parseSuperUsers } from '../broker/access-control.ts';
+import type { BrokerServices } from '../broker/services.ts';
 import type { ClientDependencies } from '../client/dependencies.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { acceptsBrowsers } from '../config/http-rules.ts';
 import { clientAuthOf, type Endpoint, interBrokerListener, usesSasl, usesTls } from '../config/listeners.ts';
-import { type Access, findAccess } from './api/access.ts';
+import { describeCluster } from '../protocol/apis/describe-cluster.ts';
+import { OAUTHBEARER } from '../security/sasl/oauthbearer.ts';
+import { type Access, findAccess, type Target } from './api/access.ts';
+import { dependsOnHost, type HostAcls } from './api/address-guard.ts';
 import { RequestError } from './api/request-error.ts';
 import type { BrokerStatus } from './broker-status.ts';
 import { brokerTrust } from './broker-trust.ts';
 
+type Dependencies = Pick<ClientDependencies, 'connect' | 'clock'> & {
+  readonly fileSystem: Pick<FileSystem, 'readFile'>;
+};
+
 export async function brokerAccess(
   { broker, services, reason }: BrokerStatus,
-  dependencies: Pick<ClientDependencies, 'connect' | 'clock'> & { readonly fileSystem: Pick<FileSystem, 'readFile'> },
+  dependencies: Dependencies,
 ): Promise<Access> {
   if (broker === undefined || services === undefined) throw new RequestError(503, 'STARTING', reason);
   const config = services.config();
-  const endpoint = listenerForUsers(broker.advertised, config);
-  const bootstrapServers = formatEndpoint(endpoint);
-  if (!usesTls(endpoint.protocol)) return findAccess({ bootstrapServers }, dependencies);
-  return findAccess(
-    { bootstrapServers, tls: brokerTrust(endpoint.listener, { ...dependencies, config: () => services.config() })() },
-    dependencies,
-  );
+  const targetOf = (endpoint: Endpoint): Target => {
+    const bootstrapServers = formatEndpoint(endpoint);
+    if (!usesTls(endpoint.protocol)) return { options: { bootstrapServers } };
+    const currentTls = brokerTrust(endpoint.listener, { ...dependencies, config: () => services.config() });
+    return { options: { bootstrapServers, tls: currentTls() }, currentTls };
+  };
+  const hostAcls = hostAclsOf(services);
+  const hasOidc = config.get('sluice.console.oidc.issuer.url') !== null;
+  const forTokens = hasOidc ? listenerWith('token', broker.advertised, config) : undefined;
+  const forPasswords = config.get('sluice.console.password.login.enable')
+    ? listenerWith('password', broker.advertised, config)
+    : undefined;
+  const tokens = forTokens && {
+    ...targetOf(forTokens),
+    userClaim: config.getForListener(forTokens.listener, 'sasl.oauthbearer.sub.claim.name', OAUTHBEARER),
+  };
+  if (tokens !== undefined && forPasswords === undefined)
+    return { ...tokens, needsLogin: true, mechanisms: [], tokens, hostAcls };
+  if (hasOidc && tokens === undefined) {
+    throw new RequestError(
+      503,
+      'NO_LOGIN',
+      `No listener of this node accepts ${OAUTHBEARER}.`,
+      'Use the console of a broker.',
+    );
+  }
+  const target = targetOf(forPasswords ?? otherListener(broker.advertised, config));
+  return { ...(await findAccess(target.options, dependencies)), ...target, tokens, hostAcls };
 }
 
-function listenerForUsers(endpoints: readonly Endpoint[], config: BrokerConfig): Endpoint {
-  const usable = endpoints.filter((endpoint) => clientAuthOf(config, endpoint) !== 'required');
-  const withLogin = usable.filter(({ protocol }) => usesSasl(protocol));
-  const hasPasswords = ({ listener }: Endpoint): boolean =>
-    config.getForListener(listener, 'sasl.enabled.mechanisms').some((name) => /^(PLAIN|SCRAM)/i.test(name));
-  const withPasswords = withLogin.filter(hasPasswords);
+function hostAclsOf(services: BrokerServices): HostAcls {
+  const superUsers = parseSuperUsers(services.config().get('super.users'));
+  return {
+    kind: 'broker',
+    prove: (channel, address) =>
+      services.addressTickets.withTicket(address, async (ticket) => {
+        const addressTicket = { ...ticket, isFromBroker: false };
+        const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false, addressTicket };
+        return (await channel.request(describeCluster, 0, request)).ticketAddress === address;
+      }),
+    applyTo: (user) => {
+      if (services.accessControl.authorizer === undefined) return false;
+      if (user !== undefined && superUsers.includes(`User:${user}`)) return false;
+      return [...services.quorum.image().security.acls.values()].some((acl) => dependsOnHost(acl, user));
+    },
+  };
+}
+
+function listenerWith(
+  proof: 'password' | 'token',
+  endpoints: readonly Endpoint[],
+  config: BrokerConfig,
+): Endpoint | undefined {
+  const usable = endpoints.filter((endpoint) => acceptsBrowsers(config, endpoint, proof));
   // The inter-broker listener often knows only the brokers.
-  const found =
-    withPasswords.find(({ listener }) => listener !== interBrokerListener(config)) ??
-    withPasswords[0] ??
-    withLogin[0] ??
-    usable[0];
+  return usable.find(({ listener }) => listener !== interBrokerListener(config)) ?? usable[0];
+}
+
+/** An open listener must not replace a login that the console cannot offer. */
+function otherListener(endpoints: readonly Endpoint[], config: BrokerConfig): Endpoint {
+  const usable = endpoints.filter((endpoint) => clientAuthOf(config, endpoint) !== 'required');
+  const found = usable.find(({ protocol }) => usesSasl(protocol)) ?? usable[0];
   if (found !== undefined) return found;
   throw new RequestError(
     503,

@@ -9,10 +9,18 @@
  *     other paths     the pages of the web console
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Clock } from '../base/clock.ts';
+import type { Clock, Timer } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
+import { isSameSecret } from '../security/sasl/exchange.ts';
 import type { BrokerStatus } from './broker-status.ts';
-import { type Address, type HttpServer, openHttpServer, sendPlainText as respond } from './http-server.ts';
+import {
+  type Address,
+  type Exchange,
+  type HttpServer,
+  openHttpServer,
+  sendPlainText as respond,
+} from './http-server.ts';
+import type { HttpSettings } from './http-settings.ts';
 import { isAllowedHost, isLoopback } from './loopback-hosts.ts';
 import { MetricsCollector } from './metrics/collect.ts';
 import { CONTENT_TYPES, type Format, writeExposition } from './metrics/exposition.ts';
@@ -29,13 +37,17 @@ export interface HttpListenerDependencies {
 
 /** A scrape of thousands of partitions takes time that clients need. */
 const MAX_CONCURRENT_SCRAPES = 2;
+/** Otherwise a client that does not read would keep other scrapes out. */
+const MAX_SCRAPE_SEND_MS = 30_000;
 
-/** Rejects with SluiceError LISTENER_PORT_IN_USE or LISTENER_FAILED. */
-export async function openHttpListener(address: Address, dependencies: HttpListenerDependencies): Promise<HttpServer> {
-  const routes = new Routes(address, dependencies);
+/** Rejects with SluiceError LISTENER_PORT_IN_USE or LISTENER_FAILED, or with an error of the key store. */
+export async function openHttpListener(
+  options: Address & HttpSettings,
+  dependencies: HttpListenerDependencies,
+): Promise<HttpServer> {
+  const routes = new Routes(options, dependencies);
   const remedy = 'Set sluice.http.listener to another address, or to none.';
-  const handle = (request: IncomingMessage, response: ServerResponse) => routes.handle(request, response);
-  const server = await openHttpServer(address, handle, { logger: dependencies.logger, remedy });
+  const server = await openHttpServer({ ...options, remedy }, (exchange) => routes.handle(exchange), dependencies);
   return {
     url: server.url,
     close: async () => {
@@ -47,13 +59,15 @@ export async function openHttpListener(address: Address, dependencies: HttpListe
 
 class Routes {
   readonly #isLocal: boolean;
+  readonly #metricsToken: string | undefined;
   readonly #dependencies: HttpListenerDependencies;
   #collector: MetricsCollector | undefined;
   #console: Promise<WebConsole> | undefined;
   #scrapes = 0;
 
-  constructor(address: Address, dependencies: HttpListenerDependencies) {
-    this.#isLocal = isLoopback(address.host);
+  constructor({ host, metricsToken }: Address & HttpSettings, dependencies: HttpListenerDependencies) {
+    this.#isLocal = isLoopback(host);
+    this.#metricsToken = metricsToken;
     this.#dependencies = dependencies;
   }
 
@@ -62,18 +76,16 @@ class Routes {
     await (await this.#console?.catch(() => undefined))?.close();
   }
 
-  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    if (this.#isLocal && !isAllowedHost(request.headers.host)) {
-      respond(response, 403, 'This address serves only its own machine. Use localhost in the URL.');
-      return;
-    }
+  async handle(exchange: Exchange): Promise<void> {
+    const { request, response } = exchange;
     const { status, loadConsole } = this.#dependencies;
     const [path = '/'] = (request.url ?? '/').split('?', 1);
     if (loadConsole !== undefined && !/^\/(metrics|health\/.*)$/.test(path)) {
       this.#console ??= loadConsole();
-      await (await this.#console).handle(request, response);
+      await (await this.#console).handle(exchange);
       return;
     }
+    if (!(path === '/metrics' ? this.#admitScrape(exchange) : this.#admitHost(exchange))) return;
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       respond(response, 405, 'Only GET is possible here.', { allow: 'GET, HEAD' });
       return;
@@ -99,6 +111,31 @@ class Routes {
     }
   }
 
+  /** Responds if it returns false. The console decides for itself, because with a login it may have any name. */
+  #admitHost({ request, response }: Exchange): boolean {
+    if (!this.#isLocal || isAllowedHost(request.headers.host)) return true;
+    respond(response, 403, 'This address serves only its own machine. Use localhost in the URL.');
+    return false;
+  }
+
+  /** Responds if it returns false. */
+  #admitScrape(exchange: Exchange): boolean {
+    const { request, response, sender } = exchange;
+    if (this.#metricsToken !== undefined) {
+      const given = /^bearer +(\S+)$/i.exec(request.headers.authorization ?? '')?.[1] ?? '';
+      if (isSameSecret(given, this.#metricsToken)) return true;
+      const text = 'The metrics need the header Authorization: Bearer, with the value of sluice.http.metrics.token.';
+      respond(response, 401, text, { 'www-authenticate': 'Bearer' });
+      return false;
+    }
+    // A proxy for the console must not publish the metrics by accident.
+    if (sender.proxy === 'trusted' || (sender.proxy === 'untrusted' && this.#isLocal)) {
+      respond(response, 403, 'Through a proxy, the metrics need a token. Set sluice.http.metrics.token.');
+      return false;
+    }
+    return this.#admitHost(exchange);
+  }
+
   async #sendMetrics(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { status, clock } = this.#dependencies;
     if (status.services === undefined) {
@@ -110,12 +147,14 @@ class Routes {
       return;
     }
     this.#scrapes++;
+    let timer: Timer | undefined;
     try {
       this.#collector ??= new MetricsCollector(status.services, status);
       const format: Format = request.headers.accept?.includes('application/openmetrics-text')
         ? 'openmetrics'
         : 'prometheus';
       const families = await this.#collector.collect();
+      timer = clock.after(MAX_SCRAPE_SEND_MS, () => response.destroy(), { keepsProcessAlive: false });
       response.writeHead(200, { 'content-type': CONTENT_TYPES[format] });
       if (request.method === 'GET') {
         for (const chunk of writeExposition(families, format)) {
@@ -126,6 +165,7 @@ class Routes {
       }
       response.end();
     } finally {
+      timer?.cancel();
       this.#scrapes--;
     }
   }

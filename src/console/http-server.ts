@@ -1,8 +1,12 @@
 /** Opens HTTP servers with limits, for the HTTP listener of a broker and for `sluice console`. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { Clock } from '../base/clock.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
+import { HttpConnections } from './http-connections.ts';
+import { type Sender, TrustedProxies } from './http-sender.ts';
+import type { HttpSettings } from './http-settings.ts';
 
 export interface Address {
   readonly host: string;
@@ -15,32 +19,56 @@ export interface HttpServer {
   close(): Promise<void>;
 }
 
-const MAX_CONNECTIONS = 100;
-/** Only headers have a timeout here, because a file import can take long. The API limits JSON bodies itself. */
-const HEADERS_TIMEOUT_MS = 10_000;
+export interface Exchange {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly sender: Sender;
+  /** Keeps the connection until the response ends, even if the server is full. Only for users who may use the console. */
+  readonly keepConnection: () => void;
+}
 
-/** Rejects with SluiceError LISTENER_PORT_IN_USE or LISTENER_FAILED, with this remedy. */
+export interface HttpServerDependencies {
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** `HttpConnections` limits the wait for headers. A file import can take long, and the API limits JSON bodies itself. */
+const TIMEOUTS = { headersTimeout: 0, requestTimeout: 0 };
+
+/** Rejects with SluiceError LISTENER_PORT_IN_USE or LISTENER_FAILED, with this remedy, or with an error of the key store. */
 export async function openHttpServer(
-  address: Address,
-  handle: (request: IncomingMessage, response: ServerResponse) => Promise<void>,
-  { logger, remedy }: { readonly logger: Logger; readonly remedy: string },
+  options: Address & HttpSettings & { readonly remedy: string },
+  handle: (exchange: Exchange) => Promise<void>,
+  dependencies: HttpServerDependencies,
 ): Promise<HttpServer> {
-  const server = createServer({ headersTimeout: HEADERS_TIMEOUT_MS, requestTimeout: 0 }, (request, response) => {
-    handle(request, response).catch((error: unknown) => {
-      logger.warn('An HTTP request failed', { url: request.url, reason: messageOf(error) });
+  const { tls, trustedProxies = [], remedy } = options;
+  const server: Server =
+    tls === undefined
+      ? createServer(TIMEOUTS)
+      : (await import('./http-tls.ts')).createTlsServer(TIMEOUTS, tls, dependencies);
+  const connections = new HttpConnections(dependencies.clock);
+  const proxies = new TrustedProxies(trustedProxies);
+  server.prependListener('connection', (socket) => connections.add(socket));
+  server.on('request', (request, response) => {
+    const keepConnection = connections.begin(request, response);
+    if (keepConnection === undefined) return;
+    const sender = proxies.senderOf({ peer: request.socket.remoteAddress, isTls: tls !== undefined }, request.headers);
+    handle({ request, response, sender, keepConnection }).catch((error: unknown) => {
+      // Parameters can contain the code of a login.
+      const url = request.url?.split('?', 1)[0];
+      dependencies.logger.warn('An HTTP request failed', { url, reason: messageOf(error) });
       if (response.headersSent) response.destroy();
       else sendPlainText(response, 500, 'The request failed. The log has the reason.');
     });
   });
-  server.maxConnections = MAX_CONNECTIONS;
-  const port = await listen(server, address, remedy);
+  const port = await listen(server, options, remedy);
   return {
-    url: `http://${formatEndpoint({ host: address.host, port })}`,
+    url: `${tls === undefined ? 'http' : 'https'}://${formatEndpoint({ host: options.host, port })}`,
     close: async () => {
       const closed = new Promise<void>((resolve) => {
         server.close(() => resolve());
       });
-      server.closeAllConnections();
+      connections.closeAll();
       await closed;
     },
   };
@@ -74,6 +102,11 @@ export function sendPlainText(
   text: string,
   headers: Readonly<Record<string, string>> = {},
 ): void {
-  response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store', ...headers });
+  response.writeHead(status, {
+    'content-type': 'text/plain; charset=utf-8',
+    'cache-control': 'no-store',
+    'x-content-type-options': 'nosniff',
+    ...headers,
+  });
   response.end(`${text}\n`);
 }

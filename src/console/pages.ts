@@ -41,10 +41,16 @@ const NOT_BUILT = `<!doctype html>
 export class Pages {
   readonly #files: ReadonlyMap<string, PageFile>;
 
-  /** Reads all files in the directory, which may not exist. */
-  constructor(directory: string, files: Pick<FileSystem, 'exists' | 'list' | 'readFile'>) {
+  /** Reads all files in the directory, which may not exist. The console is served under `basePath`. */
+  constructor(directory: string, basePath: string, files: Pick<FileSystem, 'exists' | 'list' | 'readFile'>) {
     const names = files.exists(directory) ? files.list(directory).map(({ name }) => name) : [];
-    this.#files = new Map(names.flatMap((name) => pageFile(name, () => files.readFile(join(directory, name)))));
+    const read = (name: string): Buffer => {
+      const content = files.readFile(join(directory, name));
+      return name === 'index.html'
+        ? Buffer.from(content.toString().replaceAll('"/assets/', `"${basePath}/assets/`))
+        : content;
+    };
+    this.#files = new Map(names.flatMap((name) => pageFile(name, () => read(name))));
   }
 
   /** Each path that is not a file is a view of the console, so it gets `index.html`. */

@@ -1,8 +1,8 @@
 /** The web console: its pages, and the API that they use. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { FileSystem } from '../base/file-system.ts';
 import type { Access } from './api/access.ts';
 import { ApiServer, type ApiServerDependencies } from './api/api-server.ts';
+import { CALLBACK_PATH } from './api/login-routes.ts';
 import { recordRoutes } from './api/records/routes.ts';
 import { RequestError } from './api/request-error.ts';
 import type { Route } from './api/route.ts';
@@ -18,10 +18,11 @@ import { topicRoutes } from './api/views/topics.ts';
 import { transactionRoutes } from './api/views/transactions.ts';
 import type { History } from './history/history.ts';
 import { historyRoutes } from './history/routes.ts';
-import { sendPlainText } from './http-server.ts';
+import { type Exchange, sendPlainText } from './http-server.ts';
+import type { ConsoleSettings } from './http-settings.ts';
 import { Pages } from './pages.ts';
 
-export interface WebConsoleOptions {
+export interface WebConsoleOptions extends ConsoleSettings {
   /** Version of the package. */
   readonly version: string;
   /** The directory with the built pages. */
@@ -38,7 +39,7 @@ export interface WebConsoleDependencies extends ApiServerDependencies {
   readonly fileSystem: Pick<FileSystem, 'exists' | 'list' | 'readFile'>;
 }
 
-const ROUTES: readonly Route[] = [
+export const ROUTES: readonly Route[] = [
   ...brokerRoutes,
   ...topicRoutes,
   ...recordRoutes,
@@ -55,26 +56,40 @@ const ROUTES: readonly Route[] = [
 export class WebConsole {
   readonly #api: ApiServer;
   readonly #pages: Pages;
+  readonly #basePath: string;
 
   constructor(options: WebConsoleOptions, dependencies: WebConsoleDependencies) {
-    const { version, pagesDirectory, findAccess, history, routes = [] } = options;
+    const { pagesDirectory, history, routes = [], basePath = '' } = options;
     const all = [...routes, ...ROUTES, ...(history === undefined ? [] : historyRoutes(history))];
-    this.#api = new ApiServer({ version, findAccess, routes: all, hasHistory: history !== undefined }, dependencies);
-    this.#pages = new Pages(pagesDirectory, dependencies.fileSystem);
+    this.#api = new ApiServer({ ...options, routes: all, hasHistory: history !== undefined }, dependencies);
+    this.#pages = new Pages(pagesDirectory, basePath, dependencies.fileSystem);
+    this.#basePath = basePath;
   }
 
-  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const [path = '/'] = (request.url ?? '/').split('?', 1);
+  async handle(exchange: Exchange): Promise<void> {
+    const { request, response } = exchange;
+    const [fullPath = '/', query = ''] = (request.url ?? '/').split(/\?(.*)/s, 2);
+    if (!fullPath.startsWith(`${this.#basePath}/`)) {
+      const location = `${this.#basePath}/`;
+      const isEntry = fullPath === '/' || fullPath === this.#basePath;
+      sendPlainText(response, isEntry ? 302 : 404, `The console is at ${location}`, isEntry ? { location } : {});
+      return;
+    }
+    const path = fullPath.slice(this.#basePath.length);
     if (path.startsWith('/api/')) {
-      await this.#api.handle(request, response);
+      await this.#api.handle(exchange, { path, query });
       return;
     }
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       sendPlainText(response, 405, 'Only GET is possible here.', { allow: 'GET, HEAD' });
       return;
     }
+    if (path === CALLBACK_PATH) {
+      await this.#api.handleCallback(exchange, query);
+      return;
+    }
     // If the cluster does not respond, the page shows that.
-    const refusal = await this.#api.checkClient(request).then(
+    const refusal = await this.#api.checkClient(exchange).then(
       (access) => {
         // Prefetches the state of the cluster while the browser loads the page. That would delay a long list of groups.
         if (request.method === 'GET' && !path.startsWith('/assets/') && path !== '/groups') this.#api.prepare(access);

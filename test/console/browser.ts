@@ -39,6 +39,10 @@ const executablePath = findChromium();
 /** Why the suite cannot run; false if it can. */
 export const skipReason = executablePath === undefined && `SKIPPED: none of ${PROGRAMS.join(', ')} is installed`;
 
+export function launchBrowser(): Promise<Browser> {
+  return chromium.launch({ executablePath, args: ['--disable-gpu'], timeout: TIMEOUT_MS });
+}
+
 /** The console of a cluster. */
 export interface AnyConsole extends AsyncDisposable {
   readonly url: string;
@@ -155,7 +159,7 @@ export class ConsolePage implements AsyncDisposable {
   }
 
   static async open(): Promise<ConsolePage> {
-    const browser = await chromium.launch({ executablePath, args: ['--disable-gpu'], timeout: TIMEOUT_MS });
+    const browser = await launchBrowser();
     const context = await browser.newContext({ viewport: WINDOW, colorScheme: 'light', reducedMotion: 'reduce' });
     return new ConsolePage(browser, await context.newPage());
   }

@@ -40,6 +40,9 @@ const REFUSED: Readonly<Record<string, Case>> = {
   }),
   'a listener on an address of another machine': () => ({ listeners: 'PLAINTEXT://192.0.2.1:0' }),
   'an HTTP listener on an address of another machine': () => ({ 'sluice.http.listener': '192.0.2.1:0' }),
+  'a missing key store of the HTTP listener': (nodes) => ({
+    'sluice.http.ssl.keystore.location': nodes.path(1, 'none.pem'),
+  }),
   'the directory of another node': async (nodes) => {
     await used(nodes);
     return { 'node.id': '2' };

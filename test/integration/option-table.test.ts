@@ -13,6 +13,7 @@ import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { type BrokerOptionName, brokerOptionNames, brokerOptions } from '../../src/config/broker-options.ts';
 import { type Option, parseValue } from '../../src/config/option.ts';
+import { httpOptions } from '../../src/config/options/http.ts';
 import { saslOptions } from '../../src/config/options/sasl.ts';
 import { tlsOptions } from '../../src/config/options/tls.ts';
 import { otherValue } from '../../src/config/other-value.test-support.ts';
@@ -250,7 +251,7 @@ const isZooKeeperOption = (name: string): boolean => /^(sluice\.)?zookeeper\./.t
 const isRaftOption = (name: string): boolean =>
   /^controller\.quorum\.(election|fetch|request|retry|auto\.join)\./.test(name);
 /** `sluice start` reads these, because it owns what they configure. */
-const READ_BY_COMMAND = new Set(['config.providers', 'sluice.http.listener']);
+const READ_BY_COMMAND = new Set(['config.providers', ...Object.keys(httpOptions)]);
 
 it('brokers read an option if and only if it is declared to have an effect', async () => {
   await useCluster();

@@ -1,6 +1,7 @@
 /** A web console in this process, and requests to it as the pages send them. */
-import { request } from 'node:http';
-import { systemClock } from '../../src/base/clock.ts';
+import { request as httpRequest } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { type Clock, systemClock } from '../../src/base/clock.ts';
 import { disk } from '../../src/base/disk.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';
@@ -31,25 +32,39 @@ export interface ConsoleClient extends AsyncDisposable {
 export async function openConsole(
   options: ClusterOptions,
   pagesDirectory = '/nowhere',
-  more: Partial<Pick<WebConsoleOptions, 'version' | 'history' | 'routes'>> = {},
+  { clock = systemClock, ...more }: Partial<WebConsoleOptions> & { readonly clock?: Clock } = {},
 ): Promise<ConsoleClient> {
-  const dependencies = { ...systemDependencies, logger: silentLogger, fileSystem: disk };
+  const dependencies = { ...systemDependencies, clock, logger: silentLogger, fileSystem: disk };
   const console = new WebConsole(
-    { version: '1.2.3', ...more, pagesDirectory, findAccess: () => findAccess(options, dependencies) },
+    { version: '1.2.3', pagesDirectory, findAccess: () => findAccess(options, dependencies), ...more },
     dependencies,
   );
   const listener = await openHttpListener(
     { host: 'localhost', port: 0 },
     { clock: systemClock, logger: silentLogger, status: new BrokerStatus(), loadConsole: async () => console },
   );
-  const { url } = listener;
+  return Object.assign(consoleAt(listener.url), { [Symbol.asyncDispose]: () => listener.close() });
+}
+
+export interface BrowserOptions {
+  /** The authority of the console's certificate. */
+  readonly ca?: Buffer;
+  /** The address that requests come from. */
+  readonly localAddress?: string;
+  /** Added to each request. */
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** A console that runs already. `url` includes its path. */
+export function consoleAt(url: string, { headers: always, ...connection }: BrowserOptions = {}): ConsoleClient {
+  const request = url.startsWith('https:') ? httpsRequest : httpRequest;
   const send: ConsoleClient['send'] = (method, path, headers = {}, body = '') =>
     new Promise((resolve, reject) => {
       // Node adds no length to the body of a DELETE.
       const length = { 'content-length': String(Buffer.byteLength(body)) };
       const sent = request(
         `${url}${path}`,
-        { method, headers: { ...length, ...headers }, agent: false },
+        { ...connection, method, headers: { ...length, ...always, ...headers }, agent: false },
         (response) => {
           let text = '';
           response.setEncoding('utf8').on('data', (part) => {
@@ -68,10 +83,10 @@ export async function openConsole(
       return JSON.parse(text);
     },
     failure: async (method, path, body) => JSON.parse((await sendAsPage(method, path, body)).text).error.code,
-    [Symbol.asyncDispose]: () => listener.close(),
+    [Symbol.asyncDispose]: () => Promise.resolve(),
   };
   const sendAsPage = async (method: string, path: string, body: unknown): Promise<Answer> => {
-    const headers = { origin: url, 'sec-fetch-site': 'same-origin', cookie: client.cookie };
+    const headers = { origin: new URL(url).origin, 'sec-fetch-site': 'same-origin', cookie: client.cookie };
     const type: Record<string, string> = method === 'GET' ? {} : { 'content-type': 'application/json' };
     const answer = await send(method, path, { ...headers, ...type }, body === undefined ? '' : JSON.stringify(body));
     client.cookie = answer.headers['set-cookie']?.[0]?.split(';')[0] ?? client.cookie;

@@ -116,16 +116,6 @@ export const networkOptions = {
     { perListener: true, default: 10000, min: 1 },
     'Time within which a client must authenticate.',
   ),
-  'sluice.http.listener': string(
-    {
-      default: null,
-      check: {
-        accepts: (text) => text === 'none' || /^(\[[^\]]+\]|[^:\s]+):\d{1,5}$/.test(text),
-        allowed: 'host:port, or none',
-      },
-    },
-    'Address for the web console, metrics and health checks over HTTP, as host:port, or none. If unset, localhost with a port 1000 below that of the first listener.',
-  ),
   'sluice.shutdown.grace.ms': int(
     { default: 5000, min: 0 },
     'How long a broker that stops waits for requests in flight.',

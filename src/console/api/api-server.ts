@@ -3,9 +3,13 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { ClientDependencies } from '../../client/dependencies.ts';
+import { type Exchange, sendPlainText } from '../http-server.ts';
+import type { ConsoleSettings } from '../http-settings.ts';
 import type { Access } from './access.ts';
-import type { Session } from './api-types.ts';
-import { objectIn, optional, textIn } from './request-body.ts';
+import type { OidcLoginResponse, Session } from './api-types.ts';
+import { Cookies } from './cookies.ts';
+import { type LoginExchange, LoginRoutes } from './login-routes.ts';
+import { objectIn } from './request-body.ts';
 import { errorResponse, invalidRequest, RequestError } from './request-error.ts';
 import { checkLocal, checkOrigin } from './request-guard.ts';
 import { type ApiRequest, Download, JsonText, type Route } from './route.ts';
@@ -13,7 +17,7 @@ import { Router } from './router.ts';
 import { Sessions, type UserSession } from './sessions.ts';
 import { UserConnection } from './user-connection.ts';
 
-export interface ApiServerOptions {
+export interface ApiServerOptions extends ConsoleSettings {
   /** Version of the package. */
   readonly version: string;
   readonly routes: readonly Route[];
@@ -26,7 +30,15 @@ export interface ApiServerDependencies extends ClientDependencies {
   readonly logger: Logger;
 }
 
+interface RequestedPath {
+  /** Without the path of the console. */
+  readonly path: string;
+  readonly query: string;
+}
+
 const MAX_BODY_BYTES = 2 ** 20;
+/** Anybody can send a login, on each of many connections. */
+const MAX_LOGIN_BYTES = 16 * 1024;
 const BODY_TIMEOUT_MS = 10_000;
 const HEADERS = {
   'cache-control': 'no-store',
@@ -38,6 +50,7 @@ export class ApiServer {
   readonly #options: ApiServerOptions;
   readonly #dependencies: ApiServerDependencies;
   readonly #router: Router;
+  readonly #logins: LoginRoutes;
   #access: Promise<Access> | undefined;
   #sessions: Sessions | undefined;
   /** For a cluster without a login. */
@@ -48,12 +61,13 @@ export class ApiServer {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#router = new Router(options.routes);
+    this.#logins = new LoginRoutes(options, dependencies);
   }
 
   /** Throws a RequestError if this client may not use the console at all. */
-  async checkClient(request: IncomingMessage): Promise<Access> {
+  async checkClient(exchange: Exchange): Promise<Access> {
     const access = await this.#findAccess();
-    if (!access.needsLogin) checkLocal(toGuardedRequest(request));
+    if (!access.needsLogin) checkLocal(toGuardedRequest(exchange));
     return access;
   }
 
@@ -65,15 +79,29 @@ export class ApiServer {
         .catch(() => undefined);
   }
 
-  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async handle(exchange: Exchange, target: RequestedPath): Promise<void> {
     try {
-      checkOrigin(toGuardedRequest(request));
-      const access = await this.checkClient(request);
-      const [path = '', query = ''] = (request.url ?? '').split(/\?(.*)/s, 2);
-      if (path === '/api/session') await this.#handleSession(access, request, response);
-      else await this.#handleRoute(access, { request, response, path, query });
+      checkOrigin(toGuardedRequest(exchange));
+      const access = await this.checkClient(exchange);
+      if (target.path === '/api/session') await this.#handleSession(access, exchange);
+      else if (target.path === '/api/session/oidc') await this.#beginOidc(access, exchange);
+      else await this.#handleRoute(access, exchange, target);
     } catch (error) {
-      this.#sendError(request, response, error);
+      this.#sendError(exchange, error);
+    }
+  }
+
+  /** The browser returns from the identity provider, so an error is a text for the user. */
+  async handleCallback(exchange: Exchange, query: string): Promise<void> {
+    const { response } = exchange;
+    try {
+      const access = await this.checkClient(exchange);
+      await this.#logins.finishOidc(new URLSearchParams(query), response, this.#loginOf(access, exchange));
+    } catch (error) {
+      const known = errorResponse(error);
+      if (known === undefined) throw error;
+      const { message, remedy } = known.body.error;
+      sendPlainText(response, known.status, `${message}\n${remedy ?? 'Open the console again to log in.'}`);
     }
   }
 
@@ -85,30 +113,46 @@ export class ApiServer {
     return this.#access;
   }
 
-  async #handleSession(access: Access, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const cookie = cookieName(request);
-    const token = cookieIn(request, cookie);
+  async #handleSession(access: Access, exchange: Exchange): Promise<void> {
+    const { request, response, sender } = exchange;
+    const describe = async (token: string | undefined): Promise<Session> => {
+      const use = { isChange: false, origin: sender };
+      return this.#describeSession(
+        access,
+        access.needsLogin ? await this.#sessionsOf(access).find(token, use) : undefined,
+      );
+    };
     if (request.method === 'GET' || request.method === 'HEAD') {
-      const session = access.needsLogin ? this.#sessionsOf(access).find(token) : undefined;
-      sendJson(response, await this.#describeSession(access, session));
+      sendJson(response, await describe(this.#cookiesOf(exchange).get('session')));
       return;
     }
-    if (!access.needsLogin) throw new RequestError(404, 'NO_LOGIN', 'This console needs no login.');
-    const sessions = this.#sessionsOf(access);
+    const login = this.#loginOf(access, exchange);
     if (request.method === 'POST') {
-      const body = objectIn(await readJson(request, this.#dependencies));
-      const login = { user: textIn(body, 'user'), password: textIn(body, 'password') };
-      const mechanism = optional(textIn, body, 'mechanism');
-      const address = request.socket.remoteAddress ?? '';
-      const started = await sessions.logIn({ ...login, ...(mechanism === undefined ? {} : { mechanism }) }, address);
-      sessions.end(token);
-      response.setHeader('set-cookie', sessionCookie(request, `${cookie}=${started}`));
-      sendJson(response, await this.#describeSession(access, sessions.find(started)));
+      const body = objectIn(await readJson(request, this.#dependencies, MAX_LOGIN_BYTES));
+      sendJson(response, await describe(await this.#logins.logIn(body, login)));
     } else if (request.method === 'DELETE') {
-      sessions.end(token);
-      response.setHeader('set-cookie', sessionCookie(request, `${cookie}=; Max-Age=0`));
-      sendJson(response, await this.#describeSession(access, undefined));
+      const logoutUrl = await this.#logins.logOut(request.headers.origin!, login);
+      sendJson(response, { ...(await describe(undefined)), logoutUrl });
     } else throw methodNotAllowed(response, ['GET', 'POST', 'DELETE']);
+  }
+
+  async #beginOidc(access: Access, exchange: Exchange): Promise<void> {
+    const { request, response } = exchange;
+    if (request.method !== 'POST') throw methodNotAllowed(response, ['POST']);
+    const login = this.#loginOf(access, exchange);
+    const body = objectIn(await readJson(request, this.#dependencies, MAX_LOGIN_BYTES));
+    // `checkOrigin` has compared the origin with the host.
+    const url = await this.#logins.beginOidc(body, request.headers.origin!, login);
+    sendJson(response, { url } satisfies OidcLoginResponse);
+  }
+
+  #loginOf(access: Access, exchange: Exchange): LoginExchange {
+    if (!access.needsLogin) throw new RequestError(404, 'NO_LOGIN', 'This console needs no login.');
+    return { sessions: this.#sessionsOf(access), sender: exchange.sender, cookies: this.#cookiesOf(exchange) };
+  }
+
+  #cookiesOf({ request, response, sender }: Exchange): Cookies {
+    return new Cookies(request, response, { basePath: this.#options.basePath ?? '', isSecure: sender.isSecure });
   }
 
   async #describeSession(access: Access, session: UserSession | undefined): Promise<Session> {
@@ -116,7 +160,7 @@ export class ApiServer {
     const bootstrap = typeof bootstrapServers === 'string' ? bootstrapServers : bootstrapServers.join(',');
     const { version, hasHistory } = this.#options;
     const connection = access.needsLogin ? session?.connection : this.#sharedConnection(access);
-    const features = await connection?.features();
+    const features = await connection?.guarded(() => connection.features());
     // Prefetch the lists that the page requests next. If that fails, the next request reports it.
     connection?.snapshots.read().catch(() => undefined);
     return {
@@ -125,6 +169,8 @@ export class ApiServer {
       mechanisms: access.mechanisms,
       cluster: { id: connection?.cluster.clusterId ?? null, bootstrap },
       version,
+      isReadOnly: this.#options.isReadOnly === true,
+      hasOidc: access.tokens !== undefined,
       features: {
         ...(features ?? { transactions: false, users: false, acls: false, quotas: false }),
         history: connection !== undefined && hasHistory,
@@ -132,16 +178,8 @@ export class ApiServer {
     };
   }
 
-  async #handleRoute(
-    access: Access,
-    exchange: {
-      readonly request: IncomingMessage;
-      readonly response: ServerResponse;
-      readonly path: string;
-      readonly query: string;
-    },
-  ): Promise<void> {
-    const { request, response, path, query } = exchange;
+  async #handleRoute(access: Access, exchange: Exchange, { path, query }: RequestedPath): Promise<void> {
+    const { request, response } = exchange;
     const method = request.method === 'HEAD' ? 'GET' : (request.method ?? '');
     const found = this.#router.find(method, path);
     if ('allowed' in found) {
@@ -149,7 +187,13 @@ export class ApiServer {
       throw new RequestError(404, 'NOT_FOUND', 'The API has no such route.');
     }
     const { route, params } = found;
-    const { cluster, admin, snapshots } = await this.#connectionOf(access, request, { isChange: method !== 'GET' });
+    if (method !== 'GET' && this.#options.isReadOnly === true) {
+      const remedy = 'Use the command line, or a console without sluice.console.read.only.';
+      throw new RequestError(403, 'READ_ONLY', 'This console makes no changes.', remedy);
+    }
+    const connection = await this.#connectionOf(access, exchange, { isChange: method !== 'GET' });
+    const { cluster, admin, snapshots } = connection;
+    exchange.keepConnection();
     const closed = new AbortController();
     response.once('close', () => closed.abort());
     const { clock, logger } = this.#dependencies;
@@ -159,9 +203,11 @@ export class ApiServer {
       query: new URLSearchParams(query),
       signal: closed.signal,
     };
-    const result = await route.handle(apiRequest).finally(() => {
-      if (method !== 'GET') snapshots.changed();
-    });
+    const result = await connection
+      .guarded(() => route.handle(apiRequest))
+      .finally(() => {
+        if (method !== 'GET') snapshots.changed();
+      });
     if (result instanceof Download) await sendDownload(request, response, result);
     else if (result instanceof JsonText) sendText(response, 200, result.text);
     else sendJson(response, result ?? {});
@@ -169,11 +215,12 @@ export class ApiServer {
 
   async #connectionOf(
     access: Access,
-    request: IncomingMessage,
-    use: { readonly isChange: boolean },
+    exchange: Exchange,
+    { isChange }: { readonly isChange: boolean },
   ): Promise<UserConnection> {
     if (!access.needsLogin) return this.#sharedConnection(access);
-    const session = await this.#sessionsOf(access).findValid(cookieIn(request, cookieName(request)), use);
+    const token = this.#cookiesOf(exchange).get('session');
+    const session = await this.#sessionsOf(access).find(token, { isChange, origin: exchange.sender });
     if (session !== undefined) return session.connection;
     throw new RequestError(401, 'LOGIN_REQUIRED', 'The session has ended.', 'Log in again.');
   }
@@ -186,7 +233,7 @@ export class ApiServer {
 
   #sharedConnection(access: Access): UserConnection {
     this.#checkOpen();
-    this.#shared ??= new UserConnection(access.options, this.#dependencies);
+    this.#shared ??= new UserConnection(access, this.#dependencies);
     return this.#shared;
   }
 
@@ -194,13 +241,16 @@ export class ApiServer {
     if (this.#isClosed) throw new RequestError(503, 'STOPPING', 'The console stops.');
   }
 
-  #sendError(request: IncomingMessage, response: ServerResponse, error: unknown): void {
+  #sendError(exchange: Exchange, error: unknown): void {
+    const { request, response } = exchange;
     if (response.headersSent) {
       response.destroy();
       return;
     }
     const isRefused = error instanceof SluiceError && error.code === 'AUTHENTICATION_FAILED';
-    if (isRefused) this.#sessions?.end(cookieIn(request, cookieName(request)));
+    if (isRefused) this.#sessions?.end(this.#cookiesOf(exchange).get('session'));
+    // The client has closed the connection before the end of its body.
+    if (request.errored !== null && error === request.errored) return;
     const known = errorResponse(
       isRefused ? new RequestError(401, 'LOGIN_REQUIRED', error.message, 'Log in again.') : error,
     );
@@ -226,8 +276,9 @@ export class ApiServer {
   }
 }
 
-function toGuardedRequest({ method = '', headers, socket }: IncomingMessage) {
-  return { method, headers, localAddress: socket.localAddress };
+function toGuardedRequest({ request: { method = '', headers, socket }, sender }: Exchange) {
+  const forwardedFor = sender.proxy === 'trusted' ? (sender.address ?? '') : undefined;
+  return { method, headers, localAddress: socket.localAddress, forwardedFor };
 }
 
 function methodNotAllowed(response: ServerResponse, allowed: readonly string[]): RequestError {
@@ -235,34 +286,23 @@ function methodNotAllowed(response: ServerResponse, allowed: readonly string[]):
   return new RequestError(405, 'METHOD_NOT_ALLOWED', `This route has only ${allowed.join(', ')}.`);
 }
 
-/** Browsers send a cookie to all ports of a host, and each broker on this machine has its own console. */
-function cookieName({ headers }: IncomingMessage): string {
-  return `sluice-session-${/:(\d+)$/.exec(headers.host ?? '')?.[1] ?? 'default'}`;
-}
-
-function cookieIn({ headers }: IncomingMessage, name: string): string | undefined {
-  const pairs = (headers.cookie ?? '').split(';').map((pair) => pair.trim());
-  return pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1) || undefined;
-}
-
-function sessionCookie({ headers }: IncomingMessage, pair: string): string {
-  const isSecure = headers['x-forwarded-proto'] === 'https';
-  return `${pair}; Path=/; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`;
-}
-
-async function readJson(request: IncomingMessage, { clock }: Pick<ClientDependencies, 'clock'>): Promise<unknown> {
+async function readJson(
+  request: IncomingMessage,
+  { clock }: Pick<ClientDependencies, 'clock'>,
+  maxBytes = MAX_BODY_BYTES,
+): Promise<unknown> {
   if (!/^application\/json(;|$)/i.test(request.headers['content-type'] ?? '')) {
     throw new RequestError(415, 'WRONG_CONTENT_TYPE', 'The content type must be application/json.');
   }
-  const tooLarge = new RequestError(413, 'BODY_TOO_LARGE', 'The request is larger than 1 MiB.');
-  if (Number(request.headers['content-length'] ?? 0) > MAX_BODY_BYTES) throw tooLarge;
-  const timer = clock.after(BODY_TIMEOUT_MS, () => request.destroy(), { keepsProcessAlive: false });
+  const tooLarge = new RequestError(413, 'BODY_TOO_LARGE', `The request is larger than ${maxBytes / 1024} KiB.`);
+  if (Number(request.headers['content-length'] ?? 0) > maxBytes) throw tooLarge;
+  const timer = clock.after(BODY_TIMEOUT_MS, () => request.socket.destroy(), { keepsProcessAlive: false });
   const chunks: Buffer[] = [];
   let size = 0;
   try {
     for await (const chunk of request as AsyncIterable<Buffer>) {
       size += chunk.length;
-      if (size > MAX_BODY_BYTES) throw tooLarge;
+      if (size > maxBytes) throw tooLarge;
       chunks.push(chunk);
     }
   } finally {

@@ -48,6 +48,12 @@ export interface Session {
   };
   /** Version of the console. */
   readonly version: string;
+  /** Whether the console refuses all changes, with 403 and the code `READ_ONLY`. */
+  readonly isReadOnly: boolean;
+  /** Whether users can log in with OpenID Connect. */
+  readonly hasOidc: boolean;
+  /** Only after `DELETE /api/session`: the page that logs the user out at the identity provider too. */
+  readonly logoutUrl?: string;
   /** Features that not every cluster has. All are false before the login. */
   readonly features: {
     readonly transactions: boolean;
@@ -57,6 +63,12 @@ export interface Session {
     /** Whether `GET /api/history` has the last 24 hours. */
     readonly history: boolean;
   };
+}
+
+/** `POST /api/session/oidc` begins a login. Its body can have `view`, the path and parameters to open afterwards. */
+export interface OidcLoginResponse {
+  /** The page of the identity provider. */
+  readonly url: string;
 }
 
 /** `POST /api/session` responds with the new `Session`, or with 401 and the code `LOGIN_FAILED`. */

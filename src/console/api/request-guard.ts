@@ -11,11 +11,16 @@ export interface GuardedRequest {
   readonly headers: IncomingHttpHeaders;
   /** The address of this machine that the client is connected to. */
   readonly localAddress: string | undefined;
+  /** The address of the browser, if a trusted proxy has forwarded the request. Empty if it names none. */
+  readonly forwardedFor?: string | undefined;
 }
 
 /** Throws a RequestError if a console without a login is used from another machine, or through DNS rebinding. */
-export function checkLocal({ headers, localAddress }: GuardedRequest): void {
-  if (!isLoopback((localAddress ?? '').replace(/^::ffff:/, ''))) {
+export function checkLocal({ headers, localAddress, forwardedFor }: GuardedRequest): void {
+  if (
+    !isLoopback((localAddress ?? '').replace(/^::ffff:/, '')) ||
+    (forwardedFor !== undefined && !isLoopback(forwardedFor))
+  ) {
     throw new RequestError(
       403,
       'LOCAL_ONLY',

@@ -4,10 +4,11 @@ import { SluiceError } from '../../base/errors.ts';
 import { Admin } from '../../client/admin/admin.ts';
 import { Cluster } from '../../client/cluster.ts';
 import type { ClientDependencies } from '../../client/dependencies.ts';
-import type { ClusterOptions } from '../../client/options.ts';
 import { describeClientQuotas } from '../../protocol/apis/describe-client-quotas.ts';
 import { describeUserScramCredentials } from '../../protocol/apis/describe-user-scram-credentials.ts';
 import { listTransactions } from '../../protocol/apis/list-transactions.ts';
+import type { Target } from './access.ts';
+import type { AddressGuard } from './address-guard.ts';
 import type { Session } from './api-types.ts';
 import { SnapshotReader } from './snapshot/snapshot-reader.ts';
 import { Snapshots } from './snapshot/snapshots.ts';
@@ -21,14 +22,33 @@ export class UserConnection {
   readonly cluster: Cluster;
   readonly admin: Admin;
   readonly snapshots: Snapshots;
-  readonly #connect: () => Cluster;
+  readonly #connect: (guard?: AddressGuard) => Cluster;
+  readonly #guard: AddressGuard | undefined;
   #features: Features | undefined;
 
-  constructor(options: ClusterOptions, dependencies: ClientDependencies) {
-    this.#connect = () => new Cluster({ ...TIMEOUTS, clientId: 'sluice-console', ...options }, dependencies);
-    this.cluster = this.#connect();
+  constructor({ options, currentTls }: Target, dependencies: ClientDependencies, guard?: AddressGuard) {
+    this.#connect = (admitting) => {
+      const connect: ClientDependencies['connect'] = async (given) => {
+        const channel = await dependencies.connect(currentTls === undefined ? given : { ...given, tls: currentTls() });
+        await admitting?.admit(channel);
+        return channel;
+      };
+      return new Cluster({ ...TIMEOUTS, clientId: 'sluice-console', ...options }, { ...dependencies, connect });
+    };
+    this.#guard = guard;
+    this.cluster = this.#connect(guard);
     this.admin = new Admin(this.cluster);
     this.snapshots = new Snapshots(new SnapshotReader(this.cluster, this.admin), dependencies.clock);
+  }
+
+  /** Runs the work of one request of the browser. Rejects with a RequestError if ACLs for hosts cannot be judged. */
+  async guarded<T>(work: () => Promise<T>): Promise<T> {
+    await this.#guard?.check(this.admin);
+    try {
+      return await work();
+    } catch (error) {
+      throw this.#guard?.refusal ?? error;
+    }
   }
 
   /** False if the cluster refuses a new login. If no broker responds, the user's request will say so. */

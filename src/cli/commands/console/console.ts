@@ -1,6 +1,7 @@
 /** `sluice console` */
 import type { Command } from 'commander';
 import { addClientOptions } from '../../connection/connection-options.ts';
+import { collect } from '../../input/arguments.ts';
 import type { ConsoleOptions } from './run-console.ts';
 
 const HELP = `
@@ -20,6 +21,18 @@ export function addConsoleCommand(program: Command): void {
     )
     .option('--port <port>', 'port to listen on; 0 for any free port', '8090')
     .option('--login', 'require each user to log in, even if a file or profile names a user', false)
+    .option('--config <file>', 'file with options for TLS, proxies, the path, read-only mode and OpenID Connect')
+    .option(
+      '--set <key=value>',
+      'one of these options, such as sluice.console.read.only=true (repeatable)',
+      collect,
+      [],
+    )
+    .option(
+      '--ignore-host-acls',
+      'let ACLs for hosts see the address of this console for users on other machines',
+      false,
+    )
     .addHelpText('after', HELP)
     .action(async (options: ConsoleOptions) => {
       const { runConsole } = await import('./run-console.ts');

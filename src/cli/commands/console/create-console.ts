@@ -9,7 +9,7 @@ import { packageFile } from '../../package-file.ts';
 export function createConsole(
   findAccess: (dependencies: WebConsoleDependencies) => Promise<Access>,
   logger: Logger,
-  options: Pick<WebConsoleOptions, 'history' | 'routes'> = {},
+  options: Omit<WebConsoleOptions, 'version' | 'pagesDirectory' | 'findAccess'> = {},
 ): WebConsole {
   const { version }: { readonly version: string } = JSON.parse(
     disk.readFile(packageFile('package.json')).toString('utf8'),

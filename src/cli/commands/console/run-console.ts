@@ -1,34 +1,48 @@
 /** Serves the web console of a cluster until a signal stops it. */
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { systemClock } from '../../../base/clock.ts';
 import { disk } from '../../../base/disk.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { createLogger } from '../../../base/logger.ts';
 import { Admin } from '../../../client/admin/admin.ts';
+import { Cluster } from '../../../client/cluster.ts';
 import { systemDependencies } from '../../../client/dependencies.ts';
 import type { ClusterOptions } from '../../../client/options.ts';
+import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { type Access, findAccess } from '../../../console/api/access.ts';
+import { describedHostAcls } from '../../../console/api/described-acls.ts';
 import { clusterHistory } from '../../../console/history/cluster-history.ts';
 import { openHttpServer } from '../../../console/http-server.ts';
+import { checkHttpStores, consoleSettings, httpSettings } from '../../../console/http-settings.ts';
 import { isLoopback } from '../../../console/loopback-hosts.ts';
 import { type ClientOptions, clusterOptionsOf } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { portNumber } from '../../input/arguments.ts';
 import { printJsonLine, printLine } from '../../output/output.ts';
 import { onStopSignal } from '../../stop-signals.ts';
+import { type ConsoleConfigOptions, loadConsoleConfig } from './console-config.ts';
 import { createConsole } from './create-console.ts';
 
-export interface ConsoleOptions extends ClientOptions {
+export interface ConsoleOptions extends ClientOptions, ConsoleConfigOptions {
   readonly host: string;
   readonly port: string;
   /** Requires a login even if the connection options name a user. */
   readonly login: boolean;
+  readonly ignoreHostAcls: boolean;
 }
 
 export async function runConsole(options: ConsoleOptions): Promise<void> {
   const port = portNumber(options.port);
   const logger = createLogger('warn');
-  const { access, clusterId } = await inspectCluster(options);
+  const config = loadConsoleConfig(options);
+  await checkHttpStores(config, disk);
+  const { access, clusterId } = await inspectCluster(options, config);
+  const own = clusterOptionsOf(options, 'sluice-console');
+  // It connects at its first request.
+  await using ownCluster = new Cluster(own, systemDependencies);
+  const ownAdmin = own.sasl === undefined ? undefined : new Admin(ownCluster);
+  const hostAcls = options.ignoreHostAcls ? undefined : describedHostAcls(ownAdmin, systemClock);
   const history =
     clusterId === undefined
       ? undefined
@@ -37,12 +51,17 @@ export async function runConsole(options: ConsoleOptions): Promise<void> {
           fileSystem: disk,
           logger,
         });
-  const console = createConsole(() => Promise.resolve(access), logger, { history });
+  const settings = consoleSettings(config, disk);
+  const console = createConsole(() => Promise.resolve({ ...access, hostAcls }), logger, { ...settings, history });
   const handle = console.handle.bind(console);
   const remedy = 'Choose another port with --port.';
-  const server = await openHttpServer({ host: options.host, port }, handle, { logger, remedy });
-  if (options.json) printJsonLine({ url: server.url, login: access.needsLogin });
-  else printLine(`The console is at ${server.url} (Ctrl-C stops it)`);
+  const server = await openHttpServer({ host: options.host, port, ...httpSettings(config, disk), remedy }, handle, {
+    clock: systemClock,
+    logger,
+  });
+  const url = settings.basePath === '' ? server.url : `${server.url}${settings.basePath}/`;
+  if (options.json) printJsonLine({ url, login: access.needsLogin });
+  else printLine(`The console is at ${url} (Ctrl-C stops it)`);
   await new Promise<void>((resolve) => {
     const removeSignalHandlers = onStopSignal(() => {
       removeSignalHandlers();
@@ -63,11 +82,20 @@ interface ClusterInspection {
   readonly clusterId: string | undefined;
 }
 
-async function inspectCluster(options: ConsoleOptions): Promise<ClusterInspection> {
+async function inspectCluster(options: ConsoleOptions, config: BrokerConfig): Promise<ClusterInspection> {
   // Reports at once if no broker responds.
   await using cluster = await openCluster(options, 'sluice-console');
   const own = clusterOptionsOf(options, 'sluice-console');
-  const access = await findAccess(options.login ? withoutUser(own) : own, systemDependencies);
+  const hasOidc = config.get('sluice.console.oidc.issuer.url') !== null;
+  const access = await findAccess(options.login ? withoutUser(own) : own, systemDependencies, {
+    allowsPasswords: config.get('sluice.console.password.login.enable'),
+    userClaim: hasOidc ? config.get('sasl.oauthbearer.sub.claim.name') : undefined,
+  });
+  if (hasOidc && !access.needsLogin) {
+    throw new SluiceError('INVALID_CONFIG', 'sluice.console.oidc.issuer.url: this console would need no login', {
+      remedy: 'Connect to a listener with OAUTHBEARER, and add --login.',
+    });
+  }
   checkAccess(access, options);
   const canSample = own.sasl !== undefined || !access.needsLogin;
   return { access, clusterId: canSample ? (await new Admin(cluster).describeCluster()).clusterId : undefined };

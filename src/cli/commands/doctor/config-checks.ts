@@ -20,6 +20,7 @@ import { interBrokerListener, parseListeners } from '../../../config/listeners.t
 import { BrokerStatus } from '../../../console/broker-status.ts';
 import { httpAddress } from '../../../console/http-address.ts';
 import { openHttpListener } from '../../../console/http-listener.ts';
+import { checkHttpStores } from '../../../console/http-settings.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import { brokerConfigsOf } from '../../../metadata/image.ts';
 import { metadataLogDirectory } from '../../../metadata/quorums/metadata-log.ts';
@@ -90,6 +91,7 @@ function checkMappingRules({ given }: BrokerConfig, findings: Findings): void {
 
 async function checkHttpListener(config: BrokerConfig): Promise<void> {
   const address = httpAddress(config);
+  if (address !== undefined) await checkHttpStores(config, disk);
   if (address?.isConfigured !== true) return;
   const listener = await openHttpListener({ ...address, port: 0 }, { ...dependencies, status: new BrokerStatus() });
   await listener.close();

@@ -9,7 +9,13 @@ import { BrokerStatus } from '../../../console/broker-status.ts';
 import type { History } from '../../../console/history/history.ts';
 import { type HttpAddress, httpAddress } from '../../../console/http-address.ts';
 import type { HttpServer } from '../../../console/http-server.ts';
-import type { WebConsole } from '../../../console/web-console.ts';
+import {
+  type ConsoleSettings,
+  checkHttpStores,
+  consoleSettings,
+  httpSettings,
+} from '../../../console/http-settings.ts';
+import type { WebConsole, WebConsoleOptions } from '../../../console/web-console.ts';
 import type { RunningNode } from '../../../node/node.ts';
 
 /**
@@ -23,6 +29,7 @@ const HISTORY_DELAY_MS = 5000;
 export class BrokerHttp {
   readonly status = new BrokerStatus();
   readonly #address: HttpAddress | undefined;
+  readonly #config: BrokerConfig;
   readonly #logger: Logger;
   #timer: Timer | undefined;
   #historyTimer: Timer | undefined;
@@ -32,11 +39,13 @@ export class BrokerHttp {
 
   constructor(config: BrokerConfig, logger: Logger) {
     this.#address = httpAddress(config);
+    this.#config = config;
     this.#logger = logger;
   }
 
-  /** Rejects if a configured address cannot be used. */
+  /** Rejects if a configured address or store cannot be used. */
   async start(): Promise<void> {
+    if (this.#address !== undefined) await checkHttpStores(this.#config, disk);
     if (this.#address?.isConfigured === true) await this.#open(this.#address);
     else this.#timer = systemClock.after(MAX_DELAY_MS, () => this.#openDefault(), { keepsProcessAlive: false });
   }
@@ -74,9 +83,13 @@ export class BrokerHttp {
   async #open(address: HttpAddress): Promise<void> {
     const { status } = this;
     const logger = this.#logger;
-    const loadConsole = async (): Promise<WebConsole> => loadBrokerConsole(status, logger, await this.#openHistory());
+    const loadConsole = async (): Promise<WebConsole> =>
+      loadBrokerConsole(status, logger, { ...consoleSettings(this.#config, disk), history: await this.#openHistory() });
     this.#opening = import('../../../console/http-listener.ts').then(({ openHttpListener }) =>
-      openHttpListener(address, { clock: systemClock, logger, status, loadConsole }),
+      openHttpListener(
+        { ...address, ...httpSettings(this.#config, disk) },
+        { clock: systemClock, logger, status, loadConsole },
+      ),
     );
     const listener = await this.#opening;
     if (listener !== undefined) logger.info('The console, metrics and health checks are served', { url: listener.url });
@@ -96,7 +109,7 @@ export class BrokerHttp {
 async function loadBrokerConsole(
   status: BrokerStatus,
   logger: Logger,
-  history: History | undefined,
+  options: ConsoleSettings & Pick<WebConsoleOptions, 'history'>,
 ): Promise<WebConsole> {
   const [{ brokerAccess }, { clientRoutes }, { createConsole }] = await Promise.all([
     import('../../../console/broker-access.ts'),
@@ -104,7 +117,7 @@ async function loadBrokerConsole(
     import('../console/create-console.ts'),
   ]);
   const routes = clientRoutes(() => status.services?.clientMetrics.clients() ?? []);
-  return createConsole((dependencies) => brokerAccess(status, dependencies), logger, { history, routes });
+  return createConsole((dependencies) => brokerAccess(status, dependencies), logger, { ...options, routes });
 }
 
 async function loadHistory(status: BrokerStatus, logger: Logger): Promise<History | undefined> {

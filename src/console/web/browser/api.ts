@@ -1,4 +1,5 @@
 import { signal } from '@preact/signals';
+import { fullPath } from './base-path.ts';
 
 /** An error that the API reports, or a failure to reach the API. */
 export class ApiError extends Error {
@@ -36,7 +37,7 @@ export async function open(url: string, { method = 'GET', body, signal }: Reques
   const isFile = body instanceof Blob;
   let response: Response;
   try {
-    response = await fetch(url, {
+    response = await fetch(fullPath(url), {
       method,
       signal,
       headers: method === 'GET' ? {} : { 'content-type': isFile ? 'application/octet-stream' : 'application/json' },

@@ -1,8 +1,9 @@
 import { signal } from '@preact/signals';
 import { buildUrl, type Location, matchPath, parseUrl } from '../model/url.ts';
+import { currentPath, fullPath } from './base-path.ts';
 
 function read(): Location {
-  return parseUrl(window.location.pathname, window.location.search);
+  return parseUrl(currentPath(), window.location.search);
 }
 
 /** The current view. Components that read it render again when it changes. */
@@ -16,8 +17,8 @@ window.addEventListener('popstate', () => {
 export let hasNavigated = false;
 
 export function navigate(url: string, { isReplacing = false } = {}): void {
-  if (isReplacing) history.replaceState(null, '', url);
-  else history.pushState(null, '', url);
+  if (isReplacing) history.replaceState(null, '', fullPath(url));
+  else history.pushState(null, '', fullPath(url));
   location.value = read();
   if (isReplacing) return;
   hasNavigated = true;

@@ -1,7 +1,8 @@
 import { computed, effect, signal } from '@preact/signals';
-import type { LoginRequest, Session } from '../../api/api-types.ts';
+import type { LoginRequest, OidcLoginResponse, Session } from '../../api/api-types.ts';
 import { EquivalentCommands } from '../../api/equivalent-commands.ts';
 import { type ApiError, asApiError, loginsNeeded, request } from './api.ts';
+import { currentPath } from './base-path.ts';
 import { forgetResources } from './resource.ts';
 
 /** Who uses the console, and what the cluster can do. Undefined until the console has answered. */
@@ -29,10 +30,22 @@ export async function logIn(body: LoginRequest): Promise<void> {
   session.value = next;
 }
 
+/** Leaves for the identity provider, which returns to the current view. Rejects with ApiError. */
+export async function logInWithProvider(): Promise<void> {
+  const body = { view: `${currentPath()}${window.location.search}` };
+  window.location.assign((await request<OidcLoginResponse>('/api/session/oidc', { method: 'POST', body })).url);
+}
+
 export async function logOut(): Promise<void> {
   const next = await request<Session>('/api/session', { method: 'DELETE', body: {} });
   forgetResources();
   session.value = next;
+  if (next.logoutUrl !== undefined) window.location.assign(next.logoutUrl);
+}
+
+/** Pages offer no change if the console would refuse it. */
+export function allowsChanges(): boolean {
+  return session.value?.isReadOnly === false;
 }
 
 /** Builds the commands that pages show before a change. */

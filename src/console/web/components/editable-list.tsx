@@ -2,6 +2,7 @@ import type { ComponentChildren, ComponentType } from 'preact';
 import { useState } from 'preact/hooks';
 import { location, setQuery } from '../browser/location.ts';
 import { useResource } from '../browser/resource.ts';
+import { allowsChanges } from '../browser/session.ts';
 import { formatCount, plural } from '../model/format.ts';
 import { matchesFilter } from '../model/rows.ts';
 import { visibleLine } from '../model/visible-text.ts';
@@ -45,11 +46,12 @@ export function EditableList<Row extends object>(props: EditableListProps<Row>) 
   const { title, feature, noun, form: Form, deletion: Deletion } = props;
   const [open, setOpen] = useState<Open<Row>>();
   const onClose = (): void => setOpen(undefined);
-  const create: ComponentChildren = hasFeature(feature) ? (
-    <Button kind="primary" onClick={() => setOpen({ kind: 'form' })}>
-      Create {noun}
-    </Button>
-  ) : undefined;
+  const create: ComponentChildren =
+    hasFeature(feature) && allowsChanges() ? (
+      <Button kind="primary" onClick={() => setOpen({ kind: 'form' })}>
+        Create {noun}
+      </Button>
+    ) : undefined;
   return (
     <Page title={title} actions={create}>
       <Feature name={feature}>
@@ -75,15 +77,19 @@ function columnsOf<Row>({ first, others, noun, onOpen }: RowsProps<Row>, count: 
       title: first.title,
       wraps: count < MAX_WRAPPED_ROWS,
       sortBy: first.text,
-      render: (row) => (
-        <button type="button" class="text-button" onClick={() => onOpen({ kind: 'form', row })}>
+      render: (row) =>
+        allowsChanges() ? (
+          <button type="button" class="text-button" onClick={() => onOpen({ kind: 'form', row })}>
+            <Name>{first.text(row)}</Name>
+          </button>
+        ) : (
           <Name>{first.text(row)}</Name>
-        </button>
-      ),
+        ),
     },
     ...others.map((column) => ({ ...column, wraps: column.wraps && count < MAX_WRAPPED_ROWS })),
     {
       id: 'delete',
+      isForChanges: true,
       title: '',
       width: '4.5rem',
       render: (row) => (

@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Session } from '../../api/api-types.ts';
 import { type ApiError, asApiError } from '../browser/api.ts';
+import { fullPath } from '../browser/base-path.ts';
 import { location } from '../browser/location.ts';
 import type { Route } from '../browser/route.ts';
 import { logOut } from '../browser/session.ts';
@@ -76,7 +77,7 @@ export function Shell({ session, routes, children }: ShellProps) {
 function Brand() {
   return (
     <Link class="brand" href="/">
-      <img src="/assets/icon.svg" alt="" />
+      <img src={fullPath('/assets/icon.svg')} alt="" />
       Sluice
     </Link>
   );
@@ -119,7 +120,7 @@ function LogOut() {
   );
 }
 
-function SidebarFooter({ session: { user, login, cluster, version } }: { session: Session }) {
+function SidebarFooter({ session: { user, login, cluster, version, isReadOnly } }: { session: Session }) {
   return (
     <div class="side-end">
       {user !== null && (
@@ -128,6 +129,7 @@ function SidebarFooter({ session: { user, login, cluster, version } }: { session
           {login === 'done' && <LogOut />}
         </div>
       )}
+      {isReadOnly && <div>This console is read-only</div>}
       <Name>{firstAddress(cluster.bootstrap)}</Name>
       <Segments
         label="Theme"

@@ -1,6 +1,7 @@
 import type { ComponentChildren, RefObject } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { location, setQuery } from '../browser/location.ts';
+import { allowsChanges } from '../browser/session.ts';
 import {
   formatSort,
   parseSort,
@@ -21,6 +22,8 @@ export interface Column<Row> {
   readonly sortBy?: (row: Row) => SortValue;
   /** Numbers are right-aligned, and the first click sorts them in descending order. */
   readonly isNumber?: boolean;
+  /** The column has only buttons for changes, so a read-only console leaves it out. */
+  readonly isForChanges?: boolean;
   /** Such as `6rem`. Columns without a width share the rest. */
   readonly width?: string;
   /** Hidden on smaller screens. */
@@ -55,7 +58,8 @@ function columnClass<Row>({ isNumber, from, wraps }: Column<Row>): string {
 }
 
 export function Table<Row>(props: TableProps<Row>) {
-  const { label, rows, columns, rowKey, defaultSort, sortParameter = 'sort', onOpen, openRow } = props;
+  const { label, rows, rowKey, defaultSort, sortParameter = 'sort', onOpen, openRow } = props;
+  const columns = allowsChanges() ? props.columns : props.columns.filter(({ isForChanges }) => !isForChanges);
   const sortText = location.value.query[sortParameter] ?? defaultSort;
   const sort = parseSort(sortText);
   const sorted = useMemo(() => {

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact';
+import { fullPath } from '../browser/base-path.ts';
 import { hasPage, navigate } from '../browser/location.ts';
 import { formatAge, formatTime, UNKNOWN } from '../model/format.ts';
 import { visibleLine } from '../model/visible-text.ts';
@@ -38,7 +39,7 @@ export function Link({ href, children, class: className, isCurrent = false, onFo
   };
   if (!hasPage(href)) return <span class={className}>{children}</span>;
   return (
-    <a href={href} class={className} aria-current={isCurrent ? 'page' : undefined} onClick={follow}>
+    <a href={fullPath(href)} class={className} aria-current={isCurrent ? 'page' : undefined} onClick={follow}>
       {children}
     </a>
   );

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { ChangeConfigsRequest, ConfigEntry, ConfigResourceType } from '../../api/api-types.ts';
 import { request } from '../browser/api.ts';
-import { commands } from '../browser/session.ts';
+import { allowsChanges, commands } from '../browser/session.ts';
 import { Button, Check, Select, TextField } from '../components/controls.tsx';
 import { ChangeDialog, Dialog } from '../components/dialog.tsx';
 import { Facts } from '../components/page.tsx';
@@ -21,7 +21,7 @@ interface ConfigDialogProps {
 /** What a config means, where its value comes from, and a field to change it. */
 export function ConfigDialog(props: ConfigDialogProps) {
   const { entry, onClose } = props;
-  if (!entry.isReadOnly) return <ConfigForm {...props} />;
+  if (!entry.isReadOnly && allowsChanges()) return <ConfigForm {...props} />;
   return (
     <Dialog label={entry.name} onClose={onClose}>
       <div class="content">
@@ -29,7 +29,9 @@ export function ConfigDialog(props: ConfigDialogProps) {
           <Name>{entry.name}</Name>
         </h2>
         <Explanation entry={entry} />
-        <p class="quiet">This config is set in the configuration file, and a change needs a restart.</p>
+        {entry.isReadOnly && (
+          <p class="quiet">This config is set in the configuration file, and a change needs a restart.</p>
+        )}
         <div class="actions">
           <Button onClick={onClose}>Close</Button>
         </div>

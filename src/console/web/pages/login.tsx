@@ -1,15 +1,50 @@
 import { useState } from 'preact/hooks';
 import type { Session } from '../../api/api-types.ts';
 import { type ApiError, asApiError } from '../browser/api.ts';
-import { logIn } from '../browser/session.ts';
+import { fullPath } from '../browser/base-path.ts';
+import { logIn, logInWithProvider } from '../browser/session.ts';
 import { Button, Select, TextField } from '../components/controls.tsx';
 import { ErrorMessage } from '../components/messages.tsx';
 import { firstAddress, Name } from '../components/text.tsx';
 
 const AUTOMATIC = '';
 
-/** Users log in as they do with any Kafka client. Afterwards the view opens that the URL names. */
+/** Users log in as they do with any Kafka client, or at an identity provider. Afterwards the view opens that the URL names. */
 export function LoginPage({ session }: { session: Session }) {
+  return (
+    <main class="login">
+      <div class="brand">
+        <img src={fullPath('/assets/icon.svg')} alt="" />
+        <h1>Sluice</h1>
+      </div>
+      <p class="quiet">
+        Log in to the cluster at <Name>{firstAddress(session.cluster.bootstrap)}</Name> with a Kafka user. You see and
+        change what its ACLs allow.
+      </p>
+      {session.hasOidc && <ProviderForm />}
+      {session.mechanisms.length > 0 && <PasswordForm session={session} />}
+    </main>
+  );
+}
+
+function ProviderForm() {
+  const [error, setError] = useState<ApiError>();
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    setError(undefined);
+    logInWithProvider().catch((reason) => setError(asApiError(reason)));
+  };
+  return (
+    <form onSubmit={submit}>
+      {error !== undefined && <ErrorMessage error={error} />}
+      <Button type="submit" kind="primary">
+        Log in with single sign-on
+      </Button>
+    </form>
+  );
+}
+
+function PasswordForm({ session }: { session: Session }) {
   const [user, setUser] = useState('');
   const [password, setPassword] = useState('');
   const [mechanism, setMechanism] = useState(AUTOMATIC);
@@ -27,38 +62,28 @@ export function LoginPage({ session }: { session: Session }) {
     }
   };
   return (
-    <main class="login">
-      <div class="brand">
-        <img src="/assets/icon.svg" alt="" />
-        <h1>Sluice</h1>
-      </div>
-      <p class="quiet">
-        Log in to the cluster at <Name>{firstAddress(session.cluster.bootstrap)}</Name> with a Kafka user. You see and
-        change what its ACLs allow.
-      </p>
-      <form onSubmit={(event) => void submit(event)}>
-        <TextField label="User" value={user} onInput={setUser} autocomplete="username" isRequired hasFocus />
-        <TextField
-          label="Password"
-          type="password"
-          value={password}
-          onInput={setPassword}
-          autocomplete="current-password"
-          isRequired
+    <form onSubmit={(event) => void submit(event)}>
+      <TextField label="User" value={user} onInput={setUser} autocomplete="username" isRequired hasFocus />
+      <TextField
+        label="Password"
+        type="password"
+        value={password}
+        onInput={setPassword}
+        autocomplete="current-password"
+        isRequired
+      />
+      {session.mechanisms.length > 1 && (
+        <Select
+          label="Mechanism"
+          value={mechanism}
+          options={[[AUTOMATIC, 'Automatic'], ...session.mechanisms.map((name) => [name, name] as const)]}
+          onChange={setMechanism}
         />
-        {session.mechanisms.length > 1 && (
-          <Select
-            label="Mechanism"
-            value={mechanism}
-            options={[[AUTOMATIC, 'Automatic'], ...session.mechanisms.map((name) => [name, name] as const)]}
-            onChange={setMechanism}
-          />
-        )}
-        {error !== undefined && <ErrorMessage error={error} />}
-        <Button type="submit" kind="primary" isDisabled={isBusy}>
-          Log in
-        </Button>
-      </form>
-    </main>
+      )}
+      {error !== undefined && <ErrorMessage error={error} />}
+      <Button type="submit" kind={session.hasOidc ? 'normal' : 'primary'} isDisabled={isBusy}>
+        Log in
+      </Button>
+    </form>
   );
 }

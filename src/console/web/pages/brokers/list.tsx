@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { Broker } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
+import { allowsChanges } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { Loaded } from '../../components/messages.tsx';
 import { Page } from '../../components/page.tsx';
@@ -76,7 +77,7 @@ export function BrokersPage() {
   const [isChoosing, setChoosing] = useState(false);
   const [topic, setTopic] = useState<string>();
   return (
-    <Page title="Brokers" actions={<Button onClick={() => setChoosing(true)}>Move replicas</Button>}>
+    <Page title="Brokers" actions={allowsChanges() && <Button onClick={() => setChoosing(true)}>Move replicas</Button>}>
       <Loaded resource={brokers}>
         {(rows) => (
           <Table label="Brokers" rows={rows} columns={COLUMNS} rowKey={({ id }) => String(id)} defaultSort="id" />

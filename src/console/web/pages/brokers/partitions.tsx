@@ -42,6 +42,7 @@ function columnsWith(onMove: (replica: BrokerReplica) => void): Column<BrokerRep
     },
     {
       id: 'move',
+      isForChanges: true,
       title: '',
       width: '3.5rem',
       render: (replica) => (

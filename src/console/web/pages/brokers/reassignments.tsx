@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import type { Reassignment, ReassignRequest } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { reloadAll, useResource } from '../../browser/resource.ts';
-import { commands } from '../../browser/session.ts';
+import { allowsChanges, commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { Loaded, Progress } from '../../components/messages.tsx';
@@ -22,7 +22,7 @@ export function Reassignments() {
   return (
     <Section
       title="Moving replicas"
-      aside={all.length > 1 && <Button onClick={() => setCancelled(all)}>Cancel all</Button>}
+      aside={allowsChanges() && all.length > 1 && <Button onClick={() => setCancelled(all)}>Cancel all</Button>}
     >
       <Loaded resource={reassignments}>
         {(rows) =>
@@ -100,6 +100,7 @@ function columnsWith(onCancel: (row: Reassignment) => void): Column<Reassignment
     },
     {
       id: 'cancel',
+      isForChanges: true,
       title: '',
       width: '4rem',
       render: (row) => (

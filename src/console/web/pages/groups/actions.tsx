@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import type { GroupDetails } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { navigate } from '../../browser/location.ts';
-import { commands } from '../../browser/session.ts';
+import { allowsChanges, commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { Message } from '../../components/messages.tsx';
@@ -13,6 +13,7 @@ import { ResetDialog } from './reset.tsx';
 export function GroupActions({ group }: { group: GroupDetails }) {
   const [action, setAction] = useState<'reset' | 'delete'>();
   const onClose = (): void => setAction(undefined);
+  if (!allowsChanges()) return null;
   return (
     <>
       {group.topics.length > 0 && <Button onClick={() => setAction('reset')}>Reset offsets</Button>}

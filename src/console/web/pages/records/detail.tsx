@@ -1,6 +1,7 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { BrowsedRecord, RecordData } from '../../../api/api-types.ts';
 import { RecordSearch } from '../../browser/record-search.ts';
+import { allowsChanges } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { ErrorMessage, Loading } from '../../components/messages.tsx';
 import { Facts } from '../../components/page.tsx';
@@ -72,11 +73,13 @@ export function RecordDetail({ topic, partitions, position, known, onClose }: De
       {record !== undefined && (
         <>
           <Parts record={record} />
-          <div>
-            <Button isDisabled={!isComplete(record)} onClick={() => setSending(true)}>
-              Edit and send again
-            </Button>
-          </div>
+          {allowsChanges() && (
+            <div>
+              <Button isDisabled={!isComplete(record)} onClick={() => setSending(true)}>
+                Edit and send again
+              </Button>
+            </div>
+          )}
         </>
       )}
       {isSending && (

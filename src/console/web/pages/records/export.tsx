@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { fullPath } from '../../browser/base-path.ts';
 import { location } from '../../browser/location.ts';
 import { Button, Check, Segments } from '../../components/controls.tsx';
 import { Dialog } from '../../components/dialog.tsx';
@@ -31,7 +32,7 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
         )}
         <div class="actions">
           <Button onClick={onClose}>Cancel</Button>
-          <a class="button primary" href={url} download="" onClick={() => setTimeout(onClose)}>
+          <a class="button primary" href={fullPath(url)} download="" onClick={() => setTimeout(onClose)}>
             Export
           </a>
         </div>

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import type { TopicDetails } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { navigate } from '../../browser/location.ts';
-import { commands } from '../../browser/session.ts';
+import { allowsChanges, commands } from '../../browser/session.ts';
 import { Button, Menu, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { formatBytes, plural } from '../../model/format.ts';
@@ -21,6 +21,14 @@ interface ActionProps {
 export function TopicActions({ topic }: { topic: TopicDetails }) {
   const [action, setAction] = useState<Action>();
   const onClose = (): void => setAction(undefined);
+  if (!allowsChanges()) {
+    return (
+      <>
+        <Button onClick={() => setAction('export')}>Export records</Button>
+        {action === 'export' && <ExportDialog topic={topic.name} onClose={onClose} />}
+      </>
+    );
+  }
   return (
     <>
       <Button kind="primary" onClick={() => setAction('send')}>

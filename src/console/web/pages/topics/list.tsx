@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import type { TopicSummary } from '../../../api/api-types.ts';
 import { location, setQuery } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
+import { allowsChanges } from '../../browser/session.ts';
 import { Button, Check, SearchInput } from '../../components/controls.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { Page, Toolbar } from '../../components/page.tsx';
@@ -91,7 +92,7 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
 export function TopicsPage() {
   const topics = useResource<TopicSummary[]>('/api/topics');
   const [isCreating, setCreating] = useState(false);
-  const create = (
+  const create = allowsChanges() && (
     <Button kind="primary" onClick={() => setCreating(true)}>
       Create topic
     </Button>

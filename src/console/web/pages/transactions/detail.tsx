@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import type { TopicPartition, TransactionDetails } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { useResource } from '../../browser/resource.ts';
-import { commands } from '../../browser/session.ts';
+import { allowsChanges, commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { Feature, hasFeature } from '../../components/feature.tsx';
@@ -27,7 +27,7 @@ export function TransactionPage({ params: { id = '' } }: { params: Query }) {
 function Transaction({ id }: { id: string }) {
   const transaction = useResource<TransactionDetails>(buildUrl(['api', 'transactions', id]));
   const [isAborting, setAborting] = useState(false);
-  const canAbort = transaction.data !== undefined && isOpen(transaction.data.state);
+  const canAbort = allowsChanges() && transaction.data !== undefined && isOpen(transaction.data.state);
   return (
     <Page
       title={id}

@@ -69,7 +69,7 @@ function columnsOf(onAbort: (transaction: HangingTransaction) => void): Column<H
       render: ({ lastRecordAt }) => <Age time={lastRecordAt} />,
     },
     {
-      ...{ id: 'abort', title: '', width: '4.5rem' },
+      ...{ id: 'abort', isForChanges: true, title: '', width: '4.5rem' },
       render: (transaction) => (
         <button
           type="button"

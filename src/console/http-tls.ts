@@ -1,0 +1,50 @@
+/** An HTTPS server whose certificate is renewed when its key store changes. */
+import { createServer, type Server, type ServerOptions } from 'node:https';
+import { createSecureContext, type SecureContextOptions } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock } from '../base/clock.ts';
+import { messageOf, SluiceError } from '../base/errors.ts';
+import type { Logger } from '../base/logger.ts';
+import { keyMaterial, secureContextOptions, type TlsSettings } from '../security/tls/tls-options.ts';
+
+export const RENEWAL_INTERVAL_MS = 60_000;
+
+/** Throws like `readCertificate`. The renewal ends when the server closes. */
+export function createTlsServer(
+  options: ServerOptions,
+  settings: TlsSettings,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): Server {
+  let current = readCertificate(settings);
+  const server = createServer({ ...options, ...current });
+  const renew = (): void => {
+    try {
+      const next = readCertificate(settings);
+      if (isDeepStrictEqual(next, current)) return;
+      server.setSecureContext(next);
+      current = next;
+      logger.info('The HTTP listener uses a new certificate');
+    } catch (error) {
+      logger.warn('The HTTP listener keeps its previous certificate', { reason: messageOf(error) });
+    }
+  };
+  server.once('listening', () => {
+    const timer = clock.every(RENEWAL_INTERVAL_MS, renew, { keepsProcessAlive: false });
+    server.once('close', () => timer.cancel());
+  });
+  return server;
+}
+
+/** Throws SluiceError KEY_STORE_UNREADABLE or INVALID_CONFIG. */
+export function readCertificate(settings: TlsSettings): SecureContextOptions {
+  const options = { ...secureContextOptions(settings), ...keyMaterial(settings), honorCipherOrder: true };
+  try {
+    createSecureContext(options);
+    return options;
+  } catch (error) {
+    throw new SluiceError('INVALID_CONFIG', `sluice.http.ssl.keystore.location does not work: ${messageOf(error)}`, {
+      cause: error,
+      remedy: 'Check the key store, sluice.http.ssl.keystore.password and sluice.http.ssl.key.password.',
+    });
+  }
+}
