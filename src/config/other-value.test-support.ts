@@ -2,7 +2,19 @@
 import { assert } from '../base/assert.ts';
 import { type Option, parseValue } from './option.ts';
 
-const TEXTS = ['other', '127.0.0.9:5', 'a://:1', 'A:PLAINTEXT', 'PLAINTEXT://a:1', '1@a:1', '1:1', '*', '1'];
+const HTTP_TEXTS = ['127.0.0.9', 'a-token-of-enough-letters', '/other', 'https://login.example.com', 'openid email'];
+const TEXTS = [
+  'other',
+  '127.0.0.9:5',
+  'a://:1',
+  'A:PLAINTEXT',
+  'PLAINTEXT://a:1',
+  '1@a:1',
+  '1:1',
+  '*',
+  '1',
+  ...HTTP_TEXTS,
+];
 
 export function otherValue(option: Option): string {
   const found = candidates(option).find((text) => text !== option.default && parseValue(option, text).ok);

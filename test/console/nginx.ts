@@ -15,7 +15,7 @@ export function startNginx(context: TestContext, authority: TestAuthority, serve
   const blocks = [...servers].map(([port, locations]) => `server {\nlisten 127.0.0.1:${port} ssl;\n${locations}}`);
   const lines = [
     'daemon off; master_process off; pid nginx.pid; error_log stderr; events {}',
-    'http { access_log off; ssl_certificate nginx.crt; ssl_certificate_key nginx.key;',
+    'http { access_log off; log_not_found off; ssl_certificate nginx.crt; ssl_certificate_key nginx.key;',
     ...temporary,
     ...blocks,
     '}',

@@ -187,14 +187,19 @@ test('the recipes of the console work on three secured brokers', { skip }, async
     await assert.rejects(logIn(open(`http://${nodes.address(1, 'http')}`, claiming), 'alice'), /ADDRESS_UNKNOWN/);
   });
 
-  await context.test('cookies are secure, and failed logins are logged with the address of the browser', async () => {
+  await context.test('cookies are secure, and the audit log has the address of the browser', async () => {
     for (const url of [urls[1], urls[3]]) {
       const headers = { origin: url, 'content-type': 'application/json' };
       const answer = await open(url).send('POST', '/api/session', headers, '{"user":"bob","password":"pw"}');
       assert.match(String(answer.headers['set-cookie']), /; Secure$/);
     }
     await assert.rejects(logIn(open(urls[1], { localAddress: DENIED }), 'nobody'), /LOGIN_FAILED/);
-    await eventually(async () => assert.match(nodes.log(1), /^(?=.*login to the console failed).*127\.0\.0\.3/m));
+    const hostsOf = (...words: readonly string[]): string[] =>
+      IDS.flatMap((id) => nodes.log(id).split('\n'))
+        .filter((line) => ['"Audit"', ...words].every((word) => line.includes(word)))
+        .map((line) => JSON.parse(line).host);
+    await eventually(async () => assert.deepEqual(hostsOf('"nobody"', '"console"'), [DENIED]));
+    for (const topic of ['"of-alice-1"', '"of-alice-3"']) assert.deepEqual(hostsOf(topic, '"User:alice"'), [ALLOWED]);
   });
 
   await context.test('nginx passes on a large import', async () => {

@@ -24,9 +24,14 @@ it('serves the console of a cluster until a signal', async () => {
   assert.match(refused.stderr, /without a login/);
   const unneeded = await sluice.run(['console', '--login', '--port', '0']);
   assert.match(unneeded.stderr, /--login: the brokers do not ask for a user/);
-  const { command, url, login } = await begin(sluice);
+  const foreign = await sluice.run(['console', '--port', '0', '--set', 'sluice.http.metrics.token=a-long-random-text']);
+  assert.match(foreign.stderr, /sluice.http.metrics.token: only a broker has this option/);
+  const options = ['--set', 'sluice.console.read.only=true', '--set', 'sluice.console.path=/kafka/'];
+  const { command, url, login } = await begin(sluice, ...options);
   assert.equal(login, false);
+  assert.match(url, /:\d+\/kafka$/);
   const session = (await (await fetch(`${url}/api/session`)).json()) as Session;
+  assert.equal(session.isReadOnly, true);
   assert.equal(session.cluster.bootstrap, broker.bootstrapServers);
   const topics = (await (await fetch(`${url}/api/topics`)).json()) as TopicSummary[];
   assert.deepEqual(

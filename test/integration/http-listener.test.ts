@@ -63,7 +63,8 @@ for (const [title, [options, text]] of Object.entries(STALLED)) {
     for (let count = 0; count < MAX_CONNECTIONS + 10; count++) stalled.push(await open(port, text));
     assert.equal((await client.send('GET', '/health/live')).status, 200);
     await Promise.all(stalled.slice(0, 10).map(({ closed }) => closed));
-    assert.equal(stalled.at(-1)!.socket.destroyed, false);
+    // After a response, Node closes an idle connection by its own clock.
+    if (title !== 'unfinished bodies') assert.equal(stalled.at(-1)!.socket.destroyed, false);
     clock.advance(REQUEST_WAIT_MS);
     await Promise.all(stalled.map(({ closed }) => closed));
   });

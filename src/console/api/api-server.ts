@@ -1,7 +1,6 @@
 /** Serves the API of the console over HTTP: checks requests, finds the user's connection, calls the route and sends the response. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
 import type { ClientDependencies } from '../../client/dependencies.ts';
 import { type Exchange, sendPlainText } from '../http-server.ts';
 import type { ConsoleSettings } from '../http-settings.ts';
@@ -14,7 +13,7 @@ import { errorResponse, invalidRequest, RequestError } from './request-error.ts'
 import { checkLocal, checkOrigin } from './request-guard.ts';
 import { type ApiRequest, Download, JsonText, type Route } from './route.ts';
 import { Router } from './router.ts';
-import { Sessions, type UserSession } from './sessions.ts';
+import { type SessionDependencies, Sessions, type UserSession } from './sessions.ts';
 import { UserConnection } from './user-connection.ts';
 
 export interface ApiServerOptions extends ConsoleSettings {
@@ -26,9 +25,7 @@ export interface ApiServerOptions extends ConsoleSettings {
   readonly findAccess: () => Promise<Access>;
 }
 
-export interface ApiServerDependencies extends ClientDependencies {
-  readonly logger: Logger;
-}
+export type ApiServerDependencies = SessionDependencies;
 
 interface RequestedPath {
   /** Without the path of the console. */

@@ -30,6 +30,12 @@ export interface FailedLogin {
   readonly reason: string;
 }
 
+export interface SessionDependencies extends ClientDependencies {
+  readonly logger: Logger;
+  /** For the audit log of a broker. */
+  readonly onFailedLogin?: ((failure: FailedLogin) => void) | undefined;
+}
+
 export interface SessionUse {
   readonly isChange: boolean;
   readonly origin: Origin;
@@ -69,7 +75,7 @@ const MAX_LOGGED_NAME_LENGTH = 256;
 
 export class Sessions {
   readonly #access: Access;
-  readonly #dependencies: ClientDependencies;
+  readonly #dependencies: SessionDependencies;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #logger: Logger;
@@ -79,7 +85,7 @@ export class Sessions {
   readonly #expiry: { cancel(): void };
   #logins = 0;
 
-  constructor(access: Access, dependencies: ClientDependencies & { readonly logger: Logger }) {
+  constructor(access: Access, dependencies: SessionDependencies) {
     this.#access = access;
     this.#dependencies = dependencies;
     this.#clock = dependencies.clock;
@@ -155,7 +161,9 @@ export class Sessions {
   }
 
   /** Brokers see only some failed logins, and those with the address of the console. */
-  reportFailure({ method, user, sender, reason }: FailedLogin): void {
+  reportFailure(failure: FailedLogin): void {
+    const { method, user, sender, reason } = failure;
+    this.#dependencies.onFailedLogin?.(failure);
     const fields = {
       method,
       user: user?.slice(0, MAX_LOGGED_NAME_LENGTH),

@@ -1,6 +1,5 @@
 /** Creates the web console with the files of this package. */
 import { disk } from '../../../base/disk.ts';
-import type { Logger } from '../../../base/logger.ts';
 import { systemDependencies } from '../../../client/dependencies.ts';
 import type { Access } from '../../../console/api/access.ts';
 import { WebConsole, type WebConsoleDependencies, type WebConsoleOptions } from '../../../console/web-console.ts';
@@ -8,13 +7,13 @@ import { packageFile } from '../../package-file.ts';
 
 export function createConsole(
   findAccess: (dependencies: WebConsoleDependencies) => Promise<Access>,
-  logger: Logger,
+  reporting: Pick<WebConsoleDependencies, 'logger' | 'onFailedLogin'>,
   options: Omit<WebConsoleOptions, 'version' | 'pagesDirectory' | 'findAccess'> = {},
 ): WebConsole {
   const { version }: { readonly version: string } = JSON.parse(
     disk.readFile(packageFile('package.json')).toString('utf8'),
   );
-  const dependencies = { ...systemDependencies, logger, fileSystem: disk };
+  const dependencies = { ...systemDependencies, ...reporting, fileSystem: disk };
   const pagesDirectory = packageFile('dist/bundle/console');
   return new WebConsole(
     { ...options, version, pagesDirectory, findAccess: () => findAccess(dependencies) },

@@ -52,14 +52,14 @@ export async function runConsole(options: ConsoleOptions): Promise<void> {
           logger,
         });
   const settings = consoleSettings(config, disk);
-  const console = createConsole(() => Promise.resolve({ ...access, hostAcls }), logger, { ...settings, history });
+  const console = createConsole(() => Promise.resolve({ ...access, hostAcls }), { logger }, { ...settings, history });
   const handle = console.handle.bind(console);
   const remedy = 'Choose another port with --port.';
   const server = await openHttpServer({ host: options.host, port, ...httpSettings(config, disk), remedy }, handle, {
     clock: systemClock,
     logger,
   });
-  const url = settings.basePath === '' ? server.url : `${server.url}${settings.basePath}/`;
+  const url = `${server.url}${settings.basePath}`;
   if (options.json) printJsonLine({ url, login: access.needsLogin });
   else printLine(`The console is at ${url} (Ctrl-C stops it)`);
   await new Promise<void>((resolve) => {

@@ -5,6 +5,7 @@ import { messageOf } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { systemDependencies } from '../../../client/dependencies.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
+import type { FailedLogin } from '../../../console/api/sessions.ts';
 import { BrokerStatus } from '../../../console/broker-status.ts';
 import type { History } from '../../../console/history/history.ts';
 import { type HttpAddress, httpAddress } from '../../../console/http-address.ts';
@@ -117,7 +118,15 @@ async function loadBrokerConsole(
     import('../console/create-console.ts'),
   ]);
   const routes = clientRoutes(() => status.services?.clientMetrics.clients() ?? []);
-  return createConsole((dependencies) => brokerAccess(status, dependencies), logger, { ...options, routes });
+  const onFailedLogin = ({ method, user, sender, reason }: FailedLogin): void => {
+    const actor = { user: user ?? null, host: sender.address ?? sender.peer, listener: 'console' };
+    status.services?.auditLog.recordFailedLogin(actor, { method, reason });
+  };
+  return createConsole(
+    (dependencies) => brokerAccess(status, dependencies),
+    { logger, onFailedLogin },
+    { ...options, routes },
+  );
 }
 
 async function loadHistory(status: BrokerStatus, logger: Logger): Promise<History | undefined> {
