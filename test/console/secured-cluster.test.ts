@@ -157,9 +157,12 @@ const DENIAL = /TOPIC_AUTHORIZATION_FAILED/;
 
 test('the recipes of the console work on three secured brokers', { skip }, async (context) => {
   const setup = await setUp(context);
-  const { nodes, urls, open } = setup;
   await fill(setup);
+  await testAddresses(context, setup);
+  await testRecipes(context, setup);
+});
 
+async function testAddresses(context: TestContext, { nodes, urls, open }: Setup): Promise<void> {
   for (const [id, title] of [
     [1, 'behind nginx'],
     [3, 'with its own TLS'],
@@ -186,7 +189,10 @@ test('the recipes of the console work on three secured brokers', { skip }, async
     await assert.rejects(logIn(open(urls[3], claiming), 'alice'), /ADDRESS_UNKNOWN/);
     await assert.rejects(logIn(open(`http://${nodes.address(1, 'http')}`, claiming), 'alice'), /ADDRESS_UNKNOWN/);
   });
+}
 
+async function testRecipes(context: TestContext, setup: Setup): Promise<void> {
+  const { nodes, urls, open } = setup;
   await context.test('cookies are secure, and the audit log has the address of the browser', async () => {
     for (const url of [urls[1], urls[3]]) {
       const headers = { origin: url, 'content-type': 'application/json' };
@@ -239,7 +245,7 @@ test('the recipes of the console work on three secured brokers', { skip }, async
     page.setDefaultTimeout(60_000);
     await useSingleSignOn(page, setup);
   });
-});
+}
 
 async function useSingleSignOn(page: Page, { urls, provider }: Setup): Promise<void> {
   const strays: string[] = [];
