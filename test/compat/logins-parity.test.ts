@@ -129,6 +129,7 @@ function settings(ports: readonly number[], others: readonly string[]): Record<s
     'ssl.client.auth': 'required',
     'sasl.enabled.mechanisms': 'PLAIN',
     'sasl.jaas.config': `${PLAIN} user_ann="of-no-mechanism";`,
+    'num.network.threads': '1',
     'delegation.token.secret.key': 'key',
     ...Object.fromEntries(own),
   };

@@ -22,6 +22,10 @@ const HASHES: Readonly<Record<string, string>> = {
   [`${NIST}.2.4`]: 'sha224',
   [`${NIST}.2.5`]: 'sha512-224',
   [`${NIST}.2.6`]: 'sha512-256',
+  [`${NIST}.2.7`]: 'sha3-224',
+  [`${NIST}.2.8`]: 'sha3-256',
+  [`${NIST}.2.9`]: 'sha3-384',
+  [`${NIST}.2.10`]: 'sha3-512',
   [`${RSA}.2.7`]: 'sha1',
   [`${RSA}.2.8`]: 'sha224',
   [`${RSA}.2.9`]: 'sha256',
@@ -35,6 +39,9 @@ const CIPHERS: Readonly<Record<string, string>> = {
   [`${NIST}.1.22`]: 'aes-192-cbc',
   [`${NIST}.1.42`]: 'aes-256-cbc',
   [`${RSA}.3.7`]: 'des-ede3-cbc',
+  '1.2.410.200046.1.1.2': 'aria-128-cbc',
+  '1.2.410.200046.1.1.7': 'aria-192-cbc',
+  '1.2.410.200046.1.1.12': 'aria-256-cbc',
   '1.2.392.200011.61.1.1.1.2': 'camellia-128-cbc',
   '1.2.392.200011.61.1.1.1.3': 'camellia-192-cbc',
   '1.2.392.200011.61.1.1.1.4': 'camellia-256-cbc',
@@ -44,6 +51,12 @@ const OLD_CIPHERS: Readonly<Record<string, { readonly cipher: string; readonly k
   [`${RSA}.1.12.1.4`]: { cipher: 'des-ede-cbc', keyBytes: 16 },
   [`${RSA}.1.12.1.5`]: { cipher: 'rc2', keyBytes: 16 },
   [`${RSA}.1.12.1.6`]: { cipher: 'rc2', keyBytes: 5 },
+};
+const BLOCK_BYTES: Readonly<Record<string, number>> = {
+  'sha3-224': 144,
+  'sha3-256': 136,
+  'sha3-384': 104,
+  'sha3-512': 72,
 };
 const OLD_BLOCK_BYTES = 8;
 const Purpose = { key: 1, vector: 2, mac: 3 } as const;
@@ -134,7 +147,7 @@ interface KeyInput {
 
 /** Appendix B.2 of RFC 7292. */
 function deriveKey({ hash, secret, salt, iterations }: KeyInput, purpose: number, length: number): Buffer {
-  const blockBytes = /384|512/.test(hash) ? 128 : 64;
+  const blockBytes = BLOCK_BYTES[hash] ?? (/384|512/.test(hash) ? 128 : 64);
   const repeated = (bytes: Buffer): Buffer =>
     bytes.length === 0 ? bytes : Buffer.alloc(Math.ceil(bytes.length / blockBytes) * blockBytes, bytes);
   const input = Buffer.concat([repeated(salt), repeated(secret)]);

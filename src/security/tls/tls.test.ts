@@ -86,7 +86,7 @@ describe('key and trust stores', { skip: !hasOpenssl && 'openssl is not installe
       ['-macalg', 'sha224'],
       ['-nomac'],
       ['-keypbe', 'PBE-SHA1-2DES', '-certpbe', 'aes-128-cbc'],
-      ['-nomaciter'],
+      ['-macalg', 'sha3-256', '-keypbe', 'aria-256-cbc'],
     );
     for (const [index, variant] of variants.entries()) {
       for (const password of ['secret', '', 'geheim-ä€']) {
