@@ -1,4 +1,5 @@
-import { destination, pino, stdTimeFunctions } from 'pino';
+import { writeSync } from 'node:fs';
+import { systemErrorCode } from './errors.ts';
 import { visibleLines, visibleText } from './visible-text.ts';
 
 /** The data of a log line besides its message. */
@@ -16,17 +17,69 @@ export interface Logger {
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent';
 
-/** Logs to standard error, because standard output is for data: plain text on a terminal, otherwise JSON lines. */
+const LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error', 'silent'];
+const STANDARD_ERROR = 2;
+const FULL_PIPE_PAUSE_MS = 10;
+
+/**
+ * Logs to standard error, because standard output is for data: plain text on a terminal, otherwise JSON lines. It uses no
+ * library, because loading one takes a noticeable part of a broker's start.
+ */
 export function createLogger(level: LogLevel): Logger {
-  const options = {
-    level,
-    base: undefined,
-    formatters: { level: (label: string) => ({ level: label }) },
-    timestamp: stdTimeFunctions.isoTime,
+  return jsonLogger(level, process.stderr.isTTY === true ? (line) => writeLine(plainLine(line)) : writeLine);
+}
+
+/** `shared` is the encoded fields that each line has. */
+export function jsonLogger(minLevel: LogLevel, write: (line: string) => void, shared = ''): Logger {
+  const at = (level: LogLevel): Logger['info'] => {
+    if (LEVELS.indexOf(level) < LEVELS.indexOf(minLevel)) return ignore;
+    return (message, fields = {}) => {
+      const start = `"level":"${level}","time":"${new Date().toISOString()}"`;
+      write(`{${start}${shared}${encodeFields(fields)},"msg":${JSON.stringify(message)}}\n`);
+    };
   };
-  const standardError = destination({ fd: 2, sync: true });
-  if (process.stderr.isTTY !== true) return wrap(pino(options, standardError));
-  return wrap(pino(options, { write: (line) => standardError.write(plainLine(line)) }));
+  return {
+    debug: at('debug'),
+    info: at('info'),
+    warn: at('warn'),
+    error: at('error'),
+    with: (fields) => jsonLogger(minLevel, write, shared + encodeFields(fields)),
+  };
+}
+
+/** Each field begins with a comma. */
+function encodeFields(fields: object, parents: readonly object[] = []): string {
+  let text = '';
+  for (const [name, value] of Object.entries(fields)) {
+    const encoded = encodeValue(value, parents);
+    if (encoded !== undefined) text += `,${JSON.stringify(name)}:${encoded}`;
+  }
+  return text;
+}
+
+/** Like `JSON.stringify`, which would throw for a bigint or a cycle. */
+function encodeValue(value: unknown, parents: readonly object[]): string | undefined {
+  if (typeof value === 'bigint') return String(value);
+  if (typeof value !== 'object' || value === null || 'toJSON' in value) return JSON.stringify(value);
+  if (parents.includes(value)) return '"[Circular]"';
+  const path = [...parents, value];
+  if (Array.isArray(value)) return `[${Array.from(value, (item) => encodeValue(item, path) ?? 'null').join(',')}]`;
+  return `{${encodeFields(value, path).slice(1)}}`;
+}
+
+/** Writes synchronously, so that a crash loses no line. Waits for a slow reader, and drops the line if the reader is gone. */
+function writeLine(line: string): void {
+  const bytes = Buffer.from(line);
+  for (let written = 0; written < bytes.length; ) {
+    try {
+      written += writeSync(STANDARD_ERROR, bytes, written);
+    } catch (error) {
+      const code = systemErrorCode(error);
+      if (code === 'EPIPE') return;
+      if (code !== 'EAGAIN' && code !== 'EBUSY') throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_PAUSE_MS);
+    }
+  }
 }
 
 /** `08:41:03.120 WARN  Cannot read a request  peer=127.0.0.1:1234` */
@@ -38,16 +91,6 @@ export function plainLine(json: string): string {
   });
   const clock = String(time).slice(11, 23);
   return `${[clock, String(level).toUpperCase().padEnd(5), visibleText(String(msg)), ' ', ...details].join(' ').trimEnd()}\n`;
-}
-
-function wrap(target: import('pino').Logger): Logger {
-  return {
-    debug: (message, fields) => target.debug(fields ?? {}, message),
-    info: (message, fields) => target.info(fields ?? {}, message),
-    warn: (message, fields) => target.warn(fields ?? {}, message),
-    error: (message, fields) => target.error(fields ?? {}, message),
-    with: (fields) => wrap(target.child({ ...fields })),
-  };
 }
 
 const ignore = (): void => undefined;

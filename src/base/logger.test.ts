@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { jsonLogger, type Logger, type LogLevel } from './logger.ts';
+
+function linesOf(level: LogLevel, log: (logger: Logger) => void): string[] {
+  const lines: string[] = [];
+  log(jsonLogger(level, (line) => lines.push(line.replace(/"time":"\d{4}-[\d-]{5}T[\d:.]{12}Z"/, 'TIME'))));
+  return lines;
+}
+
+test('a line has the level, the time, the fields and the message, also for values that JSON lacks', () => {
+  const cycle: Record<string, unknown> = { offset: 2n ** 63n };
+  cycle['self'] = cycle;
+  const fields = { 'a"': 'x\ny', none: undefined, list: [undefined, Number.NaN], at: new Date(0), cycle };
+  assert.deepEqual(
+    linesOf('info', (logger) => logger.with({ brokerId: 1 }).warn('100%s "sure"', fields)),
+    [
+      '{"level":"warn",TIME,"brokerId":1,"a\\"":"x\\ny","list":[null,null],"at":"1970-01-01T00:00:00.000Z",' +
+        '"cycle":{"offset":9223372036854775808,"self":"[Circular]"},"msg":"100%s \\"sure\\""}\n',
+    ],
+  );
+});
+
+test('lines below the level are left out', () => {
+  const logAll = (logger: Logger): void => {
+    for (const level of ['debug', 'info', 'warn', 'error'] as const) logger.with({})[level]('line');
+  };
+  const levels = ['debug', 'info', 'warn', 'error', 'silent'] as const;
+  assert.deepEqual(
+    levels.map((level) => linesOf(level, logAll).length),
+    [4, 3, 2, 1, 0],
+  );
+});
+
+/** Logs a line that is longer than the buffer of a pipe, and exits at once. */
+function logLongLine() {
+  const script = `const { createLogger } = await import(process.argv[1]);
+    createLogger('info').info('é'.repeat(1_000_000));
+    process.exit(0);`;
+  const logger = new URL('./logger.js', import.meta.url).href;
+  const child = spawn(process.execPath, ['--input-type=module', '-e', script, logger]);
+  return { stderr: child.stderr, exit: once(child, 'exit') };
+}
+
+test('a long line is complete when the process exits', async () => {
+  assert.equal(JSON.parse(await text(logLongLine().stderr)).msg, 'é'.repeat(1_000_000));
+});
+
+test('a process continues if the reader of its log is gone', async () => {
+  const { stderr, exit } = logLongLine();
+  stderr.destroy();
+  assert.deepEqual(await exit, [0, null]);
+});
