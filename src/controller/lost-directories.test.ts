@@ -239,3 +239,18 @@ test('no empty replica is elected while a broker that may have the records is do
   assert.equal(uncleanElection({ fenced: [2] }).leader, NO_LEADER);
   assert.equal(uncleanElection({ brokers: [1] }).leader, 1, 'an unregistered broker does not return');
 });
+
+test('a replica whose directory was not reported yet does not lead while any directory of its broker is missing', () => {
+  const [first, second, third] = [0, 1, 2].map((index) => directoryOfBroker(1, index)) as [Uuid, Uuid, Uuid];
+  let image = imageOf({ brokers: [1], partitions: [{ replicas: [1], directories: [UNASSIGNED_DIRECTORY] }] });
+  let starts = 0;
+  const leaderWith = (logDirs: Uuid[]): BrokerId => {
+    const broker = { brokerId: 1, clusterId: image.clusterId, endpoints: [], rack: null, previousBrokerEpoch: -1 };
+    const registration = { ...broker, incarnationId: directoryOfBroker(1, 1000 + ++starts), logDirs, unfenced: true };
+    image = after(image, registerBroker(image, registration, config).records);
+    return partitionOf(image).leader;
+  };
+  assert.equal(leaderWith([first, second]), 1);
+  assert.equal(leaderWith([first, third]), NO_LEADER);
+  assert.equal(leaderWith([first, second]), 1);
+});

@@ -2,10 +2,10 @@
 
 import { pushAll } from '../base/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
-import { isReservedUuid } from '../base/uuid.ts';
+import { isReservedUuid, type Uuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerReference, BrokerRegistration } from '../metadata/broker-registration.ts';
-import type { BrokerImage, MetadataImage } from '../metadata/image.ts';
+import { type BrokerImage, type MetadataImage, UNASSIGNED_DIRECTORY } from '../metadata/image.ts';
 import { applyRecords } from '../metadata/image-builder.ts';
 import { MIN_METADATA_VERSION_LEVEL, supports } from '../metadata/metadata-version.ts';
 import { KRAFT_VERSION_FEATURE, OWN_KRAFT_VERSIONS } from '../metadata/quorums/raft/leadership.ts';
@@ -114,20 +114,23 @@ function after(image: MetadataImage, records: readonly MetadataRecord[]): Metada
 }
 
 /**
- * A broker without any of its former log directories has lost their logs, including replicas whose directory it never
- * reported. Such a replica gets one of the former directories, so that it does not count as having its records.
+ * A replica whose directory was not reported yet may be in one that its broker no longer has. It gets such a directory, so that
+ * it does not count as having its records. Replicas from before the time of directory ids get one only if all are missing.
  */
 function lostDirectoryRecords(
   image: MetadataImage,
   { brokerId, logDirs }: Pick<BrokerRegistration, 'brokerId' | 'logDirs'>,
 ): MetadataRecord[] {
   const formerDirs = image.brokers.get(brokerId)?.logDirs ?? [];
-  if (formerDirs.length === 0 || formerDirs.some((directory) => logDirs.includes(directory))) return [];
+  const missing = formerDirs.filter((directory) => !logDirs.includes(directory));
+  if (missing.length === 0) return [];
+  const mayBeMissing = (directory: Uuid): boolean =>
+    missing.length === formerDirs.length ? !isKnownDirectory(directory) : directory === UNASSIGNED_DIRECTORY;
   const records: MetadataRecord[] = [];
   for (const { topic, partitionId, partition } of allPartitions(image)) {
     const { replicas } = partition;
-    if (!replicas.includes(brokerId) || isKnownDirectory(directoryOf(partition, brokerId))) continue;
-    const directories = replicas.map((id) => (id === brokerId ? formerDirs[0]! : directoryOf(partition, id)));
+    if (!replicas.includes(brokerId) || !mayBeMissing(directoryOf(partition, brokerId))) continue;
+    const directories = replicas.map((id) => (id === brokerId ? missing[0]! : directoryOf(partition, id)));
     records.push(newRecord('partitionChange', { topicId: topic.id, partitionId, directories }));
   }
   return records;
