@@ -403,6 +403,15 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
       },
     ],
   }),
+  'cluster init': value({
+    directory: 'string',
+    profile: 'string',
+    brokers: 'string',
+    nodes: [
+      { id: 'number', host: 'string', directory: 'string', controller: 'boolean', broker: 'string', console: 'string' },
+    ],
+    files: ['string'],
+  }),
   'cluster recover-quorum': value({
     nodeId: 'number',
     clusterId: 'string?',

@@ -27,14 +27,15 @@ export interface CreateCertificatesOptions extends JsonOptions {
 
 type Properties = Readonly<Record<string, string>>;
 
-const AUTHORITY = { certificate: 'ca.pem', key: 'ca.key' };
-const BROKER = 'broker';
+export const AUTHORITY = { certificate: 'ca.pem', key: 'ca.key' };
+/** The name in the certificate of a broker. No client gets it. */
+export const BROKER = 'broker';
 const DAY_MS = 86_400_000;
 /** Dates in these certificates have two-digit years, which reach only up to 2049. */
 const MAX_DAYS = 7300;
 const HOST = /^(\*\.)?[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?$|^[0-9a-fA-F:.]+$/;
 const USER = /^[A-Za-z0-9_][A-Za-z0-9_.@-]*$/;
-const [FOR_ALL, FOR_OWNER] = [0o644, 0o600];
+export const [FOR_ALL, FOR_OWNER] = [0o644, 0o600];
 
 /** Creates the files that are missing. Those of an earlier call stay as they are, and its authority signs the new ones. */
 export function createCertificates(options: CreateCertificatesOptions): void {
@@ -69,7 +70,7 @@ export function createCertificates(options: CreateCertificatesOptions): void {
   printProperties('client.properties', clientProperties);
 }
 
-function validityOf({ days }: CreateCertificatesOptions): Validity {
+export function validityOf({ days }: { readonly days: string }): Validity {
   const count = wholeNumber('--days', days, 1);
   if (count > MAX_DAYS) throw invalidArgument('--days', days, `give at most ${MAX_DAYS}`);
   const nowMs = systemClock.wallMs();

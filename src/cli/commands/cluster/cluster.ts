@@ -1,6 +1,6 @@
 /** `sluice cluster`: the commands about brokers and replicas. */
 import { type Command, Option } from 'commander';
-import { addClientOptions, type ClientOptions } from '../../connection/connection-options.ts';
+import { addClientOptions, type ClientOptions, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { addExecuteOption } from '../execute-option.ts';
@@ -8,6 +8,7 @@ import { addStoppedNodeOptions } from '../start/configuration-options.ts';
 import type { ApiVersionsOptions } from './api-versions.ts';
 import type { ElectLeadersOptions } from './elect-leaders.ts';
 import type { FeaturesOptions } from './features.ts';
+import type { InitOptions } from './init.ts';
 import type { LogDirsOptions } from './log-dirs.ts';
 import type { MoveLogDirsOptions } from './move-log-dirs.ts';
 import type { MoveOptions } from './move-replicas.ts';
@@ -19,9 +20,12 @@ import type { UnregisterOptions } from './unregister.ts';
 type AddCommand = (usage: string, description: string) => Command;
 
 export function addClusterCommand(program: Command): void {
-  const cluster = program.command('cluster').description('describe brokers, move replicas, elect leaders');
+  const cluster = program
+    .command('cluster')
+    .description('create a cluster, describe brokers, move replicas, elect leaders');
   const command: AddCommand = (usage, description) => addClientOptions(cluster.command(usage).description(description));
 
+  addInitCommand(cluster);
   command('describe', 'show the brokers, the controller and the health of the partitions').action(
     async (options: ClientOptions) => {
       const { describeCluster } = await import('./describe.ts');
@@ -42,6 +46,30 @@ export function addClusterCommand(program: Command): void {
     .action(async (options: ElectLeadersOptions) => {
       const { electLeaders } = await import('./elect-leaders.ts');
       await electLeaders(options);
+    });
+}
+
+const INIT_HELP = `
+The directory gets a folder for each node, one for the administrator, and one with the authority that signs the certificates. All
+listeners use TLS, users have no rights without an ACL, and no file is overwritten. The first three nodes are also controllers.
+Repeat a host for several nodes on one machine: each further one gets ports that are 10 higher. See docs/security.md.`;
+
+function addInitCommand(cluster: Command): void {
+  cluster
+    .command('init')
+    .description('write the certificates and configurations of a new secured cluster, and a profile for it')
+    .option('--host <host>', 'host name or address of a node (repeatable; default: localhost)', collect, [])
+    .option('--dir <dir>', 'directory for the files', 'sluice-cluster')
+    .option('--name <name>', 'name of the profile', 'secured')
+    .option('--port <port>', 'port for clients; the nodes use the next two among themselves', '9092')
+    .option('--http-port <port>', 'port of the console and the metrics', '8092')
+    .option('--data-dir <dir>', 'data directory on each machine (default: data, in the folder of the node)')
+    .option('--days <days>', 'how long the certificates of the nodes are valid', '825')
+    .addOption(jsonOption())
+    .addHelpText('after', INIT_HELP)
+    .action(async (options: InitOptions) => {
+      const { initCluster } = await import('./init.ts');
+      await initCluster(options);
     });
 }
 

@@ -23,10 +23,7 @@ export interface CreateProfileOptions extends JsonOptions {
 const NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]*$/;
 
 export function createProfile(name: string, options: CreateProfileOptions): void {
-  if (!NAME.test(name)) {
-    const message = `${name} is not a valid profile name: use letters, digits, dots, dashes and underscores`;
-    throw new SluiceError('INVALID_ARGUMENT', message);
-  }
+  checkProfileName(name);
   // Throws if an address is invalid.
   parseBootstrapServers(options.brokers);
   const profile = { brokers: options.brokers, ...securityIn(options) };
@@ -39,6 +36,12 @@ export function createProfile(name: string, options: CreateProfileOptions): void
   };
   writeProfiles(next);
   printProfiles(next, options, [name]);
+}
+
+export function checkProfileName(name: string): void {
+  if (NAME.test(name)) return;
+  const message = `${name} is not a valid profile name: use letters, digits, dots, dashes and underscores`;
+  throw new SluiceError('INVALID_ARGUMENT', message);
 }
 
 function securityIn(options: CreateProfileOptions): Omit<Profile, 'brokers'> {

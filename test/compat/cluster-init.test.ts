@@ -1,0 +1,105 @@
+/** Follows "A new secured cluster" in docs/security.md. */
+import assert from 'node:assert/strict';
+import { mkdirSync, readFileSync, renameSync } from 'node:fs';
+import { type RequestOptions, request } from 'node:https';
+import { networkInterfaces } from 'node:os';
+import { join } from 'node:path';
+import { it, type TestContext } from 'node:test';
+import { eventually, NodeProcesses } from '../support/node-processes.ts';
+import { unusedConsecutivePorts } from '../support/ports.ts';
+import { assertRefusesAnonymous, sendRequest } from '../support/refused-clients.ts';
+import { blocksIn, runLines } from '../support/security-guide.ts';
+import { SluiceCommand } from '../support/sluice-command.ts';
+
+const [INIT, START, USE, RENEW] = blocksIn('docs/security.md', 'A new secured cluster') as [
+  string,
+  string,
+  string,
+  string,
+];
+const hasIpv6 = Object.values(networkInterfaces()).some((each) => each?.some(({ address }) => address === '::1'));
+
+/** Runs the command, and moves the folder of each node to another path. */
+async function createCluster(context: TestContext, command: string, ids: readonly number[]) {
+  const nodes = await NodeProcesses.create(context);
+  const home = nodes.path(0);
+  mkdirSync(home);
+  const sluice = new SluiceCommand({ cwd: home, configHome: join(home, 'config') });
+  const port = await unusedConsecutivePorts(24);
+  await runLines(`${command.trim()} --port ${port} --http-port ${port + 3}`, sluice, home);
+  const path = (...names: string[]): string => join(home, 'sluice-cluster', ...names);
+  for (const id of ids) renameSync(path(`node-${id}`), nodes.path(id));
+  assert.equal(START, 'sluice start --config server.properties\n');
+  await nodes.start(...ids);
+  return { nodes, sluice, home, port, path };
+}
+
+function statusOf(url: string, options: RequestOptions, body?: string): Promise<number | undefined> {
+  return new Promise((resolve, reject) => {
+    const sent = request(url, { ...options, agent: false }, (response) => resolve(response.resume().statusCode));
+    sent.on('error', reject).end(body);
+  });
+}
+
+it('three nodes start from the files, admit only who they should, and survive a restart', async (context) => {
+  const ids = [1, 2, 3];
+  const local = (text: string): string => text.replaceAll(/10\.0\.0\.\d/g, '127.0.0.1');
+  const { nodes, sluice, home, port, path } = await createCluster(context, local(INIT), ids);
+  const address = (id: number, offset = 0): string => `127.0.0.1:${port + 10 * (id - 1) + offset}`;
+  const [, password] = /^billing +\S+ +(\S+)$/m.exec(await runLines(USE, sluice, home))!;
+  await eventually(async () => {
+    const { findings } = await sluice.json<{ findings: Record<string, string>[] }>('doctor', ['doctor']);
+    const ofMachine = ['disk', 'descriptors', 'memory', 'native'];
+    assert.deepEqual(
+      findings.filter(({ severity, check }) => severity !== 'ok' && !ofMachine.includes(check!)),
+      [],
+    );
+  }, 20);
+
+  const asUser = async (user: string, secret: string, words: string) => {
+    const environment = {
+      SLUICE_BROKERS: address(1),
+      SLUICE_SSL_TRUSTSTORE_LOCATION: path('admin', 'ca.pem'),
+      SLUICE_SASL_USERNAME: user,
+      SLUICE_SASL_PASSWORD: secret,
+    };
+    return sluice.run(words.split(' '), { input: 'lamp\n', environment });
+  };
+  await eventually(async () => assert.equal((await asUser('billing', password!, 'produce orders')).code, 0));
+  // This is the name in the certificates of the nodes.
+  const [user] = await sluice.json<{ password: string }[]>('users create', ['users', 'create', 'CN=broker']);
+  for (const words of ['produce orders', 'topics create other', 'users list']) {
+    await eventually(async () => {
+      assert.match((await asUser('CN=broker', user!.password, words)).stderr, /AUTHORIZATION_FAILED|not authorized/i);
+    }, 20);
+  }
+
+  await runLines(local(RENEW), sluice, home);
+  const ca = readFileSync(path('admin', 'ca.pem'));
+  const certified = (file: string) => ({ ca, cert: readFileSync(file), key: readFileSync(file) });
+  for (const id of ids) {
+    for (const offset of [0, 1, 2]) {
+      await assertRefusesAnonymous(address(id, offset), { ca });
+      await assert.rejects(sendRequest(address(id, offset), { tls: certified(path('authority', 'client.pem')) }));
+    }
+    await sendRequest(address(id, 2), { tls: certified(nodes.path(1, 'broker.pem')) });
+    const origin = `https://${address(id, 3)}`;
+    for (const page of ['/metrics', '/api/topics']) assert.equal(await statusOf(origin + page, { ca }), 401);
+    const [, token] = /metrics\.token=(.*)/.exec(readFileSync(nodes.path(id, 'server.properties'), 'utf8'))!;
+    assert.equal(await statusOf(`${origin}/metrics`, { ca, headers: { authorization: `Bearer ${token}` } }), 200);
+    const login = JSON.stringify({ user: 'admin', password: readFileSync(path('admin', 'password'), 'utf8').trim() });
+    const headers = { origin, 'content-type': 'application/json' };
+    assert.equal(await statusOf(`${origin}/api/session`, { ca, method: 'POST', headers }, login), 200);
+  }
+
+  await nodes.kill(...ids);
+  renameSync(path('authority', 'broker.pem'), nodes.path(1, 'broker.pem'));
+  await nodes.start(...ids);
+  const admin = ['--brokers', address(1), '--command-config', path('admin', 'client.properties')];
+  assert.equal(await sluice.output(['consume', 'orders', '-o', 'start', '--max', '1', ...admin]), 'lamp\n');
+});
+
+it('a single node starts from the files, with IPv6 if the machine has it', async (context) => {
+  const { sluice, home } = await createCluster(context, `sluice cluster init${hasIpv6 ? ' --host ::1' : ''}`, [1]);
+  await runLines(USE, sluice, home);
+});
