@@ -4,12 +4,13 @@
  *
  * usage: large-requests [--elements N] [API...]    N is the number of array elements in a request; default: the limit
  */
-import { parseArgs } from 'node:util';
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
 import { MAX_REQUEST_ELEMENTS } from '../src/protocol/reader.ts';
 import type { Api } from '../src/protocol/schema.ts';
