@@ -1,4 +1,5 @@
 /** Determines what the client of a connection may do, by the ACLs in the metadata. */
+import { clipText } from '../base/clip-text.ts';
 import type { Clock } from '../base/clock.ts';
 import { suppressRepeats } from '../base/limited-logger.ts';
 import type { Logger } from '../base/logger.ts';
@@ -68,7 +69,7 @@ export class AccessControl {
         user: formatPrincipal(principal),
         host,
         operation: nameOf(Operation, operation),
-        resource: `${nameOf(ResourceType, resourceType)} ${resourceName}`,
+        resource: `${nameOf(ResourceType, resourceType)} ${clipText(resourceName)}`,
       });
     });
     connection.state.set(ACCESS, { principal, host, access });

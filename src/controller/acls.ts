@@ -20,6 +20,8 @@ type Creation = CreateAclsRequest['creations'][number];
 
 /** As in Kafka, a change has at most this many records. */
 const MAX_RECORDS = 10_000;
+/** Filters may overlap. */
+const MAX_MATCHES = 10 * MAX_RECORDS;
 
 export function createAcls(
   image: MetadataImage,
@@ -81,25 +83,31 @@ function isIn(codes: Readonly<Record<string, number>>, code: number): boolean {
 }
 
 export function deleteAcls({ security }: MetadataImage, { filters }: DeleteAclsRequest): Decision<DeleteAclsResponse> {
+  const refuse = (errorMessage: string): Decision<DeleteAclsResponse> => ({
+    records: [],
+    result: deleteAclsErrorResponse({ filters }, { errorCode: ErrorCode.INVALID_REQUEST, errorMessage }),
+  });
+  // Each filter is compared with all ACLs, and the response repeats an ACL for each filter that matches it.
+  if (filters.length > MAX_RECORDS)
+    return refuse(`Cannot apply more than ${MAX_RECORDS} filters in a single delete operation.`);
+  const all = [...security.acls.values()];
+  let matches = 0;
   const deleted = new Set<string>();
   const filterResults = filters.map((filter) => {
     const problem = filterProblem(filter);
     if (problem !== undefined) {
       return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem, matchingAcls: [] };
     }
-    const matching = [...security.acls.values()].filter((entry) => matchesFilter(entry, filter));
+    const matching = matches > MAX_MATCHES ? [] : all.filter((entry) => matchesFilter(entry, filter));
+    matches += matching.length;
     for (const { id } of matching) deleted.add(id);
     const matchingAcls = matching.map(({ id: _, ...entry }) => {
       return { errorCode: ErrorCode.NONE, errorMessage: null, ...entry };
     });
     return { errorCode: ErrorCode.NONE, errorMessage: null, matchingAcls };
   });
-  if (deleted.size > MAX_RECORDS) {
-    const errorMessage = `Cannot remove more than ${MAX_RECORDS} ACLs in a single delete operation.`;
-    return {
-      records: [],
-      result: deleteAclsErrorResponse({ filters }, { errorCode: ErrorCode.INVALID_REQUEST, errorMessage }),
-    };
+  if (deleted.size > MAX_RECORDS || matches > MAX_MATCHES) {
+    return refuse(`Cannot remove more than ${MAX_RECORDS} ACLs in a single delete operation.`);
   }
   const records = [...deleted].map((id) => newRecord('removeAccessControlEntry', { id }));
   return { records, result: { filterResults } };

@@ -1,4 +1,5 @@
 /** Leader elections that a client requests (KIP-183, KIP-460), and the periodic one that restores preferred leaders. */
+import { clipText } from '../base/clip-text.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { type MetadataImage, NO_LEADER, type TopicImage } from '../metadata/image.ts';
@@ -80,7 +81,7 @@ class RequestedElection {
     const partitionResult = partitions.map((partitionId) => {
       const error =
         topic === undefined || rules === undefined
-          ? apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `No such topic as ${name}`)
+          ? apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `No such topic as ${clipText(name)}`)
           : this.#elect(topic, partitionId, rules);
       return { partitionId, ...(error ?? { errorCode: ErrorCode.NONE, errorMessage: null }) };
     });

@@ -5,6 +5,7 @@
  *     1 2 3 ──to 2 3 4──▶ 2 3 4 1, adding 4, removing 1 ──4 in sync──▶ 2 3 4
  *       ▲────cancel──────────────┘
  */
+import { clipText } from '../base/clip-text.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts';
@@ -100,7 +101,7 @@ function reassign(
   policies: Policies,
 ): Reassigned | ApiError {
   if (topic === undefined) {
-    return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `Unable to find a topic named ${name}.`);
+    return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `Unable to find a topic named ${clipText(name)}.`);
   }
   const partition = topic.partitions[partitionIndex];
   if (partition === undefined) {

@@ -9,6 +9,7 @@
  */
 
 import type { Int64 } from '../base/int64.ts';
+import { LONG_STRING_BYTES, LongStrings, MAX_SIMILAR_STRINGS } from './long-strings.ts';
 import { MalformedMessage } from './message-errors.ts';
 import { readName } from './name-cache.ts';
 import { readUuid } from './uuid-cache.ts';
@@ -35,12 +36,15 @@ export class Reader implements Cursor {
   at: number;
   readonly end: number;
   private elementsLeft: number;
+  private readonly isRequest: boolean;
+  private longStrings: LongStrings | undefined;
 
   constructor(bytes: Buffer, at = 0, end = bytes.length, maxElements = MAX_ELEMENTS) {
     this.bytes = bytes;
     this.at = at;
     this.end = end;
     this.elementsLeft = maxElements;
+    this.isRequest = maxElements === MAX_REQUEST_ELEMENTS;
   }
 
   remaining(): number {
@@ -211,7 +215,14 @@ export class Reader implements Cursor {
   private text(length: number): string {
     if (length === 0) return '';
     if (length < 0 || length > MAX_STRING_BYTES) return this.malformed(`string of ${length} bytes`);
-    return readName(this.bytes, this.take(length), length);
+    const text = readName(this.bytes, this.take(length), length);
+    if (length >= LONG_STRING_BYTES && this.isRequest) this.countLongString(text);
+    return text;
+  }
+
+  private countLongString(text: string): void {
+    this.longStrings ??= new LongStrings();
+    if (!this.longStrings.add(text)) this.malformed(`more than ${MAX_SIMILAR_STRINGS} long strings that begin alike`);
   }
 
   private view(length: number): Buffer {

@@ -2,17 +2,23 @@
  * Valid requests with thousands of elements. CPU time and response size must grow linearly with the request; these limits
  * find anything quadratic.
  */
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { atDepth } from '../../src/base/random-tests.test-support.ts';
 import { declaredSchemas } from '../support/declared-schemas.ts';
+import { largeRequests } from '../support/large-requests.ts';
+import { eventually } from '../support/node-processes.ts';
 import { isResponding, makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
 import type { Body, TestConnection } from '../support/test-connection.ts';
 
 /** Elements of a request. With the larger number, which `npm run test:simulation` uses, quadratic work takes minutes. */
 const LENGTH = atDepth({ quick: 3000, thorough: 60_000 });
 /** Fewer than the topics in a request, because a request to create more gets an error for each of them. */
-const CONFIG = { 'sluice.partitions.per.request.max': String(Math.min(10_000, LENGTH / 2)) };
+const CONFIG = {
+  'offsets.topic.num.partitions': '1',
+  'sluice.partitions.per.request.max': String(Math.min(10_000, LENGTH / 2)),
+};
 /** CPU time of broker and test together. Linear work needs at most a tenth of this, even on a slow machine. */
 const MAX_CPU_MS = 5000 + LENGTH / 2;
 const RESPONSE_TIMEOUT_MS = 300_000;
@@ -38,6 +44,7 @@ after(async () => {
 
 const repeat = <T>(make: (index: number) => T): T[] => Array.from({ length: LENGTH }, (_, index) => make(index));
 const named = repeat((index) => `n${index}`);
+const LONG_NAME = 'n'.repeat(32_000);
 const creation = (topic: Body): Body => ({
   replicationFactor: -1,
   numPartitions: -1,
@@ -121,6 +128,28 @@ const REQUESTS: readonly (readonly [string, string, number, () => Body])[] = [
       topics: [creation({ name: 'n', configs: named.map((name) => ({ name, value: '' })) })],
       validateOnly: true,
     }),
+  ],
+  ['many users', 'DescribeUserScramCredentials', 0, () => ({ users: named.map((name) => ({ name })) })],
+  [
+    'a long name',
+    'ListOffsets',
+    7,
+    () => ({
+      replicaId: -1,
+      topics: [{ name: LONG_NAME, partitions: repeat((partitionIndex) => ({ partitionIndex })) }],
+    }),
+  ],
+  [
+    'a long name',
+    'DescribeLogDirs',
+    4,
+    () => ({ topics: [{ topic: LONG_NAME, partitions: repeat((index) => index) }] }),
+  ],
+  [
+    'a long name',
+    'ElectLeaders',
+    2,
+    () => ({ topicPartitions: [{ topic: LONG_NAME, partitions: repeat((index) => index) }] }),
   ],
   ['many names', 'DeleteTopics', 5, () => ({ topicNames: named, timeoutMs: 100 })],
   [
@@ -244,3 +273,58 @@ for (const [what, name, version, body] of REQUESTS) {
     assert.deepEqual(failed, []);
   });
 }
+
+const apiOf = (name: string) => apis.find((each) => each.name === name)!;
+
+test('a response describes a resource three times at most, however often the request names it', async () => {
+  const topics = repeat(() => ({ name: 'large', partitionIndexes: [0] }));
+  const countIn = (response: Body, pattern: RegExp) => JSON.stringify(response).match(pattern)?.length;
+  for (const [name, version, body, pattern] of [
+    ['DescribeGroups', 5, { groups: repeat(() => 'large') }, /"large"/g],
+    ['ConsumerGroupDescribe', 1, { groupIds: repeat(() => 'large') }, /"large"/g],
+    ['DescribeTransactions', 0, { transactionalIds: repeat(() => 'large') }, /"large"/g],
+    ['DescribeProducers', 0, { topics }, /partitionIndex/g],
+    ['OffsetFetch', 1, { groupId: 'large', topics }, undefined],
+    ['OffsetFetch', 8, { groups: repeat(() => ({ groupId: 'large', topics: null })) }, /"large"/g],
+  ] as const) {
+    if (pattern === undefined) await loadGroupCoordinator();
+    assert.equal(countIn(await connection.request(apiOf(name), version, body), pattern ?? /partitionIndex/g), 3, name);
+  }
+});
+
+function loadGroupCoordinator(): Promise<void> {
+  return eventually(async () => {
+    await connection.request(apiOf('FindCoordinator'), 3, { key: 'large' });
+    const { errorCode } = await connection.request(apiOf('OffsetFetch'), 2, { groupId: 'large', topics: null });
+    assert.equal(errorCode, 0);
+  });
+}
+
+test('a request may have many long names, unless they differ only at their end', async () => {
+  const send = (name: (index: number) => string) => {
+    const topics = Array.from({ length: 40 }, (_, index) => ({ name: name(index + 10) }));
+    return connection.send(apiOf('Metadata'), 12, { topics, allowAutoTopicCreation: false });
+  };
+  assert.equal((await send((index) => `${index}${LONG_NAME}`)).kind, 'response');
+  assert.equal((await send(() => LONG_NAME)).kind, 'response');
+  assert.equal((await send((index) => `${LONG_NAME}${index}`)).kind, 'closed');
+});
+
+test('no array of any API makes a refusal fail or grow out of proportion', async () => {
+  const config = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
+  await using refusing = await startTestBroker({ config });
+  const stranger = refusing.connect();
+  for (const api of apis) {
+    for (const { title, version, body } of largeRequests(api, topicId)) {
+      await stranger.write(stranger.encode(api, version, body(200)));
+      const result = await stranger.read(RESPONSE_TIMEOUT_MS);
+      // A response may repeat each of the long names once or twice.
+      assert.ok(result.kind === 'closed' || (result.kind === 'frame' && result.frame.length < 250_000), title);
+    }
+  }
+  stranger.close();
+  assert.deepEqual(
+    refusing.lines.filter(({ level, fields }) => level === 'error' || 'stack' in fields),
+    [],
+  );
+});

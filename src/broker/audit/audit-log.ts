@@ -2,6 +2,7 @@
  * The audit log: one line for each change that a client asks for, and for each failed login. Each action has its own limit of
  * lines for each outcome, so that a flood of one kind cannot hide another. Lines above the limit are counted by user.
  */
+import { clipText } from '../../base/clip-text.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { LogFields } from '../../base/logger.ts';
 
@@ -43,7 +44,6 @@ const REFUSAL_LIMIT = { burst: 1000, perSecond: 10 };
 const SUMMARY_DELAY_MS = 10_000;
 const MAX_SUMMARY_USERS = 20;
 const OTHER_USERS = '(others)';
-const MAX_TEXT_LENGTH = 256;
 const MAX_ITEMS = 100;
 
 export class AuditLog {
@@ -126,8 +126,4 @@ function clip(value: unknown): unknown {
   const rest = entries.length > MAX_ITEMS ? [['…', `${entries.length - MAX_ITEMS} more`]] : [];
   const kept = entries.slice(0, MAX_ITEMS).map(([name, each]) => [clipText(name), clip(each)]);
   return Object.fromEntries([...kept, ...rest]);
-}
-
-function clipText(text: string): string {
-  return text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text;
 }

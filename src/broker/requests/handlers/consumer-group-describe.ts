@@ -13,6 +13,7 @@ import type { BrokerServices } from '../../services.ts';
 import { withAuthorizedOperations } from '../group-operations.ts';
 import { servesConsumerProtocol } from '../group-protocols.ts';
 import { handler } from '../handler.ts';
+import { limitRepeats } from '../repeat-limit.ts';
 import { onGroups } from '../rights.ts';
 
 export const handleConsumerGroupDescribe = (services: BrokerServices) =>
@@ -26,7 +27,7 @@ export const handleConsumerGroupDescribe = (services: BrokerServices) =>
         );
         return { groups };
       }
-      const described = await services.groups.describeConsumerGroups(request.groupIds);
+      const described = await services.groups.describeConsumerGroups(limitRepeats(request.groupIds));
       const groups = described.map((group) => withoutDeniedTopics(group, context.access));
       if (!request.includeAuthorizedOperations) return { groups };
       return { groups: withAuthorizedOperations(groups, context.access) };

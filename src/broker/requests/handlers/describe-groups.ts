@@ -5,6 +5,7 @@ import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { withAuthorizedOperations } from '../group-operations.ts';
 import { handler } from '../handler.ts';
+import { limitRepeats } from '../repeat-limit.ts';
 import { onGroups } from '../rights.ts';
 
 export const handleDescribeGroups = (services: BrokerServices) =>
@@ -12,7 +13,7 @@ export const handleDescribeGroups = (services: BrokerServices) =>
     describeGroups,
     [onGroups(Operation.describe, 'groups')],
     async (request, context): Promise<DescribeGroupsResponse> => {
-      const groups = await services.groups.describeGroups(request.groups, context.header.apiVersion);
+      const groups = await services.groups.describeGroups(limitRepeats(request.groups), context.header.apiVersion);
       if (!request.includeAuthorizedOperations) return { groups };
       return { groups: withAuthorizedOperations(groups, context.access) };
     },

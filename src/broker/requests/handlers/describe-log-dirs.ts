@@ -14,16 +14,14 @@ type DirectoryResult = DescribeLogDirsResponse['results'][number];
 export const handleDescribeLogDirs = (services: BrokerServices) =>
   handler(describeLogDirs, [onCluster(Operation.describe)], async (request): Promise<DescribeLogDirsResponse> => {
     if (request.wantsConsoleSample) return { results: [], consoleSample: services.consoleSample?.() ?? null };
-    const requested =
-      request.topics === null
-        ? undefined
-        : new Set(request.topics.flatMap(({ topic, partitions }) => partitions.map((index) => `${topic}/${index}`)));
+    const requested = request.topics === null ? undefined : partitionsByTopic(request.topics);
     const describe = async (directory: LogDirectoryState): Promise<DirectoryResult> => {
       const volume = directory.online ? await services.logs.volume(directory.path).catch(() => undefined) : undefined;
       if (volume === undefined) {
         return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: directory.path, topics: [] };
       }
-      const isRequested = ({ topic, partition }: Log): boolean => requested?.has(`${topic}/${partition}`) ?? true;
+      const isRequested = ({ topic, partition }: Log): boolean =>
+        requested === undefined || requested.get(topic)?.has(partition) === true;
       const topics = groupByTopic([
         ...directory.logs.filter(isRequested).map((log) => currentLog(log, services)),
         ...directory.futures.filter(({ log }) => isRequested(log)).map(futureLog),
@@ -67,4 +65,16 @@ function groupByTopic(logs: readonly DescribedLog[]): DirectoryResult['topics'] 
     partitions.push(partition);
   }
   return [...topics].map(([name, partitions]) => ({ name, partitions }));
+}
+
+function partitionsByTopic(
+  topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[],
+): Map<string, Set<number>> {
+  const byTopic = new Map<string, Set<number>>();
+  for (const { topic, partitions } of topics) {
+    const own = byTopic.get(topic) ?? new Set<number>();
+    for (const partition of partitions) own.add(partition);
+    byTopic.set(topic, own);
+  }
+  return byTopic;
 }

@@ -6,6 +6,7 @@ import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
+import { RepeatLimit } from '../repeat-limit.ts';
 import { onTopics } from '../rights.ts';
 
 type PartitionResponse = DescribeProducersResponse['topics'][number]['partitions'][number];
@@ -25,11 +26,14 @@ export const handleDescribeProducers = (services: BrokerServices) =>
       }));
       return { partitionIndex, errorCode: ErrorCode.NONE, activeProducers };
     };
+    const limit = new RepeatLimit();
     return {
       topics: request.topics.map(({ name, partitionIndexes }) => ({
         name,
         // Describes each partition once, because the list of producers can be long.
-        partitions: [...new Set(partitionIndexes)].map((index) => describe(name, index)),
+        partitions: [...new Set(partitionIndexes)]
+          .filter((index) => limit.admits(name, index))
+          .map((index) => describe(name, index)),
       })),
     };
   });

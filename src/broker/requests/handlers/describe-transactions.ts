@@ -9,6 +9,7 @@ import { ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
+import { limitRepeats } from '../repeat-limit.ts';
 import { onTransactionalIds } from '../rights.ts';
 
 type Described = DescribeTransactionsResponse['transactionStates'][number];
@@ -18,7 +19,7 @@ export const handleDescribeTransactions = ({ transactions }: BrokerServices) =>
     describeTransactions,
     [onTransactionalIds(Operation.describe, 'transactionalIds')],
     async ({ transactionalIds }, { access }): Promise<DescribeTransactionsResponse> => {
-      const described = transactionalIds.map(async (transactionalId): Promise<Described> => {
+      const described = limitRepeats(transactionalIds).map(async (transactionalId): Promise<Described> => {
         if (transactionalId === '') return failed(transactionalId, ErrorCode.INVALID_REQUEST);
         const found = await transactions.describe(transactionalId);
         if (found === undefined) return failed(transactionalId, ErrorCode.TRANSACTIONAL_ID_NOT_FOUND);

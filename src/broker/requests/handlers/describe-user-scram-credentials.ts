@@ -1,4 +1,5 @@
 /** DescribeUserScramCredentials (50), version 0: the mechanisms and iterations of users, without any key. */
+import { findDuplicates } from '../../../controller/duplicates.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import {
   type DescribeUserScramCredentialsResponse,
@@ -17,25 +18,27 @@ export const handleDescribeUserScramCredentials = ({ quorum }: BrokerServices) =
     describeUserScramCredentials,
     [onCluster(Operation.describe)],
     ({ users }): DescribeUserScramCredentialsResponse => {
-      const image = quorum.image();
+      const credentials = credentialsByUser(quorum.image());
       const named = (users ?? []).map(({ name }) => name);
-      const all = [...image.security.scramCredentials.values()].map(({ name }) => name);
-      const results = [...new Set(named.length === 0 ? all : named)].map((user): Result => {
-        const isDuplicate = named.indexOf(user) !== named.lastIndexOf(user);
-        return isDuplicate
-          ? failure(user, ErrorCode.DUPLICATE_RESOURCE, `The request names user ${user} twice.`)
-          : describe(image, user);
+      const duplicates = findDuplicates(named);
+      const results = [...new Set(named.length === 0 ? credentials.keys() : named)].map((user): Result => {
+        if (duplicates.has(user))
+          return failure(user, ErrorCode.DUPLICATE_RESOURCE, `The request names user ${user} twice.`);
+        const credentialInfos = credentials.get(user);
+        if (credentialInfos !== undefined)
+          return { user, errorCode: ErrorCode.NONE, errorMessage: null, credentialInfos };
+        return failure(user, ErrorCode.RESOURCE_NOT_FOUND, `User ${user} has no SCRAM credentials.`);
       });
       return { errorCode: ErrorCode.NONE, errorMessage: '', results };
     },
   );
 
-function describe({ security }: MetadataImage, user: string): Result {
-  const credentialInfos = [...security.scramCredentials.values()]
-    .filter(({ name }) => name === user)
-    .map(({ mechanism, iterations }) => ({ mechanism, iterations }));
-  if (credentialInfos.length > 0) return { user, errorCode: ErrorCode.NONE, errorMessage: null, credentialInfos };
-  return failure(user, ErrorCode.RESOURCE_NOT_FOUND, `User ${user} has no SCRAM credentials.`);
+function credentialsByUser({ security }: MetadataImage): Map<string, Result['credentialInfos']> {
+  const byUser = new Map<string, Result['credentialInfos']>();
+  for (const { name, mechanism, iterations } of security.scramCredentials.values()) {
+    byUser.set(name, [...(byUser.get(name) ?? []), { mechanism, iterations }]);
+  }
+  return byUser;
 }
 
 function failure(user: string, errorCode: ErrorCode, errorMessage: string): Result {

@@ -40,13 +40,13 @@ export const handleListOffsets = (services: BrokerServices) =>
       const version = context.header.apiVersion;
       const counts = countPartitions(request);
       const topics = request.topics.map(async ({ name, partitions }) => {
+        const ownCounts = counts.get(name)!;
         const responses: Promise<PartitionResponse>[] = [];
         for (const partition of partitions) {
-          const key = `${name}/${partition.partitionIndex}`;
-          const count = counts.get(key);
+          const count = ownCounts.get(partition.partitionIndex);
           // The response contains one error for a partition that the request contains several times.
           if (count === undefined) continue;
-          counts.delete(key);
+          ownCounts.delete(partition.partitionIndex);
           if (count > 1) responses.push(Promise.resolve(errorResponse(partition, ErrorCode.INVALID_REQUEST)));
           else responses.push(lookUpOffset(services, { name, partition, isolation, version, allowsFollowers }));
         }
@@ -61,13 +61,12 @@ function isolationOf({ replicaId, isolationLevel }: ListOffsetsRequest): Isolati
   return isolationLevel === READ_COMMITTED ? 'read_committed' : 'read_uncommitted';
 }
 
-function countPartitions(request: ListOffsetsRequest): Map<string, number> {
-  const counts = new Map<string, number>();
+function countPartitions(request: ListOffsetsRequest): Map<string, Map<number, number>> {
+  const counts = new Map<string, Map<number, number>>();
   for (const { name, partitions } of request.topics) {
-    for (const { partitionIndex } of partitions) {
-      const key = `${name}/${partitionIndex}`;
-      counts.set(key, (counts.get(key) ?? 0) + 1);
-    }
+    const own = counts.get(name) ?? new Map<number, number>();
+    for (const { partitionIndex } of partitions) own.set(partitionIndex, (own.get(partitionIndex) ?? 0) + 1);
+    counts.set(name, own);
   }
   return counts;
 }

@@ -2,6 +2,7 @@
  * OffsetFetch (9), versions 1-10: the committed offsets of one group, from version 8 on of several. From version 10 on,
  * topics have ids.
  */
+
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import type { FetchedGroup, FetchGroup } from '../../../coordinator/group/offsets/fetch.ts';
 import { type OffsetFetchRequest, type OffsetFetchResponse, offsetFetch } from '../../../protocol/apis/offset-fetch.ts';
@@ -11,6 +12,7 @@ import { ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
+import { RepeatLimit } from '../repeat-limit.ts';
 
 const MIN_GROUP_LIST_VERSION = 8;
 const MIN_TOPIC_ID_VERSION = 10;
@@ -21,7 +23,7 @@ export const handleOffsetFetch = (services: BrokerServices) =>
   handler(offsetFetch, 'checked by the handler', async (request, context): Promise<OffsetFetchResponse> => {
     const version = context.header.apiVersion;
     const groups = await Promise.all(
-      groupsOf(request, version).map(async (group): Promise<FetchedGroup> => {
+      limitRepeats(groupsOf(request, version)).map(async (group): Promise<FetchedGroup> => {
         const { groupId } = group;
         if (!context.access.allows(Operation.describe, ResourceType.group, groupId)) {
           return { groupId, errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, topics: [] };
@@ -54,6 +56,20 @@ function groupsOf(request: OffsetFetchRequest, version: number): readonly FetchG
   if (version >= MIN_GROUP_LIST_VERSION) return request.groups;
   const topics = request.topics?.map((topic) => ({ ...topic, topicId: ZERO_UUID })) ?? null;
   return [{ groupId: request.groupId, memberId: null, memberEpoch: -1, topics }];
+}
+
+function limitRepeats(groups: readonly FetchGroup[]): FetchGroup[] {
+  const [wholeGroups, partitionsByGroup] = [new RepeatLimit(), new Map<string, RepeatLimit>()];
+  return groups.flatMap((group): FetchGroup[] => {
+    if (group.topics === null) return wholeGroups.admits(group.groupId) ? [group] : [];
+    const limit = partitionsByGroup.get(group.groupId) ?? new RepeatLimit();
+    partitionsByGroup.set(group.groupId, limit);
+    const topics = group.topics.map((topic) => ({
+      ...topic,
+      partitionIndexes: topic.partitionIndexes.filter((index) => limit.admits(topic.name || topic.topicId, index)),
+    }));
+    return [{ ...group, topics }];
+  });
 }
 
 function singleGroup({ topics }: OffsetFetchRequest, group: FetchedGroup, version: number): OffsetFetchResponse {
