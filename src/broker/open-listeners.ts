@@ -7,7 +7,7 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { type Endpoint, usesSasl, usesTls } from '../config/listeners.ts';
 import type { RequestHandler } from '../network/connection.ts';
 import { type ConnectionQuotaConfig, ConnectionQuotas } from '../network/connection-quotas.ts';
-import { type Listener, listen } from '../network/listener.ts';
+import { type Listener, type ListenOptions, listen } from '../network/listener.ts';
 import { MemoryBudget } from '../network/memory-budget.ts';
 import type { Transport } from '../network/transport.ts';
 import type { Quota } from '../security/quotas/quota-limits.ts';
@@ -69,26 +69,9 @@ export async function openListeners(
   const shared = { ...dependencies, quotas, budget: new MemoryBudget(budgetBytes(config)), onConnection };
   const ports = new Map<string, number>();
   const open = async (endpoint: Endpoint, host: string, port: number): Promise<Listener> => {
-    const listener = await listen(
-      {
-        name: endpoint.listener,
-        host,
-        port,
-        backlog: config.getForListener(endpoint.listener, 'socket.listen.backlog.size'),
-        authenticated: !usesSasl(endpoint.protocol),
-        sendBufferBytes: sendBufferBytes(config, endpoint.listener),
-        tls: usesTls(endpoint.protocol) ? certificates.optionsFor(endpoint) : undefined,
-        onOpen: endpoint.protocol === 'SSL' ? identifyByCertificate(config, endpoint.listener) : undefined,
-        onHandshakeError: (peer, reason) =>
-          dependencies.auditLog?.recordFailedLogin(
-            { user: null, host: peer, listener: endpoint.listener },
-            { method: 'TLS', reason },
-          ),
-        limits: connectionLimits(config, endpoint.listener),
-        handler: options.handler,
-      },
-      shared,
-    );
+    const tls = usesTls(endpoint.protocol) ? certificates.optionsFor(endpoint) : undefined;
+    const settings = listenerSettings(config, endpoint, dependencies.auditLog);
+    const listener = await listen({ ...settings, host, port, tls, handler: options.handler }, shared);
     opened.push(listener);
     if (usesTls(endpoint.protocol)) certificates.renewFor(listener);
     return listener;
@@ -117,6 +100,24 @@ export async function openListeners(
       certificates.close();
       await Promise.all(opened.map((listener) => listener.close({ graceMs })));
     },
+  };
+}
+
+function listenerSettings(
+  config: BrokerConfig,
+  { listener, protocol }: Endpoint,
+  auditLog: AuditLog | undefined,
+): Omit<ListenOptions, 'host' | 'port' | 'handler'> {
+  const onRefusal = (host: string, reason: string, subject?: string): void =>
+    auditLog?.recordFailedLogin({ user: subject ?? null, host, listener }, { method: 'TLS', reason });
+  return {
+    name: listener,
+    backlog: config.getForListener(listener, 'socket.listen.backlog.size'),
+    authenticated: !usesSasl(protocol),
+    sendBufferBytes: sendBufferBytes(config, listener),
+    onOpen: protocol === 'SSL' ? identifyByCertificate(config, listener, onRefusal) : undefined,
+    onHandshakeError: onRefusal,
+    limits: connectionLimits(config, listener),
   };
 }
 

@@ -73,80 +73,81 @@ async function linesOf(action: () => Promise<unknown>): Promise<unknown[][]> {
   );
 }
 
+const orders = { topic: 'orders', partition: 0 };
+const option = 'listener.name.sasl_plaintext.plain.sasl.jaas.config';
+const aclDetails = { pattern: 'literal', principal: 'User:bob', host: '*', operation: 'read', permission: 'allow' };
+const STEPS: [(admin: ReturnType<typeof adminOf>) => Promise<unknown>, string, string, string, unknown][] = [
+  [
+    (admin) =>
+      admin.createTopic({ name: 'orders', partitions: 1, replicationFactor: 2, configs: { 'retention.ms': '5000' } }),
+    'CreateTopics',
+    'topic',
+    'orders',
+    { partitions: 1, replicationFactor: 2, configs: { 'retention.ms': '5000' } },
+  ],
+  [
+    (admin) => admin.createPartitions([{ name: 'orders', count: 2 }]),
+    'CreatePartitions',
+    'topic',
+    'orders',
+    { partitions: 2 },
+  ],
+  [
+    (admin) =>
+      admin.alterConfigs([
+        { type: 'topic', name: 'orders', remove: ['retention.ms'], append: { 'cleanup.policy': 'compact' } },
+      ]),
+    'IncrementalAlterConfigs',
+    'topic',
+    'orders',
+    { configs: { 'retention.ms': null, 'cleanup.policy': { append: 'compact' } } },
+  ],
+  [
+    (admin) => admin.alterConfigs([{ type: 'broker', name: '2', set: { [option]: JAAS } }]),
+    'IncrementalAlterConfigs',
+    'broker',
+    '2',
+    { configs: { [option]: '[hidden]' } },
+  ],
+  [
+    (admin) => admin.createUsers([{ name: 'bob', password: 'hush-3' }]),
+    'AlterUserScramCredentials',
+    'user',
+    'bob',
+    { set: 'SCRAM-SHA-256' },
+  ],
+  [(admin) => admin.createAcls([ACL]), 'CreateAcls', 'topic', 'orders', aclDetails],
+  [(admin) => admin.deleteAcls([{ principal: 'User:bob' }]), 'DeleteAcls', 'topic', 'orders', aclDetails],
+  [
+    (admin) => admin.alterQuotas([{ entity: { user: 'bob' }, set: { producer_byte_rate: 1024 } }]),
+    'AlterClientQuotas',
+    'quota',
+    'user=bob',
+    { quotas: { producer_byte_rate: 1024 } },
+  ],
+  [
+    (admin) => admin.commitGroupOffsets('billing', [{ ...orders, offset: 7n }]),
+    'OffsetCommit',
+    'group',
+    'billing',
+    { topic: 'orders', offsets: { 0: 7 } },
+  ],
+  [
+    (admin) => admin.deleteRecords([{ ...orders, before: 0n }]),
+    'DeleteRecords',
+    'topic',
+    'orders',
+    { beforeOffsets: { 0: 0 } },
+  ],
+  [(admin) => admin.deleteGroups(['billing']), 'DeleteGroups', 'group', 'billing', undefined],
+  [(admin) => admin.deleteTopic('orders'), 'DeleteTopics', 'topic', 'orders', undefined],
+];
+
 test('each change has one line in the whole cluster, whichever broker has forwarded it', async () => {
   const admin = adminOf('admin', 'hush-1');
-  const orders = { topic: 'orders', partition: 0 };
-  const option = 'listener.name.sasl_plaintext.plain.sasl.jaas.config';
-  const aclDetails = { pattern: 'literal', principal: 'User:bob', host: '*', operation: 'read', permission: 'allow' };
-  const steps: [() => Promise<unknown>, string, string, string, unknown][] = [
-    [
-      () =>
-        admin.createTopic({ name: 'orders', partitions: 1, replicationFactor: 2, configs: { 'retention.ms': '5000' } }),
-      'CreateTopics',
-      'topic',
-      'orders',
-      { partitions: 1, replicationFactor: 2, configs: { 'retention.ms': '5000' } },
-    ],
-    [
-      () => admin.createPartitions([{ name: 'orders', count: 2 }]),
-      'CreatePartitions',
-      'topic',
-      'orders',
-      { partitions: 2 },
-    ],
-    [
-      () =>
-        admin.alterConfigs([
-          { type: 'topic', name: 'orders', remove: ['retention.ms'], append: { 'cleanup.policy': 'compact' } },
-        ]),
-      'IncrementalAlterConfigs',
-      'topic',
-      'orders',
-      { configs: { 'retention.ms': null, 'cleanup.policy': { append: 'compact' } } },
-    ],
-    [
-      () => admin.alterConfigs([{ type: 'broker', name: '2', set: { [option]: JAAS } }]),
-      'IncrementalAlterConfigs',
-      'broker',
-      '2',
-      { configs: { [option]: '[hidden]' } },
-    ],
-    [
-      () => admin.createUsers([{ name: 'bob', password: 'hush-3' }]),
-      'AlterUserScramCredentials',
-      'user',
-      'bob',
-      { set: 'SCRAM-SHA-256' },
-    ],
-    [() => admin.createAcls([ACL]), 'CreateAcls', 'topic', 'orders', aclDetails],
-    [() => admin.deleteAcls([{ principal: 'User:bob' }]), 'DeleteAcls', 'topic', 'orders', aclDetails],
-    [
-      () => admin.alterQuotas([{ entity: { user: 'bob' }, set: { producer_byte_rate: 1024 } }]),
-      'AlterClientQuotas',
-      'quota',
-      'user=bob',
-      { quotas: { producer_byte_rate: 1024 } },
-    ],
-    [
-      () => admin.commitGroupOffsets('billing', [{ ...orders, offset: 7n }]),
-      'OffsetCommit',
-      'group',
-      'billing',
-      { topic: 'orders', offsets: { 0: 7 } },
-    ],
-    [
-      () => admin.deleteRecords([{ ...orders, before: 0n }]),
-      'DeleteRecords',
-      'topic',
-      'orders',
-      { beforeOffsets: { 0: 0 } },
-    ],
-    [() => admin.deleteGroups(['billing']), 'DeleteGroups', 'group', 'billing', undefined],
-    [() => admin.deleteTopic('orders'), 'DeleteTopics', 'topic', 'orders', undefined],
-  ];
-  for (const [step, action, ...rest] of steps) {
+  for (const [step, action, ...rest] of STEPS) {
     // A broker that is not ready yet fails a request, which the client repeats.
-    const done = (await linesOf(step)).filter(([, , outcome]) => outcome === 'done');
+    const done = (await linesOf(() => step(admin))).filter(([, , outcome]) => outcome === 'done');
     assert.deepEqual(done, [['User:admin', action, 'done', ...rest]]);
   }
   assert.deepEqual(await linesOf(() => admin.createTopic({ name: 'trial' }, { validateOnly: true })), []);

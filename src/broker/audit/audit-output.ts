@@ -1,9 +1,9 @@
 /** Where the audit log goes (`sluice.audit.log`). */
-import { accessSync, appendFileSync, constants, existsSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
+
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { appendToSharedFile, checkSharedFile } from '../../base/shared-file.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { AuditOutput } from './audit-log.ts';
 
@@ -21,8 +21,7 @@ export function auditOutput(
   return (fields) => {
     const line = { level: 'info', time: new Date(clock.wallMs()).toISOString(), node, ...fields, msg: MESSAGE };
     try {
-      // Opened for each line, so that other programs can rotate the file, and the brokers of a host can share it.
-      appendFileSync(target, `${JSON.stringify(line)}\n`, { mode: 0o600 });
+      appendToSharedFile(target, `${JSON.stringify(line)}\n`);
     } catch (error) {
       logger.error(MESSAGE, { node, ...fields, notWrittenBecause: messageOf(error) });
     }
@@ -34,11 +33,7 @@ export function checkAuditFile(config: BrokerConfig): void {
   const target = config.get(OPTION);
   if (target === 'none' || target === 'stderr') return;
   try {
-    if (target === '') throw new Error('it is empty');
-    const exists = existsSync(target);
-    if (exists && statSync(target).isDirectory()) throw new Error('it is a directory');
-    // With the slash, a file in the place of the directory is an error too.
-    accessSync(exists ? target : `${dirname(target)}/`, constants.W_OK);
+    checkSharedFile(target);
   } catch (cause) {
     throw new SluiceError('INVALID_CONFIG', `${OPTION}=${target}: cannot be written: ${messageOf(cause)}`, {
       remedy: 'Name a file in a directory that exists and that this user can write to, or stderr, or none.',

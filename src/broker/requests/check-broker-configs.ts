@@ -10,7 +10,7 @@ import type { Access } from '../../security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../security/acl-types.ts';
 import { Operation } from '../../security/operations.ts';
 import type { BrokerServices } from '../services.ts';
-import type { CheckedRequest } from './check-rights.ts';
+import type { CheckedRequest } from './handler.ts';
 
 interface Resource {
   readonly resourceType: number;

@@ -4,18 +4,11 @@ import { RESOURCE_TYPE } from '../../metadata/config-resource.ts';
 import type { Access } from '../../security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../security/acl-types.ts';
 import { errorResponse } from './error-response.ts';
-import type { Handler } from './handler.ts';
+import type { CheckedRequest, Handler } from './handler.ts';
 import { deniedError, type Right } from './rights.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 type TopicNames = (id: Uuid) => string | undefined;
-
-export interface CheckedRequest {
-  /** The request without the items that the client has no right for. Undefined if nothing is left to handle. */
-  readonly request: unknown;
-  /** The errors for those items, as a response. Undefined if there are none. */
-  readonly denied: Values | undefined;
-}
 
 export function checkRights(
   { api, rights }: Pick<Handler, 'api' | 'rights'>,

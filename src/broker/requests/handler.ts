@@ -3,7 +3,6 @@ import type { Api, DecodedFields, EncodableFields, Fields } from '../../protocol
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
 import type { Access } from '../../security/access.ts';
 import type { RequestUsage } from '../quotas/client-quotas.ts';
-import type { CheckedRequest } from './check-rights.ts';
 import type { Rights } from './rights.ts';
 
 export interface RequestHeader {
@@ -39,6 +38,13 @@ export interface Handler {
   readonly rights: Rights;
   readonly traits: HandlerTraits;
   handle(request: unknown, context: RequestContext): Outcome<unknown> | Promise<Outcome<unknown>>;
+}
+
+export interface CheckedRequest {
+  /** The request without the items that a check has refused. Undefined if nothing is left to handle. */
+  readonly request: unknown;
+  /** The errors for those items, as a response. Undefined if there are none. */
+  readonly denied: Readonly<Record<string, unknown>> | undefined;
 }
 
 export interface HandlerTraits {

@@ -54,8 +54,7 @@ export async function runBroker(
     { config, signal: start.signal },
     {
       logger,
-      // A higher level must not end the audit log.
-      auditLogger: createLogger(options.logLevel === 'silent' ? 'silent' : 'info'),
+      auditLogger: auditLoggerOf(options),
       onFailure,
       onServices: (services) => {
         status.services = services;
@@ -103,6 +102,11 @@ function describeReady(broker: RunningNode, stop: () => Promise<void>): Foregrou
   const data = `data in ${dataDirectories.join(', ')}`;
   const readyLine = `Sluice is ready after ${readyMs} ms: clients connect to ${addresses} (${data})`;
   return { broker, addresses, readyLine, readyMs, dataDirectories, stop };
+}
+
+/** A higher level must not end the audit log. */
+function auditLoggerOf({ logLevel }: RunBrokerOptions): Logger {
+  return createLogger(logLevel === 'silent' ? 'silent' : 'info');
 }
 
 /** Several brokers write to the same terminal, so their log messages need the node id. */
