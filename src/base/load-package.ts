@@ -3,9 +3,19 @@ import { createRequire } from 'node:module';
 /** Exists where a bundler has turned this module into CommonJS. `import.meta.url` is undefined there. */
 declare const __filename: string;
 
-const require = createRequire(import.meta.url ?? __filename);
-
-/** Loads a CommonJS package synchronously. Throws if it is not installed. */
+/**
+ * Loads a CommonJS package synchronously. Throws if it is not installed. Bundlers do not see these packages, which is
+ * intended, because they fail on native code.
+ */
 export function loadPackage(name: string): unknown {
-  return require(name);
+  return createRequire(ownFile())(name);
+}
+
+function ownFile(): string {
+  try {
+    return import.meta.url ?? __filename;
+  } catch {
+    // A bundler has put the CommonJS form of this module into an ES module, which has no `__filename`.
+    return process.argv[1] ?? process.execPath;
+  }
 }

@@ -238,6 +238,11 @@ export class Cluster implements AsyncDisposable {
     return this.#toBroker(found, connectionName);
   }
 
+  /** The open connections on which no request waits for long, as fetches and joins of a group do. */
+  openConnections(): readonly BrokerConnection[] {
+    return this.#pool.openConnections(MAIN_CONNECTION);
+  }
+
   #toBroker(broker: BrokerInfo, connectionName: string): Promise<BrokerConnection> {
     return this.#pool.get(broker.id, broker, connectionName).catch((error: unknown) => {
       throw advertisedAddressUnreachable(broker.id, error);

@@ -52,6 +52,13 @@ export class ConnectionPool {
     return [...new Set(found.map(({ endpoint }) => formatEndpoint(endpoint)))];
   }
 
+  /** The connections with this name that can be used at once. */
+  openConnections(connectionName: string): BrokerConnection[] {
+    return [...this.#connections.values()].flatMap(({ connection, connectionName: own }) =>
+      own === connectionName && connection?.usable === true ? [connection] : [],
+    );
+  }
+
   #open(key: string, endpoint: Endpoint, connectionName: string): Promise<BrokerConnection> {
     const stop = new AbortController();
     const opening = BrokerConnection.open(endpoint, { ...this.#options, signal: stop.signal }, this.#dependencies);

@@ -1,7 +1,7 @@
 /** Options of the connection to a cluster, with Kafka's defaults where Kafka has the same option. */
 
 import type { ChannelOptions } from '../network/channel.ts';
-import { anObject, atLeast, checkOptions, either, oneOf, text } from './arguments.ts';
+import { anObject, atLeast, checkOptions, either, flag, oneOf, text } from './arguments.ts';
 import { type Endpoint, parseBootstrapServers } from './bootstrap.ts';
 import { loginWith, type SaslCredentials } from './credentials.ts';
 import type { Backoff } from './retry.ts';
@@ -40,6 +40,10 @@ export interface ClusterOptions {
    * `token` for `OAUTHBEARER`.
    */
   readonly sasl?: SaslCredentials;
+  /** Whether producers and consumers send their metrics to brokers that ask for them (KIP-714). Default true. */
+  readonly pushMetrics?: boolean;
+  /** Whether producers and consumers create spans if the application has OpenTelemetry. Default true. */
+  readonly tracing?: boolean;
 }
 
 export interface ResolvedOptions {
@@ -49,6 +53,8 @@ export interface ResolvedOptions {
   readonly metadataMaxAgeMs: number;
   readonly connectRetries: number;
   readonly backoff: Backoff;
+  readonly pushMetrics: boolean;
+  readonly tracing: boolean;
 }
 
 /** Throws a SluiceError INVALID_OPTION or INVALID_BOOTSTRAP_SERVERS. */
@@ -65,6 +71,8 @@ export function resolveClusterOptions({ bootstrapServers, ...options }: ClusterO
       retryBackoffMaxMs: atLeast(0),
       connectRetries: atLeast(0),
       sasl: anObject,
+      pushMetrics: flag,
+      tracing: flag,
       tls: either('an object with options of node:tls', anObject, oneOf(true)),
     },
     ['brokers'],
@@ -81,6 +89,8 @@ export function resolveClusterOptions({ bootstrapServers, ...options }: ClusterO
     operationTimeoutMs: options.operationTimeoutMs ?? 60_000,
     metadataMaxAgeMs: options.metadataMaxAgeMs ?? 300_000,
     connectRetries: options.connectRetries ?? Number.POSITIVE_INFINITY,
+    pushMetrics: options.pushMetrics ?? true,
+    tracing: options.tracing ?? true,
     backoff: { firstMs: options.retryBackoffMs ?? 100, maxMs: options.retryBackoffMaxMs ?? 1000 },
   };
 }

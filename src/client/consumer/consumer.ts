@@ -13,6 +13,7 @@ import { partitionName } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { onAbort } from '../abort.ts';
 import type { Cluster } from '../cluster.ts';
+import type { ConsumerCounters } from './consumer-counters.ts';
 import { CoordinatorLink } from '../coordinator-link.ts';
 import { aborted, PartitionError, permanentBrokerError } from '../errors.ts';
 import { listOffsets } from '../list-offsets.ts';
@@ -70,6 +71,9 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
   #subscription: Subscription | undefined;
   #membership: GroupMembership | undefined;
   #isStarted = false;
+  /** How long the program has waited for records before its present wait, and when that began. */
+  #waitedMs = 0;
+  #waitingSinceMs = 0;
   #isSuspended = false;
   #pollIntervalTimer: Timer | undefined;
   #failure: SluiceError | undefined;
@@ -229,6 +233,8 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
 
   async #wait<T>(take: () => T | undefined, isStopped: () => boolean): Promise<IteratorResult<T, undefined>> {
     if (this.#failure === undefined && this.#closing === undefined) this.#start();
+    this.#waitedMs = this.#waitingMs();
+    this.#waitingSinceMs = this.#cluster.dependencies.clock.monotonicMs();
     this.#delivery.isWaiting = true;
     try {
       // Lets timers and sockets run, however many records are buffered.
@@ -247,10 +253,27 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
       this.#fail(asSluiceError(error));
       throw this.#failure;
     } finally {
+      this.#waitedMs = this.#waitingMs();
       this.#delivery.isWaiting = false;
       // The time that the program has waited does not count against `maxPollIntervalMs`.
       this.#delivery.touch();
     }
+  }
+
+  #waitingMs(): number {
+    if (!this.#delivery.isWaiting) return this.#waitedMs;
+    return this.#waitedMs + this.#cluster.dependencies.clock.monotonicMs() - this.#waitingSinceMs;
+  }
+
+  get counters(): ConsumerCounters {
+    const { assignment } = this;
+    return {
+      ...this.#fetcher.counters,
+      ...this.#offsetManager.counters,
+      waitingMs: this.#waitingMs(),
+      assignedPartitions: assignment.length,
+      maxLag: assignment.reduce((max, each) => Math.max(max, this.lag(each) ?? max), -Infinity),
+    };
   }
 
   /** A member without partitions waits for some, because it takes over from members that fail. */

@@ -11,6 +11,7 @@ import { fetch } from '../../protocol/apis/fetch.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import type { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { Cluster } from '../cluster.ts';
+import type { FetchCounters } from './consumer-counters.ts';
 import { brokerError, clientClosed, isUnknownTopic, mayRetry, PartitionError } from '../errors.ts';
 import { listOffsets } from '../list-offsets.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
@@ -69,6 +70,7 @@ const EMPTY_RESPONSES_BEFORE_CHECK = 5;
 export class Fetcher {
   /** Called when a topic was deleted and created again: its number of partitions may have changed. */
   onTopicRecreated: (() => void) | undefined;
+  readonly counters: FetchCounters = { fetches: 0, fetchMs: 0, throttleMs: 0, records: 0, bytes: 0 };
   readonly #cluster: Cluster;
   readonly #options: FetchOptions;
   #positions: readonly ReadPosition[];
@@ -128,6 +130,8 @@ export class Fetcher {
     if (arrival.taken === arrival.entries.length) this.#fetched.splice(at, 1);
     const { position } = entry;
     if (entry.kind === 'batch') {
+      this.counters.records += entry.batch.recordCount;
+      this.counters.bytes += entry.batch.byteLength;
       this.#bufferedBytes -= entry.batch.byteLength;
       position.bufferedBytes -= entry.batch.byteLength;
     } else if (entry.kind === 'failure') {
@@ -278,7 +282,11 @@ export class Fetcher {
     const connection = await this.#cluster.connection(broker, this.#options.connectionName);
     const atMostVersion = maxFetchVersion(targets);
     const body = fetchBody(session.request(targets, this.#options.partitionMaxBytes), { ...this.#options, maxBytes });
+    const sentMs = this.#nowMs;
     const response = await connection.request(fetch, body, { atMostVersion });
+    this.counters.fetches++;
+    this.counters.fetchMs += this.#nowMs - sentMs;
+    this.counters.throttleMs += response.throttleTimeMs;
     if (session.onResponse(response)) return undefined;
     if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, `fetching from broker ${broker}`);
     return response;

@@ -4,6 +4,7 @@ import { SluiceError } from '../../base/errors.ts';
 import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
+import type { CommitCounters } from './consumer-counters.ts';
 import type { CoordinatorLink } from '../coordinator-link.ts';
 import { brokerError, isUnknownTopic, mayRetry, permanentBrokerError } from '../errors.ts';
 import { listOffsets } from '../list-offsets.ts';
@@ -36,6 +37,7 @@ export interface StartOffset extends TopicPartition {
 }
 
 export class OffsetManager {
+  readonly counters: CommitCounters = { commits: 0, commitMs: 0 };
   readonly #cluster: Cluster;
   readonly #options: ResolvedConsumerOptions;
   readonly #link: CoordinatorLink | undefined;
@@ -132,7 +134,11 @@ export class OffsetManager {
     if (this.#membership !== undefined && identity.epoch <= 0) {
       throw this.#partitionsLost();
     }
+    const { clock } = this.#cluster.dependencies;
+    const sentMs = clock.monotonicMs();
     const code = await commitOffsets(link, identity, offsets);
+    this.counters.commits++;
+    this.counters.commitMs += clock.monotonicMs() - sentMs;
     if (code !== ErrorCode.NONE) {
       this.#membership?.commitRefused(code, identity);
       const about = `committing offsets of group ${link.key}`;

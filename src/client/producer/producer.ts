@@ -177,6 +177,15 @@ export class Producer implements AsyncDisposable {
     return this.#metadataFailure ?? this.#sender.currentFailure;
   }
 
+  /** The next `flush` rejects with this error, as it does for a record that was written without a callback. */
+  reportAtFlush(error: SluiceError): void {
+    this.#firstUnreportedFailure ??= error;
+  }
+
+  get bufferLimitBytes(): number {
+    return this.#options.bufferBytes;
+  }
+
   get totals(): ProducerTotals {
     return {
       acknowledgedRecords: this.#acknowledgedRecords,

@@ -326,6 +326,7 @@ export class Sender {
 
   #closeBatch(batch: PendingBatch, queue: PartitionQueue): void {
     this.counters.batches++;
+    this.counters.queueMs += this.#nowMs - batch.openedAtMs;
     const identity = this.#identity;
     // Passing the sequence number now avoids a second computation of the checksum.
     const sequence = identity === undefined ? undefined : { identity, baseSequence: queue.takeSequence(batch.count) };
@@ -357,6 +358,8 @@ export class Sender {
         broker.failures = 0;
         broker.lostMs = undefined;
         const tookMs = this.#nowMs - sentMs;
+        this.counters.responses++;
+        this.counters.throttleMs += response.throttleTimeMs;
         this.counters.requestMs += tookMs;
         this.counters.slowestRequestMs = Math.max(this.counters.slowestRequestMs, tookMs);
         this.#onResponse(entries, response);
@@ -478,6 +481,7 @@ export class Sender {
       return;
     }
     this.counters.retriedBatches++;
+    this.counters.retriedRecords += batch.count;
     const { topic, partition } = queue;
     if (hasSubscribers('retried')) publish('retried', { topic, partition, records: batch.count, error });
     queue.requeue(batch);

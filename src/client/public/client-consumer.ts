@@ -22,6 +22,11 @@ import type { ConsumerOptions } from '../consumer/consumer-options.ts';
 import type { CommitPoint } from '../consumer/group/committed-offsets.ts';
 import type { MakeRecord } from '../consumer/record-delivery.ts';
 import type { TransactionalConsumer } from '../producer/transactions.ts';
+import type { ConsumerCounters } from '../consumer/consumer-counters.ts';
+import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
+import { consumerMetrics } from '../telemetry/standard-metrics.ts';
+import { ConsumerTracing } from '../tracing/consumer-tracing.ts';
+import { OpenTelemetry } from '../tracing/open-telemetry.ts';
 import { HandlerRunner, type RecordHandler, type RunOptions, runOptions } from './handler-runner.ts';
 import { toPosition } from './offsets.ts';
 import { ReceivedBatch } from './received-batch.ts';
@@ -68,6 +73,9 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
   readonly #consumer: Consumer<ReceivedRecord<K, V>>;
   readonly #deserializers: Deserializers<K, V>;
   readonly #onClosed: () => void;
+  readonly #groupId: string | undefined;
+  readonly #pusher: MetricsPusher<ConsumerCounters> | undefined;
+  #tracing: ConsumerTracing | undefined;
 
   constructor(cluster: Cluster, { key, value, topics, ...options }: ClientConsumerOptions<K, V>, onClosed: () => void) {
     checkOptions({ key, value, topics }, { key: deserializer, value: deserializer, topics: topicsOrPattern });
@@ -80,6 +88,17 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
     this.#consumer = new Consumer(cluster, options, makeRecord);
     inner.set(this, this.#consumer);
     if (topics !== undefined) this.#consumer.subscribe(topics);
+    this.#groupId = options.groupId;
+    const metrics = consumerMetrics(() => this.#consumer.counters);
+    this.#pusher = cluster.options.pushMetrics ? new MetricsPusher(cluster, metrics) : undefined;
+  }
+
+  /** Looks for OpenTelemetry when a loop starts. */
+  #findTracing(): ConsumerTracing | undefined {
+    const { tracing, connection } = this.#cluster.options;
+    const telemetry = tracing ? OpenTelemetry.find() : undefined;
+    if (telemetry !== undefined) this.#tracing ??= new ConsumerTracing(telemetry, connection.clientId, this.#groupId);
+    return this.#tracing;
   }
 
   /**
@@ -112,7 +131,17 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
    * consumer seeks. Other errors end the consumer.
    */
   [Symbol.asyncIterator](): AsyncIterableIterator<ReceivedRecord<K, V>> {
-    return this.#consumer[Symbol.asyncIterator]();
+    const records = this.#consumer[Symbol.asyncIterator]();
+    return this.#findTracing()?.records(records) ?? records;
+  }
+
+  /**
+   * Calls `run` with the span of the record or batch that the loop is processing as the active one, so that the spans of
+   * `run` belong to its trace. Without OpenTelemetry it only calls `run`.
+   */
+  async withSpan<T>(run: () => T): Promise<Awaited<T>> {
+    checked('run', run, aFunction);
+    return await (this.#tracing === undefined ? run() : this.#tracing.runInCurrent(run));
   }
 
   /**
@@ -123,7 +152,8 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
   async run(handler: RecordHandler<K, V>, options: RunOptions<K, V> = {}): Promise<void> {
     checked('handler', handler, aFunction);
     checked('options', options, runOptions);
-    await new HandlerRunner(this.#cluster, this.#consumer, handler, options).run();
+    const traced = this.#findTracing()?.handler(handler) ?? handler;
+    await new HandlerRunner(this.#cluster, this.#consumer, traced, options).run();
   }
 
   /** Iterates over whole batches, which is faster than over records. */
@@ -141,7 +171,7 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
       },
       [Symbol.asyncIterator]: () => iterator,
     };
-    return iterator;
+    return this.#findTracing()?.batches(iterator) ?? iterator;
   }
 
   /** Continues with this offset. Throws NOT_ASSIGNED. */
@@ -213,6 +243,8 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
    */
   async close(options?: CloseOptions): Promise<void> {
     await this.#consumer.close(checked('options', options, closeOptions) ?? {});
+    this.#tracing?.endCurrent();
+    this.#pusher?.stop();
     this.#onClosed();
   }
 

@@ -23,6 +23,9 @@ import {
   type ProducerMetrics,
 } from '../producer/producer.ts';
 import { readProcessWrite } from '../producer/read-process-write.ts';
+import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
+import { producerMetrics } from '../telemetry/standard-metrics.ts';
+import { type RecordSink, tracedProducer } from '../tracing/traced-producer.ts';
 import { type ClientConsumer, transactionalConsumer } from './client-consumer.ts';
 import type { ReceivedBatch } from './received-batch.ts';
 import { type Serializer, serialized, serializer } from './serializers.ts';
@@ -87,6 +90,8 @@ export class ClientProducer<K, V> implements AsyncDisposable {
   readonly #key: Serializer<K>;
   readonly #value: Serializer<V>;
   readonly #onClosed: () => void;
+  readonly #pusher: MetricsPusher<ProducerMetrics> | undefined;
+  #chosenSink: RecordSink | undefined;
 
   constructor(cluster: Cluster, { key, value, ...options }: ClientProducerOptions<K, V>, onClosed: () => void) {
     checkOptions({ key, value }, { key: serializer, value: serializer });
@@ -95,6 +100,16 @@ export class ClientProducer<K, V> implements AsyncDisposable {
     this.#key = key;
     this.#value = value;
     this.#onClosed = onClosed;
+    const metrics = producerMetrics(() => this.metrics, this.#producer.bufferLimitBytes);
+    this.#pusher = cluster.options.pushMetrics ? new MetricsPusher(cluster, metrics) : undefined;
+  }
+
+  /** Looks for OpenTelemetry at the first record, because programs often create their producer while modules are loaded. */
+  get #sink(): RecordSink {
+    if (this.#chosenSink !== undefined) return this.#chosenSink;
+    const { tracing, connection } = this.#cluster.options;
+    this.#chosenSink = tracing ? tracedProducer(this.#producer, connection.clientId) : this.#producer;
+    return this.#chosenSink;
   }
 
   /**
@@ -109,7 +124,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
         if (receipt === undefined) reject(error);
         else resolve(toReceipt(receipt));
       };
-      this.#producer.deliver(this.#serialize(record), onDelivery, call);
+      this.#sink.deliver(this.#serialize(record), onDelivery, call);
     });
     return call?.unlessAborted(sent) ?? sent;
   }
@@ -136,7 +151,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
           else receipts[index] = toReceipt(receipt);
           if (--left === 0) settle();
         };
-        this.#producer.deliver(record, onDelivery, call);
+        this.#sink.deliver(record, onDelivery, call);
       }
     });
     return call?.unlessAborted(sent) ?? sent;
@@ -148,9 +163,9 @@ export class ClientProducer<K, V> implements AsyncDisposable {
    * RECORD_TOO_LARGE, BUFFER_FULL, PARTITIONER_FAILED, and UNKNOWN_TOPIC_OR_PARTITION if the partition does not exist.
    */
   write(record: OutgoingRecord<K, V>, callback?: DeliveryCallback): boolean {
-    if (callback === undefined || callback === null) return this.#producer.write(this.#serialize(record));
+    if (callback === undefined || callback === null) return this.#sink.write(this.#serialize(record));
     if (typeof callback !== 'function') checked('callback', callback, aFunction);
-    return this.#producer.write(this.#serialize(record), (error, receipt) =>
+    return this.#sink.write(this.#serialize(record), (error, receipt) =>
       callback(error, receipt === undefined ? undefined : toReceipt(receipt)),
     );
   }
@@ -186,7 +201,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
       transactions: this.#producer.transactions,
       consumer: transactionalConsumer(consumer),
       batches: consumer.batches(),
-      handle: (batch) => handle(batch, transaction),
+      handle: (batch) => consumer.withSpan(() => handle(batch, transaction)),
     });
   }
 
@@ -226,6 +241,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
     try {
       await this.#producer.close({ timeoutMs });
     } finally {
+      this.#pusher?.stop();
       this.#onClosed();
     }
   }

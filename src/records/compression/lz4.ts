@@ -11,9 +11,10 @@
  */
 import { CorruptRecords } from '../corrupt-records.ts';
 import { nativeLibrary } from './native-library.ts';
+import { portableLz4 } from './portable-blocks.ts';
 import { xxhash32 } from './xxhash32.ts';
 
-const native = nativeLibrary<typeof import('lz4-napi')>('lz4-napi');
+const native = nativeLibrary('lz4-napi', () => portableLz4);
 
 const MAGIC = 0x184d2204;
 const SKIPPABLE_MAGIC = 0x184d2a50;

@@ -4,9 +4,15 @@
  */
 import { CorruptRecords } from '../corrupt-records.ts';
 import { nativeLibrary } from './native-library.ts';
+import { portableSnappy } from './portable-blocks.ts';
 import { isXerial, joinXerial, splitXerial } from './xerial.ts';
 
-const native = nativeLibrary<typeof import('snappy')>('snappy');
+interface SnappyBlocks {
+  compressSync(plain: Buffer, options: typeof COPIED): Buffer;
+  uncompressSync(block: Buffer, options: typeof COPIED): Buffer;
+}
+
+const native = nativeLibrary<SnappyBlocks>('snappy', () => portableSnappy);
 
 /** Uncompressed bytes per block of the Java framing: the default of the Java library. */
 const XERIAL_BLOCK_BYTES = 32 * 1024;
@@ -44,7 +50,7 @@ function decompressRaw(block: Buffer, maxBytes: number): Buffer {
   if (declaredBytes > maxBytes) throw new CorruptRecords(`the decompressed snappy data exceeds ${maxBytes} bytes`);
   if (declaredBytes > block.length * MAX_EXPANSION) throw new CorruptRecords('a snappy block has an impossible size');
   try {
-    return native().uncompressSync(block, COPIED) as Buffer;
+    return native().uncompressSync(block, COPIED);
   } catch (error) {
     throw new CorruptRecords('a snappy block is corrupt', { cause: error });
   }

@@ -3,11 +3,12 @@
  * library. That library has no output limit, so the block headers are checked before decompression.
  */
 import zlib from 'node:zlib';
-import { systemErrorCode } from '../../base/errors.ts';
+import { SluiceError, systemErrorCode } from '../../base/errors.ts';
 import { CorruptRecords } from '../corrupt-records.ts';
 import { nativeLibrary } from './native-library.ts';
 import { readZstdFrame } from './zstd-frames.ts';
 
+const NATIVE_PACKAGE = '@toondepauw/node-zstd';
 const DEFAULT_LEVEL = 3;
 /**
  * The maximum size from the block headers assumes full blocks. A frame whose maximum is slightly above the limit is
@@ -24,12 +25,12 @@ interface ZstdEngine {
 }
 
 export function compressZstd(bytes: Buffer, level: number = DEFAULT_LEVEL): Buffer {
-  return getEngine().compress(bytes, level);
+  return loadZstd().compress(bytes, level);
 }
 
 /** Decompresses one or several frames. Throws CorruptRecords if the result exceeds `maxBytes`. */
 export function decompressZstd(bytes: Buffer, maxBytes: number): Buffer {
-  return decompressZstdWith(getEngine(), bytes, maxBytes);
+  return decompressZstdWith(loadZstd(), bytes, maxBytes);
 }
 
 function decompressZstdWith(using: ZstdEngine, bytes: Buffer, maxBytes: number): Buffer {
@@ -82,7 +83,7 @@ function nodeEngine(node: NodeZstd): ZstdEngine {
 }
 
 function nativeEngine(): ZstdEngine {
-  const native = nativeLibrary<typeof import('@toondepauw/node-zstd')>('@toondepauw/node-zstd')();
+  const native = nativeLibrary<typeof import('@toondepauw/node-zstd')>(NATIVE_PACKAGE, failWithoutPackage)();
   const decoder = new native.Decoder();
   const encoders = new Map<number, import('@toondepauw/node-zstd').Encoder>();
   return {
@@ -99,10 +100,16 @@ function nativeEngine(): ZstdEngine {
   };
 }
 
+function failWithoutPackage(cause: unknown): never {
+  const message = `zstd needs Node 22.15 or the package ${NATIVE_PACKAGE}, which cannot be loaded`;
+  const remedy = `Use a newer Node, or install ${NATIVE_PACKAGE} beside the program. Bundlers leave it out.`;
+  throw new SluiceError('CODEC_UNAVAILABLE', message, { remedy, cause });
+}
+
 let engine: ZstdEngine | undefined;
 
-/** Prefers Node's own zstd, which needs no native package. */
-function getEngine(): ZstdEngine {
+/** Prefers Node's own zstd, which needs no native package. Throws a SluiceError CODEC_UNAVAILABLE. */
+export function loadZstd(): ZstdEngine {
   engine ??= 'zstdDecompressSync' in zlib ? nodeEngine(zlib as unknown as NodeZstd) : nativeEngine();
   return engine;
 }

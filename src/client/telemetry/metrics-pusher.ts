@@ -1,0 +1,161 @@
+/**
+ * Sends the metrics of one producer or consumer to a broker that asks for them (KIP-714). It must not affect the program:
+ * it uses only connections that are open already, its timer does not keep the process alive, and it reports no error.
+ */
+import type { Timer } from '../../base/clock.ts';
+import type { Timestamp } from '../../base/units.ts';
+import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import { getTelemetrySubscriptions } from '../../protocol/apis/get-telemetry-subscriptions.ts';
+import { pushTelemetry } from '../../protocol/apis/push-telemetry.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import { CODECS } from '../../records/compression/codec-numbers.ts';
+import type { BrokerConnection } from '../broker-connection.ts';
+import type { Cluster } from '../cluster.ts';
+import { type Metric, writeMetrics } from './otlp-writer.ts';
+import type { MetricsSource } from './standard-metrics.ts';
+
+/** Short programs end before the first request. After a failure the pause starts here and doubles. */
+const FIRST_PAUSE_MS = 1000;
+const MAX_PAUSE_MS = 30_000;
+/** Kafka's default and minimum of `interval.ms`. */
+const DEFAULT_INTERVAL_MS = 300_000;
+const MIN_INTERVAL_MS = 100;
+/** Brokers refuse requests that come early, and timers of Node can fire a millisecond early. */
+const TIMER_MARGIN_MS = 5;
+const ALL_METRICS = '*';
+/** The broker would refuse every further request too. */
+const FINAL_ERRORS: readonly number[] = [
+  ErrorCode.INVALID_REQUEST,
+  ErrorCode.INVALID_RECORD,
+  ErrorCode.UNSUPPORTED_VERSION,
+];
+
+interface Subscription {
+  readonly id: number;
+  readonly prefixes: readonly string[];
+  readonly isDelta: boolean;
+  readonly maxBytes: number;
+}
+
+interface Sample<Counters> {
+  readonly counters: Counters;
+  readonly atMs: number;
+  readonly at: Timestamp;
+}
+
+/** The part of a cluster that the pusher uses. */
+export type PushTarget = Pick<Cluster, 'dependencies' | 'openConnections' | 'closing'>;
+
+export class MetricsPusher<Counters extends Record<keyof Counters, number>> {
+  readonly #cluster: PushTarget;
+  readonly #source: MetricsSource<Counters>;
+  readonly #first: Sample<Counters>;
+  #last: Sample<Counters>;
+  #instanceId: Uuid = ZERO_UUID;
+  /** Undefined while the broker wants no metrics. */
+  #subscription: Subscription | undefined;
+  #intervalMs = DEFAULT_INTERVAL_MS;
+  #pauseMs = FIRST_PAUSE_MS;
+  #connection: BrokerConnection | undefined;
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(cluster: PushTarget, source: MetricsSource<Counters>) {
+    this.#cluster = cluster;
+    this.#source = source;
+    this.#first = this.#sample();
+    this.#last = this.#first;
+    this.#schedule(FIRST_PAUSE_MS);
+  }
+
+  /** Sends the last metrics, without waiting for the response. */
+  stop(): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    if (this.#subscription === undefined || this.#connection?.usable !== true) return;
+    this.#push(this.#connection, this.#subscription).catch(() => undefined);
+  }
+
+  #schedule(delayMs: number): void {
+    if (this.#isStopped || this.#cluster.closing.aborted) return;
+    const run = async (): Promise<void> => this.#schedule(await this.#exchange().catch(() => this.#nextPauseMs()));
+    this.#timer = this.#cluster.dependencies.clock.after(delayMs + TIMER_MARGIN_MS, run, { keepsProcessAlive: false });
+  }
+
+  #nextPauseMs(): number {
+    const pauseMs = this.#pauseMs;
+    this.#pauseMs = Math.min(MAX_PAUSE_MS, 2 * pauseMs);
+    return pauseMs;
+  }
+
+  /** Sends the request that is due, and resolves with the time until the next one. */
+  async #exchange(): Promise<number> {
+    // Stays with one broker, which keeps the state of this client. Kafka serves the APIs only if it has a plugin for metrics.
+    if (this.#connection?.usable !== true) {
+      this.#connection = this.#cluster.openConnections().find(({ versions }) => versions.serves(pushTelemetry));
+    }
+    if (this.#connection === undefined) return this.#nextPauseMs();
+    if (this.#subscription === undefined) return this.#subscribe(this.#connection);
+    const errorCode = await this.#push(this.#connection, this.#subscription);
+    if (errorCode !== ErrorCode.NONE) return this.#onError(errorCode);
+    this.#pauseMs = FIRST_PAUSE_MS;
+    return this.#intervalMs;
+  }
+
+  async #subscribe(connection: BrokerConnection): Promise<number> {
+    const response = await connection.request(getTelemetrySubscriptions, { clientInstanceId: this.#instanceId });
+    if (response.errorCode !== ErrorCode.NONE) return this.#onError(response.errorCode);
+    const { clientInstanceId, pushIntervalMs, requestedMetrics: prefixes } = response;
+    if (clientInstanceId !== ZERO_UUID) this.#instanceId = clientInstanceId;
+    this.#intervalMs = pushIntervalMs > 0 ? Math.max(MIN_INTERVAL_MS, pushIntervalMs) : DEFAULT_INTERVAL_MS;
+    if (prefixes.length === 0) return this.#intervalMs;
+    const { subscriptionId: id, deltaTemporality: isDelta, telemetryMaxBytes: maxBytes } = response;
+    this.#subscription = { id, prefixes, isDelta, maxBytes };
+    // Spreads the pushes of clients that start together.
+    return this.#intervalMs * (0.5 + this.#cluster.dependencies.random.fraction());
+  }
+
+  #onError(errorCode: number): number {
+    this.#subscription = undefined;
+    if (FINAL_ERRORS.includes(errorCode)) this.#isStopped = true;
+    return errorCode === ErrorCode.UNKNOWN_SUBSCRIPTION_ID ? 0 : this.#intervalMs;
+  }
+
+  /** Without compression, because all metrics together have less than 2 KB. */
+  async #push(connection: BrokerConnection, subscription: Subscription): Promise<number> {
+    const metrics = writeMetrics(this.#measure(subscription), this.#last.at);
+    if (metrics.length > subscription.maxBytes) return ErrorCode.TELEMETRY_TOO_LARGE;
+    const response = await connection.request(pushTelemetry, {
+      clientInstanceId: this.#instanceId,
+      subscriptionId: subscription.id,
+      terminating: this.#isStopped,
+      compressionType: CODECS.none,
+      metrics,
+    });
+    return response.errorCode;
+  }
+
+  /** Returns the requested metrics, and begins the next interval. */
+  #measure({ prefixes, isDelta }: Subscription): Metric[] {
+    const { prefix, totals } = this.#source;
+    const [before, now] = [this.#last, this.#sample()];
+    this.#last = now;
+    const riseSince = (start: Sample<Counters>, name: keyof Counters) => now.counters[name] - start.counters[name];
+    const gauges = this.#source.gauges((name) => riseSince(before, name), (now.atMs - before.atMs) / 1000, now.counters);
+    const start = isDelta ? before : this.#first;
+    const sum = { since: start.at, isDelta };
+    return [
+      ...Object.entries(gauges).map(([name, value]) => ({ name: prefix + name, value })),
+      ...Object.entries(totals).map(([name, each]) => ({ name: prefix + name, value: riseSince(start, each), sum })),
+    ].filter(
+      ({ name, value }) =>
+        Number.isFinite(value) && prefixes.some((wanted) => wanted === ALL_METRICS || name.startsWith(wanted)),
+    );
+  }
+
+  #sample(): Sample<Counters> {
+    const { clock } = this.#cluster.dependencies;
+    return { counters: this.#source.read(), atMs: clock.monotonicMs(), at: clock.wallMs() };
+  }
+}

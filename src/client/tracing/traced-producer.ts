@@ -1,0 +1,46 @@
+/** Gives each record a span that lasts until it is acknowledged, and puts the span's context into its headers. */
+import type { DeliveryCallback, Producer } from '../producer/producer.ts';
+import type { ProducerRecord } from '../producer/producer-record.ts';
+import { markFailed, messagingAttributes, OpenTelemetry, SPAN_KIND } from './open-telemetry.ts';
+
+/** The methods of a producer that accept records. */
+export type RecordSink = Pick<Producer, 'deliver' | 'write'>;
+
+/** Returns the producer itself if the application has no OpenTelemetry. */
+export function tracedProducer(producer: Producer, clientId: string | undefined): RecordSink {
+  const telemetry = OpenTelemetry.find();
+  if (telemetry === undefined) return producer;
+
+  const inSpan = <T>(record: ProducerRecord, callback: DeliveryCallback, send: Send<T>): T => {
+    const attributes = messagingAttributes('send', record.topic, clientId);
+    if (record.value === null) attributes['messaging.kafka.message.tombstone'] = true;
+    const options = { kind: SPAN_KIND.producer, attributes };
+    const { span, context } = telemetry.startSpan(`send ${record.topic}`, options, telemetry.activeContext);
+    try {
+      return send({ ...record, headers: telemetry.inject(context, record.headers ?? []) }, (error, receipt, batch) => {
+        if (receipt === undefined) markFailed(span, error);
+        else {
+          span.setAttributes({
+            'messaging.destination.partition.id': String(receipt.partition),
+            'messaging.kafka.offset': receipt.offset < 0 ? undefined : receipt.offset,
+          });
+        }
+        span.end();
+        callback(error, receipt, batch);
+      });
+    } catch (error) {
+      markFailed(span, error);
+      span.end();
+      throw error;
+    }
+  };
+  const leaveToFlush: DeliveryCallback = (error) => {
+    if (error !== undefined) producer.reportAtFlush(error);
+  };
+  return {
+    deliver: (record, callback, call) => inSpan(record, callback, (each, done) => producer.deliver(each, done, call)),
+    write: (record, callback) => inSpan(record, callback ?? leaveToFlush, (each, done) => producer.write(each, done)),
+  };
+}
+
+type Send<T> = (record: ProducerRecord, callback: DeliveryCallback) => T;
