@@ -9,6 +9,7 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { rolldown } from 'rolldown';
+import { writeInnerFiles } from './write-kafkajs-package.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const source = join(import.meta.dirname, '..', 'src');
@@ -65,8 +66,9 @@ for (const [name, path] of Object.entries(ENTRIES)) writeTypes(target, name, pat
 writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
 
 const { version, license, engines, dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-await bundle(kafkajsTarget, { index: join(source, `${ENTRIES.kafkajs}.js`) });
+await bundle(kafkajsTarget, { index: join(source, 'client', 'kafkajs-package', 'entry.js') });
 writeTypes(kafkajsTarget, 'index', ENTRIES.kafkajs);
+await writeInnerFiles(kafkajsTarget);
 cpSync(join(root, 'LICENSE'), join(kafkajsTarget, 'LICENSE'));
 const program = readFileSync(join(kafkajsTarget, 'index.js'), 'utf8');
 const kafkajsPackage = {

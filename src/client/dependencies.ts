@@ -6,11 +6,13 @@ import { type Clock, systemClock } from '../base/clock.ts';
 import { type Random, systemRandom } from '../base/random.ts';
 import { type Channel, type ChannelOptions, connect } from '../network/channel.ts';
 import { withCertificateProblem } from './certificate-errors.ts';
+import type { FindCodec } from './external-codec.ts';
 
 export interface ClientDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly connect: (options: ChannelOptions) => Promise<Channel>;
+  readonly findCodec?: FindCodec;
 }
 
 /** The real clock, randomness and sockets. */

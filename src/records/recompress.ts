@@ -17,17 +17,21 @@ export function recompress(
   maxUncompressedBytes: number = MAX_UNCOMPRESSED_BYTES,
 ): Buffer {
   const to = at + batch.batchBytes(bytes, at);
-  const bits = batch.attributes(bytes, at);
-  const from = batch.codecOf(bits);
+  const from = batch.codecOf(batch.attributes(bytes, at));
   if (from === codec) return bytes.subarray(at, to);
   const recordsAt = at + batch.BATCH_HEADER_BYTES;
   const plain = decompress(from, bytes.subarray(recordsAt, to), maxUncompressedBytes);
-  const block = compress(codec, plain, level);
+  return withRecordBytes(bytes, at, codec, compress(codec, plain, level));
+}
+
+/** A copy of the batch at `at` whose records are `block`, which has this codec. */
+export function withRecordBytes(bytes: Buffer, at: number, codec: number, block: Buffer): Buffer {
+  const bits = batch.attributes(bytes, at);
   const result = Buffer.allocUnsafe(batch.BATCH_HEADER_BYTES + block.length);
-  bytes.copy(result, 0, at, recordsAt);
+  bytes.copy(result, 0, at, at + batch.BATCH_HEADER_BYTES);
   block.copy(result, batch.BATCH_HEADER_BYTES);
   result.writeInt32BE(result.length - batch.LOG_OVERHEAD, 8);
-  result.writeInt16BE((bits & ~from) | codec, 21);
+  result.writeInt16BE((bits & ~batch.codecOf(bits)) | codec, 21);
   result.writeUInt32BE(crc32c(result, batch.CRC_START, result.length), 17);
   return result;
 }

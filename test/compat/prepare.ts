@@ -61,12 +61,15 @@ async function main(): Promise<number> {
     if (reason !== undefined) unavailable++;
     console.log(`${name}: ${reason ?? 'ready'}`);
   };
+  // Runs beside the other steps, because these packages are large.
+  const tracing = installPackages('tracing', 'yarn').catch((error: Error) => console.log(`npm: ${error.message}`));
   await installPackages('node', 'kafkajs').catch((error: Error) => console.log(`npm: ${error.message}`));
   await installPackages('formats', 'jest').catch((error: Error) => console.log(`npm: ${error.message}`));
   for (const target of KAFKA_TARGETS) report(`Apache ${target}`, (await targetClassPath(target)).reason);
   report('ZooKeeper', (await findZooKeeper()).reason);
   for (const name of CLIENTS) report(name, (await findClient(name)).reason);
   await archiveJavaClasses();
+  await tracing;
   return unavailable > 0 && process.env['CI'] === 'true' ? 1 : 0;
 }
 

@@ -9,6 +9,7 @@ import { ControlType, controlTypeAt } from '../../records/control.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { openRecords, type RecordView, viewRecord } from '../../records/reader.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
+import { decompressBatch, type ExternalCodec } from '../external-codec.ts';
 
 export interface ConsumedRecord extends RecordView, TopicPartition {
   readonly leaderEpoch: LeaderEpoch;
@@ -78,6 +79,14 @@ export class FetchedBatch {
     };
     const window = { from: Math.max(offset, this.#window.from), before: this.#window.before };
     return new FetchedBatch({ topic, partition, highWatermark, ...rest }, this.#at, this.byteLength, window);
+  }
+
+  /** The same batch after a codec of the program has decompressed it. */
+  async decompressedBy(codec: ExternalCodec): Promise<FetchedBatch> {
+    const { topic, partition, highWatermark } = this;
+    const bytes = await decompressBatch(this.#bytes.subarray(this.#at, this.#at + this.byteLength), codec);
+    const rest = { bytes, aborted: [], checkCrcs: false, maxUncompressedBytes: this.#maxUncompressedBytes };
+    return new FetchedBatch({ topic, partition, highWatermark, ...rest }, 0, bytes.length, this.#window);
   }
 
   /** Whether the offset is one of the requested offsets. */

@@ -11,11 +11,11 @@ import { fetch } from '../../protocol/apis/fetch.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import type { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { Cluster } from '../cluster.ts';
-import type { FetchCounters } from './consumer-counters.ts';
 import { brokerError, clientClosed, isUnknownTopic, mayRetry, PartitionError } from '../errors.ts';
 import { listOffsets } from '../list-offsets.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import { backoffMs } from '../retry.ts';
+import type { FetchCounters } from './consumer-counters.ts';
 import { publish, publishTruncated } from './consumer-events.ts';
 import {
   type FetchResponse,

@@ -17,6 +17,7 @@ import type { FetchedBatch } from '../consumer/fetched-batch.ts';
 import { permanentBrokerError } from '../errors.ts';
 import { backoffMs, sleep } from '../retry.ts';
 import { type HandlerBatch, toHandlerBatch } from './handler-batch.ts';
+import { findRegisteredCodec } from './kafkajs-codecs.ts';
 import { KafkaJSError, KafkaJSNonRetriableError, KafkaJSNumberOfRetriesExceeded } from './kafkajs-errors.ts';
 import type {
   ConsumerReceivedUnsubcribedTopicsEvent,
@@ -282,7 +283,10 @@ export class BatchRunner {
     let batch: HandlerBatch | undefined;
     for (let failures = 0; ; ) {
       try {
-        batch = batch === undefined ? toHandlerBatch(fetched) : batch.from(running.next);
+        const codec = batch === undefined ? findRegisteredCodec(fetched.codec) : undefined;
+        const plain = codec === undefined ? fetched : await withKafkaJSErrors(fetched.decompressedBy(codec));
+        if (codec !== undefined && this.#isEnding(running)) return;
+        batch = batch === undefined ? toHandlerBatch(plain) : batch.from(running.next);
         running.first = Number(batch.firstOffset() ?? batch.next);
         if (failures === 0 || batch.messages.length > 0) await this.#handle(batch, running);
         return;

@@ -19,7 +19,7 @@ export function toHandlerBatch(fetched: FetchedBatch): HandlerBatch {
   try {
     for (const record of fetched.records()) messages.push(kafkaMessage(record));
   } catch (error) {
-    throw error instanceof CorruptRecords ? toKafkaJSError(corruptBatchError(fetched, error)) : error;
+    throw toKafkaJSError(error instanceof CorruptRecords ? corruptBatchError(fetched, error) : error);
   }
   return handlerBatch(fetched, messages);
 }

@@ -1,7 +1,7 @@
 /** The entry point `sluice/kafkajs`: the API of kafkajs on top of this client. docs/kafkajs.md lists the differences. */
 import { Kafka } from './kafka.ts';
-import type { UntypedResponse } from './kafkajs-admin-types.ts';
 import { AssignerProtocol, PartitionAssigners } from './kafkajs-assigners.ts';
+import { CompressionCodecs } from './kafkajs-codecs.ts';
 import * as enums from './kafkajs-enums.ts';
 import * as errors from './kafkajs-errors.ts';
 import { Partitioners } from './kafkajs-partitioners.ts';
@@ -12,15 +12,13 @@ export type * from './kafkajs-admin-types.ts';
 export { AssignerProtocol, PartitionAssigners } from './kafkajs-assigners.ts';
 export type { Admin, Consumer, Producer, Transaction } from './kafkajs-client-types.ts';
 export type * from './kafkajs-cluster-types.ts';
+export { CompressionCodecs } from './kafkajs-codecs.ts';
 export * from './kafkajs-enums.ts';
 export * from './kafkajs-errors.ts';
 export type * from './kafkajs-event-types.ts';
 export type { LogEntry, Logger, LoggerEntryContent, logCreator } from './kafkajs-logger.ts';
 export { Partitioners } from './kafkajs-partitioners.ts';
 export type * from './kafkajs-types.ts';
-
-/** Programs may register codecs here, as with kafkajs. It has no effect, because all codecs are built in. */
-export const CompressionCodecs = {} as { [type in 1 | 2 | 3 | 4]: () => UntypedResponse };
 
 /** For programs that use the default import of kafkajs. */
 export default { ...errors, ...enums, Kafka, Partitioners, PartitionAssigners, AssignerProtocol, CompressionCodecs };

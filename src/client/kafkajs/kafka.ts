@@ -12,6 +12,7 @@ import type { AdminConfig } from './kafkajs-admin-types.ts';
 import { valid } from './kafkajs-arguments.ts';
 import type { Admin, Consumer, Kafka as KafkaInstance, Producer } from './kafkajs-client-types.ts';
 import { KafkaJSCluster } from './kafkajs-cluster.ts';
+import { findRegisteredCodec } from './kafkajs-codecs.ts';
 import { KafkaJSConsumer } from './kafkajs-consumer.ts';
 import { KafkaJSNotImplemented, KafkaJSSASLAuthenticationError } from './kafkajs-errors.ts';
 import { createLogger, type Logger, logLevel } from './kafkajs-logger.ts';
@@ -64,12 +65,14 @@ export const Kafka: new (config: KafkaConfig) => Kafka = class Kafka implements 
   producer(config: ProducerConfig = {}): Producer {
     const retry = { ...this.#config.retry, ...valid(config, anObject).retry };
     const cluster = this.#lazyCluster({ ...config, retry, limitsConnectRetries: true });
-    return withBoundMethods(new KafkaJSProducer(cluster, { ...config, retry }, this.#logger));
+    return cluster.tellClusterId(withBoundMethods(new KafkaJSProducer(cluster, { ...config, retry }, this.#logger)));
   }
 
   consumer(config: ConsumerConfig = {} as ConsumerConfig): Consumer {
     const cluster = this.#lazyCluster({ ...valid(config, anObject), limitsConnectRetries: false });
-    return withBoundMethods(new KafkaJSConsumer(cluster, config, this.#logger)) as unknown as Consumer;
+    return cluster.tellClusterId(
+      withBoundMethods(new KafkaJSConsumer(cluster, config, this.#logger)),
+    ) as unknown as Consumer;
   }
 
   admin(config: AdminConfig = {}): Admin {
@@ -112,7 +115,7 @@ export const Kafka: new (config: KafkaConfig) => Kafka = class Kafka implements 
           tls: ssl === true ? {} : ssl || undefined,
           ...(this.#sasl === undefined ? {} : { sasl: this.#sasl }),
         },
-        { ...systemDependencies, connect: this.#connector(settings, events) },
+        { ...systemDependencies, findCodec: findRegisteredCodec, connect: this.#connector(settings, events) },
         retries,
       );
     } catch (error) {

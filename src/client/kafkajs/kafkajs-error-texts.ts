@@ -222,6 +222,13 @@ const TEXTS: readonly (readonly [code: number, type: string, retriable: boolean,
   [88, 'UNSTABLE_OFFSET_COMMIT', true, 'There are unstable offsets that need to be cleared'],
 ];
 
+export const KAFKAJS_ERROR_CODES = TEXTS.map(([code, type, retriable, message]) => ({
+  type,
+  code,
+  retriable,
+  message,
+}));
+
 const byCode = new Map(TEXTS.map(([code, type, retriable, message]) => [code, { type, retriable, message }]));
 
 export function kafkaJSErrorText(code: ErrorCode): KafkaJSErrorText | undefined {

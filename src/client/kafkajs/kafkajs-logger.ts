@@ -50,7 +50,7 @@ const CONSOLE_METHODS = {
   [logLevel.DEBUG]: 'log',
 } as const;
 
-const consoleCreator: logCreator = () => (entry) => {
+export const consoleCreator: logCreator = () => (entry) => {
   const { namespace, level, label, log } = entry;
   const message = namespace ? `[${namespace}] ${log.message}` : log.message;
   console[CONSOLE_METHODS[level as keyof typeof CONSOLE_METHODS]](JSON.stringify({ level: label, ...log, message }));

@@ -123,8 +123,8 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
     }
     for (const { topic, messages } of topicMessages) checkMessages(topic, messages);
     if (!this.#isConnected) throw new KafkaJSError('The producer is disconnected');
-    const producer = choose({ acks, timeout, compression });
     try {
+      const producer = choose({ acks, timeout, compression });
       const records: InnerRecord[] = [];
       for (const each of topicMessages) records.push(...(await this.#toRecords(each)));
       const results = await deliver(producer, records);

@@ -36,6 +36,13 @@ export class LazyCluster {
     return this.#create(brokers);
   }
 
+  /** Lets `kafkajs-package/traced-kafka.ts` find the id of the cluster through this producer or consumer. */
+  tellClusterId<T extends object>(client: T): T {
+    const known = (): string | null => this.#cluster?.clusterId ?? null;
+    const load = async (): Promise<void> => void (await this.#cluster?.fetchMetadata([]));
+    return Object.defineProperty(client, Symbol.for('sluice.kafkajs.clusterId'), { value: { known, load } });
+  }
+
   /** Resolves when a connection to one of the brokers is open. */
   async connect(): Promise<void> {
     const cluster = this.#cluster ?? this.#create(await this.#findBrokers());

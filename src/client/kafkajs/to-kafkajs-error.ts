@@ -8,6 +8,7 @@ import {
   KafkaJSConnectionError,
   KafkaJSError,
   KafkaJSNonRetriableError,
+  KafkaJSNotImplemented,
   KafkaJSOffsetOutOfRange,
   KafkaJSProtocolError,
   KafkaJSRequestTimeoutError,
@@ -41,6 +42,7 @@ export function toKafkaJSError(error: unknown): KafkaJSError {
     if (error.cause === undefined) return new KafkaJSSASLAuthenticationError(error, { cause: error });
     return new KafkaJSConnectionError(error, { code: systemCodeOf(error), cause: error });
   }
+  if (error.code === 'CODEC_UNAVAILABLE') return new KafkaJSNotImplemented(error, { cause: error });
   if (Object.hasOwn(ErrorCode, error.code)) return toProtocolError(error);
   return new KafkaJSError(error, { retriable: error.retriable, cause: error });
 }

@@ -1,6 +1,6 @@
 /** Options of a producer. Names and defaults follow Kafka's Java client. */
 import { SluiceError } from '../../base/errors.ts';
-import { CODECS, type CodecName, requireCodec } from '../../records/compression/codecs.ts';
+import { CODECS, type CodecName } from '../../records/compression/codecs.ts';
 import { atLeast, callback, checkOptions, either, flag, oneOf, text, wholeNumber } from '../arguments.ts';
 import { PARTITIONERS, type PartitionerChoice } from './partitioner.ts';
 
@@ -107,8 +107,6 @@ export function resolveProducerOptions(options: ProducerOptions): ResolvedProduc
   if (transactionalId !== undefined && !idempotent) {
     throw invalid('a transactional producer is idempotent', 'Remove idempotent and acks.');
   }
-  // Batches are compressed later, where an error would have no caller.
-  requireCodec(CODECS[options.compression ?? 'none']);
   return {
     acks,
     idempotent,

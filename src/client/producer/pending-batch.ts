@@ -1,10 +1,12 @@
 /** A batch of records for one partition. It is open for records at first, then closed and sent, then settled. */
+
 import { assert } from '../../base/assert.ts';
 import type { SluiceError } from '../../base/errors.ts';
 import type { Offset, ProducerId, Timestamp } from '../../base/units.ts';
 import { BatchWriter, type NewHeader } from '../../records/builder.ts';
 import { setProducer } from '../../records/patch-batch.ts';
 import { openRecords, viewRecord } from '../../records/reader.ts';
+import type { ExternalCodec, FindCodec } from '../external-codec.ts';
 import type { BatchBuffers } from './batch-buffers.ts';
 
 /** What the broker returned for a batch. */
@@ -29,6 +31,7 @@ export interface BatchFormat {
   readonly level: number | undefined;
   /** Whether the batch belongs to a transaction. */
   readonly transactional: boolean;
+  readonly findCodec?: FindCodec;
 }
 
 /** Producer id and epoch. */
@@ -41,6 +44,8 @@ export const NO_SEQUENCE = -1;
 
 export class PendingBatch {
   readonly openedAtMs: number;
+  /** If it is set, the bytes of the closed batch have no compression, and the sender applies this codec. */
+  externalCodec: ExternalCodec | undefined;
   /** Share of the producer's buffer that the batch occupies until it is settled. */
   reservedBytes = 0;
   baseSequence = NO_SEQUENCE;
@@ -146,10 +151,11 @@ export class PendingBatch {
       if (this.#withdrawn !== undefined) this.#removeWithdrawn(this.#withdrawn);
       // Without object spread, whose results are slow to read in V8.
       const { codec, level, transactional } = format;
+      this.externalCodec = format.findCodec?.(codec);
       this.#uncompressedBytes = this.#writer!.bytes;
       this.#buffer = this.#writer!.buffer;
       this.#bytes = this.#writer!.finish({
-        codec,
+        codec: this.externalCodec === undefined ? codec : 0,
         level,
         transactional,
         producerId: sequence?.identity.id,

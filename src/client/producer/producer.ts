@@ -2,11 +2,13 @@
  * Sends records. `send` returns a promise for each record. `write` is cheaper and returns none: it returns false when the buffer
  * is full, `drained` waits for space, and `flush` waits for all records and reports failures.
  */
+
 import { SluiceError } from '../../base/errors.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { NewHeader } from '../../records/builder.ts';
+import { requireCodec } from '../../records/compression/codecs.ts';
 import { onAbort } from '../abort.ts';
 import { shown } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
@@ -141,6 +143,8 @@ export class Producer implements AsyncDisposable {
   constructor(cluster: Cluster, options: ProducerOptions = {}) {
     this.#cluster = cluster;
     this.#options = resolveProducerOptions(options);
+    // Batches are compressed later, where an error would have no caller.
+    if (cluster.dependencies.findCodec?.(this.#options.codec) === undefined) requireCodec(this.#options.codec);
     this.#partitioner = choosePartitioner(
       this.#options.partitioner,
       cluster.dependencies.random,

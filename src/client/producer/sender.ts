@@ -15,6 +15,7 @@ import { formatEndpoint } from '../bootstrap.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError, clientClosed, mayRetry, timedOut } from '../errors.ts';
+import { compressBatch } from '../external-codec.ts';
 import type { BrokerInfo, TopicInfo } from '../metadata-cache.ts';
 import { backoffMs } from '../retry.ts';
 import { requestIdentity } from './identity.ts';
@@ -109,6 +110,8 @@ export class Sender {
   readonly #options: ResolvedProducerOptions;
   readonly #onSettled: BatchListener;
   readonly #format: BatchFormat;
+  /** Resolves when the last request that waits for a codec of the program is sent. */
+  #compressing: Promise<void> | undefined;
   /** Queues with waiting or in-flight batches, in the order in which they are served. */
   readonly #active = new Set<PartitionQueue>();
   readonly #brokers = new Map<BrokerId, BrokerState>();
@@ -135,6 +138,7 @@ export class Sender {
     this.#format = {
       codec: options.codec,
       level: options.compressionLevel,
+      findCodec: cluster.dependencies.findCodec,
       transactional: options.transactionalId !== undefined,
     };
   }
@@ -295,7 +299,9 @@ export class Sender {
           this.#active.add(queue);
         }
       }
-      this.#sendRequest(broker, entries);
+      if (this.#compressing === undefined && entries.every(({ batch }) => batch.externalCodec === undefined)) {
+        this.#sendRequest(broker, broker.connection!, entries);
+      } else this.#compressAndSend(broker, entries);
       if (hasIdentity)
         postponed.push(...entries.filter(({ queue }) => queue.readyAtMs(this.#skipsLinger) <= this.#nowMs));
       left = postponed;
@@ -334,9 +340,31 @@ export class Sender {
     this.counters.uncompressedBytes += batch.uncompressedBytes;
   }
 
-  /** Sends without an `await` in between, so that requests leave in the order of their sequence numbers. */
-  #sendRequest(broker: BrokerState, entries: readonly ProduceEntry[]): void {
+  /** For codecs of the program. Requests wait for those before them, to keep the order of the sequence numbers. */
+  #compressAndSend(broker: BrokerState, entries: readonly ProduceEntry[]): void {
     const connection = broker.connection!;
+    const compress = async (entry: ProduceEntry): Promise<ProduceEntry[]> => {
+      const { externalCodec } = entry.batch;
+      try {
+        return [externalCodec ? { ...entry, bytes: await compressBatch(entry.bytes, externalCodec) } : entry];
+      } catch (error) {
+        this.#failBatch(entry, asSluiceError(error));
+        return [];
+      }
+    };
+    broker.requests++;
+    const sending = Promise.all([Promise.all(entries.map(compress)), this.#compressing]).then(([compressed]) => {
+      broker.requests--;
+      if (this.#compressing === sending) this.#compressing = undefined;
+      const left = compressed.flat().filter(({ batch }) => batch.outcome === undefined);
+      if (left.length > 0) this.#sendRequest(broker, connection, left);
+      this.wakeUp();
+    });
+    this.#compressing = sending;
+  }
+
+  /** Sends without an `await` in between, so that requests leave in the order of their sequence numbers. */
+  #sendRequest(broker: BrokerState, connection: BrokerConnection, entries: readonly ProduceEntry[]): void {
     const body = produceBody(entries, this.#options);
     const atMostVersion = Math.min(maxProduceVersion(entries), this.#transaction?.atMostProduceVersion ?? Infinity);
     const options = { atMostVersion };

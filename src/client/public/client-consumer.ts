@@ -18,11 +18,11 @@ import {
 } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { type CloseOptions, Consumer } from '../consumer/consumer.ts';
+import type { ConsumerCounters } from '../consumer/consumer-counters.ts';
 import type { ConsumerOptions } from '../consumer/consumer-options.ts';
 import type { CommitPoint } from '../consumer/group/committed-offsets.ts';
 import type { MakeRecord } from '../consumer/record-delivery.ts';
 import type { TransactionalConsumer } from '../producer/transactions.ts';
-import type { ConsumerCounters } from '../consumer/consumer-counters.ts';
 import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
 import { consumerMetrics } from '../telemetry/standard-metrics.ts';
 import { ConsumerTracing } from '../tracing/consumer-tracing.ts';
@@ -97,7 +97,7 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
   #findTracing(): ConsumerTracing | undefined {
     const { tracing, connection } = this.#cluster.options;
     const telemetry = tracing ? OpenTelemetry.find() : undefined;
-    if (telemetry !== undefined) this.#tracing ??= new ConsumerTracing(telemetry, connection.clientId, this.#groupId);
+    if (telemetry !== undefined) this.#tracing ??= new ConsumerTracing(telemetry, connection.clientId ?? undefined, this.#groupId);
     return this.#tracing;
   }
 

@@ -108,7 +108,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
   get #sink(): RecordSink {
     if (this.#chosenSink !== undefined) return this.#chosenSink;
     const { tracing, connection } = this.#cluster.options;
-    this.#chosenSink = tracing ? tracedProducer(this.#producer, connection.clientId) : this.#producer;
+    this.#chosenSink = tracing ? tracedProducer(this.#producer, connection.clientId ?? undefined) : this.#producer;
     return this.#chosenSink;
   }
 

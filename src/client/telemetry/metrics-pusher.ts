@@ -142,7 +142,11 @@ export class MetricsPusher<Counters extends Record<keyof Counters, number>> {
     const [before, now] = [this.#last, this.#sample()];
     this.#last = now;
     const riseSince = (start: Sample<Counters>, name: keyof Counters) => now.counters[name] - start.counters[name];
-    const gauges = this.#source.gauges((name) => riseSince(before, name), (now.atMs - before.atMs) / 1000, now.counters);
+    const gauges = this.#source.gauges(
+      (name) => riseSince(before, name),
+      (now.atMs - before.atMs) / 1000,
+      now.counters,
+    );
     const start = isDelta ? before : this.#first;
     const sum = { since: start.at, isDelta };
     return [
