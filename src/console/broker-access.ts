@@ -1,4 +1,5 @@
 /** How the console of a broker connects to it: like any client, through a listener where users log in if there is one. */
+
 import { formatEndpoint } from '../base/endpoint.ts';
 import type { FileSystem } from '../base/file-system.ts';
 import { parseSuperUsers } from '../broker/access-control.ts';
@@ -7,8 +8,10 @@ import type { ClientDependencies } from '../client/dependencies.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { acceptsBrowsers } from '../config/http-rules.ts';
 import { clientAuthOf, type Endpoint, interBrokerListener, usesSasl, usesTls } from '../config/listeners.ts';
+import { scramKey } from '../metadata/security-image.ts';
 import { describeCluster } from '../protocol/apis/describe-cluster.ts';
 import { OAUTHBEARER } from '../security/sasl/oauthbearer.ts';
+import { isScramMechanism, scramCode } from '../security/sasl/scram-keys.ts';
 import { type Access, findAccess, type Target } from './api/access.ts';
 import { dependsOnHost, type HostAcls } from './api/address-guard.ts';
 import { RequestError } from './api/request-error.ts';
@@ -52,7 +55,18 @@ export async function brokerAccess(
     );
   }
   const target = targetOf(forPasswords ?? otherListener(broker.advertised, config));
-  return { ...(await findAccess(target.options, dependencies)), ...target, tokens, hostAcls };
+  const access = await findAccess(target.options, dependencies);
+  const mechanismsFor = (user: string) => mechanismsOfUser(user, access.mechanisms, services);
+  return { ...access, ...target, mechanismsFor, tokens, hostAcls };
+}
+
+/** Leaves out the SCRAM mechanisms for which the user has no password, unless none would be left. */
+function mechanismsOfUser(name: string, all: readonly string[], { quorum }: BrokerServices): readonly string[] {
+  const { scramCredentials } = quorum.image().security;
+  const possible = all.filter(
+    (each) => !isScramMechanism(each) || scramCredentials.has(scramKey({ name, mechanism: scramCode(each) })),
+  );
+  return possible.length > 0 ? possible : all.slice(0, 1);
 }
 
 function hostAclsOf(services: BrokerServices): HostAcls {

@@ -50,10 +50,7 @@ export class TlsAcceptor {
   }
 
   #createServer(options: TlsOptions): Server {
-    const server = createServer({ ...options, allowHalfOpen: true });
-    // A server does not pass this option on to its context.
-    if (options.allowPartialTrustChain === true)
-      (server as ServerInternals)._sharedCreds.context.setAllowPartialTrustChain();
+    const server = createTlsServer(options);
     server.on('tlsClientError', (error, socket) => this.#refuse(socket, handshakeFailure(error, socket)));
     server.on('secureConnection', (socket) => {
       // Even if a client certificate is optional, an invalid one is rejected.
@@ -71,6 +68,15 @@ export class TlsAcceptor {
     // After a timeout, Node leaves the connection open.
     socket.destroy();
   }
+}
+
+/** It listens nowhere. Sockets are passed to it as `connection` events. */
+export function createTlsServer(options: TlsOptions): Server {
+  const server = createServer({ ...options, allowHalfOpen: true });
+  // A server does not pass this option on to its context.
+  if (options.allowPartialTrustChain === true)
+    (server as ServerInternals)._sharedCreds.context.setAllowPartialTrustChain();
+  return server;
 }
 
 type ServerInternals = Server & { _sharedCreds: { context: { setAllowPartialTrustChain(): void } } };

@@ -14,7 +14,9 @@ const jaas = (password: string) =>
 test('if broken security options reach a running node, the former ones stay and the other options change', async () => {
   const overrides = {
     listeners: 'SASL_PLAINTEXT://localhost:0',
+    'inter.broker.listener.name': 'SASL_PLAINTEXT',
     'sasl.enabled.mechanisms': 'PLAIN',
+    'sasl.mechanism.inter.broker.protocol': 'PLAIN',
     [OPTION]: jaas('file'),
   };
   const errors: string[] = [];
@@ -35,6 +37,12 @@ test('if broken security options reach a running node, the former ones stay and 
     [jaas('live'), 7, 1],
   );
   await assert.rejects(config.start(), /was changed while node 1 ran/);
+  apply({ [OPTION]: jaas(['$', '{env:PASSWORD}'].join('')) });
+  await assert.rejects(config.start(), /names a config provider/);
+  const mechanisms = 'listener.name.sasl_plaintext.sasl.enabled.mechanisms';
+  const change = { perBroker: new Map([[mechanisms, 'SCRAM-SHA-256']]), clusterDefault: new Map() };
+  assert.match(String(await config.problemWith(change, { changed: [mechanisms], hasPeers: true })), /must include/);
+  assert.equal(await config.problemWith(change, { changed: [mechanisms], hasPeers: false }), undefined);
   apply({});
   assert.equal(config.current.text(OPTION), jaas('file'));
 });

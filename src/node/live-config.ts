@@ -2,21 +2,25 @@
  * The configuration of a running node: its static values, and the dynamic ones in the metadata. Dynamic values pass the checks
  * of a start three times: before they are stored, when they reach the node, and at its next start.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf, SluiceError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import { type OutgoingSecurityDependencies, outgoingSecurity } from '../broker/authentication/outgoing-security.ts';
+import { tlsChangeProblem } from '../broker/authentication/tls-change.ts';
 import { listenerTls } from '../broker/authentication/tls-settings.ts';
 import { connectionQuotaConfig } from '../broker/connection-limits.ts';
 import { endpointsOf } from '../broker/served-endpoints.ts';
 import type { BrokerConfig, DynamicValues } from '../config/broker-config.ts';
-import { interBrokerListener, parseListeners, usesTls } from '../config/listeners.ts';
+import { hasReference } from '../config/config-providers.ts';
+import { interBrokerListener, parseListeners, usesSasl, usesTls } from '../config/listeners.ts';
 import { checkListenerLogins } from './check-start.ts';
 
 type Dependencies = Omit<OutgoingSecurityDependencies, 'tokenSources'> & { readonly logger: Logger };
 
 const IGNORE_OPTION = 'sluice.dynamic.configs.ignore';
 const ADDRESS_LIMITS = 'max.connections.per.ip.overrides';
+const CONNECTION_ERRORS = /AUTH|SASL|TLS|CERTIFICATE|UNREACHABLE/;
 const SECURITY_OPTION = /(?:^|\.)(?:ssl|sasl)\./;
 
 export class LiveConfig {
@@ -51,6 +55,7 @@ export class LiveConfig {
     this.#problem = isDeepStrictEqual(before, after) ? undefined : this.#securityProblem(next);
     if (this.#problem === undefined) {
       this.#current = next;
+      if (!this.#hasStarted && after.size > 0 && !isDeepStrictEqual(before, after)) this.#announce([...after.keys()]);
       return;
     }
     const others = [...wanted.perBroker].filter(([name]) => !after.has(name));
@@ -60,6 +65,22 @@ export class LiveConfig {
       reason: this.#problem.message,
       remedy: `Correct or delete them before the next start: sluice config alter broker ${this.#nodeId}`,
     });
+  }
+
+  /** If the node then cannot reach the others, its file does not show why. */
+  #announce(options: readonly string[]): void {
+    this.#dependencies.logger.info('Stored values override security options of the file', {
+      options,
+      remedy: this.#hint(options),
+    });
+  }
+
+  /** Adds a remedy to the error of a start that stored values may have caused. */
+  withHint(error: unknown): unknown {
+    const names = [...securityValues(this.#current.dynamic).keys()];
+    if (!(error instanceof SluiceError) || !CONNECTION_ERRORS.test(error.code) || names.length === 0) return error;
+    const remedy = `Values that were changed while the node ran override its file. ${this.#hint(names)} ${error.remedy ?? ''}`;
+    return new SluiceError(error.code, error.message, { remedy: remedy.trimEnd(), cause: error });
   }
 
   /**
@@ -83,11 +104,41 @@ export class LiveConfig {
   }
 
   /** Why this node could not run with these values, of which those in `changed` are new. Undefined if it could. */
-  async problemWith(stored: DynamicValues, changed: readonly string[]): Promise<string | undefined> {
+  async problemWith(
+    stored: DynamicValues,
+    { changed, hasPeers }: { readonly changed: readonly string[]; readonly hasPeers: boolean },
+  ): Promise<string | undefined> {
     const next = this.#current.withDynamic(this.#withoutIgnored(stored, changed));
-    const problem = changed.some((name) => SECURITY_OPTION.test(name)) ? this.#securityProblem(next) : undefined;
-    if (problem !== undefined || !changed.includes(ADDRESS_LIMITS)) return problem?.message;
-    return connectionQuotaConfig(next).then(() => undefined, messageOf);
+    if (changed.some((name) => SECURITY_OPTION.test(name))) {
+      const problem =
+        this.#securityProblem(next)?.message ?? (hasPeers ? await this.#problemForPeers(next) : undefined);
+      if (problem !== undefined) return problem;
+    }
+    return changed.includes(ADDRESS_LIMITS) ? connectionQuotaConfig(next).then(() => undefined, messageOf) : undefined;
+  }
+
+  /** Other nodes probably connect as this one does now. */
+  async #problemForPeers(after: BrokerConfig): Promise<string | undefined> {
+    const before = this.#current;
+    const controllerListeners = before.get('controller.listener.names').map((name) => name.toUpperCase());
+    for (const endpoint of endpointsOf(parseListeners(after))) {
+      const { listener, protocol } = endpoint;
+      const isForControllers = controllerListeners.includes(listener);
+      if (!isForControllers && listener !== interBrokerListener(after).toUpperCase()) continue;
+      const option = isForControllers ? 'sasl.mechanism.controller.protocol' : 'sasl.mechanism.inter.broker.protocol';
+      const acceptsOwn = (config: BrokerConfig): boolean =>
+        config
+          .getForListener(listener, 'sasl.enabled.mechanisms')
+          .some((each) => each.toUpperCase() === config.getForListener(listener, option).toUpperCase());
+      if (usesSasl(protocol) && acceptsOwn(before) && !acceptsOwn(after)) {
+        return `sasl.enabled.mechanisms of listener ${listener} must include ${option}, with which the nodes log in`;
+      }
+      const problem = usesTls(protocol)
+        ? await tlsChangeProblem({ before, after }, endpoint, this.#dependencies.fileSystem)
+        : undefined;
+      if (problem !== undefined) return problem;
+    }
+    return undefined;
   }
 
   #withoutIgnored({ perBroker, clusterDefault }: DynamicValues, except: readonly string[] = []): DynamicValues {
@@ -103,6 +154,13 @@ export class LiveConfig {
     const connect = (listener: string, by: BrokerConfig): unknown =>
       outgoingSecurity(by, listener.toUpperCase(), { ...this.#dependencies, tokenSources: new Map() });
     return problemOf(() => {
+      const [unresolved] = [...securityValues(config.dynamic)].find(([, text]) => hasReference(text)) ?? [];
+      if (unresolved !== undefined) {
+        throw new SluiceError(
+          'INVALID_CONFIG',
+          `${unresolved}: names a config provider, but those apply only to the file`,
+        );
+      }
       checkListenerLogins(config);
       for (const endpoint of endpointsOf(parseListeners(config))) {
         if (usesTls(endpoint.protocol)) listenerTls(config, endpoint, fileSystem);
@@ -115,14 +173,14 @@ export class LiveConfig {
   }
 
   #refusal(cause: unknown, names: readonly string[]): SluiceError {
-    const ignored = [...this.#static.get(IGNORE_OPTION), ...names].join(',');
     const message = `a value that was changed while node ${this.#nodeId} ran does not work: ${messageOf(cause)}`;
-    return new SluiceError('INVALID_CONFIG', message, {
-      remedy:
-        `Start with --set ${IGNORE_OPTION}=${ignored} to use the values of the file. ` +
-        'Then correct or delete the stored ones with sluice config alter.',
-      cause,
-    });
+    const remedy = `${this.#hint(names)} Then correct or delete the stored ones with sluice config alter.`;
+    return new SluiceError('INVALID_CONFIG', message, { remedy, cause });
+  }
+
+  #hint(names: readonly string[]): string {
+    const ignored = [...this.#static.get(IGNORE_OPTION), ...names].join(',');
+    return `Start with --set ${IGNORE_OPTION}=${ignored} to use the values of the file.`;
   }
 }
 

@@ -16,7 +16,7 @@ import type { RequestInterceptor } from '../broker/requests/dispatch.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { Endpoint } from '../config/listeners.ts';
-import { brokerConfigsOf, emptyImage } from '../metadata/image.ts';
+import { brokerConfigsOf, emptyImage, type MetadataImage } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import { nodeTransport, type Transport } from '../network/transport.ts';
 import { BrokerRole } from './broker-role.ts';
@@ -94,7 +94,7 @@ export async function startNode(
   } catch (error) {
     await node.close();
     // A node that fails during its start cancels the start, and the failure is the cause to report.
-    throw isStartCancelled(error) ? (node.failure ?? error) : error;
+    throw node.explain(isStartCancelled(error) ? (node.failure ?? error) : error);
   } finally {
     signal?.removeEventListener('abort', cancel);
   }
@@ -135,7 +135,8 @@ class Node implements RunningNode {
       nodeId,
       staticConfig,
       config,
-      dynamicConfigProblem: (values, changed) => this.#config.problemWith(values, changed),
+      dynamicConfigProblem: (values, changed) =>
+        this.#config.problemWith(values, { changed, hasPeers: hasPeers(image(), nodeId) }),
       brokerEpoch: () => this.#broker?.membership.brokerEpoch ?? -1,
       clock,
       logger,
@@ -171,6 +172,11 @@ class Node implements RunningNode {
 
   start(): Promise<void> {
     return this.#context.lifecycle.start(() => this.#start());
+  }
+
+  /** Adds to the error of a start what the node knows about its cause. */
+  explain(error: unknown): unknown {
+    return this.#config.withHint(error);
   }
 
   /** Makes `start` reject with START_CANCELLED. */
@@ -253,4 +259,8 @@ class Node implements RunningNode {
     await lifecycle.stop();
     logger.info('Broker stopped', { brokerId: this.brokerId, tookMs: Math.round(clock.monotonicMs() - startedMs) });
   }
+}
+
+function hasPeers({ brokers, controllers }: MetadataImage, nodeId: BrokerId): boolean {
+  return [...brokers.keys(), ...controllers.keys()].some((id) => id !== nodeId);
 }

@@ -1,4 +1,5 @@
 /** The audit log names who changed what, from where, and with which outcome. */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { after, before, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { type Acl, Client } from '../../src/index.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
+import { consoleAt } from '../support/console-client.ts';
 import { eventually, NodeProcesses } from '../support/node-processes.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
 
@@ -185,13 +187,18 @@ test('a consumer that commits without a group gets a limited number of lines', a
       await admin.commitGroupOffsets('warm', [{ topic: 'clicks', partition: 0, offset }]);
   });
   assert.ok(lines.length > 0 && lines.length <= 11, `${lines.length} lines`);
+  const resets = await linesOf(async () => {
+    for (let group = 0; group < 15; group++)
+      await admin.commitGroupOffsets(`g${group}`, [{ topic: 'clicks', partition: 0, offset: 0n }]);
+  });
+  assert.equal(resets.length, 15);
 });
 
 test('a file gets JSON lines, can be rotated, and its failure moves the lines to the log', async (context) => {
   const directory = makeTemporaryDirectory('sluice-audit');
   context.after(() => rmSync(directory, { recursive: true, force: true }));
   const path = join(directory, 'audit.log');
-  for (const wrong of [directory, join(directory, 'missing', 'audit.log'), '']) {
+  for (const wrong of [directory, join(directory, 'missing', 'audit.log'), '', 'stdout', 'off']) {
     await assert.rejects(
       startTestBroker({ config: { 'sluice.audit.log': wrong } }),
       /sluice\.audit\.log=.*cannot be written/,
@@ -220,4 +227,22 @@ test('the audit log is on by default, whatever the level of the log', async (con
   await nodes.command(1).output(['topics', 'create', 'orders']);
   const line = await eventually(async () => JSON.parse(nodes.log(1)));
   assert.deepEqual([line.msg, line.action, line.resourceName], ['Audit', 'CreateTopics', 'orders']);
+});
+
+test('a login at the console tries only the passwords that the user has, and a new password names the other one', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  nodes.configure(1, {
+    listeners: `PLAINTEXT://${nodes.address(1)},SASL_PLAINTEXT://${nodes.address(2)}`,
+    'sasl.enabled.mechanisms': 'SCRAM-SHA-256,SCRAM-SHA-512',
+  });
+  await nodes.start(1);
+  const sluice = nodes.command(1);
+  const { password } = await sluice
+    .json<[{ password: string }]>('users create', ['users', 'create', 'ann'])
+    .then(([row]) => row);
+  await consoleAt(`http://${nodes.address(1, 'http')}`).call('POST', '/api/session', { user: 'ann', password });
+  const { stderr } = await sluice.run(['users', 'create', 'ann', '--mechanism', 'SCRAM-SHA-512']);
+  assert.match(stderr, /for SCRAM-SHA-256 has not changed/);
+  await eventually(async () => assert.match(nodes.log(1), /"set":"SCRAM-SHA-512"/));
+  assert.doesNotMatch(nodes.log(1), /"action":"Login"/);
 });

@@ -86,3 +86,12 @@ describe('the guards of a console', () => {
     await assert.rejects(check('alice'), { code: 'ADDRESS_UNKNOWN' });
   });
 });
+
+it('the console of an open cluster refuses what a proxy that it does not trust has forwarded', async () => {
+  await using broker = await startTestBroker();
+  await using page = await openConsole({ bootstrapServers: `127.0.0.1:${broker.port}` });
+  assert.equal((await page.send('GET', '/api/topics')).status, 200);
+  for (const header of ['x-forwarded-for', 'x-real-ip', 'forwarded']) {
+    assert.match((await page.send('GET', '/api/topics', { [header]: '203.0.113.5' })).text, /LOCAL_ONLY/);
+  }
+});

@@ -1,6 +1,7 @@
 /** Changes of options in a running broker pass the checks of a start, and an operator can override stored values. */
+
 import assert from 'node:assert/strict';
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { connect } from 'node:tls';
@@ -11,6 +12,7 @@ import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alt
 import { TestAuthority } from '../support/certificates.ts';
 import { eventually } from '../support/node-processes.ts';
 import { unusedPort } from '../support/ports.ts';
+import { SluiceCommand } from '../support/sluice-command.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
 
 const directory = makeTemporaryDirectory('sluice-live-changes');
@@ -116,6 +118,8 @@ test('a stored value that locks everybody out can be ignored, and then corrected
     await logIn(broker, 'secret');
     assert.ok(broker.lines.some(({ level, message }) => level === 'warn' && message.includes('are ignored')));
     assert.match(String(await alter(broker, resourceOf(1, JAAS_OPTION, 'broken'))), /sasl\.jaas\.config/);
+    const sluice = new SluiceCommand({ brokers: `127.0.0.1:${broker.port}` });
+    await sluice.output(['config', 'alter', 'broker', '1', '--reset', JAAS_OPTION]);
     assert.deepEqual(await alter(broker, resourceOf(1, JAAS_OPTION, jaas('user_admin="corrected";'))), [null]);
   }
   await using broker = await startTestBroker({ dataDirectory, config: CONFIG });
@@ -155,4 +159,41 @@ test('a change reaches the listener of a controller, also after a restart', asyn
     await alter(broker, ...changes);
     await eventually(async () => assert.equal(await subjectAt(port), 'CN=new'));
   }
+});
+
+test('a change that would cut a node off from the others is refused', async () => {
+  mkdirSync(join(directory, 'other'));
+  const stranger = new TestAuthority(join(directory, 'other'));
+  stranger.certify('old');
+  authority.certify('renewed', '/CN=old');
+  authority.certify('narrow', { subject: '/CN=old', hosts: ['localhost'] });
+  const config = {
+    ...CONFIG,
+    listeners: 'PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0',
+    'inter.broker.listener.name': 'SSL',
+    'ssl.client.auth': 'required',
+    'ssl.truststore.location': authority.path('ca.crt'),
+  };
+  await using first = await startTestBroker({ config });
+  await using second = await startTestBroker({
+    config: {
+      ...config,
+      'node.id': '2',
+      'process.roles': 'broker',
+      'controller.quorum.voters': `1@127.0.0.1:${first.ports.get('SSL')}`,
+      'controller.listener.names': 'CONTROLLER',
+      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:SSL',
+      'ssl.allow.dn.changes': 'true',
+    },
+  });
+  for (const [name, value, message] of [
+    [STORE_OPTION, stranger.path('old.p12'), /could not talk to this one/],
+    ['listener.name.ssl.ssl.truststore.location', stranger.path('ca.crt'), /could not talk to this one/],
+    [STORE_OPTION, authority.path('new.p12'), /another subject/],
+    [STORE_OPTION, authority.path('narrow.p12'), /lacks the names IP Address:127.0.0.1/],
+    [STORE_OPTION, authority.path('renewed.p12'), /^accepted$/],
+  ] as const) {
+    assert.match((await alter(first, resourceOf(1, name, value)))[0] ?? 'accepted', message);
+  }
+  assert.deepEqual(await alter(second, resourceOf(2, STORE_OPTION, authority.path('new.p12'))), [null]);
 });

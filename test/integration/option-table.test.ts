@@ -250,6 +250,8 @@ const isZooKeeperOption = (name: string): boolean => /^(sluice\.)?zookeeper\./.t
 /** Only a quorum of several controllers reads these. */
 const isRaftOption = (name: string): boolean =>
   /^controller\.quorum\.(election|fetch|request|retry|auto\.join)\./.test(name);
+/** live-changes.test.ts shows their effect. */
+const isForCertificateChange = (name: string): boolean => name.startsWith('ssl.allow.');
 /** `sluice start` reads these, because it owns what they configure. */
 const READ_BY_COMMAND = new Set(['config.providers', ...Object.keys(httpOptions)]);
 
@@ -261,7 +263,8 @@ it('brokers read an option if and only if it is declared to have an effect', asy
   const readWithoutEffect: string[] = [];
   for (const name of brokerOptionNames) {
     const honoured = brokerOptions[name].effect.kind === 'honoured';
-    const isReadElsewhere = isZooKeeperOption(name) || isRaftOption(name) || READ_BY_COMMAND.has(name);
+    const isReadElsewhere =
+      isForCertificateChange(name) || isZooKeeperOption(name) || isRaftOption(name) || READ_BY_COMMAND.has(name);
     if (honoured && !reads.has(name) && !isReadIndirectly(name) && !isReadElsewhere) unread.push(name);
     if (!honoured && reads.has(name) && !describedByTopics.has(name)) readWithoutEffect.push(name);
   }

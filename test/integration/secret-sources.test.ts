@@ -1,11 +1,13 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: Kafka and Java have this syntax too.
 /** Where passwords come from, and who can see them: config providers, JAAS files, and the modes of files. */
+
 import assert from 'node:assert/strict';
 import { chmodSync, cpSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { jaasEntry } from '../../src/broker/authentication/sasl-settings.ts';
+import { loadConsoleConfig } from '../../src/cli/commands/console/console-config.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { SluiceCommand } from '../support/sluice-command.ts';
@@ -102,6 +104,29 @@ test('a JAAS file is read in all encodings, and its errors show no password', ()
       ({ message }: Error) => reason.test(message) && !message.includes('Kx81'),
     );
   }
+});
+
+test('a live change overrides the JAAS file, also under the names without a mechanism', () => {
+  const config = loadBrokerConfig({ environment: withJaas(`KafkaServer { ${PLAIN} user_ann="a" user_ben="b"; };`) });
+  for (const name of [
+    'sasl.jaas.config',
+    'listener.name.a.sasl.jaas.config',
+    'listener.name.a.plain.sasl.jaas.config',
+  ]) {
+    const changed = config.withDynamic({
+      perBroker: new Map([[name, `${PLAIN} user_ann="a";`]]),
+      clusterDefault: new Map(),
+    });
+    assert.deepEqual([...jaasEntry(changed, 'A', 'PLAIN').options.keys()], ['user_ann'], name);
+  }
+});
+
+test('the console reads its secrets with providers', () => {
+  const path = write(
+    'console',
+    `${PROVIDER_LINES}sluice.http.ssl.keystore.location=a.p12\nsluice.http.ssl.keystore.password=\${file:${write('allowed/console', 'store=Kx81')}:store}`,
+  );
+  assert.equal(loadConsoleConfig({ config: path }).text('sluice.http.ssl.keystore.password'), 'Kx81');
 });
 
 test('commands log in with a JAAS file or a provider, and live changes cannot use providers', async () => {

@@ -33,6 +33,7 @@ export function checkAuditFile(config: BrokerConfig): void {
   const target = config.get(OPTION);
   if (target === 'none' || target === 'stderr') return;
   try {
+    if (/^\w+$/.test(target)) throw new Error(`it looks like a keyword; for a file of this name write ./${target}`);
     checkSharedFile(target);
   } catch (cause) {
     throw new SluiceError('INVALID_CONFIG', `${OPTION}=${target}: cannot be written: ${messageOf(cause)}`, {

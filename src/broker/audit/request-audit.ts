@@ -7,7 +7,7 @@ import type { Connection } from '../../network/connection.ts';
 import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
 import type { Reply } from '../../network/reply-queue.ts';
 import { sessionKey } from '../../network/session-slots.ts';
-import { offsetCommit } from '../../protocol/apis/offset-commit.ts';
+import { type OffsetCommitRequest, offsetCommit } from '../../protocol/apis/offset-commit.ts';
 import { joinParts } from '../../protocol/codec.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import { decodeResponseFrame } from '../../protocol/frames.ts';
@@ -25,11 +25,11 @@ export interface AuditedRequest extends Pick<RequestContext, 'header' | 'connect
 
 /**
  * A consumer that assigns its partitions itself commits like a tool that resets offsets, but again and again. So a connection
- * gets lines for this many commits, and then for one in each interval.
+ * gets lines for this many commits in a row to one group, and then for one in each interval.
  */
 const MAX_COMMIT_BURST = 10;
 const COMMIT_INTERVAL_MS = 60_000;
-const COMMITS = sessionKey<{ count: number; updatedMs: number }>('audited commits');
+const COMMITS = sessionKey<{ groupId: string; count: number; updatedMs: number }>('audited commits');
 
 export class RequestAudit {
   readonly #log: AuditLog;
@@ -58,17 +58,19 @@ export class RequestAudit {
   }
 
   #isAudited({ api, body, connection }: AuditedRequest): boolean {
-    const { validateOnly, memberId } = body as { readonly validateOnly?: boolean; readonly memberId?: string };
-    if (api.key !== offsetCommit.key) return validateOnly !== true;
-    return memberId === '' && this.#admitsCommit(connection);
+    if (api.key !== offsetCommit.key) return (body as { readonly validateOnly?: boolean }).validateOnly !== true;
+    // The coordinator accepts a commit without a generation from anybody, whatever its member id.
+    const { generationIdOrMemberEpoch, groupId } = body as OffsetCommitRequest;
+    return generationIdOrMemberEpoch < 0 && this.#admitsCommit(connection, groupId);
   }
 
-  #admitsCommit({ state }: Connection): boolean {
+  #admitsCommit({ state }: Connection, groupId: string): boolean {
     const nowMs = this.#clock.monotonicMs();
-    const { count, updatedMs } = state.get(COMMITS) ?? { count: 0, updatedMs: nowMs };
+    const last = state.get(COMMITS);
+    const { count, updatedMs } = last?.groupId === groupId ? last : { count: 0, updatedMs: nowMs };
     const recent = Math.max(0, count - (nowMs - updatedMs) / COMMIT_INTERVAL_MS);
     const isAdmitted = recent + 1 <= MAX_COMMIT_BURST;
-    state.set(COMMITS, { count: isAdmitted ? recent + 1 : recent, updatedMs: nowMs });
+    state.set(COMMITS, { groupId, count: isAdmitted ? recent + 1 : recent, updatedMs: nowMs });
     return isAdmitted;
   }
 

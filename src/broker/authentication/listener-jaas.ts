@@ -9,11 +9,15 @@ export function jaasOptionName(listener: string, mechanism: string): string {
 
 /**
  * In Kafka's order: the option of the listener and mechanism, then the listener's section of the JAAS file, then the general
- * section. `sasl.jaas.config` without a mechanism, which Kafka ignores, comes last. Returns the reason if the text of an option
+ * section. `sasl.jaas.config` without a mechanism, which Kafka ignores, comes last, unless a live change has set it.
+ * Returns the reason if the text of an option
  * is missing or invalid, and throws a SluiceError if the file is.
  */
 export function listenerJaas(config: BrokerConfig, listener: string, mechanism: string): JaasEntry | string {
-  if (config.jaasFile !== undefined && !config.text(jaasOptionName(listener, mechanism))) {
+  const { perBroker } = config.dynamic;
+  const isChanged =
+    perBroker.has('sasl.jaas.config') || perBroker.has(`listener.name.${listener.toLowerCase()}.sasl.jaas.config`);
+  if (config.jaasFile !== undefined && !isChanged && !config.text(jaasOptionName(listener, mechanism))) {
     const entry = entryInFile(config.jaasFile, [`${listener.toLowerCase()}.KafkaServer`, 'KafkaServer'], mechanism);
     if (entry !== undefined) return entry;
   }

@@ -48,12 +48,12 @@ export const tlsOptions = {
     'Rules that turn the distinguished name of a certificate into a principal.',
   ),
   'ssl.allow.dn.changes': bool(
-    { default: false, effect: ignored('a new certificate is used as it is') },
-    'Whether a new certificate can have another distinguished name.',
+    { default: false },
+    'Whether a live change can give a listener between nodes a certificate with another subject, if that is the user name of the node.',
   ),
   'ssl.allow.san.changes': bool(
-    { default: false, effect: ignored('a new certificate is used as it is') },
-    'Whether a new certificate can omit alternative names.',
+    { default: false },
+    'Whether a live change can give a listener between nodes a certificate that lacks some of the former alternative names.',
   ),
   'ssl.provider': string({ default: null, mode: 'per-broker', effect: JAVA_TLS }, 'Java provider of TLS.'),
   'ssl.keymanager.algorithm': string({ default: 'SunX509', mode: 'per-broker', effect: JAVA_TLS }, 'Java key manager.'),

@@ -21,6 +21,8 @@ export interface Access extends Target {
   readonly needsLogin: boolean;
   /** Mechanisms with a password, the best one first. */
   readonly mechanisms: readonly string[];
+  /** Those of `mechanisms` to try for a user, in order. Each that fails is a failed login at a broker. Default: all. */
+  readonly mechanismsFor?: (user: string) => readonly string[];
   /** Where users of OpenID Connect log in with their access token, and the claim that has their name. */
   readonly tokens?: (Target & { readonly userClaim: string }) | undefined;
   /** Undefined to let ACLs for hosts see the address of the console. */

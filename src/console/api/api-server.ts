@@ -274,7 +274,7 @@ export class ApiServer {
 }
 
 function toGuardedRequest({ request: { method = '', headers, socket }, sender }: Exchange) {
-  const forwardedFor = sender.proxy === 'trusted' ? (sender.address ?? '') : undefined;
+  const forwardedFor = sender.proxy === 'none' ? undefined : (sender.address ?? '');
   return { method, headers, localAddress: socket.localAddress, forwardedFor };
 }
 

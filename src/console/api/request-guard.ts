@@ -11,7 +11,7 @@ export interface GuardedRequest {
   readonly headers: IncomingHttpHeaders;
   /** The address of this machine that the client is connected to. */
   readonly localAddress: string | undefined;
-  /** The address of the browser, if a trusted proxy has forwarded the request. Empty if it names none. */
+  /** The address of the browser, if a proxy has forwarded the request. Empty if it names none or is not trusted. */
   readonly forwardedFor?: string | undefined;
 }
 

@@ -102,7 +102,7 @@ export class Sessions {
       if (mechanisms.length === 0) throw invalidRequest('this console accepts no passwords', 'Use single sign-on.');
       if (mechanism !== undefined && !mechanisms.includes(mechanism))
         throw invalidRequest(`mechanism must be one of ${mechanisms.join(', ')}`);
-      for (const each of mechanism === undefined ? mechanisms : [mechanism]) {
+      for (const each of mechanism === undefined ? (this.#access.mechanismsFor?.(user) ?? mechanisms) : [mechanism]) {
         const target = withCredentials(this.#access, { mechanism: each, username: user, password });
         const token = await this.#begin({ user, target }, sender);
         if (token !== undefined) return token;

@@ -2,6 +2,7 @@ import { SluiceError } from '../../../base/errors.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { availableBrokers } from '../../../client/admin/cluster-state.ts';
 import type { ConfigResource } from '../../../client/admin/configs.ts';
+import { findBrokerOption } from '../../../config/broker-options.ts';
 
 /** Brokers accept the reset of a config that does not exist, so that a typing error would look like a success. */
 export async function rejectUnknownConfigs(
@@ -16,7 +17,10 @@ export async function rejectUnknownConfigs(
   const [outcome] = await admin.describeConfigs([{ type, name: described }]);
   if (outcome?.ok !== true) return;
   const known = new Set(outcome.entries.map((entry) => entry.name));
-  const unknown = keys.filter((key) => !known.has(key));
+  // A broker does not describe the stored value of a listener's option while it ignores that value.
+  const isOfListener = (key: string): boolean =>
+    type === 'broker' && key.startsWith('listener.name.') && findBrokerOption(key) !== undefined;
+  const unknown = keys.filter((key) => !known.has(key) && !isOfListener(key));
   if (unknown.length === 0) return;
   throw new SluiceError('UNKNOWN_CONFIG', `${type}s have no config ${unknown.join(', ')}`, {
     remedy: `sluice config describe ${type} ${described} --all lists all configs.`,

@@ -17,12 +17,19 @@ const ONLY_FOR_BROKERS: readonly string[] = ['sluice.http.listener', 'sluice.htt
 const NAMES: ReadonlySet<string> = new Set([
   ...Object.keys(httpOptions).filter((name) => !ONLY_FOR_BROKERS.includes(name)),
   'sasl.oauthbearer.sub.claim.name',
+  'config.providers',
 ]);
 
 /** Throws SluiceError INVALID_CONFIG, also for an option that would have no effect. */
 export function loadConsoleConfig({ config: path, set = [] }: ConsoleConfigOptions): BrokerConfig {
   const overrides = Object.fromEntries(set.map((assignment) => keyAndValue('--set', assignment)));
-  const config = readBrokerConfig({ overrides, ...(path === undefined ? {} : { file: readConfigFile(path) }) });
+  // The variables are for config providers. Those that set options are meant for a broker.
+  const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('KAFKA_')));
+  const config = readBrokerConfig({
+    overrides,
+    environment,
+    ...(path === undefined ? {} : { file: readConfigFile(path) }),
+  });
   const others = brokerOptionNames.filter((name) => !NAMES.has(name) && config.sourceOf(name) !== 'default');
   const problems = [...others.map((name) => `${name}: only a broker has this option`), ...httpViolations(config)];
   if (problems.length === 0) return config;

@@ -5,7 +5,7 @@ import { allOrThrow } from '../../../client/admin/outcome.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { readPassword } from '../../input/password-file.ts';
-import { printRows } from '../../output/output.ts';
+import { printMessage, printRows } from '../../output/output.ts';
 import { scramMechanism } from './mechanism.ts';
 
 export interface CreateUserOptions extends ClientOptions {
@@ -22,7 +22,16 @@ export async function createUser(name: string, options: CreateUserOptions): Prom
   const given = passwordFile === undefined ? undefined : readPassword(passwordFile);
   const password = given ?? systemRandom.bytes(RANDOM_PASSWORD_BYTES).toString('base64url');
   await using cluster = await openCluster(options, 'sluice-users');
-  allOrThrow(await new Admin(cluster).createUsers([{ name, mechanism, password }]));
+  const admin = new Admin(cluster);
+  allOrThrow(await admin.createUsers([{ name, mechanism, password }]));
   const columns = given === undefined ? ['name', 'mechanism', 'password'] : ['name', 'mechanism'];
   printRows([{ name, mechanism, password: given === undefined ? password : null }], { json: options.json, columns });
+  // The user who may change passwords may lack the right to list them.
+  for (const other of await admin.listUsers().catch(() => [])) {
+    if (other.name !== name || other.mechanism === mechanism) continue;
+    printMessage(
+      `The password of this user for ${other.mechanism} has not changed and still works. ` +
+        `Change or delete it with --mechanism ${other.mechanism}.`,
+    );
+  }
 }
