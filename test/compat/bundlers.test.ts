@@ -1,0 +1,85 @@
+/** Programs that are bundled have no native packages. Each codec works, or the error names the package. */
+import assert from 'node:assert/strict';
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import zlib from 'node:zlib';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { Client } from '../../src/client/public/client.ts';
+import { startBroker } from '../../src/node/embedded.ts';
+import { hasNodeTools, requireTool, toolsDirectory } from './harness/node-tools.ts';
+import { projectRoot } from './harness/paths.ts';
+import { runSuccessfully } from './harness/program.ts';
+
+const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'] as const;
+const NO_ZSTD = 'zstd needs Node 22.15 or the package @toondepauw/node-zstd, which cannot be loaded';
+const hasZstd = 'zstdCompressSync' in zlib;
+/** CommonJS packages such as kafkajs need it in an ES module. */
+const BANNER = "import { createRequire as cr } from 'node:module'; const require = cr(import.meta.url);";
+
+const home = makeTemporaryDirectory('sluice-bundlers');
+const app = join(home, 'app');
+for (const part of ['package.json', 'dist/src', 'dist/commonjs']) {
+  const filter = (path: string): boolean => !/\.test\.|\.d\.ts$/.test(path);
+  cpSync(join(projectRoot, part), join(app, 'node_modules', 'sluice', part), { recursive: true, filter });
+}
+cpSync(join(projectRoot, 'dist', 'kafkajs'), join(app, 'node_modules', 'kafkajs'), { recursive: true });
+const broker = await startBroker();
+const client = new Client({ brokers: broker.bootstrapServers });
+after(async () => {
+  await client.close();
+  await broker.close();
+  rmSync(home, { recursive: true, force: true });
+});
+
+/** Each writes the program to a folder, and returns its main file. */
+const BUNDLERS: Readonly<Record<string, (entry: string, folder: string, name: string) => Promise<string>>> = {
+  'esbuild-cjs': (entry, folder) => esbuild(entry, join(folder, 'main.cjs'), { format: 'cjs' }),
+  'esbuild-esm': (entry, folder, name) =>
+    esbuild(entry, join(folder, 'main.mjs'), { format: 'esm', banner: { js: name === 'kafkajs' ? BANNER : '' } }),
+  nft: async (entry, folder) => {
+    const { fileList } = await requireTool('@vercel/nft').nodeFileTrace([entry], { base: app });
+    for (const file of fileList) cpSync(join(app, file), join(folder, file));
+    return entry.replace(app, folder);
+  },
+};
+
+async function esbuild(entry: string, outfile: string, options: object): Promise<string> {
+  // The broker loads these on demand. They are JavaScript, but not installed here.
+  const external = ['jose', 'openid-client'];
+  const settings = { entryPoints: [entry], outfile, bundle: true, platform: 'node', external, ...options };
+  assert.deepEqual((await requireTool('esbuild').build(settings)).warnings, []);
+  return outfile;
+}
+
+for (const [bundler, name] of [
+  ...['sluice', 'kafkajs'].flatMap((each) => [['esbuild-cjs', each] as const, ['esbuild-esm', each] as const]),
+  ['nft', 'kafkajs'] as const,
+  ['nft', 'sluice/kafkajs'] as const,
+]) {
+  test(`a program with ${name} sends and reads all codecs after ${bundler}`, async (context) => {
+    if (!hasNodeTools(context)) return;
+    const prefix = `${bundler}-${name.replace('/', '-')}`;
+    const entry = join(app, `${prefix}.mjs`);
+    const program = readFileSync(join(toolsDirectory, 'codec-program.js'), 'utf8');
+    writeFileSync(entry, `import * as library from '${name}';\n${program}`);
+    mkdirSync(join(home, prefix));
+    const main = await BUNDLERS[bundler]!(entry, join(home, prefix), name);
+    const topics = CODECS.map((compression, index) => ({ compression, topic: `${prefix}-${index + 1}` }));
+    const value = 'read '.repeat(500);
+    await Promise.all(topics.map(({ compression, topic }) => client.producer({ compression }).send({ topic, value })));
+
+    const { stdout } = await runSuccessfully(process.execPath, [main, broker.bootstrapServers, prefix], {
+      environment: { NODE_PATH: '' },
+    });
+    const works = ['sent', 'read '];
+    assert.deepEqual(JSON.parse(String(stdout)), [works, works, works, hasZstd ? works : [NO_ZSTD, NO_ZSTD]]);
+    for (const { compression, topic } of topics.slice(0, hasZstd ? 4 : 3)) {
+      await using consumer = client.consumer({ offsetReset: 'earliest', until: 'end' });
+      consumer.assign([{ topic, partition: 0 }]);
+      const stored: string[] = [];
+      for await (const batch of consumer.batches()) stored.push(`${batch.compression} ${[...batch][0]!.value}`);
+      assert.equal(stored[1], `${compression} ${'sent '.repeat(500)}`);
+    }
+  });
+}

@@ -1,0 +1,86 @@
+/** The recipes of docs/kafkajs.md replace kafkajs, also for other packages, and its inner files can be imported. */
+import assert from 'node:assert/strict';
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { INNER_FILES } from '../../src/client/kafkajs-package/inner-files.ts';
+import { hasNodeTools, requireTool, toolPackages } from './harness/node-tools.ts';
+import { projectRoot } from './harness/paths.ts';
+import { runSuccessfully } from './harness/program.ts';
+
+const REPLACEMENT = join(projectRoot, 'dist', 'kafkajs');
+const recipes = [...readFileSync(join(projectRoot, 'docs', 'kafkajs.md'), 'utf8').matchAll(/```json\n([^`]+)```/g)];
+const node = (...path: string[]): string[] => [process.execPath, join(toolPackages, ...path), 'install'];
+/** The field that each reads, and its command. None needs a registry. */
+const MANAGERS: Readonly<Record<string, readonly [string, string[]]>> = {
+  npm: ['overrides', ['npm', 'install', '--offline', '--no-audit', '--no-fund']],
+  pnpm: ['pnpm', [...node('pnpm', 'bin', 'pnpm.cjs'), '--offline', '--no-frozen-lockfile', '--store-dir', 'store']],
+  'Yarn 1': ['resolutions', [...node('yarn', 'bin', 'yarn.js'), '--offline', '--cache-folder', 'cache']],
+  'Yarn 4': ['resolutions', node('@yarnpkg', 'cli-dist', 'bin', 'yarn.js')],
+};
+const OFFLINE: Readonly<Record<string, Record<string, string>>> = {
+  'Yarn 4': {
+    YARN_ENABLE_NETWORK: 'false',
+    YARN_ENABLE_TELEMETRY: 'false',
+    YARN_ENABLE_GLOBAL_CACHE: 'false',
+    YARN_ENABLE_MIRROR: 'false',
+    YARN_ENABLE_IMMUTABLE_INSTALLS: 'false',
+  },
+  'Yarn 1': { YARN_DISABLE_SELF_UPDATE_CHECK: 'true' },
+};
+
+describe('installation', { concurrency: 2 }, () => {
+  const home = makeTemporaryDirectory('sluice-installation');
+  const packed = join(home, 'packed');
+  after(() => rmSync(home, { recursive: true, force: true }));
+  before(async () => {
+    cpSync(REPLACEMENT, join(home, 'kafkajs'), { recursive: true });
+    const manifest = JSON.parse(readFileSync(join(REPLACEMENT, 'package.json'), 'utf8'));
+    writeFileSync(join(home, 'kafkajs', 'package.json'), JSON.stringify({ ...manifest, dependencies: {} }));
+    for (const folder of ['framework', 'packed']) mkdirSync(join(home, folder));
+    const framework = { name: 'framework', version: '1.0.0', dependencies: { kafkajs: '^2.0.0' } };
+    writeFileSync(join(home, 'framework', 'package.json'), JSON.stringify(framework));
+    writeFileSync(join(home, 'framework', 'index.js'), "module.exports = require('kafkajs');");
+    await runSuccessfully('npm', ['pack', '--silent', '../kafkajs', '../framework'], { workingDirectory: packed });
+  });
+
+  for (const [name, [field, [command, ...parameters]]] of Object.entries(MANAGERS)) {
+    test(`with ${name}, the application and its dependencies get the replacement`, async (context) => {
+      if (!hasNodeTools(context)) return;
+      const app = join(home, name.replace(' ', '-'));
+      cpSync(packed, app, { recursive: true });
+      const recipe = recipes.map(([, text]) => JSON.parse(text!)).find((each) => field in each);
+      recipe.dependencies.framework = 'file:framework-1.0.0.tgz';
+      writeFileSync(join(app, 'package.json'), JSON.stringify(recipe));
+      const environment = { npm_config_update_notifier: 'false', ...OFFLINE[name] };
+      await runSuccessfully(command!, parameters, { workingDirectory: app, environment });
+      const program = "[require('kafkajs/package.json').name, require('framework') === require('kafkajs')].join()";
+      const loader = name === 'Yarn 4' ? ['--require', './.pnp.cjs'] : [];
+      const { stdout } = await runSuccessfully(process.execPath, [...loader, '-p', program], { workingDirectory: app });
+      assert.equal(String(stdout), 'sluice-kafkajs,true\n');
+    });
+  }
+});
+
+test('inner files have the exports and the results of those of kafkajs', async (context) => {
+  if (!hasNodeTools(context)) return;
+  const compare = (name: string, use: (file: ReturnType<NodeJS.Require>) => unknown): void =>
+    assert.deepEqual(use(requireTool(join(REPLACEMENT, 'src', name))), use(requireTool(`kafkajs/src/${name}`)), name);
+  for (const name of Object.keys(INNER_FILES)) {
+    compare(name.replace(/\/index$/, ''), (file) => [typeof file, Object.keys(file).sort()]);
+  }
+  for (const key of ['', 'order-17', 12, Buffer.from([200, 1, 255, 7, 130])]) {
+    for (const kind of ['default', 'legacy']) compare(`producer/partitioners/${kind}/murmur2`, (hash) => hash(key));
+  }
+  compare('protocol/error', ({ errorCodes }) => errorCodes);
+  for (const code of [3, 27, 5000]) {
+    compare('protocol/error', ({ createErrorFromCode, staleMetadata }) => {
+      const error = createErrorFromCode(code);
+      return [error.name, error.type, error.code, error.message, error.retriable, staleMetadata(error)];
+    });
+  }
+  const imported = await import(pathToFileURL(join(REPLACEMENT, 'src', 'errors.js')).href);
+  assert.equal(imported.KafkaJSError, requireTool(REPLACEMENT).KafkaJSError);
+});
