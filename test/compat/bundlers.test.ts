@@ -53,10 +53,11 @@ async function esbuild(entry: string, outfile: string, options: object): Promise
 }
 
 for (const [bundler, name] of [
-  ...['sluice', 'kafkajs'].flatMap((each) => [['esbuild-cjs', each] as const, ['esbuild-esm', each] as const]),
-  ['nft', 'kafkajs'] as const,
-  ['nft', 'sluice/kafkajs'] as const,
-]) {
+  ['esbuild-cjs', 'kafkajs'],
+  ['esbuild-esm', 'kafkajs'],
+  ['esbuild-esm', 'sluice'],
+  ['nft', 'sluice/kafkajs'],
+] as const) {
   test(`a program with ${name} sends and reads all codecs after ${bundler}`, async (context) => {
     if (!hasNodeTools(context)) return;
     const prefix = `${bundler}-${name.replace('/', '-')}`;

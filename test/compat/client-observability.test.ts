@@ -54,7 +54,7 @@ after(async () => {
 test('the console shows the metrics of a producer and a consumer', async () => {
   const set = { metrics: 'org.apache.kafka.', 'interval.ms': '100' };
   const [changed] = await client.admin().alterConfigs([{ type: 'client-metrics', name: 'all', set }]);
-  assert.equal(changed!.error, undefined);
+  assert.ok(changed!.ok);
   await using page = await openConsole({ bootstrapServers: brokers, ...loginAs('admin') });
   await using silent = new Client({ brokers, clientId: 'silent', pushMetrics: false, ...loginAs('admin') });
   const silentProducer = silent.producer();

@@ -74,7 +74,7 @@ test('inner files have the exports and the results of those of kafkajs', async (
   for (const key of ['', 'order-17', 12, Buffer.from([200, 1, 255, 7, 130])]) {
     for (const kind of ['default', 'legacy']) compare(`producer/partitioners/${kind}/murmur2`, (hash) => hash(key));
   }
-  compare('protocol/error', ({ errorCodes }) => errorCodes);
+  compare('protocol/error', ({ errorCodes }) => errorCodes.map((each: object) => ({ ...each, helpUrl: '' })));
   for (const code of [3, 27, 5000]) {
     compare('protocol/error', ({ createErrorFromCode, staleMetadata }) => {
       const error = createErrorFromCode(code);

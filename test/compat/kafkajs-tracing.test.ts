@@ -52,7 +52,12 @@ const LIBRARIES: Readonly<Record<string, { header: string; spansOf(body: Buffer,
         .split('\n')
         .flatMap((line) => (line === '' ? [] : (JSON.parse(line).items ?? [])))
         .map(({ name, span_id: id, parent_span_id: parent, attributes }: Foreign) => {
-          return { name, id, parent, attributes: Object.keys(attributes).filter((key) => key.startsWith('messaging.')) };
+          return {
+            name,
+            id,
+            parent,
+            attributes: Object.keys(attributes).filter((key) => key.startsWith('messaging.')),
+          };
         }),
   },
 };
@@ -70,16 +75,22 @@ async function trace(context: TestContext, library: string, kafkajs: string, top
   const collector = createServer(async (request, response) => {
     const body = await buffer(request);
     const plain = request.headers['content-encoding'] === 'gzip' ? gunzipSync(body) : body;
-    spans.push(...LIBRARIES[library]!.spansOf(plain, request.url!));
+    // A library sends spans again if the response is late.
+    const received = LIBRARIES[library]!.spansOf(plain, request.url!);
+    spans.push(...received.filter(({ id }) => !spans.some((known) => known.id === id)));
     response.end('{}');
   });
   await once(collector.listen(0, '127.0.0.1'), 'listening');
   context.after(() => collector.close());
   const url = `http://127.0.0.1:${(collector.address() as AddressInfo).port}`;
-  const { stdout } = await runSuccessfully(process.execPath, ['main.js', library, url, broker.bootstrapServers, topic], {
-    workingDirectory: home,
-    environment: { NODE_PATH: toolPackages },
-  });
+  const { stdout } = await runSuccessfully(
+    process.execPath,
+    ['main.js', library, url, broker.bootstrapServers, topic],
+    {
+      workingDirectory: home,
+      environment: { NODE_PATH: toolPackages },
+    },
+  );
   const described = spans.map(({ name, parent, attributes }) =>
     `${name} < ${spans.find(({ id }) => id === parent)?.name}: ${attributes.toSorted()}`.replaceAll(topic, 'orders'),
   );
@@ -96,10 +107,11 @@ for (const [library, { header }] of Object.entries(LIBRARIES)) {
       trace(context, library, join(toolPackages, 'kafkajs'), `${library}-kafkajs`),
       trace(context, library, join(projectRoot, 'dist', 'kafkajs'), `${library}-sluice`),
     ]);
-    if (process.env['SHOW']) console.log(expected);
     assert.deepEqual(actual, expected);
     assert.ok(actual.headers[0]![1].includes(header) && actual.headers[0]![1].includes('own'));
-    const continued = actual.spans.filter((span) => /^(process orders < send|kafka.consume < kafka.produce)/.test(span));
+    const continued = actual.spans.filter((span) =>
+      /^(process orders < send|kafka.consume < kafka.produce)/.test(span),
+    );
     assert.ok(continued.length >= 2, actual.spans.join('\n'));
   });
 }

@@ -58,7 +58,11 @@ for (const isDelta of [false, true]) {
     state.records = 7;
     assert.equal(await steps(1), 'push');
     assert.ok(clock.wallMs() - pushed >= INTERVAL_MS);
-    const metric = { name: 'client.total', value: isDelta ? 2 : 7, sum: { since: isDelta ? pushed : started, isDelta } };
+    const metric = {
+      name: 'client.total',
+      value: isDelta ? 2 : 7,
+      sum: { since: isDelta ? pushed : started, isDelta },
+    };
     assert.deepEqual(state.requests.at(-1)!.metrics, writeMetrics([metric], clock.wallMs()));
     state.failures.push(new Error('closed'));
     pusher.stop();

@@ -5,7 +5,7 @@
 const [broker, prefix] = process.argv.slice(2);
 
 async function withKafkaJS({ Kafka }, compression, topic) {
-  const kafka = new Kafka({ brokers: [broker], logLevel: 0, retry: { retries: 0 } });
+  const kafka = new Kafka({ brokers: [broker], logLevel: 0, connectionTimeout: 30_000 });
   const producer = kafka.producer();
   await producer.connect();
   const sent = await outcome(producer.send({ topic, compression, messages: [{ value: 'sent '.repeat(500) }] }));

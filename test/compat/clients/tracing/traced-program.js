@@ -50,7 +50,7 @@ const LIBRARIES = {
 
 const flush = LIBRARIES[library]();
 const { Kafka, logLevel } = require('kafkajs');
-const kafka = new Kafka({ brokers: [broker], logLevel: logLevel.NOTHING });
+const kafka = new Kafka({ brokers: [broker], logLevel: logLevel.NOTHING, connectionTimeout: 30_000 });
 
 async function consume(groupId, count, handlers) {
   const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 50 });
