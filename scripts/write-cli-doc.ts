@@ -45,11 +45,17 @@ command has a \`--help\`.
 Commands work with any Kafka cluster. They take the addresses of the brokers from the first of these that is set:
 
 1. \`--brokers HOST:PORT,...\`
-2. \`--profile NAME\`
-3. the environment variable \`SLUICE_BROKERS\`
-4. the environment variable \`SLUICE_PROFILE\`
-5. the current profile, which \`sluice profile use NAME\` sets
-6. \`localhost:9092\`
+2. \`bootstrap.servers\` in the file of \`--command-config FILE\`
+3. \`--profile NAME\`
+4. the environment variable \`SLUICE_BROKERS\`
+5. the environment variable \`SLUICE_PROFILE\`
+6. \`bootstrap.servers\` in the file of \`SLUICE_COMMAND_CONFIG\`
+7. the current profile, which \`sluice profile use NAME\` sets
+8. \`localhost:9092\`
+
+A command refuses to run if its file names brokers, and an option or a variable names only other ones. To use a file with other
+brokers, give both \`--command-config\` and \`--brokers\`. A file without brokers does not replace the credentials of a profile,
+unless \`--profile\` names it.
 
 A profile is a name for a cluster, and for the user that logs in there. Profiles are stored in \`$XDG_CONFIG_HOME/sluice/profiles.json\`, by default
 in \`~/.config\`. \`--timeout 5s\` limits the time of each operation. You can also write these options before the command:
@@ -62,12 +68,17 @@ sluice profile create prod --brokers a:9093 --ca ca.pem --user alice --password-
 
 TLS and the user come from the first of these that is set:
 
-1. \`--command-config FILE\`, in the format of Kafka's \`client.properties\`
+1. \`--command-config FILE\`
 2. the profile that \`--profile\` names, or from which the command takes the brokers
 3. the environment variable \`SLUICE_COMMAND_CONFIG\` with the name of such a file
 4. environment variables for single settings: \`SLUICE_SASL_USERNAME\`, \`SLUICE_SASL_PASSWORD\`,
    \`SLUICE_SSL_TRUSTSTORE_LOCATION\` and so on stand for \`sasl.username\`, \`sasl.password\` and \`ssl.truststore.location\`. A password
    is sent with TLS, unless \`SLUICE_SECURITY_PROTOCOL\` is \`SASL_PLAINTEXT\`
+
+The file is the \`client.properties\` of a Java client, or that of librdkafka and kcat (\`sasl.mechanisms\`, \`sasl.username\`,
+\`ssl.ca.location\` and so on), in which a backslash is no escape. Commands use its brokers and its TLS and SASL settings, and nothing else.
+They refuse, by name, a security setting that they do not support, such as a Java class, Kerberos or an OpenSSL engine, and a
+password that is still a placeholder such as \`\${env:PASSWORD}\`.
 
 ## Output
 

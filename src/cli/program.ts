@@ -30,8 +30,8 @@ const GROUPS: readonly (readonly [string, readonly ((program: Command) => void)[
 ];
 
 const FOOTER = `
-Commands take the brokers from the first of these that is set: --brokers, --profile, SLUICE_BROKERS, SLUICE_PROFILE, the current
-profile. Otherwise they connect to localhost:9092.
+Commands take the brokers from the first of these that is set: --brokers, bootstrap.servers in --command-config, --profile,
+SLUICE_BROKERS, SLUICE_PROFILE, the current profile. Otherwise they connect to localhost:9092.
 
 Exit codes: 0 success, 1 failure, 2 invalid command line, 3 no broker responds.`;
 

@@ -1,66 +1,44 @@
-/** TLS and SASL settings with the names of Kafka's `client.properties`, as its tools read them with `--command-config`. */
+/** Turns the TLS and SASL settings of a `client.properties` into the options of a client. */
 
 import { systemClock } from '../../base/clock.ts';
 import { disk } from '../../base/disk.ts';
-import { messageOf, SluiceError } from '../../base/errors.ts';
+import { SluiceError } from '../../base/errors.ts';
 import type { ClusterOptions } from '../../client/options.ts';
-import { ConfigProviders, type Environment } from '../../config/config-providers.ts';
-import { HIDDEN, shownValue } from '../../config/hidden-values.ts';
+import type { Environment } from '../../config/config-providers.ts';
 import { jaasFileOf } from '../../config/jaas-file.ts';
-import { decodeProperties, parseProperties } from '../../config/properties-file.ts';
 import type { TokenSource } from '../../network/oauth/bearer-login.ts';
 import { sendHttpRequest } from '../../network/oauth/http-request.ts';
 import { tokenSourceOf } from '../../network/oauth/token-settings.ts';
 import { type JaasEntry, parseJaas } from '../../security/sasl/jaas.ts';
 import { entryInFile } from '../../security/sasl/jaas-sections.ts';
 import { OAUTHBEARER } from '../../security/sasl/oauthbearer.ts';
-import { clientTlsOptions } from '../../security/tls/tls-options.ts';
+import { SCRAM_MECHANISMS } from '../../security/sasl/scram-keys.ts';
+import { type ClientProperties, checkedSettings, conflict, invalidSetting } from './client-settings.ts';
+import { readPem, tlsOptionsOf } from './client-tls.ts';
 
-export type ClientProperties = ReadonlyMap<string, string>;
+export type Security = Pick<ClusterOptions, 'tls' | 'sasl'>;
 
-/** Resolves references of config providers. Throws SluiceError CONFIG_UNREADABLE or INVALID_CONFIG. */
-export function readClientProperties(path: string, environment: Environment = process.env): ClientProperties {
-  const written = readProperties(path);
-  const providers = new ConfigProviders(written, environment);
-  const properties = new Map(written);
-  for (const [name, value] of written) {
-    if (!/^(?:ssl|sasl|security)\./.test(name)) continue;
-    const resolved = providers.resolve(value, { isSecret: shownValue(name, '') === HIDDEN });
-    if (!resolved.ok) throw invalid(path, `${name}: ${resolved.problem}`);
-    properties.set(name, resolved.text.trim());
-  }
-  return properties;
-}
+const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'];
+const MECHANISMS: readonly string[] = ['PLAIN', ...SCRAM_MECHANISMS, OAUTHBEARER];
+/** `${env:PW}`, `${PW}` or `{{ PW }}`, which a provider, a shell or a template should have replaced. */
+const PLACEHOLDER = /^(?:\$\{.*\}|\{\{.*\}\})$/;
 
-function readProperties(path: string): ClientProperties {
-  try {
-    const text = decodeProperties(disk.readFile(path), path);
-    return new Map(parseProperties(text).map(({ name, value }) => [name, value.trim()]));
-  } catch (error) {
-    if (error instanceof SluiceError) throw error;
-    throw new SluiceError('CONFIG_UNREADABLE', `${path} cannot be read: ${messageOf(error)}`, { cause: error });
-  }
-}
-
-/**
- * Turns the settings into options of a client. `origin` names them in errors. Throws SluiceError INVALID_CONFIG or
- * KEY_STORE_UNREADABLE, without any secret.
- */
+/** `origin` names the settings in errors. Throws SluiceError INVALID_CONFIG or KEY_STORE_UNREADABLE, without any secret. */
 export function clientSecurity(
-  properties: ClientProperties,
+  written: ClientProperties,
   origin: string,
   environment: Environment = process.env,
-): Pick<ClusterOptions, 'tls' | 'sasl'> {
+): Security {
+  const properties = checkedSettings(written, origin);
   const protocol = (properties.get('security.protocol') ?? 'PLAINTEXT').toUpperCase();
-  if (!['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'].includes(protocol)) {
-    throw invalid(origin, `security.protocol=${protocol}: allowed: PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL`);
+  if (!PROTOCOLS.includes(protocol)) {
+    throw new SluiceError(
+      'INVALID_CONFIG',
+      `${origin}: security.protocol=${protocol}: allowed: ${PROTOCOLS.join(', ')}`,
+    );
   }
-  const settings = {
-    get: (name: string) => properties.get(name),
-    readFile: (path: string) => disk.readFile(path),
-  };
   return {
-    ...(protocol.endsWith('SSL') ? { tls: clientTlsOptions(settings) } : {}),
+    ...(protocol.endsWith('SSL') ? { tls: tlsOptionsOf(properties, origin) } : {}),
     ...(protocol.startsWith('SASL') ? { sasl: saslOptions(origin, properties, environment) } : {}),
   };
 }
@@ -71,17 +49,27 @@ function saslOptions(
   properties: ClientProperties,
   environment: Environment,
 ): NonNullable<ClusterOptions['sasl']> {
-  const mechanism = properties.get('sasl.mechanism') ?? 'GSSAPI';
-  const jaas = (): JaasEntry | undefined => jaasEntry(origin, properties, mechanism, environment);
-  if (mechanism === OAUTHBEARER) return { mechanism, token: tokenSource(properties, jaas()) };
-  const [name, secret] = [properties.get('sasl.username'), properties.get('sasl.password')];
-  if (name !== undefined && secret !== undefined) return { mechanism, username: name, password: secret };
-  const options = jaas()?.options ?? new Map<string, string>();
-  const [username, password] = [options.get('username'), options.get('password')];
-  if (username === undefined || password === undefined) {
-    throw invalid(origin, 'sasl.jaas.config: needs the form: MODULE required username="..." password="...";');
+  const mechanism = (properties.get('sasl.mechanism') ?? '').toUpperCase();
+  const hasOwnUser = mechanism !== OAUTHBEARER && (properties.has('sasl.username') || properties.has('sasl.password'));
+  const jaas =
+    jaasEntry(origin, properties, mechanism, hasOwnUser ? {} : environment)?.options ?? new Map<string, string>();
+  if (!MECHANISMS.includes(mechanism))
+    throw invalidSetting(origin, 'sasl.mechanism', `must be one of ${MECHANISMS.join(', ')}`);
+  for (const [name, value] of [...properties, ...jaas]) {
+    if (!/^(?:sasl\..*)?(?:password|secret)$|^clientSecret$/.test(name) || !PLACEHOLDER.test(value)) continue;
+    throw invalidSetting(origin, name, 'is a placeholder; give the secret, or use config.providers in a file');
   }
-  return { mechanism, username, password, delegationToken: options.get('tokenauth') === 'true' };
+  if (mechanism === OAUTHBEARER) return { mechanism, token: tokenSource(origin, properties, jaas) };
+  const [username, password] = ['username', 'password'].map((part) => {
+    const [own, inJaas] = [properties.get(`sasl.${part}`), jaas.get(part)];
+    if (own !== undefined && inJaas !== undefined && own !== inJaas)
+      throw conflict(origin, `sasl.${part}`, 'sasl.jaas.config');
+    const value = own ?? inJaas;
+    if (value !== undefined) return value;
+    if (hasOwnUser) throw invalidSetting(origin, `sasl.${part}`, 'is missing');
+    throw invalidSetting(origin, 'sasl.jaas.config', 'needs the form: MODULE required username="..." password="...";');
+  }) as [string, string];
+  return { mechanism, username, password, ...(jaas.size > 0 && { delegationToken: jaas.get('tokenauth') === 'true' }) };
 }
 
 /** As in Kafka, the option comes before the section `KafkaClient` of the JAAS file. */
@@ -97,17 +85,24 @@ function jaasEntry(
     return file === undefined ? undefined : entryInFile(file, ['KafkaClient'], mechanism);
   }
   const entry = parseJaas(text);
-  if (typeof entry === 'string') throw invalid(origin, `sasl.jaas.config: ${entry}`);
+  if (typeof entry === 'string') throw invalidSetting(origin, 'sasl.jaas.config', entry);
   return entry;
 }
 
-function tokenSource(properties: ClientProperties, entry: JaasEntry | undefined): TokenSource {
+/** librdkafka has settings of its own for what Java's clients have in JAAS. */
+function tokenSource(origin: string, properties: ClientProperties, written: ReadonlyMap<string, string>): TokenSource {
+  const jaas = new Map(written);
+  for (const extension of (properties.get('sasl.oauthbearer.extensions') || undefined)?.split(',') ?? []) {
+    const [, name, value] = /^\s*(\w+)=(.*)$/.exec(extension) ?? [];
+    if (value === undefined)
+      throw invalidSetting(origin, 'sasl.oauthbearer.extensions', 'needs the form NAME=VALUE,...');
+    jaas.set(`extension_${name}`, value.trim());
+  }
+  const location = properties.get('https.ca.location');
+  const authorities = location && location !== 'probe' ? readPem(location) : properties.get('https.ca.pem');
+  if (authorities) jaas.set('ssl.truststore.certificates', authorities);
   return tokenSourceOf(
-    { option: (name) => properties.get(name) || undefined, jaas: entry?.options ?? new Map() },
+    { option: (name) => properties.get(name) || undefined, jaas },
     { clock: systemClock, send: sendHttpRequest, fileSystem: disk },
   );
-}
-
-function invalid(origin: string, problem: string): SluiceError {
-  return new SluiceError('INVALID_CONFIG', `${origin}: ${problem}`);
 }

@@ -2,14 +2,9 @@
 import { type Command, Option } from 'commander';
 import type { ClusterOptions } from '../../client/options.ts';
 import { duration } from '../input/times.ts';
-import { selectedProfile } from './profiles.ts';
-import { securityOf } from './security-settings.ts';
+import { type TargetOptions, targetCluster } from './target-cluster.ts';
 
-export interface ConnectionOptions {
-  readonly brokers?: string;
-  readonly profile?: string;
-  /** Path of a file in the format of Kafka's client.properties. */
-  readonly commandConfig?: string;
+export interface ConnectionOptions extends TargetOptions {
   readonly timeout?: string;
 }
 
@@ -19,7 +14,6 @@ export interface JsonOptions {
 
 export type ClientOptions = ConnectionOptions & JsonOptions;
 
-const DEFAULT_BROKERS = 'localhost:9092';
 /** Shorter than the client's default, because a user waits while the command tries the next broker. */
 const CONNECT_TIMEOUT_MS = 4000;
 
@@ -30,7 +24,7 @@ export function addClientOptions(command: Command): Command {
     .optionsGroup('Connection:')
     .option('-b, --brokers <list>', 'addresses of one or more brokers: HOST:PORT,...')
     .option('--profile <profile>', 'use the brokers and the user of this profile (see sluice profile)')
-    .option('--command-config <file>', "TLS and SASL settings, in the format of Kafka's client.properties")
+    .option('--command-config <file>', 'brokers, TLS and SASL settings from the properties file of a Kafka client')
     .option('--timeout <duration>', 'timeout for each operation, such as 5s (default: 60s)')
     .optionsGroup('Options:');
 }
@@ -39,22 +33,14 @@ export function jsonOption(): Option {
   return new Option('--json', 'print the result as JSON').default(false);
 }
 
-/** Options take precedence over the environment, which takes precedence over the current profile. */
-export function bootstrapServersOf(options: ConnectionOptions, environment: NodeJS.ProcessEnv = process.env): string {
-  const fromEnvironment = options.profile === undefined ? environment['SLUICE_BROKERS'] : undefined;
-  return options.brokers ?? (fromEnvironment || (selectedProfile(options, environment)?.brokers ?? DEFAULT_BROKERS));
-}
-
 export function clusterOptionsOf(options: ConnectionOptions, clientId: string): ClusterOptions {
-  const bootstrapServers = bootstrapServersOf(options);
-  const security = securityOf(options);
+  const target = targetCluster(options);
   if (options.timeout === undefined) {
-    return { ...security, bootstrapServers, clientId, connectTimeoutMs: CONNECT_TIMEOUT_MS };
+    return { ...target, clientId, connectTimeoutMs: CONNECT_TIMEOUT_MS };
   }
   const timeoutMs = Math.max(1, duration('--timeout', options.timeout));
   return {
-    ...security,
-    bootstrapServers,
+    ...target,
     clientId,
     connectTimeoutMs: Math.min(timeoutMs, CONNECT_TIMEOUT_MS),
     requestTimeoutMs: timeoutMs,

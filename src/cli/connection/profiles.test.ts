@@ -3,12 +3,12 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, beforeEach, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
-import { bootstrapServersOf } from './connection-options.ts';
 import { namedProfile, profilesPath, readProfiles, writeProfiles } from './profiles.ts';
-import { securityOf } from './security-settings.ts';
+import { targetCluster } from './target-cluster.ts';
 
 const home = makeTemporaryDirectory('sluice-profiles');
 const environment = { XDG_CONFIG_HOME: home };
+const bootstrapServersOf = (...given: Parameters<typeof targetCluster>) => targetCluster(...given).bootstrapServers;
 
 beforeEach(() => {
   rmSync(join(home, 'sluice'), { recursive: true, force: true });
@@ -66,8 +66,8 @@ test('takes the user from --command-config, then the profile of the brokers, the
   };
   writeProfiles({ current: 'one', profiles }, environment);
   const variables = { ...environment, SLUICE_SASL_USERNAME: 'variable', SLUICE_SASL_PASSWORD: 'x' };
-  const userOf = (...[options, from]: Parameters<typeof securityOf>): unknown =>
-    (securityOf(options, from).sasl as { readonly username: string } | undefined)?.username;
+  const userOf = (...[options, from]: Parameters<typeof targetCluster>): unknown =>
+    (targetCluster(options, from).sasl as { readonly username: string } | undefined)?.username;
   assert.equal(userOf({ commandConfig: file, profile: 'one' }, variables), 'file');
   assert.equal(userOf({}, variables), 'one');
   assert.equal(userOf({ profile: 'two' }, variables), 'file');
@@ -79,9 +79,9 @@ test('takes the user from --command-config, then the profile of the brokers, the
 
 test('a password goes over TLS unless the user says otherwise', () => {
   const variables = { SLUICE_BROKERS: 'a:1', SLUICE_SASL_USERNAME: 'a', SLUICE_SASL_PASSWORD: 'x' };
-  const { tls, sasl } = securityOf({}, variables);
+  const { tls, sasl } = targetCluster({}, variables);
   assert.ok(tls !== undefined);
   assert.deepEqual(sasl, { mechanism: 'SCRAM-SHA-256', username: 'a', password: 'x' });
-  assert.equal(securityOf({}, { ...variables, SLUICE_SECURITY_PROTOCOL: 'SASL_PLAINTEXT' }).tls, undefined);
-  assert.deepEqual(securityOf({}, { SLUICE_BROKERS: 'a:1' }), {});
+  assert.equal(targetCluster({}, { ...variables, SLUICE_SECURITY_PROTOCOL: 'SASL_PLAINTEXT' }).tls, undefined);
+  assert.deepEqual(targetCluster({}, { SLUICE_BROKERS: 'a:1' }), { bootstrapServers: 'a:1' });
 });

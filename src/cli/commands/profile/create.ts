@@ -2,14 +2,15 @@
 import { resolve } from 'node:path';
 import { SluiceError } from '../../../base/errors.ts';
 import { parseBootstrapServers } from '../../../client/bootstrap.ts';
+import { brokersIn, readClientProperties } from '../../connection/client-file.ts';
 import type { JsonOptions } from '../../connection/connection-options.ts';
 import { type Profile, readProfiles, writeProfiles } from '../../connection/profiles.ts';
-import { securityOfProfile } from '../../connection/security-settings.ts';
+import { securityOfProfile } from '../../connection/target-cluster.ts';
 import { readPassword } from '../../input/password-file.ts';
 import { printProfiles } from './list.ts';
 
 export interface CreateProfileOptions extends JsonOptions {
-  readonly brokers: string;
+  readonly brokers?: string;
   readonly use: boolean;
   readonly commandConfig?: string;
   readonly ca?: string;
@@ -24,9 +25,14 @@ const NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]*$/;
 
 export function createProfile(name: string, options: CreateProfileOptions): void {
   checkProfileName(name);
+  const path = options.commandConfig;
+  const brokers = options.brokers ?? (path === undefined ? undefined : brokersIn(readClientProperties(path), path));
+  if (brokers === undefined) {
+    throw new SluiceError('INVALID_ARGUMENT', 'give --brokers, or --command-config with bootstrap.servers');
+  }
   // Throws if an address is invalid.
-  parseBootstrapServers(options.brokers);
-  const profile = { brokers: options.brokers, ...securityIn(options) };
+  parseBootstrapServers(brokers);
+  const profile = { brokers, ...securityIn(options) };
   // Throws if a file is missing or a setting is invalid.
   securityOfProfile(profile);
   const { current, profiles } = readProfiles();

@@ -14,11 +14,11 @@ export function addProfileCommand(program: Command): void {
     profile.command(usage).description(description).addOption(jsonOption());
 
   command('create <name>', 'create or replace a profile; the first one becomes the current profile')
-    .requiredOption('-b, --brokers <list>', 'addresses of one or more brokers: HOST:PORT,...')
+    .option('-b, --brokers <list>', 'addresses of one or more brokers: HOST:PORT,...')
     .option('--use', 'make it the current profile', false)
     .option(
       '--command-config <file>',
-      "take TLS and SASL settings from this file in the format of Kafka's client.properties",
+      'take TLS and SASL settings, and the brokers unless --brokers is given, from this properties file',
     )
     .option('--ca <file>', 'connect with TLS, and trust the certificates in this file')
     .option('--certificate <file>', 'connect with TLS, with the certificate and key in this file')
