@@ -9,15 +9,17 @@ import { isSensitive, type Option } from '../../src/config/option.ts';
 import { SluiceCommand } from '../support/sluice-command.ts';
 import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
 
-const SECRET = 'Xk7-hidden-Xk7';
+const SECRET = 'Xk7-hidden-value-Xk7';
 const home = makeTemporaryDirectory('sluice-secrets');
 const sensitive = brokerOptionNames.filter((name) => isSensitive(brokerOptions[name]));
+/** The others are allowed only with a store or an identity provider. */
+const independent = sensitive.filter((name) => !/^sluice\.(?:http\.ssl|console\.oidc)\./.test(name));
 let broker: TestBroker;
 let sluice: SluiceCommand;
 
 before(async () => {
   assert.ok(sensitive.length >= 10, String(sensitive));
-  const config = Object.fromEntries(sensitive.map((name) => [name, SECRET]));
+  const config = Object.fromEntries(independent.map((name) => [name, SECRET]));
   config['sluice.initial.scram.credentials'] = `SCRAM-SHA-256=[name=first,password=${SECRET}]`;
   broker = await startTestBroker({ dataDirectory: join(home, 'data'), config });
   sluice = new SluiceCommand({ brokers: `127.0.0.1:${broker.port}`, cwd: home, configHome: join(home, 'config') });
@@ -41,10 +43,10 @@ async function run(...args: string[]): Promise<string> {
 }
 
 test('brokers and commands show that a secret is set, and not its value', async () => {
-  const set = sensitive.flatMap((name) => ['--set', `${name}=${SECRET}`]);
+  const set = independent.flatMap((name) => ['--set', `${name}=${SECRET}`]);
   const explained = await run('config', 'explain', '--changed', ...set);
   const described = await run('config', 'describe', 'broker', '1', '--all', '--synonyms');
-  for (const name of sensitive) {
+  for (const name of independent) {
     assert.ok(explained.includes(name), name);
     assert.ok(described.includes(name), name);
   }
