@@ -162,3 +162,26 @@ test('brokers know each other and clients by their certificates, which can be re
   await run('config', 'alter', 'broker', '1', '--set', `listener.name.ssl.ssl.keystore.location=${renewed}`);
   while ((await subject()) !== 'renewed') await new Promise((resolve) => setTimeout(resolve, 5));
 });
+
+test('a command takes the brokers and its certificate from a file of librdkafka', async () => {
+  const config = {
+    listeners: 'SSL://localhost:0',
+    'inter.broker.listener.name': 'SSL',
+    'ssl.client.auth': 'required',
+    'ssl.keystore.location': storeOf('broker', broker),
+    'ssl.truststore.location': caFile,
+  };
+  await using secured = await startTestBroker({ config });
+  const own = storeOf('kcat', pairOf('kcat'));
+  const list = (line: string) => {
+    const path = join(home, 'kcat.conf');
+    const lines = [`metadata.broker.list=localhost:${secured.port}`, 'security.protocol=ssl', line];
+    writeFileSync(path, [...lines, `ssl.certificate.location=${own}`, `ssl.key.location=${own}`].join('\n'));
+    return new SluiceCommand().run(['topics', 'list', '--command-config', path]);
+  };
+  for (const line of [`ssl.ca.location=${caFile}`, 'enable.ssl.certificate.verification=false']) {
+    const { code, stderr } = await list(line);
+    assert.equal(code, 0, stderr);
+  }
+  assert.match((await list('ssl.ca.location=probe')).stderr, /certificate/);
+});

@@ -94,7 +94,10 @@ export class SecurityGuide {
     const [, password] = /^billing +\S+ +(\S+)$/m.exec(await this.#run())!;
     const path = join(this.#home, 'client.properties');
     const certificates = `${join(this.#home, 'certificates').replaceAll('\\', '/')}/`;
-    writeFileSync(path, this.#next().replace('PASSWORD', password!).replace('certificates/', certificates));
+    writeFileSync(
+      path,
+      this.#localize(this.#next()).replace('PASSWORD', password!).replace('certificates/', certificates),
+    );
     const doctor = this.#next().replace('sluice doctor', 'sluice doctor -v');
     // Each broker learns of the user and its rights a moment later.
     await eventually(async () => {

@@ -53,6 +53,7 @@ test('sources that name different clusters are refused', () => {
     [{ commandConfig: staging }, { SLUICE_BROKERS: 'other:1' }, /but SLUICE_BROKERS names other:1/],
     [{ commandConfig: staging }, { SLUICE_PROFILE: 'open' }, /but SLUICE_PROFILE/],
     [{ commandConfig: noBrokers }, {}, /no bootstrap.servers, and the current profile \(production:1\)/],
+    [{ commandConfig: file() }, { SLUICE_PROFILE: 'open' }, /no bootstrap.servers, and SLUICE_PROFILE/],
     [{ brokers: 'other:1' }, { SLUICE_COMMAND_CONFIG: staging }, /but --brokers/],
     [{ profile: 'open' }, { SLUICE_COMMAND_CONFIG: staging }, /but --profile/],
     [{}, { SLUICE_COMMAND_CONFIG: staging, SLUICE_BROKERS: 'other:1' }, /but SLUICE_BROKERS/],

@@ -71,8 +71,10 @@ function targetOfOption(path: string, address: Address | undefined, environment:
     return { bootstrapServers: brokers, ...security };
   }
   const profile = address?.source === '--profile' ? undefined : address?.profile;
-  if (hasSecurity(profile) && profile?.commandConfig !== resolve(path)) {
-    const message = `${path} has no bootstrap.servers, and ${address!.source} (${address!.brokers}) has other credentials`;
+  // Only the credentials of a file and the address of a profile complete each other.
+  const completesProfile = !hasSecurity(profile) && (security.tls ?? security.sasl) !== undefined;
+  if (profile !== undefined && !completesProfile && profile.commandConfig !== resolve(path)) {
+    const message = `${path} has no bootstrap.servers, and ${address!.source} (${profile.brokers}) has other settings`;
     throw new SluiceError('INVALID_ARGUMENT', message, {
       remedy: 'Add bootstrap.servers to the file, or name the cluster with --brokers or --profile.',
     });
