@@ -272,3 +272,19 @@ async function firstMemberId(): Promise<string> {
 function rejoin(memberId: string) {
   return connection.request(joinGroup, 5, { ...JOINING, memberId });
 }
+
+describe('a group of Kafka Connect', () => {
+  it('has members, whose assignments are not partitions', async () => {
+    const joining = { ...JOINING, groupId: 'workers', protocolType: 'connect' };
+    const { memberId } = await connection.request(joinGroup, 5, { ...joining, memberId: '' });
+    const { generationId } = await connection.request(joinGroup, 5, { ...joining, memberId });
+    // For a consumer, these bytes would be partition 0 of orders.
+    const assignment = Buffer.from('00000000000100066f72646572730000000100000000ffffffff', 'hex');
+    const assignments = [{ memberId, assignment }];
+    await connection.request(syncGroup, 3, { groupId: 'workers', generationId, memberId, assignments });
+    const { stdout, stderr } = await sluice('describe', 'workers');
+    assert.match(stderr, /workers is not a consumer group \(connect\)/);
+    assert.ok(stdout.includes(String(memberId)) && !stdout.includes(TOPIC), stdout);
+    assert.equal((await json('describe', 'workers', '--state'))[0]?.['protocolType'], 'connect');
+  });
+});

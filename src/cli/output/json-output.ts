@@ -345,6 +345,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
       coordinator: 'number',
       assignor: 'string?',
       members: 'number',
+      protocolType: 'string',
     },
   ]),
   'groups reset-offsets': value([

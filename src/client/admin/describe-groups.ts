@@ -26,6 +26,8 @@ export interface GroupDescription {
   readonly id: string;
   /** The group protocol of its members. */
   readonly type: 'classic' | 'consumer' | 'share';
+  /** What its members do: `consumer`, `share`, `connect` for Kafka Connect, and so on. Empty if it has only offsets. */
+  readonly protocolType: string;
   readonly state: string;
   /** The assignor that the members or the broker use; empty without members. */
   readonly assignor: string;
@@ -79,6 +81,7 @@ type ClassicGroup = ResponseBody<typeof describeGroupsApi>['groups'][number];
 export function consumerGroup(group: ConsumerGroup): Described {
   return {
     type: 'consumer',
+    protocolType: 'consumer',
     state: group.groupState,
     assignor: group.assignorName,
     epoch: group.groupEpoch,
@@ -114,6 +117,7 @@ async function describeShareGroup(connection: BrokerConnection, id: string): Pro
 export function shareGroup(group: ShareGroup): Described {
   return {
     type: 'share',
+    protocolType: 'share',
     state: group.groupState,
     assignor: group.assignorName,
     epoch: group.groupEpoch,
@@ -137,9 +141,16 @@ async function describeClassicGroup(connection: BrokerConnection, id: string): P
   return classicGroup(group);
 }
 
+/** The assignments of other protocols have formats of their own, which can look like partitions. */
+export function hasPartitions(protocolType: string): boolean {
+  return ['', 'consumer', 'share'].includes(protocolType);
+}
+
 export function classicGroup(group: ClassicGroup): Described {
+  const { protocolType } = group;
   return {
     type: 'classic',
+    protocolType,
     state: group.groupState,
     assignor: group.protocolData,
     epoch: -1,
@@ -149,7 +160,7 @@ export function classicGroup(group: ClassicGroup): Described {
       instanceId: groupInstanceId,
       clientId,
       host,
-      assignment: (readAssignment(memberAssignment)?.assignedPartitions ?? [])
+      assignment: ((hasPartitions(protocolType) && readAssignment(memberAssignment)?.assignedPartitions) || [])
         .flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
         .sort(compareTopicPartitions),
     })),

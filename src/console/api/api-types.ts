@@ -343,6 +343,8 @@ export interface GroupSummary {
 
 /** `GET /api/groups/ID` */
 export interface GroupDetails extends GroupSummary {
+  /** Such as `connect`; null for groups of consumers. */
+  readonly otherProtocol: string | null;
   readonly assignor: string | null;
   readonly memberList: readonly GroupMember[];
   readonly partitionList: readonly GroupPartition[];

@@ -2,7 +2,7 @@
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { Admin } from '../../../client/admin/admin.ts';
-import type { GroupDescription } from '../../../client/admin/describe-groups.ts';
+import { type GroupDescription, hasPartitions } from '../../../client/admin/describe-groups.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { wholeNumber } from '../../input/arguments.ts';
@@ -32,7 +32,7 @@ const OFFSET_COLUMNS = [
   ...['consumerId', 'host', 'clientId'],
 ];
 const MEMBER_COLUMNS = ['group', 'consumerId', 'instanceId', 'host', 'clientId', 'partitions', 'assignment'];
-const STATE_COLUMNS = ['group', 'type', 'state', 'coordinator', 'assignor', 'members'];
+const STATE_COLUMNS = ['group', 'type', 'state', 'coordinator', 'assignor', 'members', 'protocolType'];
 
 export async function describeGroups(names: readonly string[], options: DescribeGroupsOptions): Promise<void> {
   if (names.length === 0 && !options.all) {
@@ -64,6 +64,9 @@ async function printGroups(admin: Admin, names: readonly string[], options: Desc
       if (!options.json && group.members.length === 0 && columns !== STATE_COLUMNS) {
         printMessage(`group ${id} has no members (${group.state})`);
       }
+      if (!options.json && !hasPartitions(group.protocolType) && columns !== STATE_COLUMNS) {
+        printMessage(`group ${id} is not a consumer group (${group.protocolType}), so its members have no partitions`);
+      }
       rows.push(...(await groupRows(admin, group, options)));
     } catch (error) {
       reportError(error);
@@ -77,11 +80,11 @@ async function printGroups(admin: Admin, names: readonly string[], options: Desc
 async function groupRows(admin: Admin, group: GroupDescription, options: DescribeGroupsOptions): Promise<Row[]> {
   if (options.members) return memberRows(group);
   if (options.state) {
-    const { id, type, state, coordinator, assignor, members } = group;
-    return [{ group: id, type, state, coordinator, assignor: assignor || null, members: members.length }];
+    const { id, type, state, coordinator, assignor, members, protocolType } = group;
+    return [{ group: id, type, state, coordinator, assignor: assignor || null, members: members.length, protocolType }];
   }
   const partitions = await admin.groupLag(group);
-  return partitions.map(({ topic, partition, current, end, lag, member }) => ({
+  const rows = partitions.map(({ topic, partition, current, end, lag, member }) => ({
     group: group.id,
     topic,
     partition,
@@ -92,6 +95,13 @@ async function groupRows(admin: Admin, group: GroupDescription, options: Describ
     host: member?.host ?? null,
     clientId: member?.clientId ?? null,
   }));
+  // Like Kafka's tool, the table also has a row for each member without partitions. In JSON, every row has a partition.
+  const idle = options.json ? [] : group.members.filter(({ assignment }) => assignment.length === 0);
+  const none = { topic: null, partition: null, currentOffset: null, logEndOffset: null, lag: null };
+  return [
+    ...rows,
+    ...idle.map(({ id: consumerId, host, clientId }) => ({ group: group.id, ...none, consumerId, host, clientId })),
+  ];
 }
 
 function memberRows({ id: group, members }: GroupDescription): Row[] {

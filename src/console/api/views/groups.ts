@@ -1,6 +1,8 @@
 /** Groups: list, details, reset of offsets, delete. */
+
 import { partitionName, type TopicPartition } from '../../../base/units.ts';
 import { allGroups, listedGroups } from '../../../client/admin/all-groups.ts';
+import { hasPartitions } from '../../../client/admin/describe-groups.ts';
 import type { PartitionLag } from '../../../client/admin/group-lag.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { recordTimes } from '../../../client/admin/record-times.ts';
@@ -78,6 +80,7 @@ async function describeGroup({ params, admin, cluster, clock }: ApiRequest): Pro
   });
   return {
     ...{ id, type, state, coordinator },
+    otherProtocol: hasPartitions(group.protocolType) ? null : group.protocolType,
     assignor: assignor === '' ? null : assignor,
     members: members.length,
     topics: [...new Set(lags.map(({ topic }) => topic))],

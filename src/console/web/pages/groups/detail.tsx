@@ -55,6 +55,16 @@ function TabContent({ group, tab }: { group: GroupDetails; tab: string }) {
 
 function GroupOverview({ group }: { group: GroupDetails }) {
   const { id, lag, lagSeconds, members, partitionList } = group;
+  if (group.otherProtocol !== null && partitionList.length === 0) {
+    return (
+      <>
+        <Facts facts={factsOf(group)} />
+        <Section title="Members">
+          <Members group={group} />
+        </Section>
+      </>
+    );
+  }
   const behind = partitionList.filter((partition) => (partition.lag ?? 0) > 0).length;
   return (
     <>
@@ -86,10 +96,10 @@ function GroupOverview({ group }: { group: GroupDetails }) {
   );
 }
 
-function factsOf({ state, type, assignor, coordinator, lastRebalance }: GroupDetails): Fact[] {
+function factsOf({ state, type, otherProtocol, assignor, coordinator, lastRebalance }: GroupDetails): Fact[] {
   const facts: Fact[] = [
     ['State', <Badge tone={stateTone(state)}>{state}</Badge>],
-    ['Protocol', type],
+    ['Protocol', otherProtocol === null ? type : `${otherProtocol} (not a group of consumers)`],
   ];
   if (assignor !== null) facts.push(['Assignor', <Name>{assignor}</Name>]);
   if (coordinator !== null) {

@@ -91,7 +91,7 @@ export function Members({ group }: { group: GroupDetails }) {
     <Table
       label="Members"
       rows={group.memberList}
-      columns={columnsOf(group)}
+      columns={columnsOf(group).filter(({ id }) => group.otherProtocol === null || id === 'member' || id === 'host')}
       rowKey={({ id }) => id}
       defaultSort="member"
     />
