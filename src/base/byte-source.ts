@@ -40,7 +40,7 @@ export async function readWhole(path: string, maxBytes: number): Promise<Buffer>
  * are views of the chunks and are never decoded. The last line may lack its delimiter; an empty last line is left out.
  */
 export async function* readLines(
-  chunks: AsyncIterable<Buffer>,
+  chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
   delimiter: Buffer = NEWLINE,
 ): AsyncGenerator<Buffer[], void, void> {
   const overlap = delimiter.length - 1;

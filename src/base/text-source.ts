@@ -1,6 +1,6 @@
 /**
  * Reads text from a file or from standard input. Accepts UTF-8 and UTF-16, with or without a byte-order mark, and lines
- * that end with LF or CRLF. All commands that read text use these functions.
+ * that end with LF or CRLF, or with CR in a text without any LF. All commands that read text use these functions.
  */
 import { isUtf8 } from 'node:buffer';
 import { TextDecoder } from 'node:util';
@@ -12,6 +12,7 @@ const MAX_TEXT_BYTES = 64 * 1024 * 1024;
 /** How much of a line an error message shows. */
 const MAX_SHOWN_CHARACTERS = 60;
 const CARRIAGE_RETURN = 0x0d;
+const LINE_FEED = 0x0a;
 
 const BYTE_ORDER_MARKS: readonly { readonly bytes: Buffer; readonly encoding: string }[] = [
   { bytes: Buffer.from([0xef, 0xbb, 0xbf]), encoding: 'utf-8' },
@@ -44,12 +45,14 @@ function unmarkedUtf16(bytes: Buffer): string | undefined {
 }
 
 export interface LineOptions {
-  /** Ends each line; default LF or CRLF. */
+  /** Ends each line; default LF or CRLF, and CR if the text has no LF. */
   readonly delimiter?: Buffer;
   /** The WHATWG name of the encoding of text without a byte-order mark. By default, such text is not converted. */
   readonly encoding?: string;
   /** Whether to convert UTF-16 without a byte-order mark if no encoding is given. Do not use it for lines that may be binary. */
   readonly detectsUtf16?: boolean;
+  /** Called with the number of the first line in which a CR stays, unless there is a `delimiter`. */
+  readonly onCarriageReturn?: (line: number) => void;
 }
 
 /**
@@ -67,15 +70,32 @@ export async function* textLines(
 ): AsyncGenerator<Buffer[], void, void> {
   const { delimiter } = options;
   let hasCarriageReturns = false;
+  let hasLineFeeds = false;
+  let { onCarriageReturn } = options;
+  let linesBefore = 0;
   const watched = async function* (): AsyncGenerator<Buffer, void, void> {
     for await (const chunk of toUtf8(chunks, options)) {
       hasCarriageReturns ||= chunk.includes(CARRIAGE_RETURN);
+      hasLineFeeds ||= chunk.includes(LINE_FEED);
       yield chunk;
     }
   };
   for await (const lines of readLines(watched(), delimiter)) {
     // One search per chunk is cheaper than checking the end of every line.
-    yield delimiter === undefined && hasCarriageReturns ? lines.map(withoutCarriageReturn) : lines;
+    if (delimiter !== undefined || !hasCarriageReturns) yield lines;
+    else if (hasLineFeeds) {
+      const trimmed = lines.map(withoutCarriageReturn);
+      const index = onCarriageReturn === undefined ? -1 : trimmed.findIndex((line) => line.includes(CARRIAGE_RETURN));
+      if (index !== -1) {
+        onCarriageReturn?.(linesBefore + index + 1);
+        onCarriageReturn = undefined;
+      }
+      yield trimmed;
+    } else {
+      // Without LF, the only line is the whole text.
+      yield* readLines(lines, Buffer.of(CARRIAGE_RETURN));
+    }
+    linesBefore += lines.length;
   }
 }
 

@@ -210,7 +210,7 @@ describe('the records of the console', () => {
     await assert.rejects(importFile(Buffer.from('value\n"a\nb'), 'csv', 'files'), {
       message: /closing quote|does not end/,
     });
-    await assert.rejects(importFile(Buffer.from('a\rb\rc'), 'lines', 'files'), { message: /end with CR/ });
+    await assert.rejects(importFile(Buffer.from('a\rb\nc'), 'lines', 'files'), { message: /end with CR/ });
     const fromExcel = Buffer.from('sep=;\r\nkey;value;\r\nk;a,b;\r\n;;\r\n');
     const offset = (await stored('files')).length;
     assert.deepEqual(await importFile(fromExcel, 'csv', 'files'), { records: 1, bytes: fromExcel.length });

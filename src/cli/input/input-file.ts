@@ -13,13 +13,27 @@ export async function readTextFile(option: string, path: string): Promise<string
   }
 }
 
-/** Throws INVALID_ARGUMENT, with the line, for a file that is not JSON. */
+/** Throws INVALID_ARGUMENT, with the line, for a file that is not JSON or that would lose a part to a repeated name. */
 export async function readJsonFile(option: string, path: string): Promise<unknown> {
   const text = await readTextFile(option, path);
   try {
-    return JSON.parse(text);
+    const parsed: unknown = JSON.parse(text);
+    checkUniqueNames(text);
+    return parsed;
   } catch (error) {
     throw invalidFile(option, path, jsonProblem(text, error), error);
+  }
+}
+
+/** JSON.parse keeps only the last value of a name. The text must be valid JSON. */
+function checkUniqueNames(text: string): void {
+  const objects: Set<string>[] = [];
+  for (const { 0: token, 1: name, 2: colon, index } of text.matchAll(/[{}]|("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g)) {
+    if (token === '{') objects.push(new Set());
+    else if (token === '}') objects.pop();
+    else if (colon === undefined) continue;
+    else if (objects.at(-1)!.has(name!)) throw new Error(`an object has ${name} twice in JSON at position ${index}`);
+    else objects.at(-1)!.add(name!);
   }
 }
 
@@ -43,6 +57,6 @@ function jsonProblem(text: string, error: unknown): string {
   const message = messageOf(error).replace(/\s+/g, ' ');
   const position = / in JSON at position (\d+)/.exec(message);
   if (position === null) return message;
-  const before = text.slice(0, Number(position[1])).split('\n');
+  const before = text.slice(0, Number(position[1])).split(/\r\n|\n|\r/);
   return message.replace(position[0], ` at line ${before.length}, column ${before.at(-1)!.length + 1}`);
 }

@@ -19,6 +19,8 @@ const ANY_DIRECTORY = 'any';
 export async function readReassignmentFile(file: string): Promise<ReplicaAssignment[]> {
   const parsed = await readJsonFile('--from-file', file);
   const { partitions, moves } = (parsed ?? {}) as { readonly partitions?: unknown; readonly moves?: unknown };
+  if (Array.isArray(moves) && Array.isArray(partitions))
+    throw invalidFile(file, 'it has both "moves" and "partitions"');
   const list = moves ?? partitions;
   if (!Array.isArray(list) || list.length === 0) throw invalidFile(file, 'it has no "partitions"');
   const assignments = list.map((each: unknown, index) => parseAssignment(file, index + 1, each));
@@ -40,6 +42,8 @@ function parseAssignment(file: string, entry: number, value: unknown): ReplicaAs
   if (typeof topic !== 'string' || partition === undefined || brokers.length === 0 || brokers.length !== ids.length) {
     throw invalidFile(file, `entry ${entry} needs a topic, a partition and replicas: ${JSON.stringify(value)}`);
   }
+  const misspelt = Object.keys(fields).find((name) => name !== 'log_dirs' && /^log.?dir/i.test(name));
+  if (misspelt !== undefined) throw invalidFile(file, `entry ${entry} has ${misspelt} instead of log_dirs`);
   if (new Set(brokers).size !== brokers.length) throw invalidFile(file, `entry ${entry} names a broker twice`);
   if (directories !== undefined && !(isStringArray(directories) && directories.length === brokers.length)) {
     throw invalidFile(file, `entry ${entry} needs as many log_dirs as replicas`);

@@ -1,4 +1,5 @@
 /** Parses lists of offsets that `reset-offsets --export`, kafka-consumer-groups or a spreadsheet has written. */
+import { CsvRows } from '../../../base/csv-rows.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { Offset, TopicPartition } from '../../../base/units.ts';
 
@@ -6,76 +7,118 @@ export interface ListedOffset extends TopicPartition {
   readonly offset: Offset;
 }
 
-/** Topic names contain none of these. */
-const SEPARATORS = [',', ';', '\t'];
-const HEADING = /^(?:group,)?topic,partition,(?:new-?)?offset$/i;
+interface Row {
+  readonly line: number;
+  /** Without the empty cells at the end, which spreadsheets add. */
+  readonly cells: readonly string[];
+}
+
+interface ListOptions {
+  readonly file: string;
+  readonly group: string;
+  /** Called if there are rows of other groups, with their line numbers. */
+  readonly onOtherGroups?: (lines: readonly number[]) => void;
+}
+
+const NEEDED = ['topic', 'partition', 'offset'];
+/** Other headings, without spaces and punctuation. */
+const SYNONYMS = new Map(
+  Object.entries({ newoffset: 'offset', groupid: 'group', groupname: 'group', consumergroup: 'group' }),
+);
 const TOTAL = /^(?:(?:grand |sub)?total|sum)s?:?$/i;
+const REMEDY =
+  'Give lines of TOPIC,PARTITION,OFFSET, as --export prints them. With other columns, name all columns in the first row.';
 
 /**
- * Each line is TOPIC,PARTITION,OFFSET, or GROUP,TOPIC,PARTITION,OFFSET as Kafka's tool exports several groups. Skips other
- * groups, headings, totals, empty rows and lines that begin with `#`. Throws INVALID_ARGUMENT with the line number.
+ * The first row decides the columns of all rows: it names them, or it is TOPIC,PARTITION,OFFSET, or GROUP,TOPIC,PARTITION,OFFSET
+ * as Kafka's tool exports several groups. Skips other groups, totals, empty rows and lines that begin with `#`. Throws
+ * INVALID_ARGUMENT with the line number.
  */
-export function parseOffsetList(text: string, { file, group }: { file: string; group: string }): ListedOffset[] {
-  const lines = text.split(/\r\n|\n|\r/);
-  const separator = findSeparator(lines);
+export function parseOffsetList(text: string, { file, group, onOtherGroups }: ListOptions): ListedOffset[] {
+  const rows = readRows(text, file);
+  const heading = rows[0] === undefined ? undefined : headingOf(rows[0], file);
+  const columns = heading ?? (rows[0]?.cells.length === 4 ? ['group', ...NEEDED] : NEEDED);
   const listed = new Map<string, ListedOffset>();
-  for (const [at, line] of lines.entries()) {
-    const cells = splitLine(line, separator);
-    if (cells.length === 0 || line.startsWith('#') || line.startsWith('sep=') || HEADING.test(cells.join())) continue;
-    if (cells.length === 4 && cells[0] !== group) continue;
-    if (isTotal(cells, listed.values())) continue;
-    const location = `${file}:${at + 1}`;
-    const [topic, partition, offset] = cells.slice(cells.length === 4 ? 1 : 0);
-    if (cells.length < 3 || cells.length > 4 || topic === '' || !isWholeNumber(partition) || !isWholeNumber(offset)) {
-      throw new SluiceError('INVALID_ARGUMENT', `${location}: expected TOPIC,PARTITION,OFFSET, found ${line.trim()}`);
+  const ofOtherGroups: number[] = [];
+  for (const row of rows) {
+    const { line, cells } = row;
+    // Files that were joined repeat their heading.
+    if (headingOf(row, file)?.join() === columns.join()) continue;
+    const [owner = group, topic = '', partition = '', offset = ''] = ['group', ...NEEDED].map((name) =>
+      columns.includes(name) ? (cells[columns.indexOf(name)] ?? '') : undefined,
+    );
+    if (TOTAL.test(cells[0]!) && isTotal(partition, offset, [...listed.values()], topic)) continue;
+    if (
+      cells.length > columns.length ||
+      owner === '' ||
+      topic === '' ||
+      !isWholeNumber(partition) ||
+      !isWholeNumber(offset)
+    ) {
+      throw invalid(file, line, `expected ${columns.join().toUpperCase()}, found ${cells.join()}`);
+    }
+    if (owner !== group) {
+      ofOtherGroups.push(line);
+      continue;
     }
     const name = `${topic}-${Number(partition)}`;
-    const entry = { topic: topic!, partition: Number(partition), offset: Number(offset) };
     const other = listed.get(name);
-    if (other !== undefined && other.offset !== entry.offset) {
-      const offsets = `${other.offset} and ${offset}`;
-      throw new SluiceError('INVALID_ARGUMENT', `${location}: ${name} is listed twice, with offsets ${offsets}`);
+    if (other !== undefined && other.offset !== Number(offset)) {
+      throw invalid(file, line, `${name} is listed twice, with offsets ${other.offset} and ${offset}`);
     }
-    listed.set(name, entry);
+    listed.set(name, { topic, partition: Number(partition), offset: Number(offset) });
   }
-  if (listed.size > 0) return [...listed.values()];
-  throw new SluiceError('INVALID_ARGUMENT', `${file} lists no offsets of group ${group}`, {
-    remedy: 'Give lines of TOPIC,PARTITION,OFFSET, as --export prints them.',
-  });
+  if (listed.size === 0) {
+    throw new SluiceError('INVALID_ARGUMENT', `${file} lists no offsets of group ${group}`, { remedy: REMEDY });
+  }
+  if (ofOtherGroups.length > 0) onOtherGroups?.(ofOtherGroups);
+  return [...listed.values()];
+}
+
+function readRows(text: string, file: string): Row[] {
+  const csv = new CsvRows();
+  const rows: Row[] = [];
+  let line = 0;
+  try {
+    for (const [index, each] of text.split(/\r\n|\n|\r/).entries()) {
+      if (!csv.isOpen && each.startsWith('#')) continue;
+      if (!csv.isOpen) line = index + 1;
+      const cells = csv.add(each)?.map((cell) => cell.trim()) ?? [];
+      while (cells.at(-1) === '') cells.pop();
+      if (cells.length > 0) rows.push({ line, cells });
+    }
+    csv.end();
+  } catch (error) {
+    throw error instanceof SluiceError ? invalid(file, line, error.message, error.remedy) : error;
+  }
+  return rows;
+}
+
+/** The columns that a row names; undefined if it is no heading. */
+function headingOf({ line, cells }: Row, file: string): string[] | undefined {
+  const names = cells
+    .map((cell) => cell.toLowerCase().replace(/[\s._-]/g, ''))
+    .map((name) => SYNONYMS.get(name) ?? name);
+  if (!NEEDED.every((name) => names.includes(name))) return undefined;
+  const repeated = ['group', ...NEEDED].find((name) => names.indexOf(name) !== names.lastIndexOf(name));
+  if (repeated !== undefined) throw invalid(file, line, `two columns can be the ${repeated}`, 'Remove or rename one.');
+  return names;
 }
 
 /**
- * Whether a row is the total of a spreadsheet. Because a topic can be named `total`, a row that has a partition and an offset
- * counts as one only if its offset is the sum of those above.
+ * Whether a row with such a label is the total of a spreadsheet. Because a topic or a group can be named `total`, a row that has a
+ * partition and an offset counts as one only if its offset is the sum of those above.
  */
-function isTotal(cells: readonly string[], above: Iterable<ListedOffset>): boolean {
-  const [label = '', partition = '', offset = ''] = cells;
-  if (!TOTAL.test(label)) return false;
-  if (partition === '' || offset === '') return true;
-  const offsets = [...above].map((each) => each.offset);
-  return offsets.length > 1 && Number(offset) === offsets.reduce((sum, each) => sum + each, 0);
+function isTotal(partition: string, offset: string, above: readonly ListedOffset[], topic: string): boolean {
+  if (topic === '' || partition === '' || offset === '') return true;
+  const sum = above.reduce((total, each) => total + each.offset, 0);
+  return TOTAL.test(topic) && above.length > 1 && above.every((each) => each.topic !== topic) && Number(offset) === sum;
 }
 
-function findSeparator(lines: readonly string[]): string {
-  const first = lines.find((line) => line.trim() !== '' && !line.startsWith('#') && !line.startsWith('sep=')) ?? '';
-  return SEPARATORS.find((separator) => first.includes(separator)) ?? ',';
+function isWholeNumber(text: string): boolean {
+  return /^\d+$/.test(text) && Number.isSafeInteger(Number(text));
 }
 
-/** Drops empty cells at the end, which spreadsheets add. */
-function splitLine(line: string, separator: string): string[] {
-  const parts = line.match(new RegExp(`"(?:[^"]|"")*"|[^"${separator}][^${separator}]*|${separator}`, 'g')) ?? [];
-  const cells: string[] = [''];
-  for (const part of parts) {
-    if (part === separator) cells.push('');
-    else {
-      const unquoted = part.trim().replace(/^"(.*)"$/s, '$1');
-      cells[cells.length - 1] = unquoted.replaceAll('""', '"');
-    }
-  }
-  while (cells.length > 0 && cells.at(-1) === '') cells.pop();
-  return cells;
-}
-
-function isWholeNumber(text: string | undefined): boolean {
-  return text !== undefined && /^\d+$/.test(text) && Number.isSafeInteger(Number(text));
+function invalid(file: string, line: number, problem: string, remedy = REMEDY): SluiceError {
+  return new SluiceError('INVALID_ARGUMENT', `${file}:${line}: ${problem}`, { remedy });
 }

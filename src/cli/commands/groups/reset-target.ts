@@ -5,6 +5,7 @@ import type { OffsetTarget } from '../../../client/admin/reset-offsets.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { readTextFile } from '../../input/input-file.ts';
 import { duration, pointInTime } from '../../input/times.ts';
+import { printMessage } from '../../output/output.ts';
 import { parseOffsetList } from './offset-list.ts';
 
 export interface ResetTargetOptions {
@@ -16,6 +17,7 @@ export interface ResetTargetOptions {
   readonly byDuration?: string;
   readonly shiftBy?: string;
   readonly fromFile?: string;
+  readonly json: boolean;
 }
 
 const OPTIONS =
@@ -44,7 +46,11 @@ export async function parseResetTarget(
   }
   if (fromFile !== undefined) {
     const text = await readTextFile('--from-file', fromFile);
-    targets.push({ to: 'listed', offsets: parseOffsetList(text, { file: fromFile, group }) });
+    const onOtherGroups = (lines: readonly number[]): void => {
+      if (options.json) return;
+      printMessage(`${fromFile}:${lines[0]}: skipping the rows of other groups than ${group} (${lines.length} in all)`);
+    };
+    targets.push({ to: 'listed', offsets: parseOffsetList(text, { file: fromFile, group, onOtherGroups }) });
   }
   if (targets.length === 1) return targets[0]!;
   throw new SluiceError('INVALID_ARGUMENT', `give one of ${OPTIONS}`);

@@ -2,7 +2,7 @@
 import { knownLength, readWhole, STANDARD_STREAM } from '../../../base/byte-source.ts';
 import { systemClock } from '../../../base/clock.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import { readTextLines } from '../../../base/text-source.ts';
+import { type LineOptions, readTextLines } from '../../../base/text-source.ts';
 import type { Timestamp } from '../../../base/units.ts';
 import { Producer, type ProducerTotals, type Receipt } from '../../../client/producer/producer.ts';
 import type { ProducerRecord } from '../../../client/producer/producer-record.ts';
@@ -53,7 +53,11 @@ export async function produceFiles(topic: string, files: readonly string[], opti
   }
   const parser = createRecordParser(options);
   const readRecord = recordReader(topic, parser, options);
-  const progress = startProgress(totalLength(paths), systemClock);
+  const length = totalLength(paths);
+  const hasFields = options.keySeparator !== undefined || (options.format ?? 'value') !== 'value';
+  if (length !== undefined && hasFields && !options.whole)
+    await checkPieces(readPieces(paths, parser, options), readRecord);
+  const progress = startProgress(length, systemClock);
   const timeoutMs = options.timeout === undefined ? undefined : duration('--timeout', options.timeout);
   await using cluster = await openCluster(options, 'sluice-produce');
   // If the lines name their topics, this one need not exist.
@@ -79,7 +83,7 @@ export async function produceFiles(topic: string, files: readonly string[], opti
   let sent = { records: 0, bytes: 0 };
   try {
     const reporter = options.report ? new Reporter(producer, options.json) : undefined;
-    const input = untilAborted(readPieces(paths, parser, options), interruption.signal);
+    const input = untilAborted(readPieces(paths, parser, options, warnAboutCarriageReturn), interruption.signal);
     const context = { producer, isTransactional, reporter, readRecord, progress };
     const send = (): ReturnType<typeof sendPieces> => sendPieces(input, context);
     sent = isTransactional ? await producer.transactions.run(send) : await send();
@@ -96,6 +100,19 @@ export async function produceFiles(topic: string, files: readonly string[], opti
   if (options.json && !options.report) printJson({ topic, records, bytes, seconds, recordsPerSecond });
   const size = `${formatCounted(records, 'record')} (${formatBytes(bytes)})`;
   printMessage(`${size} sent to ${topic} in ${seconds.toFixed(2)} s, ${formatCount(recordsPerSecond)} records/s`);
+}
+
+/** Rejects at the first line that is no record, so that a wrong file is not sent by half. */
+async function checkPieces(input: AsyncIterable<Pieces>, readRecord: SendContext['readRecord']): Promise<void> {
+  for await (const { pieces, placeOf } of input) {
+    for (const [index, piece] of pieces.entries()) {
+      try {
+        readRecord(piece);
+      } catch (error) {
+        throw withMessage(error, `${locationOf(placeOf!(index + 1))}: ${messageOf(error)} (nothing was sent)`);
+      }
+    }
+  }
 }
 
 /** Rejects with the signal's reason when it is aborted, even while a read waits for input. */
@@ -173,11 +190,15 @@ async function settled(promise: Promise<void> | undefined): Promise<unknown> {
 }
 
 /** Adds the line to an error, so that the user can correct it and send the rest. */
-function withLineNumber({ line, path }: InputPosition, error: unknown, isTransactional: boolean): SluiceError {
-  const location = path === STANDARD_STREAM ? `line ${line}` : `${path}:${line}`;
+function withLineNumber(position: InputPosition, error: unknown, isTransactional: boolean): SluiceError {
+  const { line } = position;
   const next = line === 1 || isTransactional ? '' : ` Then start with line ${line}: the lines before it are sent.`;
   const remedy = error instanceof SluiceError ? `${error.remedy ?? ''}${next}`.trim() : undefined;
-  return withMessage(error, `${location}: ${messageOf(error)}`, remedy);
+  return withMessage(error, `${locationOf(position)}: ${messageOf(error)}`, remedy);
+}
+
+function locationOf({ line, path }: InputPosition): string {
+  return path === STANDARD_STREAM ? `line ${line}` : `${path}:${line}`;
 }
 
 /** Adds the number of sent records to an error: sending the whole input again would duplicate them. */
@@ -220,13 +241,18 @@ async function* readPieces(
   paths: readonly string[],
   parser: RecordParser,
   options: ProduceOptions,
+  onCarriageReturn?: (position: InputPosition) => void,
 ): AsyncGenerator<Pieces> {
   for (const path of paths) {
     try {
       if (options.whole) {
         const content = await readWhole(path, MAX_REQUEST_BYTES);
         yield { pieces: [content], length: content.length, placeOf: undefined };
-      } else yield* readLinePieces(path, parser, options.encoding);
+      } else
+        yield* readLinePieces(path, parser, {
+          encoding: options.encoding,
+          onCarriageReturn: onCarriageReturn && ((line) => onCarriageReturn({ path, line })),
+        });
     } catch (error) {
       throw error instanceof SluiceError ? error : unreadableFile(path, error);
     }
@@ -236,16 +262,21 @@ async function* readPieces(
 async function* readLinePieces(
   path: string,
   { delimiter, isDelimiterExact }: RecordParser,
-  encoding: string | undefined,
+  options: LineOptions,
 ): AsyncGenerator<Pieces> {
   let linesBefore = 0;
-  const lineOptions = { delimiter: isDelimiterExact ? delimiter : undefined, encoding };
+  const lineOptions = { delimiter: isDelimiterExact ? delimiter : undefined, ...options };
   for await (const pieces of readTextLines(path, lineOptions)) {
     const length = pieces.reduce((sum, piece) => sum + piece.length + delimiter.length, 0);
     const firstLine = linesBefore;
     yield { pieces, length, placeOf: (piece) => ({ path, line: firstLine + piece }) };
     linesBefore += pieces.length;
   }
+}
+
+/** It can be content, as in the log of a progress bar, or the line end of another program. */
+function warnAboutCarriageReturn(position: InputPosition): void {
+  printMessage(`${locationOf(position)}: a CR is sent as part of the record, because other lines end with LF`);
 }
 
 /** Undefined if a path is a pipe or a device. */

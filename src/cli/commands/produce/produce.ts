@@ -12,7 +12,8 @@ By default, each line is the value of a record without a key. Other formats:
   --format json           each line is a JSON object as \`consume --json\` prints it; only "value" is required
   --whole                 each file is one record
 
-Lines end with LF or CRLF. With --delimiter '\\n' only LF ends a line, and a CR before it is part of the value.
+Lines end with LF or CRLF, or with CR if there is no LF. With --delimiter '\\n' only LF ends a line, and any CR is part of the value.
+Files with keys, templates or JSON are checked to their end before anything is sent; standard input is sent as it arrives.
 Input is sent byte for byte, except that a byte-order mark is dropped and UTF-16 with such a mark is converted to UTF-8.
 
 Examples:

@@ -6,7 +6,9 @@ import { CsvParser } from './csv.ts';
 function parse(row: string) {
   const parser = new CsvParser();
   parser.parse('key,value');
-  return parser.parse(row);
+  const record = parser.parse(row);
+  parser.rows.end();
+  return record;
 }
 
 const text = fc.string({ unit: fc.constantFrom('"', ',', 'a'), minLength: 1 });
@@ -34,4 +36,9 @@ test('any row is either a record or bad input', () => {
       }
     }),
   );
+});
+
+test('a row without a value, and a column that occurs twice, are refused', () => {
+  assert.throws(() => parse('a;b'), /ends before the column "value"/);
+  assert.throws(() => new CsvParser().parse('value,Value'), /occurs twice/);
 });

@@ -6,6 +6,7 @@
  * that are not text, and `null` for a record without a value.
  */
 import { isUtf8 } from 'node:buffer';
+import { CsvRows } from '../../../base/csv-rows.ts';
 import { wholeNumberFromJson } from '../../../base/json-number.ts';
 import { parseDate } from '../../../base/parse-date.ts';
 import type { Timestamp } from '../../../base/units.ts';
@@ -55,30 +56,32 @@ function quoted(cell: string): string {
   return NEEDS_QUOTES.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
 }
 
-/** Separators that spreadsheets write, depending on the language of the computer. */
-const SEPARATORS = [',', ';', '\t'];
-/** A first line that tells Excel the separator. */
-const SEPARATOR_LINE = /^"?sep=.?"?$/i;
-
 /** Parses the rows of a file, of which the first names the columns. */
 export class CsvParser {
-  #separator = ',';
+  readonly rows = new CsvRows();
   #columns: readonly Column[] | undefined;
 
-  /** Undefined for the first row and for empty ones. Throws BAD_INPUT. */
-  parse(row: string): InputRecord | undefined {
+  /** Takes a line without its LF. Undefined unless it ends a row with a record. Throws BAD_INPUT. */
+  parse(line: string): InputRecord | undefined {
+    const cells = this.rows.add(line);
+    if (cells === undefined) return undefined;
     if (this.#columns === undefined) {
-      this.#readHeader(row);
+      this.#readHeader(cells);
       return undefined;
     }
-    if (/^[\s,;]*$/.test(row)) return undefined;
-    const cells = splitRow(row, this.#separator);
+    // Programs leave out empty cells at the end. A row without its value is rather the rest of a broken one.
+    if (cells.length <= this.#columns.indexOf('value')) {
+      throw badInput(
+        'the row ends before the column "value"',
+        'Use the same separator in all rows, and put cells with line ends in double quotes.',
+      );
+    }
     if (cells.length > this.#columns.length && cells.slice(this.#columns.length).some((cell) => cell !== '')) {
       throw badInput(`the row has ${cells.length} cells, but there are ${this.#columns.length} columns`, QUOTES_REMEDY);
     }
     const cell = (column: Column): string => cells[this.#columns!.indexOf(column)] ?? '';
     const [key, value, partition, timestamp, headers] = [
-      ...[cell('key'), cell('value'), cell('partition'), cell('timestamp'), cell('headers')],
+      ...[cell('key'), cell('value'), cell('partition').trim(), cell('timestamp').trim(), cell('headers')],
     ] as [string, string, string, string, string];
     return {
       key: key === '' ? null : cellBytes(key),
@@ -89,10 +92,8 @@ export class CsvParser {
     };
   }
 
-  #readHeader(row: string): void {
-    if (SEPARATOR_LINE.test(row)) return;
-    const separator = SEPARATORS.find((each) => row.includes(each)) ?? ',';
-    const names = splitRow(row, separator).map((name) => name.trim().toLowerCase());
+  #readHeader(cells: readonly string[]): void {
+    const names = cells.map((name) => name.trim().toLowerCase());
     // Spreadsheets often end rows with separators.
     while (names.at(-1) === '') names.pop();
     const unknown = names.find((name) => !(COLUMNS as readonly string[]).includes(name));
@@ -100,42 +101,13 @@ export class CsvParser {
       const what = unknown === undefined ? 'the first row has no column "value"' : `the column "${unknown}" is unknown`;
       throw badInput(what, `Name the columns in the first row. Possible are ${COLUMNS.join(', ')}.`);
     }
-    this.#separator = separator;
+    const repeated = names.find((name, index) => names.indexOf(name) !== index);
+    if (repeated !== undefined) throw badInput(`the column "${repeated}" occurs twice`);
     this.#columns = names as Column[];
   }
 }
 
 const QUOTES_REMEDY = 'Put cells with separators in double quotes.';
-
-/** Whether a row continues on the next line, because a quoted cell contains the line end. */
-export function isOpenRow(text: string): boolean {
-  let quotes = 0;
-  for (let at = text.indexOf('"'); at >= 0; at = text.indexOf('"', at + 1)) quotes++;
-  return quotes % 2 === 1;
-}
-
-function splitRow(row: string, separator: string): string[] {
-  const cells: string[] = [];
-  let at = 0;
-  for (;;) {
-    if (row[at] === '"') {
-      let end = row.indexOf('"', at + 1);
-      while (end >= 0 && row[end + 1] === '"') end = row.indexOf('"', end + 2);
-      if (end < 0) throw badInput('a quoted cell has no closing quote', 'Write a quote in a cell as two quotes.');
-      if (end + 1 < row.length && row[end + 1] !== separator) {
-        throw badInput('a quoted cell has text after its closing quote', 'Write a quote in a cell as two quotes.');
-      }
-      cells.push(row.slice(at + 1, end).replaceAll('""', '"'));
-      at = end + 1;
-    } else {
-      const end = row.indexOf(separator, at);
-      cells.push(row.slice(at, end < 0 ? undefined : end));
-      at = end < 0 ? row.length : end;
-    }
-    if (at >= row.length) return cells;
-    at++;
-  }
-}
 
 function cellBytes(cell: string): Buffer {
   if (cell.startsWith("'")) return Buffer.from(cell.slice(1));

@@ -7,7 +7,7 @@ import { Producer } from '../../../client/producer/producer.ts';
 import { badInput, type InputRecord } from '../../../client/record-text/input-record.ts';
 import { parseJsonRecord } from '../../../client/record-text/json-record.ts';
 import type { ImportResult } from '../api-types.ts';
-import { CsvParser, isOpenRow } from './csv.ts';
+import { CsvParser } from './csv.ts';
 import { MAX_REQUEST_BYTES } from './produce-records.ts';
 
 export const IMPORT_FORMATS = ['lines', 'jsonl', 'csv'] as const;
@@ -62,61 +62,33 @@ export async function importRecords(
   }
 }
 
-/** Sets `position.line` to the line that is being parsed or sent. */
+/** Sets `position.line` to the first line of the record that is being parsed or sent. */
 async function* readRecords(
   file: AsyncIterable<Buffer>,
   format: ImportFormat,
   position: { line: number },
 ): AsyncGenerator<InputRecord, void, void> {
-  const parse = parserOf(format);
+  const csv = format === 'csv' ? new CsvParser() : undefined;
   // The cells of a CSV file may contain line ends of both kinds.
-  const delimiter = format === 'csv' ? Buffer.from('\n') : undefined;
+  const delimiter = csv === undefined ? undefined : Buffer.from('\n');
+  let count = 0;
   for await (const lines of textLines(file, { delimiter, detectsUtf16: true })) {
     for (const line of lines) {
-      if (++position.line === 1) checkLineEnds(line);
-      const record = parse(line);
+      count++;
+      if (csv?.rows.isOpen !== true) position.line = count;
+      const record = csv === undefined ? parseLine(line, format) : csv.parse(checkedText(line).toString('utf8'));
       if (record !== undefined) yield record;
     }
   }
-  parse(undefined);
+  csv?.rows.end();
 }
 
-/** Returns undefined for a line that is not the end of a record, and takes undefined at the end of the file. */
-type LineParser = (line: Buffer | undefined) => InputRecord | undefined;
-
-function parserOf(format: ImportFormat): LineParser {
-  if (format === 'csv') return csvParser();
-  return (line) => {
-    if (line === undefined) return undefined;
-    // Many programs end a file with a blank line.
-    if (isBlank(line)) return undefined;
-    return format === 'lines' ? { value: checkedText(line) } : parseJsonRecord(line, ENCODING_REMEDY);
-  };
-}
-
-function csvParser(): LineParser {
-  const parser = new CsvParser();
-  let open: string[] = [];
-  let isOpen = false;
-  return (line) => {
-    if (line === undefined) {
-      if (isOpen) throw badInput('a quoted cell does not end before the end of the file', 'Add the closing quote.');
-      return undefined;
-    }
-    const text = checkedText(line).toString('utf8');
-    if (isOpenRow(text)) isOpen = !isOpen;
-    open.push(text);
-    if (isOpen) return undefined;
-    const row = open.join('\n');
-    open = [];
-    return parser.parse(row.endsWith('\r') ? row.slice(0, -1) : row);
-  };
-}
-
-/** A file with the line ends of old Macs would become a single record. */
-function checkLineEnds(firstLine: Buffer): void {
-  if (!firstLine.subarray(0, -1).includes(CARRIAGE_RETURN)) return;
-  throw badInput('the lines of the file end with CR', 'Save it with the line ends LF or CRLF.');
+function parseLine(line: Buffer, format: ImportFormat): InputRecord | undefined {
+  // Many programs end a file with a blank line.
+  if (isBlank(line)) return undefined;
+  if (format === 'jsonl') return parseJsonRecord(line, ENCODING_REMEDY);
+  if (!line.includes(CARRIAGE_RETURN)) return { value: checkedText(line) };
+  throw badInput('some lines of the file end with CR, and others with LF', 'Save it with the line ends LF or CRLF.');
 }
 
 function checkedText(line: Buffer): Buffer {
