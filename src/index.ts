@@ -1,6 +1,6 @@
 /** The public interface of the package. */
 
-import type { EmbeddedBroker, EmbeddedBrokerConfig, EmbeddedBrokerOptions } from './node/embedded.ts';
+import type { EmbeddedBroker, EmbeddedBrokerConfig, EmbeddedBrokerOptions, WaitOptions } from './node/embedded.ts';
 import type { RequestFault } from './node/request-faults.ts';
 
 export type {
@@ -131,4 +131,4 @@ export async function startBroker(options?: EmbeddedBrokerOptions): Promise<Embe
   return embedded.startBroker(options);
 }
 
-export type { EmbeddedBroker, EmbeddedBrokerConfig, EmbeddedBrokerOptions, RequestFault };
+export type { EmbeddedBroker, EmbeddedBrokerConfig, EmbeddedBrokerOptions, RequestFault, WaitOptions };

@@ -3,6 +3,7 @@
  * timestamps that leave the process, because it may jump; measure all waits and ages with `monotonicMs`.
  */
 import { performance } from 'node:perf_hooks';
+import * as timers from 'node:timers';
 
 export interface Timer {
   cancel(): void;
@@ -31,6 +32,16 @@ export interface Clock {
 
 /** setTimeout treats a longer delay as 1 ms. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
+
+/**
+ * Test runners replace the global timers with fake ones, which would stop a broker or a client in the same process. These are
+ * the real ones. `Date.now` is not, so that the timestamps of records follow the time of the test.
+ */
+const { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate } = timers;
+
+/** `process.nextTick`, unless Jest has replaced it before this module loads. Fake functions have one of these properties. */
+export const nextTick: (callback: () => void) => void =
+  'clock' in process.nextTick || 'mock' in process.nextTick ? setImmediate : process.nextTick;
 
 export const systemClock: Clock = {
   wallMs: () => Date.now(),

@@ -4,7 +4,7 @@
  */
 
 import type { ConnectionOptions } from 'node:tls';
-import type { Clock, Timer } from '../base/clock.ts';
+import { type Clock, nextTick, type Timer } from '../base/clock.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import type { SluiceErrorCode } from '../base/error-codes.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
@@ -297,7 +297,7 @@ class BrokerChannel implements Channel {
       // Requests of the same turn of the event loop are sent with one system call.
       this.#isCorked = true;
       this.#socket.cork();
-      process.nextTick(this.#uncork);
+      nextTick(this.#uncork);
     }
     for (const bytes of frames) this.#socket.write(bytes);
   }

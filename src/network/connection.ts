@@ -8,7 +8,7 @@
  * exhausted.
  */
 
-import type { Clock, Timer } from '../base/clock.ts';
+import { type Clock, nextTick, type Timer } from '../base/clock.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Libc } from '../base/libc.ts';
@@ -364,7 +364,7 @@ export class ServedConnection implements Connection {
   #scheduleFlush(): void {
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
-    process.nextTick(this.#flushLater);
+    nextTick(this.#flushLater);
   }
 
   #onFlushLater(): void {

@@ -3,6 +3,7 @@
  * simulated disks and systems without libc, they are copied through a buffer. Releases every region exactly once, after
  * the last access to its file. socket-writer.ts decides about the order.
  */
+import { systemClock } from '../base/clock.ts';
 import { SluiceError } from '../base/errors.ts';
 import type { FileRegion } from '../base/file-region.ts';
 import { Errno, type Libc } from '../base/libc.ts';
@@ -154,7 +155,7 @@ export class RegionSender {
 
   #yieldTurn(): 'waiting' {
     this.#isWaiting = true;
-    setImmediate(this.#resume);
+    systemClock.afterTurn(this.#resume);
     return 'waiting';
   }
 

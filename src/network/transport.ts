@@ -5,6 +5,7 @@
 import { connect as connectSocket, createServer, isIP, type OnReadOpts, type Server, Socket } from 'node:net';
 import { type ConnectionOptions, connect as secureConnect, TLSSocket, type TlsOptions } from 'node:tls';
 import { assert } from '../base/assert.ts';
+import { nextTick } from '../base/clock.ts';
 import { HostConnector } from './host-connector.ts';
 import { subjectOf, TlsAcceptor } from './tls-acceptor.ts';
 
@@ -400,7 +401,7 @@ class OutgoingSocket implements TransportSocket {
     else if (!this.#isOver) {
       this.#isOver = true;
       this.#connector?.cancel();
-      process.nextTick(() => this.#listener.onClose(undefined));
+      nextTick(() => this.#listener.onClose(undefined));
     }
   }
 }

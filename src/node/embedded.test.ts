@@ -100,3 +100,40 @@ test('the methods of a broker work without the object, as in `const { close } = 
   assert.deepEqual(await records('orders'), []);
   await close();
 });
+
+test('records and batches are deeply equal if their contents are, and copies keep the contents', async () => {
+  const read = async (key: string, value: string) => {
+    await using broker = await startBroker({ topics: ['orders'] });
+    await using client = new Client({ brokers: broker.bootstrapServers });
+    await client.producer().send({ topic: 'orders', key, value, timestamp: 1e12 });
+    const consumer = client.consumer({ until: 'end' });
+    consumer.assign([{ topic: 'orders', partition: 0 }]);
+    const batches = [];
+    for await (const batch of consumer.batches()) batches.push(batch);
+    const [text] = await broker.records('orders');
+    const [parsed] = await broker.records('orders', { key: json(), value: json() });
+    return { batch: batches[0]!, bytes: batches[0]!.records[0]!, text: text!, parsed: parsed! };
+  };
+  const [one, same, ...others] = await Promise.all([read('1', '2'), read('1', '2'), read('3', '2'), read('1', '3')]);
+  for (const kind of ['batch', 'bytes', 'text', 'parsed'] as const) {
+    assert.deepEqual(one[kind], same[kind]);
+    for (const other of others) assert.notDeepEqual(one[kind], other[kind]);
+  }
+  for (const { key, value, offset } of [{ ...one.parsed }, structuredClone(one.parsed)]) {
+    assert.deepEqual([key, value, offset], [1, 2, 0n]);
+  }
+  assert.equal(JSON.parse(JSON.stringify(one.batch)).records[0].offset, '0');
+});
+
+test('waitForRecords waits for the topic and the records, and says what is missing', async () => {
+  await using broker = await startBroker();
+  await using client = new Client({ brokers: broker.bootstrapServers });
+  await assert.rejects(broker.waitForRecords('orders', { timeoutMs: 0 }), /orders does not exist after 0 ms/);
+  const waiting = broker.waitForRecords('orders', { count: 2, value: json(), timeoutMs: 60_000 });
+  for (const value of ['1', '2']) await client.producer().send({ topic: 'orders', value });
+  assert.deepEqual(
+    (await waiting).map(({ value }) => value),
+    [1, 2],
+  );
+  await assert.rejects(broker.waitForRecords('orders', { count: 3, timeoutMs: 0 }), /has 2 of 3 records/);
+});

@@ -3,6 +3,7 @@
 import { systemClock } from '../base/clock.ts';
 import { disk } from '../base/disk.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
+import { SluiceError } from '../base/errors.ts';
 import { createLogger, type LogLevel, silentLogger } from '../base/logger.ts';
 import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
 import { createHandlers } from '../broker/requests/handlers.ts';
@@ -12,7 +13,7 @@ import { Cluster } from '../client/cluster.ts';
 import { PartitionReader } from '../client/consumer/reader.ts';
 import { Client } from '../client/public/client.ts';
 import { ReceivedRecord } from '../client/public/received-record.ts';
-import { type Deserializer, string } from '../client/public/serializers.ts';
+import { type Deserializer, deserializer, string } from '../client/public/serializers.ts';
 import type { BrokerOptionName, BrokerOptionValue, OtherOptionName } from '../config/broker-options.ts';
 import { loadBrokerConfig } from '../config/load-broker-config.ts';
 import { type RunningNode, startNode } from './node.ts';
@@ -44,6 +45,15 @@ export interface EmbeddedBrokerOptions {
   readonly logLevel?: LogLevel;
 }
 
+export interface WaitOptions<K, V> {
+  /** Default: 1. */
+  readonly count?: number;
+  /** In real time, also under fake timers. Default: 4000, which is below the time that test runners give a test. */
+  readonly timeoutMs?: number;
+  readonly key?: Deserializer<K>;
+  readonly value?: Deserializer<V>;
+}
+
 export interface EmbeddedBroker extends AsyncDisposable {
   readonly host: string;
   readonly port: number;
@@ -56,6 +66,8 @@ export interface EmbeddedBroker extends AsyncDisposable {
     topic: string,
     deserializers: { readonly key?: Deserializer<K>; readonly value?: Deserializer<V> },
   ): Promise<ReceivedRecord<K, V>[]>;
+  /** Like `records`, but waits until the topic exists and has at least `count` records. Rejects with REQUEST_TIMED_OUT. */
+  waitForRecords<K = string, V = string>(topic: string, options?: WaitOptions<K, V>): Promise<ReceivedRecord<K, V>[]>;
   /** Delays requests, or makes them fail. Returns a function that removes the fault. */
   addFault(fault: RequestFault): () => void;
   /** Stops the broker and keeps its data, like a restart or a failure. `start` continues at the same address. */
@@ -97,6 +109,9 @@ export async function startBroker(options: EmbeddedBrokerOptions = {}): Promise<
 /** Options of a temporary broker. Creating fewer partitions makes the first consumer group start sooner. */
 const TEMPORARY_CONFIG = { 'offsets.topic.num.partitions': '4' };
 
+const DEFAULT_WAIT_MS = 4000;
+const POLL_INTERVAL_MS = 20;
+
 class EmbeddedBrokerProcess {
   readonly #dataDir: string;
   readonly #options: EmbeddedBrokerOptions;
@@ -119,6 +134,7 @@ class EmbeddedBrokerProcess {
       dataDir: this.#dataDir,
       // An implementation cannot repeat the two signatures of the interface.
       records: ((topic, deserializers) => this.#records(topic, deserializers)) as EmbeddedBroker['records'],
+      waitForRecords: (topic, options) => this.#waitForRecords(topic, options),
       addFault: (fault) => this.#faults.add(checked('fault', fault, anObject)),
       stop: () => this.#stop(),
       start: () => this.start(),
@@ -184,6 +200,37 @@ class EmbeddedBrokerProcess {
       await cluster.close();
     }
     return records.sort((left, right) => left.partition - right.partition || Number(left.offset - right.offset));
+  }
+
+  async #waitForRecords<K, V>(topic: string, options: WaitOptions<K, V> = {}): Promise<ReceivedRecord<K, V>[]> {
+    checked('topic', topic, text);
+    checkOptions(checked('options', options, anObject), {
+      count: wholeNumber(0),
+      timeoutMs: wholeNumber(0),
+      key: deserializer,
+      value: deserializer,
+    });
+    const { count = 1, timeoutMs = DEFAULT_WAIT_MS } = options;
+    const deadlineMs = systemClock.monotonicMs() + timeoutMs;
+    await using client = new Client({ brokers: this.#bootstrapServers });
+    for (;;) {
+      if (this.#closing !== undefined) throw new SluiceError('CLIENT_CLOSED', 'the broker is closed');
+      const exists =
+        this.#broker !== undefined && (await client.admin().listTopics()).some(({ name }) => name === topic);
+      const records = exists ? await this.#records(topic, options) : [];
+      if (records.length >= count) return records;
+      if (systemClock.monotonicMs() >= deadlineMs) {
+        const found = exists
+          ? `has ${records.length} of ${count} records`
+          : this.#broker === undefined
+            ? 'is on a stopped broker'
+            : 'does not exist';
+        throw new SluiceError('REQUEST_TIMED_OUT', `topic ${topic} ${found} after ${timeoutMs} ms`, {
+          remedy: 'Check that the program sends to this broker and topic, or raise timeoutMs.',
+        });
+      }
+      await new Promise<void>((resolve) => systemClock.after(POLL_INTERVAL_MS, resolve));
+    }
   }
 
   async #stop(): Promise<void> {

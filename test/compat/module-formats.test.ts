@@ -45,8 +45,14 @@ describe('module formats', { concurrency: 1 }, () => {
   test('Jest and ts-jest run programs', async (context) => {
     if (requireToolchain(context, installed) === undefined) return;
     const { stderr } = await run('jest');
-    assert.match(stderr, /Tests: +2 passed, 2 total/);
+    assert.match(stderr, /Tests: +3 passed, 3 total/);
     assert.doesNotMatch(stderr, /did not exit/);
+  });
+
+  test('Vitest runs a broker under fake timers', async (context) => {
+    if (requireToolchain(context, installed) === undefined) return;
+    const { stdout } = await run('vitest', 'run', '--no-color');
+    assert.match(stdout.toString(), /Tests +1 passed/);
   });
 
   test('an esbuild bundle runs without node_modules', async (context) => {

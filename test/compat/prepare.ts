@@ -64,7 +64,7 @@ async function main(): Promise<number> {
   // Runs beside the other steps, because these packages are large.
   const tracing = installPackages('tracing', 'yarn').catch((error: Error) => console.log(`npm: ${error.message}`));
   await installPackages('node', 'kafkajs').catch((error: Error) => console.log(`npm: ${error.message}`));
-  await installPackages('formats', 'jest').catch((error: Error) => console.log(`npm: ${error.message}`));
+  await installPackages('formats', 'vitest').catch((error: Error) => console.log(`npm: ${error.message}`));
   for (const target of KAFKA_TARGETS) report(`Apache ${target}`, (await targetClassPath(target)).reason);
   report('ZooKeeper', (await findZooKeeper()).reason);
   for (const name of CLIENTS) report(name, (await findClient(name)).reason);

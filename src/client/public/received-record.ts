@@ -1,15 +1,21 @@
-/** Records as programs see them. Keys and values are deserialized at the first access, and only then. */
-import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
+/**
+ * Records as programs see them. Key, value and offset are own properties, because comparisons, spreading and cloning see no
+ * others. A program's deserializer runs at the first access, and only then.
+ */
+import type { LeaderEpoch, Timestamp } from '../../base/units.ts';
 import { type RecordHeader, viewHeaders } from '../../records/reader.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
-import { type Deserializer, deserialized } from './serializers.ts';
+import { buffer, type Deserializer, deserialized, string } from './serializers.ts';
 
 /** The deserializers of one consumer. */
 export interface Deserializers<K, V> {
   readonly key: Deserializer<K>;
   readonly value: Deserializer<V>;
 }
+
+/** Up to this length, decoding a string costs no more than defining a getter for it. */
+const MAX_EAGER_STRING_BYTES = 256;
 
 /**
  * A record that a consumer read. If its key or value cannot be deserialized, access to `key` or `value` throws
@@ -22,19 +28,36 @@ export class ReceivedRecord<K, V> {
   readonly timestamp: Timestamp;
   readonly leaderEpoch: LeaderEpoch;
   readonly headers: readonly RecordHeader[];
+  readonly offset: bigint;
+  declare readonly key: K | null;
+  /** Null is a tombstone in compacted topics. */
+  declare readonly value: V | null;
   readonly #deserializers: Deserializers<K, V>;
-  /**
-   * Only the positions of key and value in the batch are stored until the program accesses them: most programs need
-   * only one of them.
-   */
   readonly #bytes: Buffer;
   readonly #keyAt: number;
   readonly #keyLength: number;
   readonly #valueAt: number;
   readonly #valueLength: number;
-  readonly #offset: Offset;
   #key: K | null | undefined;
   #value: V | null | undefined;
+
+  /** All records share these getters, and so their shape. */
+  static readonly #LAZY_KEY: PropertyDescriptor = {
+    enumerable: true,
+    get(this: ReceivedRecord<unknown, unknown>) {
+      if (this.#key === undefined) this.#key = deserialized(this.#deserializers.key, this.rawKey, this.topic, 'key');
+      return this.#key;
+    },
+  };
+
+  static readonly #LAZY_VALUE: PropertyDescriptor = {
+    enumerable: true,
+    get(this: ReceivedRecord<unknown, unknown>) {
+      if (this.#value === undefined)
+        this.#value = deserialized(this.#deserializers.value, this.rawValue, this.topic, 'value');
+      return this.#value;
+    },
+  };
 
   /** The record at the cursor. */
   constructor(batch: FetchedBatch, cursor: RecordCursor, deserializers: Deserializers<K, V>) {
@@ -43,17 +66,19 @@ export class ReceivedRecord<K, V> {
     this.timestamp = cursor.timestamp;
     this.leaderEpoch = batch.leaderEpoch;
     this.headers = viewHeaders(cursor);
+    this.offset = BigInt(cursor.offset);
     this.#deserializers = deserializers;
     this.#bytes = cursor.bytes;
     this.#keyAt = cursor.keyAt;
     this.#keyLength = cursor.keyLength;
     this.#valueAt = cursor.valueAt;
     this.#valueLength = cursor.valueLength;
-    this.#offset = cursor.offset;
-  }
-
-  get offset(): bigint {
-    return BigInt(this.#offset);
+    const key = cheapContent(deserializers.key, cursor, cursor.keyAt, cursor.keyLength);
+    if (key === undefined) Object.defineProperty(this, 'key', ReceivedRecord.#LAZY_KEY);
+    else this.key = key as K;
+    const value = cheapContent(deserializers.value, cursor, cursor.valueAt, cursor.valueLength);
+    if (value === undefined) Object.defineProperty(this, 'value', ReceivedRecord.#LAZY_VALUE);
+    else this.value = value as V;
   }
 
   /** Value of the last header with this name; undefined if there is none. */
@@ -67,21 +92,6 @@ export class ReceivedRecord<K, V> {
 
   get rawValue(): Buffer | null {
     return view(this.#bytes, this.#valueAt, this.#valueLength);
-  }
-
-  get key(): K | null {
-    if (this.#key === undefined) {
-      this.#key = deserialized(this.#deserializers.key, this.rawKey, this.topic, 'key');
-    }
-    return this.#key;
-  }
-
-  /** Null is a tombstone in compacted topics. */
-  get value(): V | null {
-    if (this.#value === undefined) {
-      this.#value = deserialized(this.#deserializers.value, this.rawValue, this.topic, 'value');
-    }
-    return this.#value;
   }
 
   /** For `JSON.stringify`: the offset as a string, bytes as base64. */
@@ -106,6 +116,12 @@ export class ReceivedRecord<K, V> {
       return part === 'key' ? this.rawKey : this.rawValue;
     }
   }
+}
+
+/** The key or value if getting it is cheap and cannot fail; otherwise undefined. */
+function cheapContent(by: Deserializer<unknown>, cursor: RecordCursor, at: number, length: number): unknown {
+  if (length < 0 || by === buffer) return cursor.view(at, length);
+  return by === string && length <= MAX_EAGER_STRING_BYTES ? cursor.bytes.toString('utf8', at, at + length) : undefined;
 }
 
 function view(bytes: Buffer, at: number, length: number): Buffer | null {
