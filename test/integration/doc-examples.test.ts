@@ -1,0 +1,82 @@
+/**
+ * The JavaScript and TypeScript in README.md and docs/. A block of `js` or `ts` is a whole program: it runs in a project that has
+ * installed the package, against a new broker. A block of `js fragment` or `ts fragment` is only type-checked, with the names in
+ * doc-examples/names.d.ts.
+ */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { promisify } from 'node:util';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { startBroker } from '../../src/node/embedded.ts';
+import { projectRoot } from '../support/declared-schemas.ts';
+
+const BLOCK = /^ *```(js|javascript|mjs|cjs|ts|typescript)\b(.*)\n([\s\S]*?)^ *```/gm;
+/** Its blocks are the types of the output of commands. */
+const TYPES_PAGE = join('docs', 'cli.md');
+/** A comment after `console.log` that begins like this shows the output. */
+const SHOWN_OUTPUT = /console\.log\(.*\/\/ ([\d{['].*)$/gm;
+const MAX_PROGRAM_MS = 60_000;
+
+const pages = readdirSync(join(projectRoot, 'docs'), { recursive: true, encoding: 'utf8' })
+  .filter((name) => name.endsWith('.md'))
+  .map((name) => join('docs', name));
+
+const examples = ['README.md', ...pages].flatMap((page) => {
+  const text = readFileSync(join(projectRoot, page), 'utf8');
+  return [...text.matchAll(BLOCK)].map(({ 1: language, 2: mark, 3: code, index }) => {
+    const place = `${page}:${text.slice(0, index).split('\n').length}`;
+    assert.match(`${language}${mark}`, /^[jt]s(?: fragment)?$/, place);
+    const isProgram = mark === '' && page !== TYPES_PAGE;
+    const name = `${isProgram && language === 'js' ? 'run' : 'source'}/${place.replace(/\W/g, '-')}.m${language}`;
+    return { place, isProgram, name, code: page === TYPES_PAGE ? `export type Output = ${code}` : code! };
+  });
+});
+
+const project = makeTemporaryDirectory('sluice-docs');
+let compilerMessages = '';
+
+const node = (...parameters: string[]) =>
+  promisify(execFile)(process.execPath, parameters, {
+    cwd: project,
+    timeout: MAX_PROGRAM_MS,
+    // With this variable, an example that is a test would report to this runner.
+    env: { ...process.env, NODE_TEST_CONTEXT: undefined, FORCE_COLOR: undefined },
+  });
+
+before(async () => {
+  for (const folder of ['node_modules', 'source', 'run']) mkdirSync(join(project, folder));
+  symlinkSync(projectRoot, join(project, 'node_modules', 'sluice'), 'dir');
+  symlinkSync(join(projectRoot, 'node_modules', '@types'), join(project, 'node_modules', '@types'), 'dir');
+  cpSync(join(projectRoot, 'test', 'integration', 'doc-examples', 'names.d.ts'), join(project, 'source', 'names.d.ts'));
+  for (const { name, code } of examples) writeFileSync(join(project, name), code);
+  const compilerOptions = {
+    ...{ strict: true, skipLibCheck: true, allowJs: true, checkJs: true, rootDir: 'source', outDir: 'run' },
+    ...{ target: 'es2022', lib: ['es2023', 'esnext.disposable'], module: 'nodenext', types: ['node'] },
+    verbatimModuleSyntax: true,
+  };
+  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['source'] }));
+  const compiled = node(join(projectRoot, 'node_modules', 'typescript', 'bin', 'tsc'), '-p', '.');
+  compilerMessages = await compiled.then(
+    ({ stdout }) => stdout,
+    (error: Error & { stdout: string }) => error.stdout || error.message,
+  );
+});
+after(() => rmSync(project, { recursive: true }));
+
+test('TypeScript programs and all fragments have the right types', () => {
+  assert.ok(examples.filter(({ isProgram }) => isProgram).length >= 4);
+  assert.equal(compilerMessages, '');
+});
+
+for (const { place, name, code } of examples.filter(({ isProgram }) => isProgram)) {
+  test(`the program at ${place} ends, and prints what it says`, async () => {
+    const path = join(project, name.replace('source/', 'run/').replace('.mts', '.mjs'));
+    await using broker = await startBroker();
+    writeFileSync(path, readFileSync(path, 'utf8').replaceAll('localhost:9092', broker.bootstrapServers));
+    const { stdout } = await node(path);
+    for (const [, shown] of code.matchAll(SHOWN_OUTPUT)) assert.ok(stdout.includes(shown!), stdout);
+  });
+}

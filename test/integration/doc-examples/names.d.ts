@@ -1,0 +1,12 @@
+/** The names that fragments of the documentation use without declaring them. */
+declare const Client: typeof import('sluice').Client;
+declare const Kafka: typeof import('sluice/kafkajs').Kafka;
+declare const readFileSync: typeof import('node:fs').readFileSync;
+
+declare const client: import('sluice').Client;
+declare const producer: import('sluice').Producer<string | Uint8Array, string | Uint8Array>;
+declare const consumer: import('sluice').Consumer<Buffer, Buffer>;
+declare const kafka: import('sluice/kafkajs').Kafka;
+
+declare function invoiceFor(order: unknown): string;
+declare function ship(order: unknown): Promise<void>;
