@@ -1,9 +1,8 @@
 /** Turns a client's TLS settings, Java's and librdkafka's, into the options of `node:tls`. */
-import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ConnectionOptions } from 'node:tls';
 import { disk } from '../../base/disk.ts';
-import { messageOf } from '../../base/errors.ts';
+import { messageOf, systemErrorCode } from '../../base/errors.ts';
 import { unreadable } from '../../security/tls/stores.ts';
 import { clientTlsOptions } from '../../security/tls/tls-options.ts';
 import { type ClientProperties, conflict, invalidSetting } from './client-settings.ts';
@@ -66,12 +65,27 @@ function javaSettings(properties: ClientProperties, origin: string): ClientPrope
 export function readPem(path: string): string {
   let text: string;
   try {
-    const paths = statSync(path).isDirectory() ? readdirSync(path).map((name) => join(path, name)) : [path];
-    const files = paths.filter((each) => each === path || statSync(each, { throwIfNoEntry: false })?.isFile());
-    text = files.map((file) => disk.readFile(file).toString()).join('\n');
+    const entry = (name: string): string => textOfFile(join(path, name)) ?? '';
+    text =
+      textOfFile(path) ??
+      disk
+        .list(path)
+        .map(({ name }) => entry(name))
+        .sort()
+        .join('\n');
   } catch (error) {
     throw unreadable(path, messageOf(error), error);
   }
   if (!text.includes('-----BEGIN ')) throw unreadable(path, 'it is not PEM');
   return text;
+}
+
+/** Undefined for a directory. */
+function textOfFile(path: string): string | undefined {
+  try {
+    return disk.readFile(path).toString();
+  } catch (error) {
+    if (systemErrorCode(error) === 'EISDIR') return undefined;
+    throw error;
+  }
 }
