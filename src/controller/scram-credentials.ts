@@ -16,6 +16,8 @@ import type { Decision } from './pending-image.ts';
 type Deletion = AlterUserScramCredentialsRequest['deletions'][number];
 type Upsertion = AlterUserScramCredentialsRequest['upsertions'][number];
 
+/** Kafka's limit for the records of one operation. */
+const MAX_CHANGES = 10_000;
 const SUCCESS = { errorCode: ErrorCode.NONE, errorMessage: null };
 const DUPLICATE: ApiError = {
   errorCode: ErrorCode.DUPLICATE_RESOURCE,
@@ -31,6 +33,11 @@ export function alterScramCredentials(
     return { records: [], result: alterScramCredentialsErrorResponse(request, levelTooLow('SCRAM', 'scram')) };
   }
   const { deletions, upsertions } = request;
+  if (deletions.length + upsertions.length > MAX_CHANGES) {
+    const errorMessage = `A request cannot alter more than ${MAX_CHANGES} credentials.`;
+    const error = { errorCode: ErrorCode.POLICY_VIOLATION, errorMessage };
+    return { records: [], result: alterScramCredentialsErrorResponse(request, error) };
+  }
   const seen = new Set<string>();
   const duplicates = new Set<string>();
   for (const { name } of [...deletions, ...upsertions]) (seen.has(name) ? duplicates : seen).add(name);

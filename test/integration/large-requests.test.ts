@@ -328,3 +328,10 @@ test('no array of any API makes a refusal fail or grow out of proportion', async
     [],
   );
 });
+
+test('a request cannot create more than 10,000 users', async () => {
+  const credential = { mechanism: 1, iterations: 4096, salt: Buffer.alloc(1), saltedPassword: Buffer.alloc(1) };
+  const upsertions = Array.from({ length: 10_001 }, (_, index) => ({ name: `n${index}`, ...credential }));
+  const { results } = await connection.request(apiOf('AlterUserScramCredentials'), 0, { deletions: [], upsertions });
+  assert.match(JSON.stringify((results as Body[])[0]), /more than 10000 credentials/);
+});
