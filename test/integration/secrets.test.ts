@@ -9,19 +9,29 @@ import { isSensitive, type Option } from '../../src/config/option.ts';
 import { SluiceCommand } from '../support/sluice-command.ts';
 import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
 
-const SECRET = 'Xk7-hidden-value-Xk7';
+const SECRET = 'Xk7-hidden-Xk7-of-16-or-more';
 const home = makeTemporaryDirectory('sluice-secrets');
 const sensitive = brokerOptionNames.filter((name) => isSensitive(brokerOptions[name]));
-/** The others are allowed only with a store or an identity provider. */
-const independent = sensitive.filter((name) => !/^sluice\.(?:http\.ssl|console\.oidc)\./.test(name));
+/** Some secrets are allowed only with these options. */
+const COMPANIONS = {
+  listeners: 'PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0',
+  'sasl.enabled.mechanisms': 'OAUTHBEARER',
+  'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config':
+    'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
+  'sluice.http.ssl.keystore.location': 'console.p12',
+  'sluice.console.oidc.issuer.url': 'https://localhost',
+  'sluice.console.oidc.client.id': 'console',
+  'sluice.console.oidc.ssl.truststore.location': 'provider.p12',
+};
+
 let broker: TestBroker;
 let sluice: SluiceCommand;
 
 before(async () => {
   assert.ok(sensitive.length >= 10, String(sensitive));
-  const config = Object.fromEntries(independent.map((name) => [name, SECRET]));
+  const config = Object.fromEntries(sensitive.map((name) => [name, SECRET]));
   config['sluice.initial.scram.credentials'] = `SCRAM-SHA-256=[name=first,password=${SECRET}]`;
-  broker = await startTestBroker({ dataDirectory: join(home, 'data'), config });
+  broker = await startTestBroker({ dataDirectory: join(home, 'data'), config: { ...COMPANIONS, ...config } });
   sluice = new SluiceCommand({ brokers: `127.0.0.1:${broker.port}`, cwd: home, configHome: join(home, 'config') });
 });
 
@@ -43,10 +53,11 @@ async function run(...args: string[]): Promise<string> {
 }
 
 test('brokers and commands show that a secret is set, and not its value', async () => {
-  const set = independent.flatMap((name) => ['--set', `${name}=${SECRET}`]);
+  const values = [...Object.entries(COMPANIONS), ...sensitive.map((name) => [name, SECRET])];
+  const set = values.flatMap(([name, value]) => ['--set', `${name}=${value}`]);
   const explained = await run('config', 'explain', '--changed', ...set);
   const described = await run('config', 'describe', 'broker', '1', '--all', '--synonyms');
-  for (const name of independent) {
+  for (const name of sensitive) {
     assert.ok(explained.includes(name), name);
     assert.ok(described.includes(name), name);
   }

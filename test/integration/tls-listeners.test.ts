@@ -129,6 +129,7 @@ test('brokers know each other and clients by their certificates, which can be re
     'ssl.truststore.location': caFile,
     'authorizer.class.name': AUTHORIZER,
     'super.users': 'User:CN=broker',
+    'ssl.allow.dn.changes': 'true',
   };
   await using first = await startTestBroker({ config });
   const joining = {
