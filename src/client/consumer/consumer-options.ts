@@ -89,6 +89,8 @@ export interface ConsumerOptions extends FetchSettings {
 /** For other APIs on top of this consumer. */
 export interface ObservedConsumerOptions extends ConsumerOptions {
   readonly groupObserver?: GroupObserver;
+  /** For `batches` only. */
+  readonly joinsBatches?: boolean;
 }
 
 export interface ResolvedConsumerOptions {
@@ -144,6 +146,7 @@ export function resolveConsumerOptions(
       onLost: callback,
       signal: abortSignal,
       groupObserver: anObject,
+      joinsBatches: flag,
     },
     ['topics', 'key', 'value'],
   );

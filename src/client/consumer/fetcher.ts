@@ -3,6 +3,7 @@
  * there that have space in the buffer. Every change that may allow another request calls `wakeUp`, and
  * one pass at the end of the event-loop turn sends all requests that are due.
  */
+
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { type BrokerId, type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
@@ -28,6 +29,7 @@ import {
 } from './fetch-request.ts';
 import { FetchSession } from './fetch-session.ts';
 import { type FetchedBatch, splitFetch } from './fetched-batch.ts';
+import { joinBatches } from './joined-batch.ts';
 import type { FetchOptions } from './options.ts';
 import { isFinished, isOfDeletedTopic, type ReadPosition } from './read-position.ts';
 import { type OutOfRangePolicy, resolveReset } from './start-position.ts';
@@ -375,16 +377,17 @@ export class Fetcher {
     const split = splitFetch(source, { from: position.next, before: position.before });
     const isStuck = split.isIncomplete && split.next === position.next;
     const fault = isStuck ? { message: 'the response contains less than one batch', nextOffset: -1 } : split.fault;
+    const batches = this.#options.joinsBatches ? joinBatches(source, split, position.next) : split.batches;
     position.next = split.next;
     position.epoch = split.epoch ?? position.epoch;
     position.validatedEpoch = Math.max(position.validatedEpoch, view.partitions[partition]?.leaderEpoch ?? -1);
-    for (const { byteLength } of split.batches) {
+    for (const { byteLength } of batches) {
       position.bufferedBytes += byteLength;
       this.#bufferedBytes += byteLength;
     }
     this.#deliver(
       position,
-      split.batches.map((batch) => ({ kind: 'batch', position, batch })),
+      batches.map((batch) => ({ kind: 'batch', position, batch })),
     );
     if (fault === undefined) position.failures = 0;
     else

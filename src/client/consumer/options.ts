@@ -69,10 +69,13 @@ export interface FetchOptions {
   readonly connectionName: string;
   /** Whether to wait for a deleted topic to come back. Otherwise its deletion ends reading. */
   readonly waitsForTopics: boolean;
+  /** Whether the batches of a partition in one response are delivered as one, see `JoinedBatch`. */
+  readonly joinsBatches: boolean;
 }
 
 export function resolveFetchOptions(
-  options: FetchSettings & Partial<Pick<FetchOptions, 'whenOutOfRange' | 'connectionName' | 'waitsForTopics'>>,
+  options: FetchSettings &
+    Partial<Pick<FetchOptions, 'whenOutOfRange' | 'connectionName' | 'waitsForTopics' | 'joinsBatches'>>,
 ): FetchOptions {
   return {
     isolation: options.isolation ?? 'read_uncommitted',
@@ -87,5 +90,6 @@ export function resolveFetchOptions(
     rack: options.rack ?? '',
     connectionName: options.connectionName ?? 'fetch',
     waitsForTopics: options.waitsForTopics ?? false,
+    joinsBatches: options.joinsBatches ?? false,
   };
 }

@@ -7,6 +7,7 @@
  * records. That does not fit here: a handler of kafkajs may resolve any offset of its batch in any order, ask which offsets
  * are not committed, and seek or pause in the middle of a batch.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
@@ -14,10 +15,12 @@ import { type Offset, partitionName, type TopicPartition } from '../../base/unit
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Consumer } from '../consumer/consumer.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
+import type { OffsetToCommit } from '../consumer/group/committed-offsets.ts';
 import { permanentBrokerError } from '../errors.ts';
+import { groupByTopic } from '../group-by-topic.ts';
 import { backoffMs, sleep } from '../retry.ts';
-import { type HandlerBatch, toHandlerBatch } from './handler-batch.ts';
-import { findRegisteredCodec } from './kafkajs-codecs.ts';
+import { type HandlerBatch, needsRegisteredCodec, toHandlerBatch, withRegisteredCodecs } from './handler-batch.ts';
+import { toOffsetList } from './kafkajs-arguments.ts';
 import { KafkaJSError, KafkaJSNonRetriableError, KafkaJSNumberOfRetriesExceeded } from './kafkajs-errors.ts';
 import type {
   ConsumerReceivedUnsubcribedTopicsEvent,
@@ -33,6 +36,7 @@ import {
   type OffsetsByTopicPartition,
   type RetryOptions,
 } from './kafkajs-types.ts';
+import { isOn, limitOr, numberOr } from './loose-values.ts';
 import { toKafkaJSError, withKafkaJSErrors } from './to-kafkajs-error.ts';
 
 export type BatchEvent = {
@@ -139,7 +143,16 @@ export class BatchRunner {
   #mustCommitAgain = false;
 
   constructor(config: ConsumerRunConfig, parts: RunnerParts, paused: PausedPartitions) {
-    this.#config = config;
+    this.#config = {
+      // As in kafkajs, `eachMessage` has precedence.
+      eachMessage: config.eachMessage || undefined,
+      eachBatch: config.eachMessage ? undefined : config.eachBatch || undefined,
+      autoCommit: isOn(config.autoCommit),
+      eachBatchAutoResolve: isOn(config.eachBatchAutoResolve),
+      autoCommitInterval: numberOr(config.autoCommitInterval, null),
+      autoCommitThreshold: numberOr(config.autoCommitThreshold, null),
+      partitionsConsumedConcurrently: limitOr(config.partitionsConsumedConcurrently, 1),
+    };
     this.#parts = parts;
     this.#paused = paused;
     this.#committedMs = parts.clock.monotonicMs();
@@ -157,6 +170,25 @@ export class BatchRunner {
     if (this.#autoCommits) await this.#commitQuietly();
   }
 
+  get isIdle(): boolean {
+    return this.#running.size === 0;
+  }
+
+  /** Commits offsets that the program has chosen. The event has `topics`. */
+  async commitOffsets(offsets: readonly OffsetToCommit[], topics: OffsetsByTopicPartition['topics']): Promise<void> {
+    if (offsets.length === 0) return;
+    const { consumer, events, member } = this.#parts;
+    await consumer.commit(offsets);
+    this.markCommitted(offsets);
+    events.emit('consumer.commit_offsets', { ...member(), topics });
+  }
+
+  markCommitted(offsets: readonly OffsetToCommit[]): void {
+    for (const each of offsets) {
+      if (this.#parts.consumer.holds(each)) this.#committed.set(partitionName(each.topic, each.partition), each.offset);
+    }
+  }
+
   isProcessing({ topic, partition }: TopicPartition): boolean {
     return this.#maxConcurrency > 1 && this.#running.has(partitionName(topic, partition));
   }
@@ -172,7 +204,7 @@ export class BatchRunner {
     this.#forget(name);
     if (offset < 0 || !this.#autoCommits) return;
     this.#resolved.set(name, { topic, partition, next: offset });
-    void this.#commitQuietly([name]);
+    void this.#commitQuietly([name], { isSeek: true });
   }
 
   /** Resolves when no handler runs for these partitions and their resolved offsets are committed. */
@@ -283,9 +315,9 @@ export class BatchRunner {
     let batch: HandlerBatch | undefined;
     for (let failures = 0; ; ) {
       try {
-        const codec = batch === undefined ? findRegisteredCodec(fetched.codec) : undefined;
-        const plain = codec === undefined ? fetched : await withKafkaJSErrors(fetched.decompressedBy(codec));
-        if (codec !== undefined && this.#isEnding(running)) return;
+        const usesCodec = batch === undefined && needsRegisteredCodec(fetched);
+        const plain = usesCodec ? await withKafkaJSErrors(withRegisteredCodecs(fetched)) : fetched;
+        if (usesCodec && this.#isEnding(running)) return;
         batch = batch === undefined ? toHandlerBatch(plain) : batch.from(running.next);
         running.first = Number(batch.firstOffset() ?? batch.next);
         if (failures === 0 || batch.messages.length > 0) await this.#handle(batch, running);
@@ -338,13 +370,18 @@ export class BatchRunner {
     const about = eventOf(batch);
     events.emit('consumer.start_batch_process', about);
     try {
-      if (this.#config.eachBatch !== undefined) await this.#eachBatch(batch, running);
+      // A batch of transaction markers and aborted records has events, but no handler sees it.
+      if (batch.isEmpty()) this.#resolve(running, batch.next);
+      else if (this.#config.eachBatch !== undefined) await this.#eachBatch(batch, running);
       else await this.#eachMessage(batch, running);
     } catch (error) {
       if (!(error instanceof KafkaJSError)) {
         const handler = this.#config.eachBatch === undefined ? 'eachMessage' : 'eachBatch';
-        const details = error instanceof Error ? { error: error.message, stack: error.stack } : { error };
-        this.#parts.logger.error(`Error when calling ${handler}`, { ...about, ...details });
+        const { topic, partition, next } = running;
+        const failed = batch.messages.find(({ offset }) => Number(offset) >= next);
+        const offset = handler === 'eachBatch' ? batch.firstOffset() : failed?.offset;
+        const stack = error instanceof Error ? error.stack : undefined;
+        this.#parts.logger.error(`Error when calling ${handler}`, { topic, partition, offset, stack, error });
       }
       if (this.#autoCommits) await this.#commitQuietly();
       throw error;
@@ -367,7 +404,7 @@ export class BatchRunner {
       if (running.isStale) return;
       this.#resolve(running, Number(message.offset) + 1);
       await this.#heartbeat();
-      if (this.#isCommitDue()) await this.#commitQuietly();
+      if (this.#autoCommits && this.#isCommitDue()) await this.#commitQuietly();
       if (this.#paused.isPaused(running) && message !== batch.messages.at(-1)) {
         this.#seekToUnresolved(running);
         return;
@@ -382,14 +419,14 @@ export class BatchRunner {
     await this.#config.eachBatch!({
       batch,
       // Transaction markers after the last message are resolved with it, because no handler sees them.
-      resolveOffset: (offset) => this.#resolve(running, offset === last ? batch.next : Number(offset) + 1),
+      resolveOffset: (offset) => this.#resolve(running, String(offset) === last ? batch.next : Number(offset) + 1),
       heartbeat: () => this.#heartbeatInBatch(running),
       pause: () => this.#pause(running),
       commitOffsetsIfNecessary: async (offsets) => {
-        if (offsets === undefined && this.#isCommitDue()) await withKafkaJSErrors(this.#commit());
-        else if (offsets !== undefined) await withKafkaJSErrors(this.#parts.consumer.commit(flatten(offsets)));
+        if (offsets?.topics) await withKafkaJSErrors(this.commitOffsets(toOffsetList(offsets), offsets.topics));
+        else if (offsets || this.#isCommitDue()) await withKafkaJSErrors(this.#commit());
       },
-      uncommittedOffsets: () => this.#uncommitted(),
+      uncommittedOffsets: () => ({ topics: toTopicOffsets(this.#uncommittedPositions()) }),
       isRunning: () => {
         hasSeenStop ||= !this.isRunning;
         return this.isRunning;
@@ -432,20 +469,12 @@ export class BatchRunner {
 
   #isCommitDue(): boolean {
     const { autoCommitInterval, autoCommitThreshold } = this.#config;
-    if (!this.#autoCommits) return false;
+    if (autoCommitInterval === null && autoCommitThreshold === null) return false;
     const waitedMs = this.#parts.clock.monotonicMs() - this.#committedMs;
     return (
       (typeof autoCommitInterval === 'number' && waitedMs >= autoCommitInterval) ||
       (typeof autoCommitThreshold === 'number' && this.#uncommittedRecords >= autoCommitThreshold)
     );
-  }
-
-  #uncommitted(): OffsetsByTopicPartition {
-    const topics = new Map<string, { partition: number; offset: string }[]>();
-    for (const { topic, partition, next } of this.#uncommittedPositions()) {
-      topics.set(topic, [...(topics.get(topic) ?? []), { partition, offset: String(next) }]);
-    }
-    return { topics: [...topics].map(([topic, partitions]) => ({ topic, partitions })) };
   }
 
   /** Resolved offsets that are not committed. */
@@ -458,22 +487,19 @@ export class BatchRunner {
     );
   }
 
-  async #commit(names?: readonly string[]): Promise<void> {
+  async #commit(names?: readonly string[], { isSeek = false } = {}): Promise<void> {
     const offsets = this.#uncommittedPositions(names);
     this.#uncommittedRecords = 0;
     this.#committedMs = this.#parts.clock.monotonicMs();
     if (offsets.length === 0) return;
     const { consumer, events, member } = this.#parts;
     await consumer.commit(offsets.map(({ topic, partition, next }) => ({ topic, partition, offset: next })));
-    const committed = offsets.map(({ topic, partition, next }) => {
-      return { topic, partitions: [{ partition, offset: String(next) }] };
-    });
     for (const { topic, partition, next } of offsets) {
       const name = partitionName(topic, partition);
       // The partition may have been lost meanwhile.
       if (this.#resolved.has(name)) this.#committed.set(name, next);
     }
-    events.emit('consumer.commit_offsets', { ...member(), topics: committed });
+    if (!isSeek) events.emit('consumer.commit_offsets', { ...member(), topics: toTopicOffsets(offsets) });
   }
 
   /**
@@ -494,9 +520,9 @@ export class BatchRunner {
   }
 
   /** Logs a failure instead of throwing it, because the next commit includes these offsets. */
-  async #commitQuietly(names?: readonly string[]): Promise<void> {
+  async #commitQuietly(names?: readonly string[], options?: { isSeek: boolean }): Promise<void> {
     try {
-      await this.#commit(names);
+      await this.#commit(names, options);
     } catch (error) {
       this.#parts.logger.warn(`Commit failed: ${toKafkaJSError(error).message}`, { groupId: this.#parts.groupId });
     }
@@ -514,10 +540,14 @@ function crashOf(error: KafkaJSError): Crash {
   return { error, isFinal: !error.retriable };
 }
 
-function flatten({ topics }: OffsetsByTopicPartition) {
-  return topics.flatMap(({ topic, partitions }) =>
-    partitions.map(({ partition, offset }) => ({ topic, partition, offset: Number(offset) })),
-  );
+/** Partitions are text, as in kafkajs, although its types say otherwise. */
+function toTopicOffsets(
+  positions: readonly (TopicPartition & { readonly next: Offset })[],
+): OffsetsByTopicPartition['topics'] {
+  const topics = groupByTopic(positions, ({ partition, next }) => {
+    return { partition: String(partition) as unknown as number, offset: String(next) };
+  });
+  return topics.map(({ name: topic, partitions }) => ({ topic, partitions }));
 }
 
 function eventOf(batch: HandlerBatch): BatchEvent {

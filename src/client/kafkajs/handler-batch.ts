@@ -1,8 +1,11 @@
 /** Batches in the form in which kafkajs passes them to handlers. */
+
 import type { Offset } from '../../base/units.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { ConsumedRecord, FetchedBatch } from '../consumer/fetched-batch.ts';
 import { corruptBatchError } from '../consumer/fetcher.ts';
+import { JoinedBatch } from '../consumer/joined-batch.ts';
+import { findRegisteredCodec } from './kafkajs-codecs.ts';
 import type { Batch, IHeaders, KafkaMessage } from './kafkajs-types.ts';
 import { toKafkaJSError } from './to-kafkajs-error.ts';
 
@@ -16,15 +19,39 @@ export interface HandlerBatch extends Batch {
 /** Throws a KafkaJSNonRetriableError if the records are corrupt. */
 export function toHandlerBatch(fetched: FetchedBatch): HandlerBatch {
   const messages: KafkaMessage[] = [];
-  try {
-    for (const record of fetched.records()) messages.push(kafkaMessage(record));
-  } catch (error) {
-    throw toKafkaJSError(error instanceof CorruptRecords ? corruptBatchError(fetched, error) : error);
+  const parts = partsOf(fetched);
+  for (const part of parts) {
+    try {
+      for (const record of part.records()) messages.push(kafkaMessage(record));
+    } catch (error) {
+      throw toKafkaJSError(error instanceof CorruptRecords ? corruptBatchError(part, error) : error);
+    }
   }
-  return handlerBatch(fetched, messages);
+  // As in kafkajs, a transaction marker or an aborted record can be the first offset.
+  const beginsHidden = fetched.baseOffset < (parts[0]?.baseOffset ?? Infinity);
+  return handlerBatch(fetched, messages, beginsHidden ? fetched.baseOffset : undefined);
 }
 
-function handlerBatch(fetched: FetchedBatch, messages: KafkaMessage[]): HandlerBatch {
+function partsOf(fetched: FetchedBatch): readonly FetchedBatch[] {
+  return fetched instanceof JoinedBatch ? fetched.parts : [fetched];
+}
+
+export function needsRegisteredCodec(fetched: FetchedBatch): boolean {
+  return partsOf(fetched).some(({ codec }) => findRegisteredCodec(codec) !== undefined);
+}
+
+/** The same batch after the codecs of the program have decompressed its parts. */
+export async function withRegisteredCodecs(fetched: FetchedBatch): Promise<FetchedBatch> {
+  const parts: FetchedBatch[] = [];
+  for (const part of partsOf(fetched)) {
+    const codec = findRegisteredCodec(part.codec);
+    parts.push(codec === undefined ? part : await part.decompressedBy(codec));
+  }
+  return fetched instanceof JoinedBatch ? fetched.withParts(parts) : parts[0]!;
+}
+
+function handlerBatch(fetched: FetchedBatch, messages: KafkaMessage[], hiddenOffset?: Offset): HandlerBatch {
+  const firstOffset = hiddenOffset === undefined ? (messages[0]?.offset ?? null) : String(hiddenOffset);
   const { topic, partition, lastOffset, highWatermark } = fetched;
   const lagBehind = (offset: number): string => String(Math.max(0, highWatermark - 1 - offset));
   return {
@@ -39,10 +66,10 @@ function handlerBatch(fetched: FetchedBatch, messages: KafkaMessage[]): HandlerB
         messages.filter(({ offset }) => Number(offset) >= first),
       ),
     isEmpty: () => messages.length === 0,
-    firstOffset: () => messages[0]?.offset ?? null,
+    firstOffset: () => firstOffset,
     lastOffset: () => String(lastOffset),
     offsetLag: () => lagBehind(lastOffset),
-    offsetLagLow: () => (messages.length === 0 ? '0' : lagBehind(Number(messages[0]!.offset))),
+    offsetLagLow: () => (firstOffset === null ? '0' : lagBehind(Number(firstOffset))),
   };
 }
 
@@ -63,9 +90,10 @@ function headersByName(list: ConsumedRecord['headers']): IHeaders {
   const headers = new Map<string, IHeaders[string]>();
   for (const { key, value } of list) {
     const known = headers.get(key);
-    const each = value ?? undefined;
+    // A header without a value is null, although the type of kafkajs says otherwise.
+    const each = value!;
     if (known === undefined) headers.set(key, each);
-    else if (each !== undefined) headers.set(key, [...(Array.isArray(known) ? known : [known]), each]);
+    else headers.set(key, [...(Array.isArray(known) ? known : [known]), each]);
   }
   return Object.fromEntries(headers);
 }

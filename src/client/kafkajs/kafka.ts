@@ -20,24 +20,20 @@ import { type NetworkEvents, observingRequests } from './kafkajs-network-events.
 import { KafkaJSProducer } from './kafkajs-producer.ts';
 import { ownLoginOf } from './kafkajs-sasl.ts';
 import { transportOf } from './kafkajs-sockets.ts';
-import {
-  type ConsumerConfig,
-  DEFAULT_RETRY,
-  type KafkaConfig,
-  type OauthbearerProviderResponse,
-  type ProducerConfig,
-  type RetryOptions,
-} from './kafkajs-types.ts';
+import type { ConsumerConfig, KafkaConfig, OauthbearerProviderResponse, ProducerConfig } from './kafkajs-types.ts';
 import { LazyCluster } from './lazy-cluster.ts';
+import { amountOr, isOn, limitOr, MAX_INT32, type ResolvedRetry, resolveRetry } from './loose-values.ts';
 import { toKafkaJSError, withConnectionErrors } from './to-kafkajs-error.ts';
+import { TransactionOffsets } from './transaction-offsets.ts';
 
 const CONNECT_TIMEOUT_MS = 1000;
 const REQUEST_TIMEOUT_MS = 30_000;
-/** The longest delay of a timer of Node. */
-const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+const METADATA_MAX_AGE_MS = 300_000;
+/** Metadata has to be valid for long enough to be used. */
+const MIN_METADATA_AGE_MS = 100;
 
 interface ClusterSettings {
-  readonly retry?: RetryOptions;
+  readonly retry: ResolvedRetry;
   readonly metadataMaxAge?: number;
   readonly maxInFlightRequests?: number | null;
   /** Whether `retry.retries` limits how often an operation retries a failed connection. */
@@ -47,7 +43,35 @@ interface ClusterSettings {
 /** Programs see the interface only, so that their tests can replace it with an object. */
 export type Kafka = KafkaInstance;
 
+/** Not a private field, because methods could not read that when they are called on a proxy of the object. */
+const FACTORY = Symbol('factory');
+
 export const Kafka: new (config: KafkaConfig) => Kafka = class Kafka implements KafkaInstance {
+  declare readonly [FACTORY]: KafkaInstance;
+
+  constructor(config: KafkaConfig) {
+    Object.assign(this, { [FACTORY]: withBoundMethods(new ClientFactory(config)) });
+  }
+
+  producer(config?: ProducerConfig): Producer {
+    return this[FACTORY].producer(config);
+  }
+
+  consumer(config: ConsumerConfig): Consumer {
+    return this[FACTORY].consumer(config);
+  }
+
+  admin(config?: AdminConfig): Admin {
+    return this[FACTORY].admin(config);
+  }
+
+  logger(): Logger {
+    return this[FACTORY].logger();
+  }
+};
+
+class ClientFactory implements KafkaInstance {
+  readonly #transactionOffsets = new TransactionOffsets();
   readonly #config: KafkaConfig;
   readonly #logger: Logger;
   readonly #sasl: SaslCredentials | undefined;
@@ -63,20 +87,32 @@ export const Kafka: new (config: KafkaConfig) => Kafka = class Kafka implements 
   }
 
   producer(config: ProducerConfig = {}): Producer {
-    const retry = { ...this.#config.retry, ...valid(config, anObject).retry };
+    const retry = resolveRetry(this.#config.retry, valid(config, anObject).retry);
+    const hasRetryLimit = Number({ ...this.#config.retry, ...config.retry }.retries) < Number.MAX_SAFE_INTEGER;
     const cluster = this.#lazyCluster({ ...config, retry, limitsConnectRetries: true });
-    return cluster.tellClusterId(withBoundMethods(new KafkaJSProducer(cluster, { ...config, retry }, this.#logger)));
+    const producer = new KafkaJSProducer(cluster, { ...config, retry }, this.#logger, this.#transactionOffsets);
+    if (config.idempotent && hasRetryLimit) {
+      producer.logger().warn('Limiting retries for the idempotent producer may invalidate EoS guarantees');
+    }
+    return cluster.tellClusterId(withBoundMethods(producer));
   }
 
   consumer(config: ConsumerConfig = {} as ConsumerConfig): Consumer {
-    const cluster = this.#lazyCluster({ ...valid(config, anObject), limitsConnectRetries: false });
-    return cluster.tellClusterId(
-      withBoundMethods(new KafkaJSConsumer(cluster, config, this.#logger)),
-    ) as unknown as Consumer;
+    // As in kafkajs, a consumer without `retry` does not take the number of retries from the client.
+    const { retry: own = { retries: undefined } } = valid(config, anObject);
+    const retry = resolveRetry(this.#config.retry, own);
+    const cluster = this.#lazyCluster({
+      ...config,
+      retry: resolveRetry(this.#config.retry, config.retry),
+      limitsConnectRetries: false,
+    });
+    const consumer = new KafkaJSConsumer(cluster, { ...config, retry }, this.#logger, this.#transactionOffsets);
+    return cluster.tellClusterId(withBoundMethods(consumer)) as unknown as Consumer;
   }
 
   admin(config: AdminConfig = {}): Admin {
-    const cluster = this.#lazyCluster({ ...valid(config, anObject), limitsConnectRetries: true });
+    const retry = resolveRetry(this.#config.retry, valid(config, anObject).retry);
+    const cluster = this.#lazyCluster({ retry, limitsConnectRetries: true });
     return withBoundMethods(new KafkaJSAdmin(cluster, this.#logger));
   }
 
@@ -85,34 +121,34 @@ export const Kafka: new (config: KafkaConfig) => Kafka = class Kafka implements 
   }
 
   #lazyCluster(settings: ClusterSettings): LazyCluster {
-    const retry = { ...this.#config.retry, ...settings.retry };
     const { brokers } = this.#config;
     return new LazyCluster({
       brokers,
-      retry,
-      make: (found, events) => this.#cluster(found, { ...settings, retry }, events),
+      retry: settings.retry,
+      logger: this.#logger.namespace('BrokerPool'),
+      make: (found, events) => this.#cluster(found, settings, events),
     });
   }
 
   #cluster(brokers: readonly string[], settings: ClusterSettings, events: NetworkEvents): Cluster {
-    const { clientId = 'kafkajs', ssl, connectionTimeout: connectTimeoutMs = CONNECT_TIMEOUT_MS } = this.#config;
-    const { requestTimeout = REQUEST_TIMEOUT_MS, enforceRequestTimeout = true } = this.#config;
-    const requestTimeoutMs = enforceRequestTimeout ? requestTimeout : MAX_TIMEOUT_MS;
-    const { retries, initialRetryTime, maxRetryTime } = { ...DEFAULT_RETRY, ...settings.retry };
+    const { clientId = 'kafkajs', ssl, connectionTimeout, requestTimeout, enforceRequestTimeout } = this.#config;
+    const connectTimeoutMs = limitOr(connectionTimeout, CONNECT_TIMEOUT_MS);
+    const requestTimeoutMs = isOn(enforceRequestTimeout) ? limitOr(requestTimeout, REQUEST_TIMEOUT_MS) : MAX_INT32;
+    const { retries, initialRetryTime, maxRetryTime } = settings.retry;
     const attemptMs = connectTimeoutMs + requestTimeoutMs + maxRetryTime;
     try {
       return new KafkaJSCluster(
         {
           bootstrapServers: brokers,
-          clientId,
+          clientId: clientId ?? '',
           connectTimeoutMs,
           requestTimeoutMs,
-          operationTimeoutMs: Math.min(MAX_TIMEOUT_MS, (retries + 1) * attemptMs),
+          operationTimeoutMs: Math.min(MAX_INT32, (retries + 1) * attemptMs),
           connectRetries: settings.limitsConnectRetries ? retries : undefined,
-          metadataMaxAgeMs: settings.metadataMaxAge,
+          metadataMaxAgeMs: Math.max(MIN_METADATA_AGE_MS, amountOr(settings.metadataMaxAge, METADATA_MAX_AGE_MS)),
           retryBackoffMs: initialRetryTime,
           retryBackoffMaxMs: maxRetryTime,
-          tls: ssl === true ? {} : ssl || undefined,
+          tls: ssl ? (typeof ssl === 'object' ? ssl : {}) : undefined,
           ...(this.#sasl === undefined ? {} : { sasl: this.#sasl }),
         },
         { ...systemDependencies, findCodec: findRegisteredCodec, connect: this.#connector(settings, events) },
@@ -125,21 +161,26 @@ export const Kafka: new (config: KafkaConfig) => Kafka = class Kafka implements 
 
   #connector({ maxInFlightRequests }: ClusterSettings, events: NetworkEvents): ClientDependencies['connect'] {
     const { socketFactory } = this.#config;
-    const transport = socketFactory === undefined ? undefined : transportOf(socketFactory);
+    const transport = socketFactory ? transportOf(socketFactory) : undefined;
     const login = this.#ownLogin === undefined ? {} : { sasl: this.#ownLogin };
     const open: ClientDependencies['connect'] = (options) =>
       withConnectionErrors(options, connect({ ...options, ...login }, { clock: systemClock, transport }));
-    const maxInFlight = maxInFlightRequests ?? Number.POSITIVE_INFINITY;
-    return observingRequests(open, { clock: systemClock, maxInFlight, events });
+    const maxInFlight = limitOr(maxInFlightRequests, Number.POSITIVE_INFINITY);
+    return observingRequests(open, {
+      clock: systemClock,
+      maxInFlight,
+      events,
+      logger: this.#logger.namespace('Connection'),
+    });
   }
-};
+}
 
 const PASSWORD_MECHANISMS = new Set(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']);
 
 /** As in kafkajs, the names of mechanisms are in lower case. */
 function credentialsOf(sasl: KafkaConfig['sasl']): SaslCredentials | undefined {
-  // Programs in plain JavaScript may pass null.
-  if (sasl === undefined || sasl === null) return undefined;
+  // Programs pass null or false, as in `sasl: isSecured && { ... }`.
+  if (!sasl) return undefined;
   const { mechanism, username = '', password = '', oauthBearerProvider: provider } = sasl as AnyCredentials;
   const name = String(mechanism).toUpperCase();
   if (PASSWORD_MECHANISMS.has(name)) return { mechanism: name, username, password };

@@ -1,11 +1,12 @@
 /** The admin of kafkajs. */
+
 import { systemClock } from '../../base/clock.ts';
 import type { TopicPartition } from '../../base/units.ts';
-import { ErrorCode, type ErrorName } from '../../protocol/error-codes.ts';
 import { Admin } from '../admin/admin.ts';
 import { type ConfigEntry, RESOURCE_TYPES, type ResourceType } from '../admin/configs.ts';
 import { allGroupOffsets } from '../admin/groups.ts';
 import type { Outcome } from '../admin/outcome.ts';
+import { createPartitions, createTopics } from '../admin/topics.ts';
 import { anObject } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { listOffsets } from '../list-offsets.ts';
@@ -16,10 +17,12 @@ import {
   checkAcls,
   checkGroup,
   checkGroups,
+  checkNewTopics,
   checkPartitions,
+  checkReassignedPartitions,
+  checkReassignments,
   checkResources,
   checkTopic,
-  checkTopicEntries,
   checkTopicNames,
   checkTopicPartitions,
 } from './kafkajs-admin-checks.ts';
@@ -42,6 +45,7 @@ import type {
   SetOffsetsOptions,
   TopicNames,
   TopicOffsetsOptions,
+  UntypedResponse,
 } from './kafkajs-admin-types.ts';
 import {
   alterConfigsOptions,
@@ -63,11 +67,15 @@ import {
   topicNames,
   topicOffsetsOptions,
   valid,
+  validOffset,
+  validTopicPartition,
 } from './kafkajs-arguments.ts';
 import type { Admin as AdminInterface } from './kafkajs-client-types.ts';
 import {
   type DeleteGroupsResult,
   KafkaJSAggregateError,
+  KafkaJSAlterPartitionReassignmentsError,
+  KafkaJSBrokerNotFound,
   KafkaJSCreateTopicError,
   KafkaJSDeleteGroupsError,
   KafkaJSDeleteTopicRecordsError,
@@ -76,11 +84,12 @@ import {
 } from './kafkajs-errors.ts';
 import type { AdminEvents, ListenToAdmin } from './kafkajs-event-types.ts';
 import { Instrumentation, type InstrumentationEvent } from './kafkajs-events.ts';
-import { toGroupDescription } from './kafkajs-groups.ts';
+import { groupDescription } from './kafkajs-groups.ts';
 import type { Logger } from './kafkajs-logger.ts';
 import { partitionMetadata } from './kafkajs-partitioners.ts';
 import type { FetchOffsetsPartition, GroupDescription, PartitionOffset } from './kafkajs-types.ts';
 import type { LazyCluster } from './lazy-cluster.ts';
+import { isOn, numberOr } from './loose-values.ts';
 import { protocolErrorDetails, toKafkaJSError } from './to-kafkajs-error.ts';
 
 const ADMIN_EVENTS: AdminEvents = {
@@ -105,7 +114,7 @@ export class KafkaJSAdmin implements AdminInterface {
   constructor(lazyCluster: LazyCluster, logger: Logger) {
     this.#lazyCluster = lazyCluster;
     this.#logger = logger.namespace('Admin');
-    this.#instrumentation = new Instrumentation(systemClock, logger);
+    this.#instrumentation = new Instrumentation(systemClock, this.#logger);
     lazyCluster.networkEvents = {
       hasListeners: () => this.#instrumentation.hasListeners,
       report: (name, payload) => this.#instrumentation.emit(`admin.${name}`, payload),
@@ -150,30 +159,27 @@ export class KafkaJSAdmin implements AdminInterface {
 
   /** Resolves with false if one of the topics exists already. Rejects with a KafkaJSAggregateError if other errors occur. */
   async createTopics(options: CreateTopicsOptions): Promise<boolean> {
-    checkTopicEntries(options?.topics);
-    const { topics, validateOnly = false, waitForLeaders = true } = valid(options, createTopicsOptions);
-    const list = topics.map(
-      ({ topic, numPartitions, replicationFactor, replicaAssignment = [], configEntries = [] }) => {
-        const assignments = [...replicaAssignment].sort((left, right) => left.partition - right.partition);
-        return {
-          name: topic,
-          partitions: numPartitions,
-          replicationFactor,
-          assignments: assignments.length === 0 ? undefined : assignments.map(({ replicas }) => replicas),
-          configs: Object.fromEntries(configEntries.map(({ name, value }) => [name, value])),
-        };
-      },
-    );
-    const outcomes = await this.#settled(this.#admin.createTopics(list, { validateOnly }));
+    checkNewTopics(options?.topics);
+    const { topics, validateOnly, waitForLeaders } = valid(options, createTopicsOptions);
+    const list = topics.map(({ topic, numPartitions, replicationFactor, replicaAssignment, configEntries }) => {
+      const assignments = [...(replicaAssignment ?? [])].sort((left, right) => left.partition - right.partition);
+      return {
+        name: topic,
+        partitions: countOf(numPartitions),
+        replicationFactor: countOf(replicationFactor),
+        assignments: assignments.length === 0 ? undefined : assignments.map(({ replicas }) => replicas.map(Number)),
+        configs: Object.fromEntries((configEntries ?? []).map(({ name, value }) => [name, value])),
+      };
+    });
+    const outcomes = await this.#settled(createTopics(this.#cluster, list, { validateOnly: Boolean(validateOnly) }));
     const failed = outcomes.flatMap((each) => (each.ok ? [] : [each]));
-    const otherErrors = failed.filter(({ error }) => error.code !== 'TOPIC_ALREADY_EXISTS');
-    if (otherErrors.length > 0) {
-      const errors = otherErrors.map(
-        ({ error, name }) => new KafkaJSCreateTopicError(protocolErrorDetails(error), name),
-      );
+    if (failed.some(({ error }) => error.code !== 'TOPIC_ALREADY_EXISTS')) {
+      const errors = failed
+        .sort((left, right) => left.name.localeCompare(right.name))
+        .map(({ error, name }) => new KafkaJSCreateTopicError(protocolErrorDetails(error), name));
       throw new KafkaJSAggregateError('Topic creation errors', errors);
     }
-    if (waitForLeaders && !validateOnly) await this.#waitForLeaders(topics.map(({ topic }) => topic));
+    if (isOn(waitForLeaders) && !validateOnly) await this.#waitForLeaders(topics.map(({ topic }) => topic));
     return failed.length === 0;
   }
 
@@ -192,15 +198,20 @@ export class KafkaJSAdmin implements AdminInterface {
 
   async createPartitions(options: CreatePartitionsOptions): Promise<boolean> {
     checkTopicPartitions(options?.topicPartitions);
-    const { topicPartitions, validateOnly = false } = valid(options, createPartitionsOptions);
-    const list = topicPartitions.map(({ topic: name, count, assignments }) => ({ name, count, assignments }));
-    allOrThrow(await this.#settled(this.#admin.createPartitions(list, { validateOnly })));
+    const { topicPartitions, validateOnly } = valid(options, createPartitionsOptions);
+    const list = topicPartitions.map(({ topic: name, count, assignments }) => ({
+      name,
+      count: numberOr(count, 0),
+      assignments: assignments?.length ? assignments.map((replicas) => replicas.map(Number)) : undefined,
+    }));
+    allOrThrow(await this.#settled(createPartitions(this.#cluster, list, { validateOnly: Boolean(validateOnly) })));
+    for (const { name } of list) this.#cluster.forgetTopic(name);
     return true;
   }
 
   async fetchTopicMetadata(options?: Partial<TopicNames>): Promise<{ topics: ITopicMetadata[] }> {
-    const { topics = [] } = valid(options, someTopicNames) ?? {};
-    for (const topic of topics) checkTopic(topic);
+    if (Array.isArray(options?.topics)) for (const topic of options.topics) checkTopic(topic);
+    const topics = valid(options, someTopicNames)?.topics ?? [];
     if (topics.length === 0) {
       const all = await this.#settled(this.#admin.listTopics());
       return { topics: all.map((topic) => ({ name: topic.name, partitions: partitionMetadata(topic) })) };
@@ -227,7 +238,8 @@ export class KafkaJSAdmin implements AdminInterface {
     const time = valid(timestamp, optionalTimestamp);
     const partitions = await this.#retried(() => this.#partitionsOf(topic));
     const ends = await this.#offsets(partitions, 'latest');
-    const found = time == null ? ends : await this.#offsets(partitions, Number(time));
+    const at = String(time) === EARLIEST ? 'earliest' : Number(time);
+    const found = String(time ?? LATEST) === LATEST ? ends : await this.#offsets(partitions, at);
     return partitions.map(({ partition }, index) => {
       const offset = found[index]! < 0 ? ends[index]! : found[index]!;
       return { partition, offset: String(offset) };
@@ -259,7 +271,8 @@ export class KafkaJSAdmin implements AdminInterface {
     if (options.topics && !Array.isArray(options.topics)) {
       throw new KafkaJSNonRetriableError('Expected topics array to be set');
     }
-    const { groupId, topics = [], resolveOffsets = false } = valid(options, fetchOffsetsOptions);
+    const topics = options.topics || [];
+    const { groupId, resolveOffsets } = valid({ ...options, topics }, fetchOffsetsOptions);
     const committed = await this.#settled(allGroupOffsets(this.#cluster, groupId));
     const names = topics.length > 0 ? topics : [...new Set(committed.map(({ topic }) => topic))];
     const fetched = [];
@@ -308,7 +321,10 @@ export class KafkaJSAdmin implements AdminInterface {
       const message = `The consumer group must have no running instances, current state: ${state}`;
       throw new KafkaJSNonRetriableError(message);
     }
-    const offsets = partitions.map(({ partition, offset }) => ({ topic, partition, offset: Number(offset) }));
+    const offsets = partitions.map((each) => ({
+      ...validTopicPartition({ ...each, topic }),
+      offset: validOffset(each.offset, Number(EARLIEST)),
+    }));
     allOrThrow(await this.#settled(this.#admin.commitGroupOffsets(groupId, offsets)));
   }
 
@@ -323,16 +339,29 @@ export class KafkaJSAdmin implements AdminInterface {
 
   /** Deletes the records before the offsets. -1 is the end of the log. */
   async deleteTopicRecords(options: TopicOffsetsOptions): Promise<void> {
-    if (!options?.topic) throw new KafkaJSNonRetriableError(`Invalid topic "${options?.topic}"`);
+    if (!options?.topic || typeof options.topic !== 'string')
+      throw new KafkaJSNonRetriableError(`Invalid topic "${options?.topic}"`);
     checkPartitions(options.partitions);
     const { topic, partitions } = valid(options, topicOffsetsOptions);
+    const known = await this.#retried(() => this.#partitionsOf(topic));
+    const unknown = partitions.filter(({ partition }) => known[partition] === undefined);
+    if (unknown.length > 0) {
+      const error = new KafkaJSBrokerNotFound('Could not find the leader for the partition', { retriable: false });
+      throw new KafkaJSDeleteTopicRecordsError({
+        partitions: unknown.map(({ partition, offset }) => ({ partition, offset, error })),
+      });
+    }
     const list = partitions.map(({ partition, offset }) => {
-      return { topic, partition, before: offset === LATEST ? ('latest' as const) : Number(offset) };
+      return {
+        topic,
+        partition: Number(partition),
+        before: String(offset) === LATEST ? ('latest' as const) : Number(offset),
+      };
     });
     const outcomes = await this.#retried(() => this.#admin.deleteRecords(list));
     const failed = outcomes.flatMap((each) => {
       if (each.ok) return [];
-      const { offset } = partitions.find(({ partition }) => partition === each.partition)!;
+      const { offset } = partitions.find(({ partition }) => Number(partition) === each.partition)!;
       return [{ partition: each.partition, offset, error: new KafkaJSProtocolError(protocolErrorDetails(each.error)) }];
     });
     if (failed.length === 0) return;
@@ -361,22 +390,23 @@ export class KafkaJSAdmin implements AdminInterface {
     const list = resources.map(({ type, name, configNames }) => ({
       type: resourceType(type),
       name,
-      options: configNames,
+      options: configNames?.length ? configNames : undefined,
     }));
-    const outcomes = await this.#settled(this.#admin.describeConfigs(list, { synonyms: includeSynonyms }));
-    return {
-      throttleTime: 0,
+    const outcomes = await this.#settled(this.#admin.describeConfigs(list, { synonyms: Boolean(includeSynonyms) }));
+    const response = {
       resources: allOrThrow(outcomes).map(({ type, name, entries }) => ({
         errorCode: 0,
-        errorMessage: '',
+        errorMessage: null as never,
         resourceType: RESOURCE_TYPES[type] as number,
         resourceName: name,
         configEntries: entries.map(configEntry),
       })),
     };
+    // The type of kafkajs has this field, and its result does not.
+    return Object.defineProperty(response, 'throttleTime', { value: 0 }) as unknown as DescribeConfigResponse;
   }
 
-  async alterConfigs(options: AlterConfigsOptions): Promise<void> {
+  async alterConfigs(options: AlterConfigsOptions): Promise<UntypedResponse> {
     checkResources(options?.resources, 'configEntries');
     const { resources, validateOnly = false } = valid(options, alterConfigsOptions);
     const changes = resources.map(({ type, name, configEntries }) => ({
@@ -384,7 +414,12 @@ export class KafkaJSAdmin implements AdminInterface {
       name,
       set: Object.fromEntries(configEntries.map((each) => [each.name, each.value])),
     }));
-    allOrThrow(await this.#settled(this.#admin.alterConfigs(changes, { validateOnly })));
+    allOrThrow(await this.#settled(this.#admin.alterConfigs(changes, { validateOnly: Boolean(validateOnly) })));
+    return {
+      resources: resources.map(({ type: resourceType, name: resourceName }) => {
+        return { errorCode: 0, errorMessage: null, resourceType, resourceName };
+      }),
+    };
   }
 
   async listGroups(): Promise<{ groups: { groupId: string; protocolType: string }[] }> {
@@ -393,18 +428,8 @@ export class KafkaJSAdmin implements AdminInterface {
   }
 
   async describeGroups(ids: readonly string[]): Promise<{ groups: GroupDescription[] }> {
-    const groups = await Promise.all(
-      valid(ids, groupIds).map(async (id) => {
-        try {
-          return toGroupDescription(await this.#admin.describeGroup(id));
-        } catch (error) {
-          // kafkajs returns a dead group if the group does not exist.
-          if (isCode(error, 'GROUP_ID_NOT_FOUND')) return deadGroup(id);
-          throw toKafkaJSError(error);
-        }
-      }),
-    );
-    return { groups };
+    const described = valid(ids, groupIds).map((id) => groupDescription(this.#cluster, id));
+    return { groups: await this.#settled(Promise.all(described)) };
   }
 
   async deleteGroups(ids: readonly string[]): Promise<DeleteGroupsResult[]> {
@@ -436,25 +461,35 @@ export class KafkaJSAdmin implements AdminInterface {
   }
 
   async alterPartitionReassignments(options: AlterReassignmentsOptions): Promise<void> {
-    checkTopicEntries(options?.topics);
+    checkReassignments(options?.topics);
     const { topics } = valid(options, alterReassignmentsOptions);
     const list = topics.flatMap(({ topic, partitionAssignment }) =>
       partitionAssignment.map(({ partition, replicas }) => ({ topic, partition, replicas })),
     );
-    allOrThrow(await this.#settled(this.#admin.reassignPartitions(list)));
+    const outcomes = await this.#settled(this.#admin.reassignPartitions(list));
+    const errors = outcomes.flatMap((each) =>
+      each.ok
+        ? []
+        : [new KafkaJSAlterPartitionReassignmentsError(protocolErrorDetails(each.error), each.topic, each.partition)],
+    );
+    if (errors.length > 0) throw new KafkaJSAggregateError('Errors altering partition reassignments', errors);
   }
 
   async listPartitionReassignments(options?: ListReassignmentsOptions): Promise<ListPartitionReassignmentsResponse> {
+    if (options?.topics) checkReassignedPartitions(options.topics);
     const { topics } = valid(options, listReassignmentsOptions) ?? {};
     const list = topics?.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })));
     const ongoing = await this.#settled(this.#admin.ongoingReassignments(list));
     const names = [...new Set(ongoing.map(({ topic }) => topic))];
     return {
+      // kafkajs returns `name` and `partition`, and its types say `topic` and `partitionIndex`.
       topics: names.map((topic) => ({
         topic,
+        name: topic,
         partitions: ongoing
           .filter((each) => each.topic === topic)
           .map(({ partition, replicas, adding, removing }) => ({
+            partition,
             partitionIndex: partition,
             replicas: [...replicas],
             addingReplicas: [...adding],
@@ -479,12 +514,9 @@ function allOrThrow<T>(outcomes: readonly Outcome<T>[]): readonly T[] {
   return outcomes;
 }
 
-function isCode(error: unknown, code: ErrorName): boolean {
-  return (toKafkaJSError(error) as Partial<KafkaJSProtocolError>).type === code;
-}
-
-function deadGroup(groupId: string): GroupDescription {
-  return { errorCode: ErrorCode.NONE, groupId, members: [], protocol: '', protocolType: '', state: 'Dead' };
+/** Undefined for the broker's default. Values that are no number become 0, which the broker refuses. */
+function countOf(value: unknown): number | undefined {
+  return value === undefined || value === null ? undefined : numberOr(value, 0);
 }
 
 function resourceType(number: number): ResourceType {
@@ -496,14 +528,15 @@ function resourceType(number: number): ResourceType {
 function configEntry({ name, value, source, readOnly, sensitive, synonyms }: ConfigEntry) {
   return {
     configName: name,
-    configValue: value ?? '',
+    // Null for secrets and configs that are not set, although the type of kafkajs says otherwise.
+    configValue: value ?? (null as never),
     isDefault: source === 'default',
     configSource: CONFIG_SOURCES.indexOf(source),
     isSensitive: sensitive,
     readOnly,
     configSynonyms: synonyms.map((each) => ({
       configName: each.name,
-      configValue: each.value ?? '',
+      configValue: each.value ?? (null as never),
       configSource: CONFIG_SOURCES.indexOf(each.source),
     })),
   };

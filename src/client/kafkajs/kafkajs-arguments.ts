@@ -1,18 +1,8 @@
 /** The checks of arguments of kafkajs's admin and its other classes. */
 import { messageOf } from '../../base/errors.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';
-import {
-  anything,
-  type Check,
-  checked,
-  fields,
-  flag,
-  listOf,
-  must,
-  optional,
-  text,
-  wholeNumber,
-} from '../arguments.ts';
+import { anything, type Check, checked, fields, listOf, must, optional, text, wholeNumber } from '../arguments.ts';
+import type { OffsetToCommit } from '../consumer/group/committed-offsets.ts';
 import type {
   AclEntry,
   AclFilter,
@@ -36,7 +26,7 @@ import type {
   TopicOffsetsOptions,
 } from './kafkajs-admin-types.ts';
 import { KafkaJSNonRetriableError } from './kafkajs-errors.ts';
-import type { PartitionOffset, TopicPartitions } from './kafkajs-types.ts';
+import type { Offsets, PartitionOffset, TopicPartitions } from './kafkajs-types.ts';
 
 /** Returns the argument of a function. Throws a KafkaJSNonRetriableError that says what is wrong with it. */
 export function valid<T>(argument: T, check: Check): T {
@@ -65,6 +55,15 @@ export function validOffset(value: unknown, lowest = 0): Offset {
   return Number(value);
 }
 
+/** Partitions and offsets may be numbers or text. */
+export function toOffsetList({ topics }: Offsets): OffsetToCommit[] {
+  return valid(topics, listOf(topicOffsetsOptions)).flatMap(({ topic, partitions }) =>
+    partitions.map(({ partition, offset, metadata }: PartitionOffset & { metadata?: string | null }) => {
+      return { topic, partition: Number(partition), offset: Number(offset), metadata: metadata ?? undefined };
+    }),
+  );
+}
+
 /** Checks what a program pauses or resumes, and throws the errors of kafkajs. */
 export function checkPausedTopics(action: 'pause' | 'resume', topics: readonly PausedTopic[]): void {
   for (const each of valid(topics, listOf(anything))) {
@@ -88,20 +87,24 @@ export function checkEventName(owner: string, events: Readonly<Record<string, st
   throw new KafkaJSNonRetriableError(`Event name should be one of ${names.join(', ')}`);
 }
 
-const partition = wholeNumber(0);
+/** As in kafkajs, a flag may have any value, and a number may be text. */
+const flag = anything;
+const partition = must('a whole number', (value) => /^-?\d+$/.test(String(value)));
 const numbers = listOf(partition);
 const offset = must('an offset in a string', (value) => /^-?\d+$/.test(String(value)));
 /** A number, or text, because the timestamps of messages are strings. */
-export const optionalTimestamp = optional(must('a time in milliseconds', (value) => /^-?\d+$/.test(String(value))));
+export const optionalTimestamp = optional(
+  must('a time in milliseconds', (value) => value instanceof Date || /^-?\d+$/.test(String(value))),
+);
 const partitionOffsets = listOf(fields<PartitionOffset>({ partition, offset }, {}));
 const replicas = listOf(fields<ReplicaAssignment>({ partition, replicas: numbers }, {}));
 const configEntries = listOf(fields<IResourceConfigEntry>({ name: text, value: anything }, {}));
 const topicConfig = fields<ITopicConfig>(
   { topic: text },
-  { numPartitions: wholeNumber(-1), replicationFactor: wholeNumber(-1), replicaAssignment: replicas, configEntries },
+  { numPartitions: anything, replicationFactor: anything, replicaAssignment: replicas, configEntries },
 );
 const topicPartitionConfig = fields<ITopicPartitionConfig>(
-  { topic: text, count: partition },
+  { topic: text, count: anything },
   { assignments: listOf(numbers) },
 );
 const configQuery = fields<ResourceConfigQuery>({ type: partition, name: text }, { configNames: listOf(text) });

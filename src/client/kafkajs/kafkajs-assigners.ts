@@ -2,11 +2,11 @@
  * The partition assigners of kafkajs, its own and those of programs. They encode the metadata of members and the assignments
  * themselves.
  */
-import type { Cluster } from '../cluster.ts';
+
 import type { ClassicAssignor } from '../consumer/assignors/assignor.ts';
-import type { Cluster as AssignerCluster } from './kafkajs-cluster-types.ts';
+import type { Isolation } from '../list-offsets.ts';
+import { assignerCluster } from './assigner-cluster.ts';
 import type { Logger } from './kafkajs-logger.ts';
-import { partitionMetadata } from './kafkajs-partitioners.ts';
 import type {
   Assigner,
   Assignment,
@@ -154,15 +154,16 @@ export interface AssignerParts {
   readonly lazyCluster: LazyCluster;
   readonly groupId: string;
   readonly logger: Logger;
+  readonly isolation: Isolation;
 }
 
 /** Creates the assigners. `inOrder` sorts topics as the program subscribed to them. */
 export function createAssignors(
   assigners: readonly PartitionAssigner[],
-  { lazyCluster, groupId, logger }: AssignerParts,
+  { lazyCluster, groupId, logger, isolation }: AssignerParts,
   inOrder: (topics: readonly string[]) => string[],
 ): ClassicAssignor[] {
-  const cluster = assignerCluster(lazyCluster);
+  const cluster = assignerCluster(lazyCluster, isolation);
   return assigners.map((create) => toClassicAssignor(create({ cluster, groupId, logger }), inOrder));
 }
 
@@ -181,36 +182,4 @@ function toClassicAssignor(assigner: Assigner, inOrder: (topics: readonly string
       },
     },
   };
-}
-
-/** The methods of kafkajs's cluster that assigners use. Metadata is requested before each assignment. */
-function assignerCluster(lazyCluster: LazyCluster): AssignerCluster {
-  const topicNames = new Set<string>();
-  const current = (): Cluster => lazyCluster.current;
-  const refresh = async (): Promise<void> => void (await current().fetchMetadata([...topicNames]));
-  const cluster: Partial<AssignerCluster> = {
-    isConnected: () => current().brokers.length > 0,
-    getNodeIds: () => current().brokers.map(({ id }) => id),
-    findTopicPartitionMetadata(topic) {
-      const known = current().lastKnownTopic(topic);
-      return known === undefined ? [] : partitionMetadata(known);
-    },
-    findLeaderForPartitions(topic, partitions) {
-      const leaders: { [leader: string]: number[] } = {};
-      for (const { partitionId, leader } of cluster.findTopicPartitionMetadata!(topic)) {
-        if (partitions.includes(partitionId)) leaders[leader] = [...(leaders[leader] ?? []), partitionId];
-      }
-      return leaders;
-    },
-    async addTargetTopic(topic) {
-      await cluster.addMultipleTargetTopics!([topic]);
-    },
-    async addMultipleTargetTopics(topics) {
-      for (const topic of topics) topicNames.add(topic);
-      await refresh();
-    },
-    refreshMetadata: refresh,
-    refreshMetadataIfNecessary: refresh,
-  };
-  return cluster as AssignerCluster;
 }

@@ -2,17 +2,19 @@
  * The consumer of kafkajs. This file keeps subscriptions, seeks and pauses; `batch-runner.ts` runs the handlers. Unlike kafkajs,
  * it sends heartbeats while a handler runs.
  */
+import type { Timer } from '../../base/clock.ts';
 import { systemClock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
-import { describeGroup } from '../admin/describe-groups.ts';
 import { listTopics } from '../admin/topics.ts';
 import { anObject, listOf } from '../arguments.ts';
 import type { ClassicAssignor } from '../consumer/assignors/assignor.ts';
 import { Consumer } from '../consumer/consumer.ts';
 import type { ObservedConsumerOptions } from '../consumer/consumer-options.ts';
 import type { JoinedGroup } from '../consumer/group/group-settings.ts';
+import { groupByTopic } from '../group-by-topic.ts';
+import type { Isolation } from '../list-offsets.ts';
 import { sleep } from '../retry.ts';
 import { BatchRunner, type ConsumerEventPayloads, type GroupMember } from './batch-runner.ts';
 import {
@@ -27,7 +29,7 @@ import { createAssignors, PartitionAssigners } from './kafkajs-assigners.ts';
 import { KafkaJSNonRetriableError, type KafkaJSNumberOfRetriesExceeded } from './kafkajs-errors.ts';
 import type { ConsumerEvents, RequestEvent } from './kafkajs-event-types.ts';
 import { Instrumentation, type InstrumentationEvent } from './kafkajs-events.ts';
-import { toGroupDescription } from './kafkajs-groups.ts';
+import { groupDescription } from './kafkajs-groups.ts';
 import type { Logger } from './kafkajs-logger.ts';
 import type { ReportNetworkEvent } from './kafkajs-network-events.ts';
 import type {
@@ -41,8 +43,10 @@ import type {
   TopicPartitions,
 } from './kafkajs-types.ts';
 import type { LazyCluster } from './lazy-cluster.ts';
+import { amountOr, isOn, limitOr } from './loose-values.ts';
 import { PausedTopics } from './paused-topics.ts';
 import { toKafkaJSError, withKafkaJSErrors } from './to-kafkajs-error.ts';
+import { TransactionOffsets } from './transaction-offsets.ts';
 
 /** In the order of kafkajs, because an error message lists them. */
 export const CONSUMER_EVENTS: ConsumerEvents = {
@@ -71,6 +75,11 @@ const RESTART_PAUSE_MS = 300;
 
 const SESSION_TIMEOUT_MS = 30_000;
 const HEARTBEAT_INTERVAL_MS = 3000;
+const REBALANCE_TIMEOUT_MS = 60_000;
+const PARTITION_MAX_BYTES = 1024 * 1024;
+const MAX_WAIT_MS = 5000;
+/** An interval of 0 means as often as possible. This limit keeps an idle consumer from using a whole processor. */
+const MIN_INTERVAL_MS = 10;
 
 interface Position extends TopicPartition {
   /** Or -1 for the end of the log, -2 for its start. */
@@ -82,11 +91,24 @@ function withoutPosition({ source, flags }: RegExp): RegExp {
   return new RegExp(source, flags.replace(/[gy]/g, ''));
 }
 
+/** The ids of brokers in events are text, although the types of kafkajs say otherwise. */
+function asText(nodeId: number): number {
+  return String(nodeId) as unknown as number;
+}
+
 export class KafkaJSConsumer {
   readonly events = CONSUMER_EVENTS;
   readonly #lazyCluster: LazyCluster;
   readonly #config: ConsumerConfig;
   readonly #logger: Logger;
+  readonly #groupLogger: Logger;
+  readonly #runnerLogger: Logger;
+  readonly #transactionOffsets: TransactionOffsets;
+  #stopListening: (() => void) | undefined;
+  #idleTimer: Timer | undefined;
+  /** Whether a Fetch request was sent since the idle timer last fired. */
+  #hasFetched = false;
+  #stopping: Promise<void> | undefined;
   readonly #instrumentation: Instrumentation<ConsumerEventPayloads>;
   readonly #assignors: readonly ClassicAssignor[];
   /** The subscribed topics, and whether each is read from the beginning. */
@@ -105,10 +127,15 @@ export class KafkaJSConsumer {
   /** What the program paused: whole topics, or partitions of them. */
   readonly #paused = new PausedTopics();
 
-  constructor(lazyCluster: LazyCluster, config: ConsumerConfig, logger: Logger) {
+  constructor(
+    lazyCluster: LazyCluster,
+    config: ConsumerConfig,
+    logger: Logger,
+    transactionOffsets = new TransactionOffsets(),
+  ) {
     if (!config.groupId) throw new KafkaJSNonRetriableError('Consumer groupId must be a non-empty string.');
     const { groupId, sessionTimeout = SESSION_TIMEOUT_MS, heartbeatInterval = HEARTBEAT_INTERVAL_MS } = config;
-    if (heartbeatInterval >= sessionTimeout) {
+    if (Number(heartbeatInterval) >= Number(sessionTimeout)) {
       throw new KafkaJSNonRetriableError(
         `Consumer heartbeatInterval (${heartbeatInterval}) must be lower than sessionTimeout (${sessionTimeout}). It is recommended to set heartbeatInterval to approximately a third of the sessionTimeout.`,
       );
@@ -116,15 +143,24 @@ export class KafkaJSConsumer {
     this.#lazyCluster = lazyCluster;
     this.#config = config;
     this.#logger = logger.namespace('Consumer');
+    this.#groupLogger = logger.namespace('ConsumerGroup');
+    this.#runnerLogger = logger.namespace('Runner');
+    this.#transactionOffsets = transactionOffsets;
     this.#instrumentation = new Instrumentation(systemClock, this.#logger);
     lazyCluster.networkEvents = {
       hasListeners: () => this.#instrumentation.hasListeners,
       report: (name, payload) => this.#onNetworkEvent(name, payload),
     };
     const assigners = config.partitionAssigners ?? [PartitionAssigners.roundRobin];
-    this.#assignors = createAssignors(assigners, { lazyCluster, groupId, logger: this.#logger }, (topics) =>
-      this.#inSubscriptionOrder(topics),
+    this.#assignors = createAssignors(
+      assigners,
+      { lazyCluster, groupId, logger: this.#logger, isolation: this.#isolation },
+      (topics) => this.#inSubscriptionOrder(topics),
     );
+  }
+
+  get #isolation(): Isolation {
+    return this.#config.readUncommitted ? 'read_uncommitted' : 'read_committed';
   }
 
   #inSubscriptionOrder(topics: readonly string[]): string[] {
@@ -160,7 +196,7 @@ export class KafkaJSConsumer {
     if (several != null && !Array.isArray(several)) {
       throw new KafkaJSNonRetriableError('Argument "topics" must be an array');
     }
-    const topics = several ?? [single!];
+    const topics = several || [single!];
     for (const topic of topics) {
       if (typeof topic !== 'string' && !(topic instanceof RegExp)) {
         throw new KafkaJSNonRetriableError(
@@ -174,14 +210,14 @@ export class KafkaJSConsumer {
       ({ name, internal }) => !internal && patterns.some((pattern) => pattern.test(name)),
     );
     const names = topics.filter((topic) => typeof topic === 'string');
-    for (const name of [...names, ...matching.map(({ name }) => name)]) this.#topics.set(name, fromBeginning);
+    for (const name of [...names, ...matching.map(({ name }) => name)]) this.#topics.set(name, Boolean(fromBeginning));
     await this.#findTopics(names);
   }
 
   /** Creates missing topics if `allowAutoTopicCreation` is not false, and rejects if one does not exist. */
   async #findTopics(names: readonly string[]): Promise<void> {
     const { current } = this.#lazyCluster;
-    const create = this.#config.allowAutoTopicCreation ?? true;
+    const create = isOn(this.#config.allowAutoTopicCreation);
     await withKafkaJSErrors(Promise.all(names.map((name) => current.topic(name, { create }))));
   }
 
@@ -207,6 +243,7 @@ export class KafkaJSConsumer {
     this.#paused.clear();
     this.#seeks.clear();
     const { signal } = starting;
+    this.#logger.info('Starting', { groupId: this.#config.groupId });
     try {
       await this.connect();
     } catch (error) {
@@ -217,7 +254,7 @@ export class KafkaJSConsumer {
     this.#consumer = consumer;
     const { groupId, retry } = this.#config;
     const { clock, random } = this.#lazyCluster.current.dependencies;
-    const about = { groupId, member: () => this.#member, logger: this.#logger, events: this.#instrumentation };
+    const about = { groupId, member: () => this.#member, logger: this.#runnerLogger, events: this.#instrumentation };
     const runner = new BatchRunner(
       config,
       { ...about, consumer, clock, random, retry },
@@ -229,6 +266,11 @@ export class KafkaJSConsumer {
       },
     );
     this.#runner = runner;
+    this.#stopListening = this.#transactionOffsets.listen((group, offsets) => {
+      if (group === groupId) runner.markCommitted(offsets);
+    });
+    const idleMs = amountOr(this.#config.maxWaitTimeInMs, MAX_WAIT_MS, MIN_INTERVAL_MS);
+    this.#idleTimer = clock.every(idleMs, () => this.#reportIdleFetches(idleMs));
     consumer.subscribe([...this.#topics.keys()]);
     await new Promise<void>((resolve) => {
       this.#resolveRun = resolve;
@@ -239,35 +281,49 @@ export class KafkaJSConsumer {
     });
   }
 
+  /** kafkajs emits the events of fetches also while it has nothing to fetch, and health checks wait for them. */
+  #reportIdleFetches(duration: number): void {
+    const hasFetched = this.#hasFetched;
+    this.#hasFetched = false;
+    if (hasFetched || this.#joined === undefined || !this.#runner?.isIdle) return;
+    if (this.#consumer!.assignment.some((each) => !this.#isPaused(each))) return;
+    for (const { id } of this.#lazyCluster.current.brokers) {
+      this.#instrumentation.emit('consumer.fetch_start', { nodeId: asText(id) });
+      this.#instrumentation.emit('consumer.fetch', { numberOfBatches: 0, duration, nodeId: asText(id) });
+    }
+  }
+
   #makeConsumer(): Consumer {
     const config = this.#config;
-    const {
-      sessionTimeout = SESSION_TIMEOUT_MS,
-      heartbeatInterval = HEARTBEAT_INTERVAL_MS,
-      rebalanceTimeout = 60_000,
-    } = config;
+    const sessionTimeout = limitOr(config.sessionTimeout, SESSION_TIMEOUT_MS);
+    const heartbeatInterval = amountOr(config.heartbeatInterval, HEARTBEAT_INTERVAL_MS, MIN_INTERVAL_MS);
+    // A broker returns at least one batch, however low the limits are.
+    const maxBytes = amountOr(config.maxBytes, MAX_BYTES, 1);
     const options: ObservedConsumerOptions = {
       groupId: config.groupId,
       groupProtocol: 'classic',
       assignors: this.#assignors,
       groupObserver: { onJoined: (joined) => this.#onJoined(joined), onHeartbeat: () => this.#onHeartbeat() },
       sessionTimeoutMs: sessionTimeout,
-      heartbeatIntervalMs: Math.min(heartbeatInterval, sessionTimeout / 3),
-      maxPollIntervalMs: rebalanceTimeout,
+      heartbeatIntervalMs: Math.max(1, Math.min(heartbeatInterval, sessionTimeout / 3)),
+      maxPollIntervalMs: limitOr(config.rebalanceTimeout, REBALANCE_TIMEOUT_MS),
+      joinsBatches: true,
       autoCommit: false,
-      createTopics: config.allowAutoTopicCreation ?? true,
+      createTopics: isOn(config.allowAutoTopicCreation),
       offsetReset: [...this.#topics.values()].includes(true) ? 'earliest' : 'latest',
-      isolation: config.readUncommitted === true ? 'read_uncommitted' : 'read_committed',
-      maxWaitMs: config.maxWaitTimeInMs ?? 5000,
-      minBytes: config.minBytes,
-      maxBytes: config.maxBytes ?? MAX_BYTES,
-      partitionMaxBytes: config.maxBytesPerPartition,
-      prefetchBytes: config.maxBytes ?? MAX_BYTES,
-      rack: config.rackId,
+      isolation: this.#isolation,
+      maxWaitMs: amountOr(config.maxWaitTimeInMs, MAX_WAIT_MS),
+      minBytes: amountOr(config.minBytes, 1),
+      maxBytes,
+      partitionMaxBytes: amountOr(config.maxBytesPerPartition, PARTITION_MAX_BYTES, 1),
+      prefetchBytes: maxBytes,
+      rack: String(config.rackId ?? ''),
       onAssigned: (partitions) => this.#onAssigned(partitions),
       onRevoked: async (partitions) => {
         if (this.#runner?.isRunning === true) {
-          this.#instrumentation.emit('consumer.rebalancing', { groupId: config.groupId, memberId: this.#memberId });
+          const about = { groupId: config.groupId, memberId: this.#memberId };
+          this.#runnerLogger.warn('The group is rebalancing, re-joining', about);
+          this.#instrumentation.emit('consumer.rebalancing', about);
         }
         await this.#runner?.revoke(partitions);
       },
@@ -296,7 +352,7 @@ export class KafkaJSConsumer {
     const topicsSubscribed = this.#inSubscriptionOrder(topics);
     const about = { groupId, generationId, memberId, assignedTopics, topicsSubscribed, topicsNotSubscribed };
     this.#instrumentation.emit('consumer.received_unsubscribed_topics', about);
-    this.#logger.warn('Consumer group received unsubscribed topics', about);
+    this.#groupLogger.warn('Consumer group received unsubscribed topics', about);
     return partitions.filter(({ topic }) => topics.includes(topic));
   }
 
@@ -304,7 +360,10 @@ export class KafkaJSConsumer {
     const { apiName, broker } = payload as RequestEvent['payload'];
     const isRequest = name === 'network.request';
     if (apiName === 'Fetch' && (isRequest || name === 'network.request_sent')) {
-      const nodeId = this.#lazyCluster.current.brokers.find((each) => formatEndpoint(each) === broker)?.id ?? -1;
+      this.#hasFetched = true;
+      const nodeId = asText(
+        this.#lazyCluster.current.brokers.find((each) => formatEndpoint(each) === broker)?.id ?? -1,
+      );
       const { duration } = payload as RequestEvent['payload'];
       if (isRequest) this.#instrumentation.emit('consumer.fetch', { numberOfBatches: 0, duration, nodeId });
       else this.#instrumentation.emit('consumer.fetch_start', { nodeId });
@@ -336,7 +395,7 @@ export class KafkaJSConsumer {
     const memberId = this.#memberId;
     const about = { groupId, memberId, leaderId, isLeader: leaderId === memberId, memberAssignment, groupProtocol };
     const joined = { ...about, duration: Math.round(durationMs) };
-    this.#logger.info('Consumer has joined the group', joined);
+    this.#groupLogger.info('Consumer has joined the group', joined);
     this.#instrumentation.emit('consumer.group_join', joined);
     this.#resolveRun();
   }
@@ -387,6 +446,16 @@ export class KafkaJSConsumer {
   /** Finishes the current message, commits, and leaves the group. `run` starts the consumer again. */
   async stop(): Promise<void> {
     this.#starting?.abort();
+    this.#stopping ??= this.#stop()
+      .then(() => this.#logger.info('Stopped', { groupId: this.#config.groupId }))
+      .finally(() => {
+        this.#stopping = undefined;
+      });
+    await this.#stopping;
+  }
+
+  async #stop(): Promise<void> {
+    this.#idleTimer?.cancel();
     const consumer = this.#consumer;
     if (consumer === undefined) {
       this.#isStarted = false;
@@ -394,6 +463,7 @@ export class KafkaJSConsumer {
     }
     this.#resolveRun();
     await this.#runner?.stop();
+    this.#stopListening?.();
     await withKafkaJSErrors(consumer.close());
     if (this.#consumer !== consumer) return;
     this.#consumer = undefined;
@@ -411,7 +481,16 @@ export class KafkaJSConsumer {
       throw new KafkaJSNonRetriableError(`Invalid offset metadata, expected string or null, received ${metadata}`);
     });
     this.#checkStarted();
-    if (this.#joined !== undefined) await withKafkaJSErrors(this.#consumer!.commit(offsets));
+    if (this.#joined === undefined) return;
+    const topics = groupByTopic(offsets, ({ partition, offset, metadata = null }) => {
+      return { partition, offset: String(offset), metadata };
+    }).map(({ name: topic, partitions }) => ({ topic, partitions }));
+    await this.#runner!.commitOffsets(offsets, topics).catch((cause: unknown) => {
+      const error = toKafkaJSError(cause);
+      throw error.retriable
+        ? this.#lazyCluster.retriesExceeded(error)
+        : new KafkaJSNonRetriableError(error, { cause: error });
+    });
   }
 
   /** -1 is the end of the log, -2 its start. In partitions that are not assigned yet, the seek takes effect when they are. */
@@ -437,12 +516,13 @@ export class KafkaJSConsumer {
   }
 
   async describeGroup(): Promise<GroupDescription> {
-    return toGroupDescription(await withKafkaJSErrors(describeGroup(this.#lazyCluster.current, this.#config.groupId)));
+    return withKafkaJSErrors(groupDescription(this.#lazyCluster.current, this.#config.groupId));
   }
 
   pause(topics: readonly PausedTopic[] = []): void {
     checkPausedTopics('pause', topics);
     this.#checkStarted();
+    this.#groupLogger.info(`Pausing fetching from ${topics.length} topics`, { topicPartitions: topics });
     for (const each of topics) this.#paused.pause(each);
     const consumer = this.#consumer;
     consumer?.pause(
@@ -459,6 +539,7 @@ export class KafkaJSConsumer {
     this.#checkStarted();
     const consumer = this.#consumer;
     const assignment = consumer?.assignment ?? [];
+    this.#groupLogger.info(`Resuming fetching from ${topics.length} topics`, { topicPartitions: topics });
     for (const each of topics) this.#paused.resume(each);
     const mayResume = (topicPartition: TopicPartition): boolean =>
       !this.#isPaused(topicPartition) && this.#runner?.isProcessing(topicPartition) !== true;

@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Logger } from './kafkajs-logger.ts';
 
 export interface InstrumentationEvent<T> {
+  /** A number, although its type in kafkajs is text. */
   readonly id: string;
   readonly type: string;
   /** Milliseconds since the epoch. */
@@ -34,14 +35,16 @@ export class Instrumentation<Payloads extends Record<string, unknown>> {
   on<Name extends keyof Payloads & string>(name: Name, listener: Listener<Payloads[Name]>): () => void {
     const listeners = this.#listeners.get(name) ?? new Set();
     this.#listeners.set(name, listeners);
-    listeners.add(listener);
-    return () => void listeners.delete(listener);
+    // A function that is added twice is called twice.
+    const added: typeof listener = (event) => listener(event);
+    listeners.add(added);
+    return () => void listeners.delete(added);
   }
 
   emit<Name extends keyof Payloads & string>(name: Name, payload: Payloads[Name]): void {
     const listeners = this.#listeners.get(name) as Set<Listener<Payloads[Name]>> | undefined;
     if (listeners === undefined || listeners.size === 0) return;
-    const event = { id: String(lastId++), type: name, timestamp: this.#clock.wallMs(), payload };
+    const event = { id: lastId++ as unknown as string, type: name, timestamp: this.#clock.wallMs(), payload };
     for (const listener of [...listeners]) void this.#call(listener, event);
   }
 

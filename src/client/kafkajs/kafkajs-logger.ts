@@ -56,6 +56,13 @@ export const consoleCreator: logCreator = () => (entry) => {
   console[CONSOLE_METHODS[level as keyof typeof CONSOLE_METHODS]](JSON.stringify({ level: label, ...log, message }));
 };
 
+const currentLevels = new WeakMap<Logger, () => logLevel>();
+
+/** Whether the logger writes entries of this level. If not, callers need not build them. */
+export function isLogged(logger: Logger, level: logLevel): boolean {
+  return !(level > currentLevels.get(logger)!());
+}
+
 export function createLogger({ level, create = consoleCreator, clock }: LoggerOptions): Logger {
   let sharedLevel = levelFromEnvironment() ?? level;
   const write = create(sharedLevel);
@@ -71,7 +78,7 @@ export function createLogger({ level, create = consoleCreator, clock }: LoggerOp
         // The root logger has no namespace, although the type of kafkajs says otherwise.
         write({ namespace: namespace!, level: entryLevel, label, log });
       };
-    return {
+    const logger: Logger = {
       info: at(logLevel.INFO, 'INFO'),
       error: at(logLevel.ERROR, 'ERROR'),
       warn: at(logLevel.WARN, 'WARN'),
@@ -81,6 +88,8 @@ export function createLogger({ level, create = consoleCreator, clock }: LoggerOp
         sharedLevel = next;
       },
     };
+    currentLevels.set(logger, () => fixedLevel ?? sharedLevel);
+    return logger;
   };
   return named();
 }

@@ -2,14 +2,17 @@
  * Reports the requests of a producer, consumer or admin as the events REQUEST, REQUEST_TIMEOUT and REQUEST_QUEUE_SIZE of kafkajs, and
  * limits the requests in flight as its `maxInFlightRequests` does.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Channel, ChannelOptions, ChannelRequestOptions } from '../../network/channel.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../../protocol/schema.ts';
 import type { ClientDependencies } from '../dependencies.ts';
+import { ConnectionLog, titleOf } from './connection-log.ts';
 import { KafkaJSRequestTimeoutError } from './kafkajs-errors.ts';
 import type { RequestEvent, RequestQueueSizeEvent, RequestTimeoutEvent } from './kafkajs-event-types.ts';
+import type { Logger } from './kafkajs-logger.ts';
 import { withCause } from './to-kafkajs-error.ts';
 
 /** By the part of the event's name after `producer.`, `consumer.` or `admin.`. */
@@ -37,6 +40,7 @@ export interface RequestObserver {
   /** The maximum number of requests without a response on one connection. */
   readonly maxInFlight: number;
   readonly events: NetworkEvents;
+  readonly logger: Logger;
 }
 
 /** Opens connections like `connect`, and reports their requests. */
@@ -44,7 +48,16 @@ export function observingRequests(
   connect: ClientDependencies['connect'],
   observer: RequestObserver,
 ): ClientDependencies['connect'] {
-  return async (options) => new ObservedChannel(await connect(options), options, observer);
+  return async (options) => {
+    const log = new ConnectionLog(observer.logger, options);
+    log.onConnecting(options);
+    try {
+      return new ObservedChannel(await connect(options), options, observer, log);
+    } catch (error) {
+      log.onFailure(error);
+      throw error;
+    }
+  };
 }
 
 class ObservedChannel implements Channel {
@@ -52,10 +65,12 @@ class ObservedChannel implements Channel {
   readonly #options: ChannelOptions;
   readonly #observer: RequestObserver;
   readonly #broker: string;
+  readonly #log: ConnectionLog;
   /** Requests that wait because `maxInFlight` is reached. */
   readonly #queue: (() => void)[] = [];
 
-  constructor(channel: Channel, options: ChannelOptions, observer: RequestObserver) {
+  constructor(channel: Channel, options: ChannelOptions, observer: RequestObserver, log: ConnectionLog) {
+    this.#log = log;
     this.#channel = channel;
     this.#options = options;
     this.#observer = observer;
@@ -95,21 +110,29 @@ class ObservedChannel implements Channel {
         this.#reportQueue();
       });
     }
+    let responseSize = 0;
     const trace = {
       onSent: (correlationId: number): void => this.#onSent(sent, correlationId),
-      onResponse: (size: number): void => this.#onResponse(sent, size),
+      onResponse: (size: number): void => {
+        responseSize = size;
+        this.#onResponse(sent, size);
+      },
     };
     try {
-      return await this.#channel.request(api, version, body, { timeoutMs, silenceMs, trace });
+      const response = await this.#channel.request(api, version, body, { timeoutMs, silenceMs, trace });
+      this.#log.onResponse(sent, responseSize, response);
+      return response;
     } catch (error) {
       // All requests of the connection fail when one times out.
       const isLate = this.#observer.clock.wallMs() - sent.sentAt >= timeoutMs;
       if (isLate && error instanceof SluiceError && error.code === 'REQUEST_TIMED_OUT') {
         this.#observer.events.report('network.request_timeout', sent);
-        const { apiName, apiKey, apiVersion } = sent;
-        const text = `Request ${apiName}(key: ${apiKey}, version: ${apiVersion}) timed out`;
-        throw withCause(error, new KafkaJSRequestTimeoutError(text, sent));
+        const timeout = new KafkaJSRequestTimeoutError(`Request ${titleOf(sent)} timed out`, sent);
+        this.#log.onFailure(timeout);
+        throw withCause(error, timeout);
       }
+      // CHANNEL_CLOSED means that the program has disconnected, or that the failure is logged already.
+      if (error instanceof SluiceError && error.code === 'BROKER_DISCONNECTED') this.#log.onFailure(error);
       throw error;
     } finally {
       this.#sendNext();
@@ -149,6 +172,7 @@ class ObservedChannel implements Channel {
     sent.correlationId = correlationId;
     sent.sentAt = this.#observer.clock.wallMs();
     sent.pendingDuration = sent.sentAt - sent.createdAt;
+    this.#log.onRequest(sent);
     if (this.#observer.events.hasListeners()) this.#observer.events.report('network.request_sent', sent);
   }
 

@@ -1,12 +1,16 @@
 /** The producer of kafkajs. Each call sends its records without lingering, with its own codec and acks. */
+
 import { systemClock } from '../../base/clock.ts';
+import { SluiceError } from '../../base/errors.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
 import { CODECS, type CodecName } from '../../records/compression/codecs.ts';
-import { anObject } from '../arguments.ts';
+import { anObject, shown } from '../arguments.ts';
+import { brokerError } from '../errors.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import type { ProducerOptions } from '../producer/options.ts';
 import type { AcknowledgedBatch } from '../producer/pending-batch.ts';
-import { Producer, type Receipt } from '../producer/producer.ts';
-import type { ProducerRecord as InnerRecord } from '../producer/producer-record.ts';
+import { type DeliveryCallback, Producer, type Receipt } from '../producer/producer.ts';
+import type { ProducerRecord as InnerRecord, RecordUnit } from '../producer/producer-record.ts';
 import { checkEventName, valid } from './kafkajs-arguments.ts';
 import type { Producer as KafkaJSProducerInterface, Transaction } from './kafkajs-client-types.ts';
 import {
@@ -32,7 +36,9 @@ import {
   type TopicMessages,
 } from './kafkajs-types.ts';
 import type { LazyCluster } from './lazy-cluster.ts';
+import { amountOr, isOn, limitOr, numberOr } from './loose-values.ts';
 import { toKafkaJSError } from './to-kafkajs-error.ts';
+import type { TransactionOffsets } from './transaction-offsets.ts';
 
 const PRODUCER_EVENTS: ProducerEvents = {
   CONNECT: 'producer.connect',
@@ -43,6 +49,9 @@ const PRODUCER_EVENTS: ProducerEvents = {
 };
 
 const CODEC_NAMES = Object.keys(CODECS) as CodecName[];
+
+const ACK_TIMEOUT_MS = 30_000;
+const TRANSACTION_TIMEOUT_MS = 60_000;
 
 type SendSettings = Required<Pick<ProducerBatch, 'acks' | 'compression'>> & Pick<ProducerBatch, 'timeout'>;
 
@@ -57,17 +66,25 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
   readonly #producers = new Map<string, Producer>();
   /** Sends the records of transactions. */
   #transactional: Producer | undefined;
+  readonly #transactionOffsets: TransactionOffsets;
   #isConnected = false;
+  #disconnecting: Promise<void> | undefined;
 
-  constructor(lazyCluster: LazyCluster, config: ProducerConfig, logger: Logger) {
-    if (config.idempotent === true && (config.retry?.retries ?? 1) < 1) {
+  constructor(
+    lazyCluster: LazyCluster,
+    config: ProducerConfig,
+    logger: Logger,
+    transactionOffsets: TransactionOffsets,
+  ) {
+    this.#transactionOffsets = transactionOffsets;
+    if (config.idempotent && (config.retry?.retries ?? 1) < 1) {
       throw new KafkaJSNonRetriableError('Idempotent producer must allow retries to protect against transient errors');
     }
     this.#lazyCluster = lazyCluster;
     this.#config = config;
     this.#choosePartition = (config.createPartitioner ?? DefaultPartitioner)();
     this.#logger = logger.namespace('Producer');
-    this.#instrumentation = new Instrumentation(systemClock, logger);
+    this.#instrumentation = new Instrumentation(systemClock, this.#logger);
     lazyCluster.networkEvents = {
       hasListeners: () => this.#instrumentation.hasListeners,
       report: (name, payload) => this.#instrumentation.emit(`producer.${name}`, payload),
@@ -75,14 +92,21 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
   }
 
   async connect(): Promise<void> {
-    if (this.#isConnected) return;
+    if (this.#disconnecting !== undefined) await this.#disconnecting.catch(() => undefined);
     await this.#lazyCluster.connect();
     this.#isConnected = true;
     this.#instrumentation.emit('producer.connect', undefined);
   }
 
   async disconnect(): Promise<void> {
-    if (!this.#isConnected) return;
+    this.#disconnecting ??= this.#close().finally(() => {
+      this.#disconnecting = undefined;
+    });
+    await this.#disconnecting;
+    this.#instrumentation.emit('producer.disconnect', undefined);
+  }
+
+  async #close(): Promise<void> {
     this.#isConnected = false;
     const producers = [
       ...this.#producers.values(),
@@ -96,54 +120,59 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
     } finally {
       await this.#lazyCluster.close();
     }
-    this.#instrumentation.emit('producer.disconnect', undefined);
   }
 
   isIdempotent(): boolean {
-    return this.#config.idempotent ?? false;
+    const { idempotent = false } = this.#config;
+    return idempotent;
   }
 
   /** Resolves with one entry for each partition that got records; with none if `acks` is 0. */
   async send(record: ProducerRecord): Promise<RecordMetadata[]> {
-    const { topic, messages, ...settings } = valid(record, anObject);
-    return this.sendBatch({ ...settings, topicMessages: [{ topic, messages }] });
+    return this.#sendBatch(toBatch(record));
   }
 
   async sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
-    return this.#sendBatch(batch, (settings) => this.#producerFor(settings));
+    return this.#sendBatch(batch);
   }
 
-  async #sendBatch(batch: ProducerBatch, choose: (settings: SendSettings) => Producer): Promise<RecordMetadata[]> {
-    const { topicMessages = [], acks = -1, timeout, compression = 0 } = valid(batch, anObject);
-    if (topicMessages.some(({ topic }) => !topic)) throw new KafkaJSNonRetriableError('Invalid topic');
-    if (this.isIdempotent() && acks !== -1) {
+  async #sendBatch(batch: ProducerBatch, transactional?: Producer): Promise<RecordMetadata[]> {
+    const topicMessages = checkedTopicMessages(batch, this.isIdempotent() || transactional !== undefined);
+    if (this.#disconnecting !== undefined) {
       throw new KafkaJSNonRetriableError(
-        "Not requiring ack for all messages invalidates the idempotent producer's EoS guarantees",
+        "The producer is disconnecting; therefore, it can't safely accept messages anymore",
       );
     }
-    for (const { topic, messages } of topicMessages) checkMessages(topic, messages);
     if (!this.#isConnected) throw new KafkaJSError('The producer is disconnected');
+    const settings = settingsOf(batch);
     try {
-      const producer = choose({ acks, timeout, compression });
+      const producer = transactional ?? this.#producerFor(settings);
+      // All calls of a transaction use one producer, so each brings its own codec.
+      const unit = { codec: transactional === undefined ? undefined : settings.compression || undefined };
       const records: InnerRecord[] = [];
-      for (const each of topicMessages) records.push(...(await this.#toRecords(each)));
+      for (const { topic, messages } of topicMessages) {
+        // Does not wait if the metadata is known, so that `disconnect` finds the records of earlier calls.
+        const info = this.#lazyCluster.current.knownTopic(topic) ?? (await this.#findTopic(topic));
+        const partitionMetadata = partitionMetadataOf(info);
+        for (const message of messages) {
+          // As in kafkajs, the partitioner also gets the messages that name a partition.
+          const partition = this.#choosePartition({ topic, partitionMetadata, message });
+          records.push(toProducerRecord(topic, message, Number(partition), unit));
+        }
+      }
       const results = await deliver(producer, records);
-      return acks === 0 ? [] : results;
-    } catch (error) {
-      throw this.#afterRetries(toKafkaJSError(error));
+      return settings.acks === 0 ? [] : results;
+    } catch (cause) {
+      const error = toKafkaJSError(cause);
+      this.#logger.error(error.retriable ? `Failed to send messages: ${error.message}` : error.message);
+      // An error of the program's partitioner stays as it is.
+      throw cause instanceof SluiceError || cause === error ? this.#afterRetries(error) : cause;
     }
   }
 
-  /** Calls the partitioner even for records that name a partition, as in kafkajs. */
-  async #toRecords({ topic, messages }: TopicMessages): Promise<InnerRecord[]> {
-    const cluster = this.#lazyCluster.current;
-    const create = this.#config.allowAutoTopicCreation ?? true;
-    const info = cluster.knownTopic(topic) ?? (await cluster.topic(topic, { create }).catch(failWithoutMetadata));
-    const metadata = partitionMetadataOf(info);
-    return messages.map((message) => {
-      const partition = this.#choosePartition({ topic, partitionMetadata: metadata, message });
-      return toProducerRecord(topic, message, Number(partition));
-    });
+  #findTopic(topic: string): Promise<TopicInfo> {
+    const create = isOn(this.#config.allowAutoTopicCreation);
+    return this.#lazyCluster.current.topic(topic, { create }).catch(failWithoutMetadata);
   }
 
   #afterRetries(error: KafkaJSError): KafkaJSError {
@@ -151,7 +180,6 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
     return error.retriable ? this.#lazyCluster.retriesExceeded(error) : error;
   }
 
-  /** The records of transactions are sent without compression. */
   async transaction(): Promise<Transaction> {
     const { transactionalId, transactionTimeout } = this.#config;
     if (!transactionalId)
@@ -159,17 +187,14 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
     const cluster = this.#lazyCluster.current;
     this.#transactional ??= this.#createProducer(
       { acks: -1, timeout: undefined, compression: 0 },
-      { transactionalId, transactionTimeoutMs: transactionTimeout },
+      { transactionalId, transactionTimeoutMs: limitOr(transactionTimeout, TRANSACTION_TIMEOUT_MS) },
     );
     const producer = this.#transactional;
-    const sendBatch = (batch: ProducerBatch): Promise<RecordMetadata[]> => this.#sendBatch(batch, () => producer);
-    return beginTransaction(cluster, producer, {
-      sendBatch,
-      send: async (record) => {
-        const { topic, messages, ...settings } = valid(record, anObject);
-        return sendBatch({ ...settings, topicMessages: [{ topic, messages }] });
-      },
-    });
+    const sending = {
+      sendBatch: (batch: ProducerBatch) => this.#sendBatch(batch, producer),
+      send: (record: ProducerRecord) => this.#sendBatch(toBatch(record), producer),
+    };
+    return beginTransaction(cluster, producer, sending, this.#transactionOffsets);
   }
 
   on = ((name: string, listener: (event: InstrumentationEvent<unknown>) => void) => {
@@ -192,17 +217,15 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
 
   #createProducer({ acks, timeout, compression }: SendSettings, transactional: ProducerOptions = {}): Producer {
     const codec = CODEC_NAMES.find((name) => CODECS[name] === compression);
-    if (codec === undefined) throw new KafkaJSNotImplemented(`Compression type ${compression} is unknown`);
-    if (acks !== -1 && acks !== 0 && acks !== 1) throw new KafkaJSNonRetriableError(`Invalid acks ${acks}`);
     const { allowAutoTopicCreation, retry } = this.#config;
     return new Producer(this.#lazyCluster.current, {
       ...transactional,
-      acks: acks === -1 ? 'all' : acks,
+      acks: acks === 0 || acks === 1 ? acks : 'all',
       compression: codec,
       lingerMs: 0,
       ackTimeoutMs: timeout,
       retries: retry?.retries ?? DEFAULT_RETRY.retries,
-      createTopics: allowAutoTopicCreation,
+      createTopics: isOn(allowAutoTopicCreation),
       batchBytes: BATCH_BYTES,
       maxRequestBytes: REQUEST_BYTES,
     });
@@ -221,15 +244,14 @@ function deliver(producer: Producer, records: readonly InnerRecord[]): Promise<R
     const topics = [...new Set(records.map(({ topic }) => topic))];
     let left = records.length;
     let failure: Error | undefined;
-    for (const record of records) {
-      producer.deliver(record, (error, receipt, batch) => {
-        failure ??= error;
-        if (receipt !== undefined && batch !== undefined) addReceipt(firstRecords, receipt, batch);
-        if (--left > 0) return;
-        if (failure === undefined) resolve(toRecordMetadata(firstRecords, topics));
-        else reject(failure);
-      });
-    }
+    const onDelivery: DeliveryCallback = (error, receipt, batch) => {
+      failure ??= error;
+      if (receipt !== undefined && batch !== undefined) addReceipt(firstRecords, receipt, batch);
+      if (--left > 0) return;
+      if (failure === undefined) resolve(toRecordMetadata(firstRecords, topics));
+      else reject(failure);
+    };
+    for (const record of records) producer.deliver(record, onDelivery);
   });
 }
 
@@ -280,6 +302,36 @@ function failWithoutMetadata(cause: unknown): never {
   throw error.retriable ? error : new KafkaJSNonRetriableError(error, { cause: error });
 }
 
+function toBatch(record: ProducerRecord): ProducerBatch {
+  const { topic, messages, acks, timeout, compression } = valid(record, anObject);
+  return { acks, timeout, compression, topicMessages: [{ topic, messages }] };
+}
+
+function settingsOf(batch: ProducerBatch): SendSettings {
+  const acks = numberOr(batch.acks, -1);
+  const compression = numberOr(batch.compression, 0);
+  if (!CODEC_NAMES.some((name) => CODECS[name] === compression)) {
+    throw new KafkaJSNotImplemented(`Compression type ${compression} is unknown`);
+  }
+  if (Math.abs(acks) > 1) throw toKafkaJSError(brokerError(ErrorCode.INVALID_REQUIRED_ACKS, `acks ${acks}`));
+  return { acks, compression, timeout: amountOr(batch.timeout, ACK_TIMEOUT_MS) };
+}
+
+function checkedTopicMessages(batch: ProducerBatch, isIdempotent: boolean): readonly TopicMessages[] {
+  const { topicMessages = [], acks = -1 } = valid(batch, anObject);
+  if (!Array.isArray(topicMessages)) throw new KafkaJSNonRetriableError(`Invalid topicMessages array ${topicMessages}`);
+  if (topicMessages.some((each) => !each?.topic || typeof each.topic !== 'string')) {
+    throw new KafkaJSNonRetriableError('Invalid topic');
+  }
+  if (isIdempotent && acks !== -1) {
+    throw new KafkaJSNonRetriableError(
+      "Not requiring ack for all messages invalidates the idempotent producer's EoS guarantees",
+    );
+  }
+  for (const { topic, messages } of topicMessages) checkMessages(topic, messages);
+  return topicMessages;
+}
+
 function checkMessages(topic: string, messages: readonly Message[]): void {
   if (!Array.isArray(messages))
     throw new KafkaJSNonRetriableError(`Invalid messages array [${messages}] for topic "${topic}"`);
@@ -292,19 +344,36 @@ function checkMessages(topic: string, messages: readonly Message[]): void {
   }
 }
 
-function toProducerRecord(topic: string, { key, value, headers, timestamp }: Message, partition: number): InnerRecord {
+/** Throws if the message cannot be sent, so that the call fails before any of its messages is sent. */
+function toProducerRecord(topic: string, message: Message, partition: number, unit: RecordUnit): InnerRecord {
+  const { key, value, headers, timestamp } = message;
   return {
     topic,
-    key,
-    value,
+    key: checkedContent(key, 'key'),
+    value: checkedContent(value, 'value'),
     partition,
-    timestamp: timestamp === undefined ? undefined : Number(timestamp),
-    headers: headers === undefined ? undefined : headerList(headers),
+    // As in kafkajs, null and 0 stand for the current time.
+    timestamp: timestamp ? checkedTimestamp(timestamp) : undefined,
+    headers: headers ? headerList(headers) : undefined,
+    unit,
   };
 }
 
-function headerList(headers: IHeaders): { key: string; value: Buffer | string | null }[] {
+function checkedContent(content: unknown, name: string): Uint8Array | string | null {
+  if (typeof content === 'string' || content instanceof Uint8Array) return content;
+  if (content === undefined || content === null) return null;
+  throw new KafkaJSNonRetriableError(`The ${name} of a message must be a string or a Buffer, not ${shown(content)}`);
+}
+
+function checkedTimestamp(timestamp: unknown): number {
+  const timeMs = Number(timestamp);
+  if (Number.isSafeInteger(timeMs) && timeMs >= -1) return timeMs;
+  throw new KafkaJSNonRetriableError(`The timestamp of a message must be in milliseconds, not ${shown(timestamp)}`);
+}
+
+function headerList(headers: IHeaders): InnerRecord['headers'] {
+  const header = (key: string, value: unknown) => ({ key, value: checkedContent(value, 'header') });
   return Object.entries(headers).flatMap(([key, value]) =>
-    Array.isArray(value) ? value.map((each) => ({ key, value: each })) : [{ key, value: value ?? null }],
+    Array.isArray(value) ? value.map((each) => header(key, each)) : [header(key, value)],
   );
 }

@@ -9,7 +9,7 @@ const LENGTH_BYTES = 4;
 
 /** Undefined for the mechanisms of `Client`. As in kafkajs, a custom `authenticationProvider` has precedence. */
 export function ownLoginOf(sasl: KafkaConfig['sasl'], logger: Logger): SaslLogin | undefined {
-  if (sasl === undefined || sasl === null) return undefined;
+  if (!sasl) return undefined;
   const options = sasl as Partial<Mechanism & AwsOptions>;
   const mechanism = String(options.mechanism).toUpperCase();
   const { authenticationProvider } = options;

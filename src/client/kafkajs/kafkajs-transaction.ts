@@ -1,20 +1,26 @@
 /** The transactions of a kafkajs producer. Each has its own methods for sending, which end with it. */
-import type { TopicPartition } from '../../base/units.ts';
+
 import type { Cluster } from '../cluster.ts';
-import type { OffsetToCommit } from '../consumer/group/committed-offsets.ts';
 import { NO_MEMBER } from '../consumer/group/membership.ts';
 import { CoordinatorLink } from '../coordinator-link.ts';
 import type { Producer } from '../producer/producer.ts';
+import { toOffsetList } from './kafkajs-arguments.ts';
 import type { Transaction } from './kafkajs-client-types.ts';
 import { KafkaJSNonRetriableError } from './kafkajs-errors.ts';
 import type { Offsets } from './kafkajs-types.ts';
 import { toKafkaJSError } from './to-kafkajs-error.ts';
+import type { TransactionOffsets } from './transaction-offsets.ts';
 
 type Sending = Pick<Transaction, 'send' | 'sendBatch'>;
 
 const CONNECTION_NAME = 'kafkajs-transaction';
 
-export async function beginTransaction(cluster: Cluster, producer: Producer, sending: Sending): Promise<Transaction> {
+export async function beginTransaction(
+  cluster: Cluster,
+  producer: Producer,
+  sending: Sending,
+  transactionOffsets: TransactionOffsets,
+): Promise<Transaction> {
   const { transactions } = producer;
   if (transactions.isOpen) {
     throw new KafkaJSNonRetriableError(
@@ -42,12 +48,10 @@ export async function beginTransaction(cluster: Cluster, producer: Producer, sen
     commit: end(() => transactions.commit()),
     abort: end(() => transactions.abort()),
     sendOffsets: whileActive(async ({ consumerGroupId, topics }: Offsets & { consumerGroupId: string }) => {
+      if (!consumerGroupId) throw new KafkaJSNonRetriableError('Missing consumerGroupId');
+      if (!topics) throw new KafkaJSNonRetriableError('Missing offset topics');
       const group = new CoordinatorLink(cluster, consumerGroupId, CONNECTION_NAME);
-      const offsets = topics.flatMap(({ topic, partitions }) =>
-        partitions.map(({ partition, offset }): OffsetToCommit & TopicPartition => {
-          return { topic, partition, offset: Number(offset) };
-        }),
-      );
+      const offsets = toOffsetList({ topics });
       const consumer = {
         consumedOffsets: () => ({ group, member: NO_MEMBER, offsets }),
         onCommitted: () => undefined,
@@ -55,6 +59,7 @@ export async function beginTransaction(cluster: Cluster, producer: Producer, sen
         onUnknownOutcome: () => undefined,
       };
       await transactions.commitOffsets(consumer).catch(rethrow);
+      transactionOffsets.onSent(consumerGroupId, offsets);
     }),
   };
 }

@@ -5,6 +5,7 @@ import {
   KafkaJSNonRetriableError,
   KafkaJSNumberOfRetriesExceeded,
 } from './kafkajs-errors.ts';
+import type { Logger } from './kafkajs-logger.ts';
 import type { NetworkEvents } from './kafkajs-network-events.ts';
 import { type BrokersFunction, DEFAULT_RETRY, type RetryOptions } from './kafkajs-types.ts';
 import { toKafkaJSError } from './to-kafkajs-error.ts';
@@ -12,6 +13,8 @@ import { toKafkaJSError } from './to-kafkajs-error.ts';
 export interface LazyClusterOptions {
   readonly brokers: string[] | BrokersFunction;
   readonly retry: RetryOptions;
+  /** Gets the failed attempts of `connect`. */
+  readonly logger?: Logger;
   readonly make: (brokers: readonly string[], events: NetworkEvents) => Cluster;
 }
 
@@ -47,7 +50,22 @@ export class LazyCluster {
   async connect(): Promise<void> {
     const cluster = this.#cluster ?? this.#create(await this.#findBrokers());
     const { retries: connectRetries = DEFAULT_RETRY.retries } = this.#options.retry;
-    await this.settled(cluster.retrying({ connectRetries }, () => cluster.connection('any')));
+    const attempt = (retryCount: number) =>
+      cluster.connection('any').catch((cause: unknown) => {
+        const error = toKafkaJSError(cause);
+        const intro =
+          error instanceof KafkaJSConnectionError
+            ? 'Failed to connect to seed broker, trying another broker from the list: '
+            : '';
+        this.#options.logger?.error(`${intro}${error.message}`, { retryCount, retryTime: this.#retryTime(retryCount) });
+        throw cause;
+      });
+    await this.settled(cluster.retrying({ connectRetries }, attempt));
+  }
+
+  #retryTime(retryCount: number): number {
+    const { initialRetryTime, maxRetryTime } = { ...DEFAULT_RETRY, ...this.#options.retry };
+    return Math.min(maxRetryTime, initialRetryTime * 2 ** retryCount);
   }
 
   /** Resolves as `work` does. Rejects with the error that kafkajs has after its last retry. */
@@ -61,9 +79,8 @@ export class LazyCluster {
   }
 
   retriesExceeded(error: KafkaJSError): KafkaJSNumberOfRetriesExceeded {
-    const { retries, initialRetryTime, maxRetryTime } = { ...DEFAULT_RETRY, ...this.#options.retry };
-    const retryTime = Math.min(maxRetryTime, initialRetryTime * 2 ** retries);
-    return new KafkaJSNumberOfRetriesExceeded(error, { retryCount: retries, retryTime });
+    const { retries: retryCount = DEFAULT_RETRY.retries } = this.#options.retry;
+    return new KafkaJSNumberOfRetriesExceeded(error, { retryCount, retryTime: this.#retryTime(retryCount) });
   }
 
   /** Closes the connections without waiting for the brokers, as kafkajs does, because a broker may not respond. */

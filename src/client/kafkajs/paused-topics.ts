@@ -23,7 +23,7 @@ export class PausedTopics {
 
   #change(topic: string, partitions: readonly number[], mustPause: boolean): void {
     const state = this.#topics.get(topic) ?? { isWhole: false, partitions: new Set() };
-    for (const partition of partitions) {
+    for (const partition of partitions.map(Number)) {
       if (mustPause === state.isWhole) state.partitions.delete(partition);
       else state.partitions.add(partition);
     }

@@ -8,6 +8,7 @@ import { setProducer } from '../../records/patch-batch.ts';
 import { openRecords, viewRecord } from '../../records/reader.ts';
 import type { ExternalCodec, FindCodec } from '../external-codec.ts';
 import type { BatchBuffers } from './batch-buffers.ts';
+import type { RecordUnit } from './producer-record.ts';
 
 /** What the broker returned for a batch. */
 export interface AcknowledgedBatch {
@@ -58,6 +59,11 @@ export class PendingBatch {
   outcome: BatchOutcome | undefined;
   /** Number of records without a callback. `flush` reports their failure. */
   unreported = 0;
+  /** The unit of the last record. */
+  lastUnit: RecordUnit | undefined;
+  /** The units by the index of their first record. Created for the first one. */
+  #units: Map<number, RecordUnit | undefined> | undefined;
+  #codec: number | undefined;
   #writer: BatchWriter | undefined;
   #bytes: Buffer | undefined;
   readonly #buffers: BatchBuffers | undefined;
@@ -105,6 +111,14 @@ export class PendingBatch {
     return this.#recordCount++;
   }
 
+  /** The records from this index on belong to the unit. Records of a unit cannot be withdrawn. */
+  beginUnit(unit: RecordUnit | undefined, index: number): void {
+    this.lastUnit = unit;
+    this.#units ??= new Map();
+    this.#units.set(index, unit);
+    this.#codec = unit?.codec ?? this.#codec;
+  }
+
   /** Calls the listener when the batch is settled. It must not throw. */
   onSettled(index: number, listener: RecordListener): void {
     this.#listeners ??= [];
@@ -150,7 +164,8 @@ export class PendingBatch {
     if (this.#bytes === undefined) {
       if (this.#withdrawn !== undefined) this.#removeWithdrawn(this.#withdrawn);
       // Without object spread, whose results are slow to read in V8.
-      const { codec, level, transactional } = format;
+      const { level, transactional } = format;
+      const codec = this.#codec ?? format.codec;
       this.externalCodec = format.findCodec?.(codec);
       this.#uncompressedBytes = this.#writer!.bytes;
       this.#buffer = this.#writer!.buffer;
@@ -186,19 +201,60 @@ export class PendingBatch {
    */
   split(format: BatchFormat, maxBytes: number): PendingBatch[] {
     const parts: PendingBatch[] = [];
+    this.#distribute(format, parts, (_, bytes) => {
+      const last = parts.at(-1);
+      if (last === undefined || last.bytes + bytes > maxBytes) parts.push(this.#newPart(maxBytes));
+      return parts.at(-1)!;
+    });
+    return parts;
+  }
+
+  /**
+   * Splits this closed batch into the records with these indexes, together with their units, and the others. Returns
+   * undefined and changes nothing if one of the two parts would be empty.
+   */
+  separate(
+    format: BatchFormat,
+    indexes: ReadonlySet<number>,
+  ): { readonly refused: PendingBatch; readonly kept: PendingBatch } | undefined {
+    const units = this.#unitOfEachRecord();
+    const refusedUnits = new Set([...indexes].map((index) => units[index]));
+    const isRefused = units.map((unit, index) => (unit === undefined ? indexes.has(index) : refusedUnits.has(unit)));
+    if (!isRefused.includes(true) || !isRefused.includes(false)) return undefined;
+    const [refused, kept] = [this.#newPart(this.bytes), this.#newPart(this.bytes)];
+    this.#distribute(format, [refused, kept], (index) => (isRefused[index] ? refused : kept));
+    return { refused, kept };
+  }
+
+  #unitOfEachRecord(): (RecordUnit | undefined)[] {
+    let unit: RecordUnit | undefined;
+    return Array.from({ length: this.count }, (_, index) => {
+      if (this.#units?.has(index)) unit = this.#units.get(index);
+      return unit;
+    });
+  }
+
+  #newPart(capacityBytes: number): PendingBatch {
+    const part = new PendingBatch(this.openedAtMs, capacityBytes);
+    // If an earlier attempt was written, the broker recognizes the sequence numbers of the parts.
+    part.uncertain = this.uncertain;
+    part.everUncertain = this.everUncertain;
+    return part;
+  }
+
+  /** Moves each record with its listener to the part that `choose` returns, and closes the parts. */
+  #distribute(
+    format: BatchFormat,
+    parts: readonly PendingBatch[],
+    choose: (index: number, bytes: number) => PendingBatch,
+  ): void {
+    const units = this.#unitOfEachRecord();
     const cursor = openRecords(this.#bytes!, 0);
     for (let index = 0; cursor.next(); index++) {
-      const bytes = cursor.recordEnd - cursor.recordAt;
-      let part = parts.at(-1);
-      if (part === undefined || part.bytes + bytes > maxBytes) {
-        part = new PendingBatch(this.openedAtMs, maxBytes);
-        // If an earlier attempt was written, the broker recognizes the sequence numbers of the parts.
-        part.uncertain = this.uncertain;
-        part.everUncertain = this.everUncertain;
-        parts.push(part);
-      }
+      const part = choose(index, cursor.recordEnd - cursor.recordAt);
       const { timestamp, key, value, headers } = viewRecord(cursor);
       const partIndex = part.append(timestamp, key, value, headers);
+      if (units[index] !== part.lastUnit) part.beginUnit(units[index], partIndex);
       const listener = this.#listeners?.[index];
       if (listener === undefined) part.unreported++;
       else part.onSettled(partIndex, listener);
@@ -210,7 +266,6 @@ export class PendingBatch {
       this.#recordCount -= part.count;
     }
     this.#replaceWith(parts);
-    return parts;
   }
 
   #replaceWith(parts: readonly PendingBatch[]): void {

@@ -15,6 +15,14 @@ export interface ProducerRecord {
   readonly headers?: readonly { readonly key: string; readonly value: Uint8Array | string | null }[];
   /** Milliseconds since the epoch. Default: the current time. */
   readonly timestamp?: Timestamp;
+  /** Default: the broker accepts or refuses this record independently of others. */
+  readonly unit?: RecordUnit;
+}
+
+/** Consecutive records that belong together: if the broker refuses one, the others in its batch are not written either. */
+export interface RecordUnit {
+  /** Compresses the batches with these records, instead of the producer's codec. */
+  readonly codec: number | undefined;
 }
 
 const FIXED_BYTES = maxRecordBytesOf({ key: null, value: null });

@@ -385,6 +385,7 @@ export class Producer implements AsyncDisposable {
       record.headers === undefined ? undefined : toHeaders(record.headers),
     );
     batch.reservedBytes += bytes;
+    if (record.unit !== batch.lastUnit) batch.beginUnit(record.unit, recordIndex);
     if (callback === undefined) batch.unreported++;
     else
       batch.onSettled(recordIndex, (outcome, index) =>

@@ -463,8 +463,26 @@ export class Sender {
     } else if (code === ErrorCode.MESSAGE_TOO_LARGE && batch.count > 1) {
       this.#split(entry, brokerError(code, nameOf(queue), errorTextOf(response)));
     } else {
-      this.#failBatch(entry, brokerError(code, nameOf(queue), errorTextOf(response)));
+      this.#onRefused(entry, response);
     }
+  }
+
+  /** The broker has written nothing of the batch. If it names the invalid records (KIP-467), the others are sent again. */
+  #onRefused(entry: ProduceEntry, response: PartitionProduceResponse): void {
+    const { queue, batch } = entry;
+    const error = brokerError(response.errorCode, nameOf(queue), errorTextOf(response));
+    const indexes = new Set(response.recordErrors.map(({ batchIndex }) => batchIndex));
+    // A transaction fails as a whole. If an earlier attempt was written, the other records would be written twice.
+    const maySeparate = indexes.size > 0 && this.#transaction === undefined && !batch.everUncertain;
+    const parts = maySeparate ? batch.separate(this.#format, indexes) : undefined;
+    if (parts === undefined) {
+      this.#failBatch(entry, error);
+      return;
+    }
+    // The sequence numbers only keep the place in the queue. After the gap, all batches get new ones.
+    if (batch.baseSequence !== NO_SEQUENCE) queue.assignSequences(batch, [parts.kept, parts.refused], this.#identity!);
+    queue.requeue(batch, [parts.kept]);
+    this.#failBatch({ ...entry, batch: parts.refused }, error);
   }
 
   /**
@@ -475,6 +493,14 @@ export class Sender {
     const { queue, batch } = entry;
     const code = response.errorCode;
     const isConsequence = code === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && queue.hasEarlier(batch);
+    // Another batch has failed or was split. That must not use up the retries of this one.
+    const isExplained =
+      isConsequence || (code === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && this.#identityState === 'gap');
+    if (isExplained && !batch.everUncertain) {
+      this.counters.retriedBatches++;
+      queue.requeue(batch);
+      return;
+    }
     if (code !== ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) this.#needsNewId = true;
     if (!isConsequence) this.#identityState = 'gap';
     // This leader does not have the batch, but an earlier leader may have it and may lead again. Under a new epoch it could be

@@ -1,0 +1,44 @@
+/**
+ * kafkajs checks few of its options, so programs pass what they read from the environment or from JSON: numbers as text,
+ * and `undefined`, `null` or NaN for an option that is not set. These functions turn such values into typed ones.
+ */
+import { DEFAULT_RETRY, type RetryOptions } from './kafkajs-types.ts';
+
+/** The longest delay of a timer of Node, and the largest number in most fields of a request. */
+export const MAX_INT32 = 2 ** 31 - 1;
+
+/** The whole number that the value stands for, or else the fallback. */
+export function numberOr<Fallback>(value: unknown, fallback: Fallback): number | Fallback {
+  const isNumeric = ['number', 'bigint'].includes(typeof value) || (typeof value === 'string' && value.trim() !== '');
+  const number = isNumeric ? Math.trunc(Number(value)) : Number.NaN;
+  return Number.isNaN(number) ? fallback : number;
+}
+
+/** A size or a time. Values outside of the range become its nearest end. */
+export function amountOr(value: unknown, fallback: number, lowest = 0): number {
+  return Math.min(MAX_INT32, Math.max(lowest, numberOr(value, fallback)));
+}
+
+/** A limit for which 0 means that it is not set. */
+export function limitOr(value: unknown, fallback: number): number {
+  const limit = numberOr(value, 0);
+  return limit > 0 ? Math.min(MAX_INT32, limit) : fallback;
+}
+
+/** A flag that is on by default. As in kafkajs, `null` and 0 turn it off, and the text "false" does not. */
+export function isOn(value: unknown): boolean {
+  return value === undefined || Boolean(value);
+}
+
+export type ResolvedRetry = RetryOptions & Record<keyof typeof DEFAULT_RETRY, number>;
+
+/** Later options have precedence. */
+export function resolveRetry(...layers: readonly (RetryOptions | undefined)[]): ResolvedRetry {
+  const merged: RetryOptions = Object.assign({}, ...layers);
+  return {
+    restartOnFailure: merged.restartOnFailure,
+    retries: amountOr(merged.retries, DEFAULT_RETRY.retries),
+    initialRetryTime: amountOr(merged.initialRetryTime, DEFAULT_RETRY.initialRetryTime),
+    maxRetryTime: amountOr(merged.maxRetryTime, DEFAULT_RETRY.maxRetryTime),
+  };
+}
