@@ -198,7 +198,9 @@ test('a message whose handler fails is processed again, and the messages before 
   assert.deepEqual(seen, ['a', 'b', 'b', 'b', 'c']);
   await consumer.disconnect();
   assert.equal(await committed('failing'), '3');
-  assert.ok(logged.some(({ log }) => log.message === 'Error when calling eachMessage' && log['error'] === 'not yet'));
+  assert.ok(
+    logged.some(({ log }) => log.message === 'Error when calling eachMessage' && log['error'].message === 'not yet'),
+  );
 });
 
 test('a handler that always fails crashes the consumer, and restartOnFailure decides whether it restarts', async () => {

@@ -396,7 +396,7 @@ export class KafkaJSAdmin implements AdminInterface {
     const response = {
       resources: allOrThrow(outcomes).map(({ type, name, entries }) => ({
         errorCode: 0,
-        errorMessage: null as never,
+        errorMessage: '',
         resourceType: RESOURCE_TYPES[type] as number,
         resourceName: name,
         configEntries: entries.map(configEntry),
