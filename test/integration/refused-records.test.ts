@@ -105,3 +105,9 @@ test('sluice/kafkajs: large calls fit, because of many batches or the compressio
   await producer.disconnect();
   assert.equal(sent?.baseOffset, '150000');
 });
+
+test('a transaction without records commits if its consumer has no offsets to commit', async () => {
+  const consumer = client.consumer({ groupId: 'idle', autoCommit: false });
+  const producer = client.producer({ transactionalId: 'idle' });
+  await assert.doesNotReject(producer.transaction((transaction) => transaction.commitOffsets(consumer)));
+});

@@ -3,13 +3,12 @@
 import { systemClock } from '../../base/clock.ts';
 import { connect } from '../../network/channel.ts';
 import type { SaslLogin } from '../../network/sasl-login.ts';
-import { anObject } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import type { SaslCredentials } from '../credentials.ts';
 import { type ClientDependencies, systemDependencies } from '../dependencies.ts';
 import { KafkaJSAdmin } from './kafkajs-admin.ts';
 import type { AdminConfig } from './kafkajs-admin-types.ts';
-import { valid } from './kafkajs-arguments.ts';
+import { anObject, valid } from './kafkajs-arguments.ts';
 import type { Admin, Consumer, Kafka as KafkaInstance, Producer } from './kafkajs-client-types.ts';
 import { KafkaJSCluster } from './kafkajs-cluster.ts';
 import { findRegisteredCodec } from './kafkajs-codecs.ts';

@@ -2,13 +2,15 @@
 
 import { systemClock } from '../../base/clock.ts';
 import type { TopicPartition } from '../../base/units.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
 import { Admin } from '../admin/admin.ts';
 import { type ConfigEntry, RESOURCE_TYPES, type ResourceType } from '../admin/configs.ts';
 import { allGroupOffsets } from '../admin/groups.ts';
 import type { Outcome } from '../admin/outcome.ts';
 import { createPartitions, createTopics } from '../admin/topics.ts';
-import { anObject } from '../arguments.ts';
+import { listOf } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
+import { brokerError } from '../errors.ts';
 import { listOffsets } from '../list-offsets.ts';
 import type { OffsetSpec } from '../offset-request.ts';
 import { createAcls, deleteAcls, describeAcls } from './kafkajs-acls.ts';
@@ -50,6 +52,7 @@ import type {
 import {
   alterConfigsOptions,
   alterReassignmentsOptions,
+  anObject,
   checkEventName,
   createAclsOptions,
   createPartitionsOptions,
@@ -58,11 +61,10 @@ import {
   describeAclsOptions,
   describeConfigsOptions,
   fetchOffsetsOptions,
+  groupAndTopic,
   groupIds,
   listReassignmentsOptions,
   optionalTimestamp,
-  resetOffsetsOptions,
-  setOffsetsOptions,
   someTopicNames,
   topicNames,
   topicOffsetsOptions,
@@ -211,7 +213,7 @@ export class KafkaJSAdmin implements AdminInterface {
 
   async fetchTopicMetadata(options?: Partial<TopicNames>): Promise<{ topics: ITopicMetadata[] }> {
     if (Array.isArray(options?.topics)) for (const topic of options.topics) checkTopic(topic);
-    const topics = valid(options, someTopicNames)?.topics ?? [];
+    const topics = valid(options || undefined, someTopicNames)?.topics ?? [];
     if (topics.length === 0) {
       const all = await this.#settled(this.#admin.listTopics());
       return { topics: all.map((topic) => ({ name: topic.name, partitions: partitionMetadata(topic) })) };
@@ -314,24 +316,25 @@ export class KafkaJSAdmin implements AdminInterface {
     checkGroup(options?.groupId);
     checkTopic(options.topic);
     checkPartitions(options.partitions);
-    const { groupId, topic, partitions } = valid(options, setOffsetsOptions);
+    const { groupId, topic, partitions } = valid(options, groupAndTopic);
+    const offsets = partitions.map((each) => {
+      // Null would become partition 0.
+      const position = validTopicPartition({ topic, partition: each?.partition ?? undefined! });
+      return { ...position, offset: validOffset(each.offset, Number(EARLIEST)) };
+    });
     const { groups } = await this.describeGroups([groupId]);
     const state = groups[0]!.state;
     if (state !== 'Empty' && state !== 'Dead') {
       const message = `The consumer group must have no running instances, current state: ${state}`;
       throw new KafkaJSNonRetriableError(message);
     }
-    const offsets = partitions.map((each) => ({
-      ...validTopicPartition({ ...each, topic }),
-      offset: validOffset(each.offset, Number(EARLIEST)),
-    }));
     allOrThrow(await this.#settled(this.#admin.commitGroupOffsets(groupId, offsets)));
   }
 
   async resetOffsets(options: ResetOffsetsOptions): Promise<void> {
     checkGroup(options?.groupId);
     checkTopic(options.topic);
-    const { groupId, topic, earliest = false } = valid(options, resetOffsetsOptions);
+    const { groupId, topic, earliest = false } = valid(options, groupAndTopic);
     const offset = earliest ? EARLIEST : LATEST;
     const partitions = (await this.#partitionsOf(topic)).map(({ partition }) => ({ partition, offset }));
     await this.setOffsets({ groupId, topic, partitions });
@@ -342,16 +345,18 @@ export class KafkaJSAdmin implements AdminInterface {
     if (!options?.topic || typeof options.topic !== 'string')
       throw new KafkaJSNonRetriableError(`Invalid topic "${options?.topic}"`);
     checkPartitions(options.partitions);
-    const { topic, partitions } = valid(options, topicOffsetsOptions);
+    const { topic, partitions } = options;
     const known = await this.#retried(() => this.#partitionsOf(topic));
-    const unknown = partitions.filter(({ partition }) => known[partition] === undefined);
+    const unknown = valid(partitions, listOf(anObject)).filter(
+      ({ partition }) => known[numberOr(partition, -1)] === undefined,
+    );
     if (unknown.length > 0) {
       const error = new KafkaJSBrokerNotFound('Could not find the leader for the partition', { retriable: false });
       throw new KafkaJSDeleteTopicRecordsError({
         partitions: unknown.map(({ partition, offset }) => ({ partition, offset, error })),
       });
     }
-    const list = partitions.map(({ partition, offset }) => {
+    const list = valid(options, topicOffsetsOptions).partitions.map(({ partition, offset }) => {
       return {
         topic,
         partition: Number(partition),
@@ -477,7 +482,7 @@ export class KafkaJSAdmin implements AdminInterface {
 
   async listPartitionReassignments(options?: ListReassignmentsOptions): Promise<ListPartitionReassignmentsResponse> {
     if (options?.topics) checkReassignedPartitions(options.topics);
-    const { topics } = valid(options, listReassignmentsOptions) ?? {};
+    const { topics } = valid(options || undefined, listReassignmentsOptions) ?? {};
     const list = topics?.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })));
     const ongoing = await this.#settled(this.#admin.ongoingReassignments(list));
     const names = [...new Set(ongoing.map(({ topic }) => topic))];
@@ -521,7 +526,7 @@ function countOf(value: unknown): number | undefined {
 
 function resourceType(number: number): ResourceType {
   const found = (Object.keys(RESOURCE_TYPES) as ResourceType[]).find((name) => RESOURCE_TYPES[name] === number);
-  if (found === undefined) throw new KafkaJSNonRetriableError(`Invalid resource type ${number}`);
+  if (found === undefined) throw toKafkaJSError(brokerError(ErrorCode.INVALID_REQUEST, `resource type ${number}`));
   return found;
 }
 

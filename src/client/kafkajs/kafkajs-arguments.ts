@@ -21,12 +21,14 @@ import type {
   ReplicaAssignment,
   ResetOffsetsOptions,
   ResourceConfigQuery,
-  SetOffsetsOptions,
   TopicNames,
   TopicOffsetsOptions,
 } from './kafkajs-admin-types.ts';
 import { KafkaJSNonRetriableError } from './kafkajs-errors.ts';
 import type { Offsets, PartitionOffset, TopicPartitions } from './kafkajs-types.ts';
+
+/** kafkajs only reads the fields of its arguments, so `false` in `isTuned && { ... }` stands for no options. */
+export const anObject = must('an object', (value) => value !== undefined && value !== null);
 
 /** Returns the argument of a function. Throws a KafkaJSNonRetriableError that says what is wrong with it. */
 export function valid<T>(argument: T, check: Check): T {
@@ -132,11 +134,7 @@ export const fetchOffsetsOptions = fields<FetchOffsetsOptions>(
   { topics: listOf(text), resolveOffsets: flag },
 );
 export const topicOffsetsOptions = fields<TopicOffsetsOptions>({ topic: text, partitions: partitionOffsets }, {});
-export const setOffsetsOptions = fields<SetOffsetsOptions>(
-  { groupId: text, topic: text, partitions: partitionOffsets },
-  {},
-);
-export const resetOffsetsOptions = fields<ResetOffsetsOptions>({ groupId: text, topic: text }, { earliest: flag });
+export const groupAndTopic = fields<ResetOffsetsOptions>({ groupId: text, topic: text }, { earliest: flag });
 export const describeConfigsOptions = fields<DescribeConfigsOptions>(
   { resources: listOf(configQuery) },
   { includeSynonyms: flag },

@@ -8,7 +8,7 @@ import { formatEndpoint } from '../../base/endpoint.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
 import { listTopics } from '../admin/topics.ts';
-import { anObject, listOf } from '../arguments.ts';
+import { listOf } from '../arguments.ts';
 import type { ClassicAssignor } from '../consumer/assignors/assignor.ts';
 import { Consumer } from '../consumer/consumer.ts';
 import type { ObservedConsumerOptions } from '../consumer/consumer-options.ts';
@@ -18,6 +18,7 @@ import type { Isolation } from '../list-offsets.ts';
 import { sleep } from '../retry.ts';
 import { BatchRunner, type ConsumerEventPayloads, type GroupMember } from './batch-runner.ts';
 import {
+  anObject,
   checkEventName,
   checkPausedTopics,
   type PausedTopic,
@@ -133,7 +134,8 @@ export class KafkaJSConsumer {
     logger: Logger,
     transactionOffsets = new TransactionOffsets(),
   ) {
-    if (!config.groupId) throw new KafkaJSNonRetriableError('Consumer groupId must be a non-empty string.');
+    if (!config.groupId || typeof config.groupId !== 'string')
+      throw new KafkaJSNonRetriableError('Consumer groupId must be a non-empty string.');
     const { groupId, sessionTimeout = SESSION_TIMEOUT_MS, heartbeatInterval = HEARTBEAT_INTERVAL_MS } = config;
     if (Number(heartbeatInterval) >= Number(sessionTimeout)) {
       throw new KafkaJSNonRetriableError(
@@ -498,6 +500,8 @@ export class KafkaJSConsumer {
     const { offset, ...topicPartition } = valid(target, anObject);
     const position = { ...validTopicPartition(topicPartition), offset: validOffset(offset, EARLIEST) };
     this.#checkStarted();
+    // As in kafkajs, null is not partition 0.
+    if (target.partition === null) return;
     if (this.#consumer?.holds(position) === true) this.#seekNow(this.#consumer, position);
     else this.#seeks.set(partitionName(position.topic, position.partition), position);
   }

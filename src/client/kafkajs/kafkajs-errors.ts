@@ -247,6 +247,10 @@ export class KafkaJSDeleteTopicRecordsError extends KafkaJSError {
 
 export class KafkaJSInvariantViolation extends KafkaJSNonRetriableError {
   override name = 'KafkaJSInvariantViolation';
+
+  constructor(error: ErrorLike = '') {
+    super(`Invariant violated: ${messageFrom(error)}. This is likely a bug and should be reported.`);
+  }
 }
 
 /** The two errors about invalid numbers have the name of their parent class in kafkajs. */

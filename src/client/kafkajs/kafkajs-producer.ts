@@ -4,14 +4,14 @@ import { systemClock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { CODECS, type CodecName } from '../../records/compression/codecs.ts';
-import { anObject, shown } from '../arguments.ts';
+import { shown } from '../arguments.ts';
 import { brokerError } from '../errors.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import type { ProducerOptions } from '../producer/options.ts';
 import type { AcknowledgedBatch } from '../producer/pending-batch.ts';
 import { type DeliveryCallback, Producer, type Receipt } from '../producer/producer.ts';
 import type { ProducerRecord as InnerRecord, RecordUnit } from '../producer/producer-record.ts';
-import { checkEventName, valid } from './kafkajs-arguments.ts';
+import { anObject, checkEventName, valid } from './kafkajs-arguments.ts';
 import type { Producer as KafkaJSProducerInterface, Transaction } from './kafkajs-client-types.ts';
 import {
   KafkaJSConnectionError,

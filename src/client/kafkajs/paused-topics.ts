@@ -1,6 +1,8 @@
 /** The topics and partitions that a program has paused. They stay paused when partitions are assigned again. */
+
 import type { TopicPartition } from '../../base/units.ts';
 import type { PausedTopic } from './kafkajs-arguments.ts';
+import { numberOr } from './loose-values.ts';
 
 interface PausedState {
   readonly isWhole: boolean;
@@ -23,7 +25,7 @@ export class PausedTopics {
 
   #change(topic: string, partitions: readonly number[], mustPause: boolean): void {
     const state = this.#topics.get(topic) ?? { isWhole: false, partitions: new Set() };
-    for (const partition of partitions.map(Number)) {
+    for (const partition of partitions.map((each) => numberOr(each, -1))) {
       if (mustPause === state.isWhole) state.partitions.delete(partition);
       else state.partitions.add(partition);
     }

@@ -72,12 +72,16 @@ export class Transactions {
 
   /** Call before a record is accepted. Throws NO_TRANSACTION. */
   onRecord(): void {
+    this.#checkOpen();
+    this.#isUsed = true;
+  }
+
+  #checkOpen(): void {
     if (this.#state !== 'open') {
       throw new SluiceError('NO_TRANSACTION', 'this producer sends records only in transactions', {
         remedy: 'Send them in the function that you pass to transaction().',
       });
     }
-    this.#isUsed = true;
   }
 
   /** Call when a batch has failed. The transaction cannot commit then, so the remaining batches are not sent. */
@@ -190,15 +194,18 @@ export class Transactions {
 
   /** Commits the offsets of everything that the consumer has delivered, together with the records of the transaction. */
   async commitOffsets(consumer: TransactionalConsumer): Promise<void> {
-    this.onRecord();
+    this.#checkOpen();
     const consumed = consumer.consumedOffsets();
     this.#consumed.set(consumer, consumed);
-    if (consumed.offsets.length > 0) await this.#session.commitOffsets(consumed);
+    // The coordinator refuses to end a transaction that it has not heard of.
+    if (consumed.offsets.length === 0) return;
+    this.#isUsed = true;
+    await this.#session.commitOffsets(consumed);
   }
 
   /** Like `commitOffsets`, but after a failure the transaction can only abort, because its input would be processed again. */
   async commitOffsetsOrFail(consumer: TransactionalConsumer): Promise<void> {
-    this.onRecord();
+    this.#checkOpen();
     try {
       await this.commitOffsets(consumer);
     } catch (error) {
