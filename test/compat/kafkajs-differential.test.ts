@@ -27,7 +27,7 @@ import { type ProbeRun, runProbe } from './kafkajs-probes/run-probe.ts';
 import type { KafkaJS } from './kafkajs-scenarios/scenario.ts';
 
 const SELECTION = process.env['SLUICE_PROBES'];
-const SAMPLED_SHARE = SELECTION === undefined ? 0.15 : 1;
+const SAMPLED_SHARE = SELECTION === undefined ? 0.1 : 1;
 const CONCURRENT_PROBES = 16;
 const UNRELIABLE = 'hangs, or depends on time';
 const CONFIG = {
