@@ -97,7 +97,8 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
   #findTracing(): ConsumerTracing | undefined {
     const { tracing, connection } = this.#cluster.options;
     const telemetry = tracing ? OpenTelemetry.find() : undefined;
-    if (telemetry !== undefined) this.#tracing ??= new ConsumerTracing(telemetry, connection.clientId ?? undefined, this.#groupId);
+    if (telemetry === undefined) return undefined;
+    this.#tracing ??= new ConsumerTracing(telemetry, connection.clientId ?? undefined, this.#groupId);
     return this.#tracing;
   }
 
