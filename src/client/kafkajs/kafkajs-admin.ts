@@ -54,6 +54,7 @@ import {
   alterReassignmentsOptions,
   anObject,
   checkEventName,
+  checkSubscribedTopic,
   createAclsOptions,
   createPartitionsOptions,
   createTopicsOptions,
@@ -92,7 +93,7 @@ import { partitionMetadata } from './kafkajs-partitioners.ts';
 import type { FetchOffsetsPartition, GroupDescription, PartitionOffset } from './kafkajs-types.ts';
 import type { LazyCluster } from './lazy-cluster.ts';
 import { isOn, numberOr } from './loose-values.ts';
-import { protocolErrorDetails, toKafkaJSError } from './to-kafkajs-error.ts';
+import { invalidTopicError, protocolErrorDetails, toKafkaJSError } from './to-kafkajs-error.ts';
 
 const ADMIN_EVENTS: AdminEvents = {
   CONNECT: 'admin.connect',
@@ -274,6 +275,7 @@ export class KafkaJSAdmin implements AdminInterface {
       throw new KafkaJSNonRetriableError('Expected topics array to be set');
     }
     const topics = options.topics || [];
+    for (const topic of topics) if (!topic || typeof topic !== 'string') throw invalidTopicError(topic);
     const { groupId, resolveOffsets } = valid({ ...options, topics }, fetchOffsetsOptions);
     const committed = await this.#settled(allGroupOffsets(this.#cluster, groupId));
     const names = topics.length > 0 ? topics : [...new Set(committed.map(({ topic }) => topic))];
@@ -314,8 +316,9 @@ export class KafkaJSAdmin implements AdminInterface {
    */
   async setOffsets(options: SetOffsetsOptions): Promise<void> {
     checkGroup(options?.groupId);
-    checkTopic(options.topic);
+    if (!options.topic) checkTopic(options.topic);
     checkPartitions(options.partitions);
+    checkSubscribedTopic(options.topic);
     const { groupId, topic, partitions } = valid(options, groupAndTopic);
     const offsets = partitions.map((each) => {
       // Null would become partition 0.
@@ -333,6 +336,7 @@ export class KafkaJSAdmin implements AdminInterface {
 
   async resetOffsets(options: ResetOffsetsOptions): Promise<void> {
     checkGroup(options?.groupId);
+    if (options.topic && typeof options.topic !== 'string') throw invalidTopicError(options.topic);
     checkTopic(options.topic);
     const { groupId, topic, earliest = false } = valid(options, groupAndTopic);
     const offset = earliest ? EARLIEST : LATEST;

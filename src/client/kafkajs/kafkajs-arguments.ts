@@ -45,7 +45,7 @@ export function validTopicPartition({ topic, partition }: TopicPartition): Topic
   if (Number.isNaN(Number(partition))) {
     throw new KafkaJSNonRetriableError(`Invalid partition, expected a number received ${partition}`);
   }
-  return { topic, partition: Number(partition) };
+  return { topic: String(topic), partition: Number(partition) };
 }
 
 /** Returns the offset as a number. Throws the errors of kafkajs if it is not an integer or is lower than `lowest`. */
@@ -55,6 +55,14 @@ export function validOffset(value: unknown, lowest = 0): Offset {
   }
   if (Number(value) < lowest) throw new KafkaJSNonRetriableError('Offset must not be a negative number');
   return Number(value);
+}
+
+/** Throws the error of kafkajs for a topic to subscribe to that is neither a name nor a pattern. */
+export function checkSubscribedTopic(topic: unknown): void {
+  if (typeof topic === 'string' || topic instanceof RegExp) return;
+  throw new KafkaJSNonRetriableError(
+    `Invalid topic ${String(topic)} (${typeof topic}), the topic name has to be a String or a RegExp`,
+  );
 }
 
 /** Partitions and offsets may be numbers or text. */

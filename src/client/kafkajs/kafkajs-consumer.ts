@@ -21,6 +21,7 @@ import {
   anObject,
   checkEventName,
   checkPausedTopics,
+  checkSubscribedTopic,
   type PausedTopic,
   valid,
   validOffset,
@@ -199,13 +200,7 @@ export class KafkaJSConsumer {
       throw new KafkaJSNonRetriableError('Argument "topics" must be an array');
     }
     const topics = several || [single!];
-    for (const topic of topics) {
-      if (typeof topic !== 'string' && !(topic instanceof RegExp)) {
-        throw new KafkaJSNonRetriableError(
-          `Invalid topic ${String(topic)} (${typeof topic}), the topic name has to be a String or a RegExp`,
-        );
-      }
-    }
+    for (const topic of topics) checkSubscribedTopic(topic);
     const patterns = topics.filter((topic) => typeof topic !== 'string').map(withoutPosition);
     const existing = patterns.length === 0 ? [] : await withKafkaJSErrors(listTopics(this.#lazyCluster.current));
     const matching = existing.filter(

@@ -37,7 +37,7 @@ import {
 } from './kafkajs-types.ts';
 import type { LazyCluster } from './lazy-cluster.ts';
 import { amountOr, isOn, limitOr, numberOr } from './loose-values.ts';
-import { toKafkaJSError } from './to-kafkajs-error.ts';
+import { invalidTopicError, toKafkaJSError } from './to-kafkajs-error.ts';
 import type { TransactionOffsets } from './transaction-offsets.ts';
 
 const PRODUCER_EVENTS: ProducerEvents = {
@@ -171,6 +171,7 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
   }
 
   #findTopic(topic: string): Promise<TopicInfo> {
+    if (typeof topic !== 'string') failWithoutMetadata(invalidTopicError(topic));
     const create = isOn(this.#config.allowAutoTopicCreation);
     return this.#lazyCluster.current.topic(topic, { create }).catch(failWithoutMetadata);
   }
@@ -320,7 +321,7 @@ function settingsOf(batch: ProducerBatch): SendSettings {
 function checkedTopicMessages(batch: ProducerBatch, isIdempotent: boolean): readonly TopicMessages[] {
   const { topicMessages = [], acks = -1 } = valid(batch, anObject);
   if (!Array.isArray(topicMessages)) throw new KafkaJSNonRetriableError(`Invalid topicMessages array ${topicMessages}`);
-  if (topicMessages.some((each) => !each?.topic || typeof each.topic !== 'string')) {
+  if (topicMessages.some((each) => !each?.topic)) {
     throw new KafkaJSNonRetriableError('Invalid topic');
   }
   if (isIdempotent && acks !== -1) {

@@ -1,8 +1,9 @@
 /** Converts the errors of this client to those of kafkajs. */
+
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import { ErrorCode, type ErrorName } from '../../protocol/error-codes.ts';
-import { PartitionError } from '../errors.ts';
+import { brokerError, PartitionError } from '../errors.ts';
 import { kafkaJSErrorText } from './kafkajs-error-texts.ts';
 import {
   KafkaJSConnectionError,
@@ -45,6 +46,11 @@ export function toKafkaJSError(error: unknown): KafkaJSError {
   if (error.code === 'CODEC_UNAVAILABLE') return new KafkaJSNotImplemented(error, { cause: error });
   if (Object.hasOwn(ErrorCode, error.code)) return toProtocolError(error);
   return new KafkaJSError(error, { retriable: error.retriable, cause: error });
+}
+
+/** For a topic that is not a name. kafkajs sends it, and gets this error from the broker. */
+export function invalidTopicError(topic: unknown): KafkaJSError {
+  return toKafkaJSError(brokerError(ErrorCode.INVALID_TOPIC_EXCEPTION, `topic ${String(topic)}`));
 }
 
 function toProtocolError(error: SluiceError): KafkaJSProtocolError {

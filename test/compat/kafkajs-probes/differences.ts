@@ -47,8 +47,6 @@ export const DIFFERENCES: Readonly<Record<string, readonly RegExp[]>> = {
     /^admin.describeConfigs: resources.0.configNames.0 is 1$/,
   ],
   'other arguments of a wrong type': [
-    /^(admin.(re)?setOffsets|consumer.commitOffsets|producer.send(Batch)?|transaction.send): .*topic is (1|an object)$/,
-    /^admin.fetchOffsets: topics.0 is (1|empty text)$/,
     /^(admin.setOffsets: partitions|consumer.(pause|resume): argument|new Kafka: brokers) is a word$/,
     /^admin.deleteAcls: filters.0 is false$/,
   ],
