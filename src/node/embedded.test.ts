@@ -111,7 +111,7 @@ test('records and batches are deeply equal if their contents are, and copies kee
     const batches = [];
     for await (const batch of consumer.batches()) batches.push(batch);
     const [text] = await broker.records('orders');
-    const [parsed] = await broker.records('orders', { key: json(), value: json() });
+    const [parsed] = await broker.records('orders', { key: json(), value: json(Number) });
     return { batch: batches[0]!, bytes: batches[0]!.records[0]!, text: text!, parsed: parsed! };
   };
   const [one, same, ...others] = await Promise.all([read('1', '2'), read('1', '2'), read('3', '2'), read('1', '3')]);

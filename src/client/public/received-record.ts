@@ -6,7 +6,7 @@ import type { LeaderEpoch, Timestamp } from '../../base/units.ts';
 import { type RecordHeader, viewHeaders } from '../../records/reader.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
-import { buffer, type Deserializer, deserialized, string } from './serializers.ts';
+import { buffer, type Deserializer, deserialized, parseJson, string } from './serializers.ts';
 
 /** The deserializers of one consumer. */
 export interface Deserializers<K, V> {
@@ -14,8 +14,8 @@ export interface Deserializers<K, V> {
   readonly value: Deserializer<V>;
 }
 
-/** Up to this length, decoding a string costs no more than defining a getter for it. */
-const MAX_EAGER_STRING_BYTES = 256;
+/** Defining a getter takes about 250 ns. Shorter strings and JSON are converted at once, because it would slow them noticeably. */
+const MAX_EAGER_BYTES = 512;
 
 /**
  * A record that a consumer read. If its key or value cannot be deserialized, access to `key` or `value` throws
@@ -118,10 +118,17 @@ export class ReceivedRecord<K, V> {
   }
 }
 
-/** The key or value if getting it is cheap and cannot fail; otherwise undefined. */
+/** The key or value if it is cheap to get, and valid; otherwise undefined. */
 function cheapContent(by: Deserializer<unknown>, cursor: RecordCursor, at: number, length: number): unknown {
   if (length < 0 || by === buffer) return cursor.view(at, length);
-  return by === string && length <= MAX_EAGER_STRING_BYTES ? cursor.bytes.toString('utf8', at, at + length) : undefined;
+  if (length > MAX_EAGER_BYTES || (by !== string && by.deserialize !== parseJson)) return undefined;
+  const text = cursor.bytes.toString('utf8', at, at + length);
+  try {
+    return by === string ? text : JSON.parse(text);
+  } catch {
+    // The getter reports it, if the program reads this part.
+    return undefined;
+  }
 }
 
 function view(bytes: Buffer, at: number, length: number): Buffer | null {

@@ -40,12 +40,17 @@ export const buffer: Readonly<Serializer<Uint8Array> & Deserializer<Buffer>> = O
 });
 
 /** JSON text. Nothing checks that received content is a `T`, unless `check` does: it returns the content or throws. */
-export function json<T>(check: (content: unknown) => T = (content) => content as T): Serde<T> {
-  checked('check', check, callback);
+export function json<T>(check?: (content: unknown) => T): Serde<T> {
+  if (check !== undefined) checked('check', check, callback);
   return {
     serialize: (content) => JSON.stringify(content),
-    deserialize: (bytes) => check(JSON.parse(bytes.toString('utf8'))),
+    deserialize: check === undefined ? (parseJson as (bytes: Buffer) => T) : (bytes) => check(parseJson(bytes)),
   };
+}
+
+/** `deserialize` of `json()` without a check, which runs no code of the program. */
+export function parseJson(bytes: Buffer): unknown {
+  return JSON.parse(bytes.toString('utf8'));
 }
 
 /** Keys and values of a producer that has no serializers. */
