@@ -155,6 +155,7 @@ test('the consumer names a wrong argument', () =>
     lag: [[[0], 'partition must be an object with topic, partition, not 0']],
     commit: [[[[{ ...topicPartition, offset: 'next' }]], 'points[0].offset must be an offset, not "next"']],
     committed: [[[wrongPartitions], PARTITION_ERROR]],
+    withSpan: [[[5], 'run must be a function, not 5']],
     run: [
       [[5], 'handler must be a function, not 5'],
       [[() => undefined, { retries: 'a' }], 'options.retries must be a whole number of at least 0, not "a"'],

@@ -3,7 +3,7 @@
 import { systemClock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import { CODECS, type CodecName } from '../../records/compression/codecs.ts';
+import { CODECS, type CodecName, requireCodec } from '../../records/compression/codecs.ts';
 import { shown } from '../arguments.ts';
 import { brokerError } from '../errors.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
@@ -13,6 +13,7 @@ import { type DeliveryCallback, Producer, type Receipt } from '../producer/produ
 import type { ProducerRecord as InnerRecord, RecordUnit } from '../producer/producer-record.ts';
 import { anObject, checkEventName, valid } from './kafkajs-arguments.ts';
 import type { Producer as KafkaJSProducerInterface, Transaction } from './kafkajs-client-types.ts';
+import { findRegisteredCodec } from './kafkajs-codecs.ts';
 import {
   KafkaJSConnectionError,
   KafkaJSError,
@@ -147,6 +148,7 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
     const settings = settingsOf(batch);
     try {
       const producer = transactional ?? this.#producerFor(settings);
+      if (findRegisteredCodec(settings.compression) === undefined) requireCodec(settings.compression);
       // All calls of a transaction use one producer, so each brings its own codec.
       const unit = { codec: transactional === undefined ? undefined : settings.compression || undefined };
       const records: InnerRecord[] = [];

@@ -8,7 +8,15 @@ async function withKafkaJS({ Kafka }, compression, topic) {
   const kafka = new Kafka({ brokers: [broker], logLevel: 0, connectionTimeout: 30_000 });
   const producer = kafka.producer();
   await producer.connect();
-  const sent = await outcome(producer.send({ topic, compression, messages: [{ value: 'sent '.repeat(500) }] }));
+  const record = { topic, compression, messages: [{ value: 'sent '.repeat(500) }] };
+  const sent = await outcome(producer.send(record));
+  // Each send of a transaction chooses its own codec.
+  const transactional = new Proxy(kafka, {}).producer({ transactionalId: topic });
+  await transactional.connect();
+  const transaction = await transactional.transaction();
+  if ((await outcome(transaction.send(record))) !== sent) throw new Error('a transaction has another result');
+  await transaction.abort();
+  await transactional.disconnect();
   const consumer = kafka.consumer({ groupId: topic, maxWaitTimeInMs: 50 });
   await consumer.subscribe({ topic, fromBeginning: true });
   const reading = new Promise((resolve, reject) => {
