@@ -1,7 +1,7 @@
 /** A service written for kafkajs, on three brokers with TLS, SASL and ACLs, with several clients at the same time. */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { CompressionTypes, type Consumer, Kafka, logLevel, type Producer } from '../../src/client/kafkajs/index.ts';
 import { TestAuthority } from '../support/certificates.ts';
@@ -71,7 +71,8 @@ async function bill(consumer: Consumer, producer: Producer): Promise<void> {
   });
 }
 
-test('concurrent producers, transactions and consumers process each valid order once', async (context) => {
+/** Returns a function that creates the client of a user. */
+async function startCluster(context: TestContext): Promise<(username: string) => Kafka> {
   const directory = makeTemporaryDirectory('sluice-certificates');
   context.after(() => rmSync(directory, { recursive: true, force: true }));
   const authority = new TestAuthority(directory);
@@ -79,7 +80,7 @@ test('concurrent producers, transactions and consumers process each valid order 
   const nodes = await NodeProcesses.create(context);
   for (const id of IDS) nodes.configureMember(id, IDS, securedOptions(nodes, authority, id));
   await nodes.start(...IDS);
-  const kafkaOf = (username: string): Kafka =>
+  return (username) =>
     new Kafka({
       brokers: IDS.map((id) => nodes.address(id)),
       ssl: { ca: readFileSync(authority.path('ca.crt')) },
@@ -91,6 +92,10 @@ test('concurrent producers, transactions and consumers process each valid order 
       } as object),
       logLevel: logLevel.NOTHING,
     });
+}
+
+test('concurrent producers, transactions and consumers process each valid order once', async (context) => {
+  const kafkaOf = await startCluster(context);
   await prepare(kafkaOf('admin'));
 
   const kafka = kafkaOf('shop');
