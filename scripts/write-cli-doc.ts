@@ -53,8 +53,8 @@ Commands work with any Kafka cluster. They take the addresses of the brokers fro
 7. the current profile, which \`sluice profile use NAME\` sets
 8. \`localhost:9092\`
 
-A command refuses to run if its file names brokers, and an option or a variable names only other ones. To use a file with other
-brokers, give both \`--command-config\` and \`--brokers\`. A file without brokers does not replace the credentials of a profile,
+A command refuses to run if its file names brokers, and a profile or a variable names only other ones. To use a file with other
+brokers, give \`--brokers\`. A file without brokers does not replace the credentials of a profile,
 unless \`--profile\` names it.
 
 A profile is a name for a cluster, and for the user that logs in there. Profiles are stored in \`$XDG_CONFIG_HOME/sluice/profiles.json\`, by default

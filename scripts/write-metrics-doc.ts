@@ -49,8 +49,8 @@ need the token.
 
 ## Metrics of clients
 
-Producers and consumers send their own metrics if you ask for them (KIP-714). Java clients from 3.7 on and librdkafka from 2.6 on do so
-without a change. \`kafka_client_metric\` then has the last values of each client, for example why a producer is slow:
+Producers and consumers send their own metrics if you ask for them (KIP-714). Sluice's client, Java clients from 3.7 on and librdkafka from
+2.6 on do so without a change. \`kafka_client_metric\` then has the last values of each client, for example why a producer is slow:
 
 \`\`\`sh
 sluice config alter client-metrics producers --set metrics=org.apache.kafka.producer. --set interval.ms=10000

@@ -125,6 +125,15 @@ test('records and batches are deeply equal if their contents are, and copies kee
   assert.equal(JSON.parse(JSON.stringify(one.batch)).records[0].offset, '0');
 });
 
+test('a record whose value cannot be read can be passed on with its bytes', async () => {
+  await using broker = await startBroker({ topics: ['orders'] });
+  await using client = new Client({ brokers: broker.bootstrapServers });
+  await client.producer().send({ topic: 'orders', value: '{' });
+  const [record] = await broker.records('orders', { value: json() });
+  for (const _ of [1, 2]) assert.throws(() => record!.value, { code: 'DESERIALIZATION_FAILED' });
+  assert.deepEqual(Reflect.get({ ...record }, 'rawValue'), Buffer.from('{'));
+});
+
 test('waitForRecords waits for the topic and the records, and says what is missing', async () => {
   await using broker = await startBroker();
   await using client = new Client({ brokers: broker.bootstrapServers });

@@ -9,6 +9,8 @@ export interface Profile {
   readonly brokers: string;
   /** Path of a file in the format of Kafka's client.properties. */
   readonly commandConfig?: string;
+  /** Whether `brokers` came from that file, which may be replaced by one for another cluster. */
+  readonly hasBrokersOfFile?: boolean;
   /** Settings with the names of client.properties, instead of a file. They can contain a password. */
   readonly security?: Readonly<Record<string, string>>;
 }

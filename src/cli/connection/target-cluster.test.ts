@@ -19,7 +19,11 @@ const LOGIN = ['security.protocol=sasl_ssl', 'sasl.mechanisms=PLAIN', 'sasl.user
 const staging = file('bootstrap.servers=staging:1,staging:2', ...LOGIN);
 const noBrokers = file(...LOGIN);
 const security = { 'sasl.username': 'profile', 'sasl.password': 'x' };
-const profiles = { production: { brokers: 'production:1', security }, open: { brokers: 'open:1' } };
+const profiles = {
+  production: { brokers: 'production:1', security },
+  open: { brokers: 'open:1' },
+  replaced: { brokers: 'former:1', commandConfig: staging, hasBrokersOfFile: true },
+};
 writeProfiles({ current: 'production', profiles }, { XDG_CONFIG_HOME: home });
 
 const target = (options: TargetOptions, variables = {}) =>
@@ -39,7 +43,7 @@ test('the brokers and the user come from one source, unless the command line com
     [{ commandConfig: noBrokers }, { SLUICE_PROFILE: 'open' }, 'file@open:1'],
     [{}, { SLUICE_COMMAND_CONFIG: staging }, STAGING],
     [{}, { SLUICE_COMMAND_CONFIG: noBrokers }, 'profile@production:1'],
-    [{ brokers: 'staging:2' }, { SLUICE_COMMAND_CONFIG: staging }, 'file@staging:2'],
+    [{ brokers: 'tunnel:1' }, { SLUICE_COMMAND_CONFIG: staging }, 'file@tunnel:1'],
     [{ profile: 'production' }, { SLUICE_COMMAND_CONFIG: staging }, 'profile@production:1'],
   ] as const) {
     const { sasl, bootstrapServers } = target(options, variables);
@@ -53,8 +57,7 @@ test('sources that name different clusters are refused', () => {
     [{ commandConfig: staging }, { SLUICE_BROKERS: 'other:1' }, /but SLUICE_BROKERS names other:1/],
     [{ commandConfig: staging }, { SLUICE_PROFILE: 'open' }, /but SLUICE_PROFILE/],
     [{ commandConfig: noBrokers }, {}, /no bootstrap.servers, and the current profile \(production:1\)/],
-    [{ commandConfig: file() }, { SLUICE_PROFILE: 'open' }, /no bootstrap.servers, and SLUICE_PROFILE/],
-    [{ brokers: 'other:1' }, { SLUICE_COMMAND_CONFIG: staging }, /but --brokers/],
+    [{ profile: 'replaced' }, {}, /now names the brokers staging:1,staging:2, but its profile names former:1/],
     [{ profile: 'open' }, { SLUICE_COMMAND_CONFIG: staging }, /but --profile/],
     [{}, { SLUICE_COMMAND_CONFIG: staging, SLUICE_BROKERS: 'other:1' }, /but SLUICE_BROKERS/],
     [{ commandConfig: file('bootstrap.servers=a:1', 'metadata.broker.list=b:1') }, {}, /differs/],

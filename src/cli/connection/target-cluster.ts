@@ -71,10 +71,8 @@ function targetOfOption(path: string, address: Address | undefined, environment:
     return { bootstrapServers: brokers, ...security };
   }
   const profile = address?.source === '--profile' ? undefined : address?.profile;
-  // Only the credentials of a file and the address of a profile complete each other.
-  const completesProfile = !hasSecurity(profile) && (security.tls ?? security.sasl) !== undefined;
-  if (profile !== undefined && !completesProfile && profile.commandConfig !== resolve(path)) {
-    const message = `${path} has no bootstrap.servers, and ${address!.source} (${profile.brokers}) has other settings`;
+  if (hasSecurity(profile) && profile!.commandConfig !== resolve(path)) {
+    const message = `${path} has no bootstrap.servers, and ${address!.source} (${profile!.brokers}) has other settings`;
     throw new SluiceError('INVALID_ARGUMENT', message, {
       remedy: 'Add bootstrap.servers to the file, or name the cluster with --brokers or --profile.',
     });
@@ -85,7 +83,7 @@ function targetOfOption(path: string, address: Address | undefined, environment:
 function targetOfVariable(path: string, address: Address | undefined, environment: Environment): TargetCluster {
   const properties = readClientProperties(path, environment);
   const brokers = brokersIn(properties, path);
-  if (brokers !== undefined && address?.source !== 'the current profile') {
+  if (brokers !== undefined && address?.source !== 'the current profile' && address?.source !== '--brokers') {
     checkSameCluster(`${path} (SLUICE_COMMAND_CONFIG)`, brokers, address);
   }
   if (brokers === undefined && hasSecurity(address?.profile)) {
@@ -96,16 +94,19 @@ function targetOfVariable(path: string, address: Address | undefined, environmen
 }
 
 /** Two lists with an address in common are the same cluster. */
-function checkSameCluster(file: string, brokers: string, address: Address | undefined): void {
-  if (address === undefined) return;
+function isSameCluster(one: string, other: string): boolean {
   const endpoints = (list: string): string[] => parseBootstrapServers(list.toLowerCase()).map(formatEndpoint);
-  const named = endpoints(address.brokers);
-  if (endpoints(brokers).some((each) => named.includes(each))) return;
+  const named = endpoints(other);
+  return endpoints(one).some((each) => named.includes(each));
+}
+
+function checkSameCluster(file: string, brokers: string, address: Address | undefined): void {
+  if (address === undefined || isSameCluster(brokers, address.brokers)) return;
   throw new SluiceError(
     'INVALID_ARGUMENT',
     `${file} names the brokers ${brokers}, but ${address.source} names ${address.brokers}`,
     {
-      remedy: 'Remove one of them. To use the file with other brokers, give both --command-config and --brokers.',
+      remedy: 'Remove one of them. To use the file with other brokers, give --brokers.',
     },
   );
 }
@@ -115,10 +116,23 @@ function hasSecurity(profile: Profile | undefined): boolean {
 }
 
 export function securityOfProfile(
-  { commandConfig: path, security }: Profile,
+  { commandConfig: path, security, brokers, hasBrokersOfFile }: Profile,
   environment: Environment = process.env,
 ): Security {
-  if (path !== undefined) return clientSecurity(readClientProperties(path, environment), path, environment);
+  if (path !== undefined) {
+    const properties = readClientProperties(path, environment);
+    const inFile = hasBrokersOfFile === true ? brokersIn(properties, path) : undefined;
+    if (inFile !== undefined && !isSameCluster(inFile, brokers)) {
+      throw new SluiceError(
+        'INVALID_ARGUMENT',
+        `${path} now names the brokers ${inFile}, but its profile names ${brokers}`,
+        {
+          remedy: `Create the profile again: sluice profile create NAME --command-config ${path}`,
+        },
+      );
+    }
+    return clientSecurity(properties, path, environment);
+  }
   if (security === undefined) return {};
   return clientSecurity(withDefaults(new Map(Object.entries(security))), 'the profile', environment);
 }

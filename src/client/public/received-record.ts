@@ -44,17 +44,18 @@ export class ReceivedRecord<K, V> {
   /** All records share these getters, and so their shape. */
   static readonly #LAZY_KEY: PropertyDescriptor = {
     enumerable: true,
+    configurable: true,
     get(this: ReceivedRecord<unknown, unknown>) {
-      if (this.#key === undefined) this.#key = deserialized(this.#deserializers.key, this.rawKey, this.topic, 'key');
+      if (this.#key === undefined) this.#key = this.#deserialize('key', 'rawKey');
       return this.#key;
     },
   };
 
   static readonly #LAZY_VALUE: PropertyDescriptor = {
     enumerable: true,
+    configurable: true,
     get(this: ReceivedRecord<unknown, unknown>) {
-      if (this.#value === undefined)
-        this.#value = deserialized(this.#deserializers.value, this.rawValue, this.topic, 'value');
+      if (this.#value === undefined) this.#value = this.#deserialize('value', 'rawValue');
       return this.#value;
     },
   };
@@ -79,6 +80,18 @@ export class ReceivedRecord<K, V> {
     const value = cheapContent(deserializers.value, cursor, cursor.valueAt, cursor.valueLength);
     if (value === undefined) Object.defineProperty(this, 'value', ReceivedRecord.#LAZY_VALUE);
     else this.value = value as V;
+  }
+
+  /** After a failure, copies and comparisons see the bytes instead, so that a `catch` block can pass the record on. */
+  #deserialize(part: 'key' | 'value', raw: 'rawKey' | 'rawValue'): unknown {
+    const bytes = this[raw];
+    try {
+      return deserialized<unknown>(this.#deserializers[part], bytes, this.topic, part);
+    } catch (error) {
+      Object.defineProperty(this, part, { enumerable: false });
+      Object.defineProperty(this, raw, { value: bytes, enumerable: true, configurable: true });
+      throw error;
+    }
   }
 
   /** Value of the last header with this name; undefined if there is none. */

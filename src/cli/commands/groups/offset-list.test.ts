@@ -20,6 +20,9 @@ test('parses lists of offsets from this program, from Kafka and from spreadsheet
     'topic,partition,offset,remark\norders,0,5,a 12" pipe\norders,1,7,\n',
     'Remark;New offset;Topic;Partition\r"two\rlines";5;orders;0\r;7;orders;1\r',
     'topic,group id,partition,offset\norders,billing,0,5\norders,other,0,9\norders,billing,1,7\n',
+    '#,topic,partition,offset\n1,orders,0,5\n2,orders,1,7\n',
+    'remark,topic,partition,offset\n"#1",orders,0,5\n# checked\n,orders,1,7\n',
+    '"orders", "0", "5"\n"orders", "1", "7"\n',
     'orders,0,5\norders,0,5\norders,1,7\n',
     'orders,0,5\norders,1,7\nTotal,,12\n',
     'orders;0;5\norders;1;7\nTotal;1;12\n',
@@ -47,6 +50,8 @@ test('rejects a line without an offset and names its number', () => {
     ['billing,orders,0,5\norders,1,7\n', /offsets.csv:2: expected GROUP,TOPIC/],
     ['topic,partition,offset,remark\norders,0,5,"open\norders,1,7,\n', /offsets.csv:2: .*no closing quote/],
     ['topic,partition,offset,new-offset\norders,0,5,6\n', /offsets.csv:1: two columns/],
+    ['remark,topic,partition,offset\n#1 incident,orders,0,5\n', /offsets.csv:2: .*comment or a row/],
+    ['remark,topic,partition,offset\ntotal,orders,0,\n', /offsets.csv:2: expected/],
     ['', /lists no offsets of group billing/],
     ['"other","orders",0,5\n', /lists no offsets of group billing/],
   ] as const) {

@@ -81,9 +81,9 @@ function readRows(text: string, file: string): Row[] {
   let line = 0;
   try {
     for (const [index, each] of text.split(/\r\n|\n|\r/).entries()) {
-      if (!csv.isOpen && each.startsWith('#')) continue;
+      if (!csv.isOpen && isComment(each, { line: index + 1, first: rows[0], file })) continue;
       if (!csv.isOpen) line = index + 1;
-      const cells = csv.add(each)?.map((cell) => cell.trim()) ?? [];
+      const cells = csv.add(each)?.map((cell) => cell.trim().replace(/^"(.*)"$/, '$1')) ?? [];
       while (cells.at(-1) === '') cells.pop();
       if (cells.length > 0) rows.push({ line, cells });
     }
@@ -92,6 +92,24 @@ function readRows(text: string, file: string): Row[] {
     throw error instanceof SluiceError ? invalid(file, line, error.message, error.remedy) : error;
   }
   return rows;
+}
+
+/** Throws for a line that can be a comment or a row, because a spreadsheet does not quote a remark such as `#12`. */
+function isComment(
+  text: string,
+  { line, first, file }: { line: number; first: Row | undefined; file: string },
+): boolean {
+  if (!text.startsWith('#')) return false;
+  const cells = text.split(/[,;\t]/);
+  if (first === undefined) return cells[0] !== '#' || headingOf({ line, cells }, file) === undefined;
+  const firstColumn = headingOf(first, file)?.[0] ?? 'topic';
+  if (['group', ...NEEDED].includes(firstColumn) || cells.length < NEEDED.length) return true;
+  throw invalid(
+    file,
+    line,
+    'this line can be a comment or a row',
+    'Delete it, or put its first cell in double quotes.',
+  );
 }
 
 /** The columns that a row names; undefined if it is no heading. */
@@ -110,7 +128,8 @@ function headingOf({ line, cells }: Row, file: string): string[] | undefined {
  * partition and an offset counts as one only if its offset is the sum of those above.
  */
 function isTotal(partition: string, offset: string, above: readonly ListedOffset[], topic: string): boolean {
-  if (topic === '' || partition === '' || offset === '') return true;
+  if (topic === '' || partition === '') return true;
+  if (offset === '') return false;
   const sum = above.reduce((total, each) => total + each.offset, 0);
   return TOTAL.test(topic) && above.length > 1 && above.every((each) => each.topic !== topic) && Number(offset) === sum;
 }

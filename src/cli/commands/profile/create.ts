@@ -32,7 +32,7 @@ export function createProfile(name: string, options: CreateProfileOptions): void
   }
   // Throws if an address is invalid.
   parseBootstrapServers(brokers);
-  const profile = { brokers, ...securityIn(options) };
+  const profile = { brokers, ...securityIn(options), ...(options.brokers === undefined && { hasBrokersOfFile: true }) };
   // Throws if a file is missing or a setting is invalid.
   securityOfProfile(profile);
   const { current, profiles } = readProfiles();
