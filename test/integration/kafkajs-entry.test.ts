@@ -390,6 +390,55 @@ test('the admin creates, describes, alters and deletes topics, configs and group
   await admin.disconnect();
 });
 
+test('a handler that changes its messages and fails gets them again as they were fetched', async () => {
+  const values = ['1', '2', '3'];
+  for (const handler of ['eachBatch', 'eachMessage']) {
+    const topic = `changed-${handler}`;
+    await createTopicWith(topic, values);
+    const consumer = await subscribedConsumer(topic);
+    const seen: unknown[] = [];
+    let attempts = 0;
+    const store = (taken: readonly unknown[]): void => {
+      if (attempts++ === 0) throw new Error('the database is down');
+      seen.push(...taken);
+    };
+    await consumer.run(
+      handler === 'eachBatch'
+        ? {
+            eachBatch: async ({ batch }) =>
+              store(
+                batch.messages
+                  .splice(0, 2)
+                  .concat(batch.messages)
+                  .map(({ value }) => `<${value}>`),
+              ),
+          }
+        : {
+            eachMessage: async ({ message }) => store([Object.assign(message, { value: `<${message.value}>` }).value]),
+          },
+    );
+    await waitUntil(() => seen.length > 0 && String(seen.at(-1)).includes('3'), 'the last message');
+    await consumer.disconnect();
+    assert.deepEqual(seen, ['<1>', '<2>', '<3>'], handler);
+  }
+});
+
+test('disconnect waits for the first send to a topic, and offsets end before an open transaction', async () => {
+  const topic = 'ends';
+  await createTopicWith(topic, []);
+  const producer = kafka.producer({ transactionalId: topic });
+  await producer.connect();
+  await Promise.all([producer.send({ topic, messages: [{ value: 'first' }] }), producer.disconnect()]);
+  await producer.connect();
+  const transaction = await producer.transaction();
+  await transaction.send({ topic, messages: [{ value: 'open' }] });
+  const admin = kafka.admin();
+  await admin.connect();
+  assert.deepEqual(await admin.fetchTopicOffsets(topic), [{ partition: 0, offset: '1', high: '1', low: '0' }]);
+  await transaction.abort();
+  await Promise.all([admin.disconnect(), producer.disconnect()]);
+});
+
 test('unreachable brokers, invalid arguments and unsupported features have different error classes', async () => {
   const unreachable = new Kafka({ brokers: ['127.0.0.1:1'], logLevel: logLevel.NOTHING, retry: { retries: 0 } });
   await assert.rejects(unreachable.producer().connect(), (error: KafkaJSNumberOfRetriesExceeded) => {

@@ -21,6 +21,8 @@ after(async () => {
   await broker?.close();
 });
 
+const statusesOf = (results: readonly PromiseSettledResult<unknown>[]) => results.map(({ status }) => status);
+
 async function storedValues(topic: string): Promise<string[]> {
   const consumer = client.consumer({ until: 'end' });
   consumer.assign([{ topic, partition: 0 }]);
@@ -89,6 +91,60 @@ test('sluice/kafkajs: a call with an invalid message writes none of its messages
   const offsets = results.map((each) => (each.status === 'fulfilled' ? each.value[0]!.baseOffset : 'rejected'));
   assert.deepEqual(offsets, ['1', 'rejected', '3', 'rejected', 'rejected', 'rejected', '4']);
   assert.deepEqual(await storedValues(topic), ['first', 'a', 'b', 'c', 'd']);
+});
+
+for (const idempotent of [true, false]) {
+  test(`an invalid record fails alone also in a retry (idempotent: ${idempotent})`, async () => {
+    const topic = `retried-${idempotent}`;
+    await client.admin().createTopic({ name: topic, partitions: 1, configs: CONFIGS });
+    const producer = client.producer({ idempotent });
+    broker.addFault({ requests: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', times: 1 });
+    const sent = ['a', null, 'b'].map((key) => producer.send({ topic, key, value: `${key}` }));
+    assert.deepEqual(statusesOf(await Promise.allSettled(sent)), ['fulfilled', 'rejected', 'fulfilled']);
+    await producer.send({ topic, key: 'c', value: 'c' });
+    assert.deepEqual(await storedValues(topic), ['a', 'b', 'c']);
+  });
+}
+
+test('sluice/kafkajs: a rejected call writes nothing, whatever its size and its neighbours', async () => {
+  const topic = 'whole';
+  await client.admin().createTopic({ name: topic, partitions: 1, configs: CONFIGS });
+  const producer = new Kafka({ brokers: [broker.bootstrapServers], logLevel: logLevel.NOTHING }).producer();
+  await producer.connect();
+  const kilobytes = (count: number, value: string, keyless = -1): Message[] =>
+    Array.from({ length: count }, (_, index) => ({ key: index === keyless ? null : 'k', value: value.repeat(1000) }));
+  await producer.send({ topic, messages: kilobytes(1, 'a') });
+  const calls = [
+    kilobytes(1, 'b'),
+    [...kilobytes(1, 'x'), { key: 'k', value: 'x'.repeat(2e6) }, ...kilobytes(1, 'x')],
+    kilobytes(800, 'x', 3),
+    kilobytes(490, 'c'),
+    kilobytes(40, 'x', 3),
+    kilobytes(400, 'd'),
+    kilobytes(900, 'x', 899),
+    kilobytes(1500, 'e'),
+  ];
+  const results = await Promise.allSettled(calls.map((messages) => producer.send({ topic, messages })));
+  await producer.disconnect();
+  assert.deepEqual(
+    statusesOf(results),
+    calls.map(([first]) => (String(first!.value).startsWith('x') ? 'rejected' : 'fulfilled')),
+  );
+  const stored = (await storedValues(topic)).map((value) => value[0]).join('');
+  assert.equal(stored, `ab${'c'.repeat(490)}${'d'.repeat(400)}${'e'.repeat(1500)}`);
+});
+
+test('sluice/kafkajs: a commit after a refused call aborts, and a further abort resolves', async () => {
+  const topic = 'aborted';
+  await client.admin().createTopic({ name: topic, partitions: 1, configs: CONFIGS });
+  const kafka = new Kafka({ brokers: [broker.bootstrapServers], logLevel: logLevel.NOTHING });
+  const producer = kafka.producer({ transactionalId: topic });
+  await producer.connect();
+  const transaction = await producer.transaction();
+  await assert.rejects(transaction.send({ topic, messages: [{ value: 'no key' }] }));
+  await assert.rejects(transaction.commit(), /the transaction was aborted/);
+  await transaction.abort();
+  await producer.disconnect();
 });
 
 test('sluice/kafkajs: large calls fit, because of many batches or the compression of a transaction', async () => {

@@ -312,13 +312,13 @@ export class BatchRunner {
       initialRetryTime = DEFAULT_RETRY.initialRetryTime,
       maxRetryTime = DEFAULT_RETRY.maxRetryTime,
     } = retry ?? {};
-    let batch: HandlerBatch | undefined;
+    let plain: FetchedBatch | undefined;
     for (let failures = 0; ; ) {
       try {
-        const usesCodec = batch === undefined && needsRegisteredCodec(fetched);
-        const plain = usesCodec ? await withKafkaJSErrors(withRegisteredCodecs(fetched)) : fetched;
+        const usesCodec = plain === undefined && needsRegisteredCodec(fetched);
+        plain ??= usesCodec ? await withKafkaJSErrors(withRegisteredCodecs(fetched)) : fetched;
         if (usesCodec && this.#isEnding(running)) return;
-        batch = batch === undefined ? toHandlerBatch(plain) : batch.from(running.next);
+        const batch = toHandlerBatch(plain, failures === 0 ? undefined : running.next);
         running.first = Number(batch.firstOffset() ?? batch.next);
         if (failures === 0 || batch.messages.length > 0) await this.#handle(batch, running);
         return;
@@ -378,8 +378,10 @@ export class BatchRunner {
       if (!(error instanceof KafkaJSError)) {
         const handler = this.#config.eachBatch === undefined ? 'eachMessage' : 'eachBatch';
         const { topic, partition, next } = running;
-        const failed = batch.messages.find(({ offset }) => Number(offset) >= next);
-        const offset = handler === 'eachBatch' ? batch.firstOffset() : failed?.offset;
+        const offset =
+          handler === 'eachBatch'
+            ? batch.firstOffset()
+            : batch.messages.find((message) => Number(message.offset) >= next)?.offset;
         const stack = error instanceof Error ? error.stack : undefined;
         this.#parts.logger.error(`Error when calling ${handler}`, { topic, partition, offset, stack, error });
       }
@@ -394,6 +396,8 @@ export class BatchRunner {
     const { topic, partition } = running;
     for (const message of batch.messages) {
       if (this.#isEnding(running)) return;
+      // The handler may change the message.
+      const next = Number(message.offset) + 1;
       await this.#config.eachMessage?.({
         topic,
         partition,
@@ -402,7 +406,7 @@ export class BatchRunner {
         pause: () => this.#pause(running),
       });
       if (running.isStale) return;
-      this.#resolve(running, Number(message.offset) + 1);
+      this.#resolve(running, next);
       await this.#heartbeat();
       if (this.#autoCommits && this.#isCommitDue()) await this.#commitQuietly();
       if (this.#paused.isPaused(running) && message !== batch.messages.at(-1)) {

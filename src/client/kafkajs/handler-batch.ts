@@ -12,12 +12,13 @@ import { toKafkaJSError } from './to-kafkajs-error.ts';
 export interface HandlerBatch extends Batch {
   /** Offset after the last record of the batch. */
   readonly next: Offset;
-  /** The same batch without the messages before this offset. */
-  from(offset: Offset): HandlerBatch;
 }
 
-/** Throws a KafkaJSNonRetriableError if the records are corrupt. */
-export function toHandlerBatch(fetched: FetchedBatch): HandlerBatch {
+/**
+ * New messages for each call, because handlers change them and their array. A retry leaves out those before `retryFrom`.
+ * Throws a KafkaJSNonRetriableError if the records are corrupt.
+ */
+export function toHandlerBatch(fetched: FetchedBatch, retryFrom?: Offset): HandlerBatch {
   const messages: KafkaMessage[] = [];
   const parts = partsOf(fetched);
   for (const part of parts) {
@@ -26,6 +27,10 @@ export function toHandlerBatch(fetched: FetchedBatch): HandlerBatch {
     } catch (error) {
       throw toKafkaJSError(error instanceof CorruptRecords ? corruptBatchError(part, error) : error);
     }
+  }
+  if (retryFrom !== undefined) {
+    const unresolved = messages.filter(({ offset }) => Number(offset) >= retryFrom);
+    return handlerBatch(fetched, unresolved);
   }
   // As in kafkajs, a transaction marker or an aborted record can be the first offset.
   const beginsHidden = fetched.baseOffset < (parts[0]?.baseOffset ?? Infinity);
@@ -60,11 +65,6 @@ function handlerBatch(fetched: FetchedBatch, messages: KafkaMessage[], hiddenOff
     highWatermark: String(highWatermark),
     messages,
     next: lastOffset + 1,
-    from: (first) =>
-      handlerBatch(
-        fetched,
-        messages.filter(({ offset }) => Number(offset) >= first),
-      ),
     isEmpty: () => messages.length === 0,
     firstOffset: () => firstOffset,
     lastOffset: () => String(lastOffset),

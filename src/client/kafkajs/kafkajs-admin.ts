@@ -260,6 +260,8 @@ export class KafkaJSAdmin implements AdminInterface {
       listOffsets(
         this.#cluster,
         partitions.map((each) => ({ ...each, at })),
+        // As in kafkajs, the log ends before the first open transaction.
+        { isolation: 'read_committed' },
       ),
     );
     return found.map(({ offset }) => offset);

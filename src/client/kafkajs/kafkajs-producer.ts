@@ -68,6 +68,8 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
   /** Sends the records of transactions. */
   #transactional: Producer | undefined;
   readonly #transactionOffsets: TransactionOffsets;
+  /** The requests for metadata that calls wait for before they pass on their records. */
+  readonly #lookups = new Set<Promise<TopicInfo>>();
   #isConnected = false;
   #disconnecting: Promise<void> | undefined;
 
@@ -109,6 +111,8 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
 
   async #close(): Promise<void> {
     this.#isConnected = false;
+    // A call continues before this loop does, with its next topic or with its records.
+    while (this.#lookups.size > 0) await Promise.allSettled(this.#lookups);
     const producers = [
       ...this.#producers.values(),
       ...(this.#transactional === undefined ? [] : [this.#transactional]),
@@ -175,7 +179,12 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
   #findTopic(topic: string): Promise<TopicInfo> {
     if (typeof topic !== 'string') failWithoutMetadata(invalidTopicError(topic));
     const create = isOn(this.#config.allowAutoTopicCreation);
-    return this.#lazyCluster.current.topic(topic, { create }).catch(failWithoutMetadata);
+    const lookup: Promise<TopicInfo> = this.#lazyCluster.current
+      .topic(topic, { create })
+      .catch(failWithoutMetadata)
+      .finally(() => this.#lookups.delete(lookup));
+    this.#lookups.add(lookup);
+    return lookup;
   }
 
   #afterRetries(error: KafkaJSError): KafkaJSError {

@@ -1,5 +1,6 @@
 /** The transactions of a kafkajs producer. Each has its own methods for sending, which end with it. */
 
+import { SluiceError } from '../../base/errors.ts';
 import type { Cluster } from '../cluster.ts';
 import { NO_MEMBER } from '../consumer/group/membership.ts';
 import { CoordinatorLink } from '../coordinator-link.ts';
@@ -41,12 +42,21 @@ export async function beginTransaction(
       await how().catch(rethrow);
       hasEnded = true;
     });
+  let isAbortedByCommit = false;
+  const commit = end(() =>
+    transactions.commit().catch((error: unknown) => {
+      isAbortedByCommit = error instanceof SluiceError && error.code === 'TRANSACTION_ABORTED';
+      throw error;
+    }),
+  );
+  const abort = end(() => transactions.abort());
   return {
     isActive,
     send: whileActive((record) => sending.send(record)),
     sendBatch: whileActive((batch) => sending.sendBatch(batch)),
-    commit: end(() => transactions.commit()),
-    abort: end(() => transactions.abort()),
+    commit,
+    // Programs abort in their `catch` block, where a second error would hide that of the commit.
+    abort: () => (isAbortedByCommit ? Promise.resolve() : abort()),
     sendOffsets: whileActive(async ({ consumerGroupId, topics }: Offsets & { consumerGroupId: string }) => {
       if (!consumerGroupId) throw new KafkaJSNonRetriableError('Missing consumerGroupId');
       if (!topics) throw new KafkaJSNonRetriableError('Missing offset topics');

@@ -8,11 +8,14 @@ import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { BatchBuffers } from './batch-buffers.ts';
 import type { ResolvedProducerOptions } from './options.ts';
 import { NO_SEQUENCE, PendingBatch, type ProducerIdentity } from './pending-batch.ts';
+import type { RecordUnit } from './producer-record.ts';
 
 /** Sequence numbers wrap after 2^31 - 1. */
 const SEQUENCES = 2 ** 31;
 /** Initial buffer size of the first batch. */
 const MIN_BATCH_BYTES = 1024;
+/** Size up to which a batch grows to keep a unit together. */
+const MAX_UNIT_BATCH_BYTES = 16 * 1024 * 1024;
 
 export class PartitionQueue {
   readonly topic: string;
@@ -61,9 +64,11 @@ export class PartitionQueue {
   }
 
   /** The open batch, if a record of at most `recordBytes` fits into it. */
-  openBatch(recordBytes: number): PendingBatch | undefined {
+  openBatch(recordBytes: number, unit?: RecordUnit): PendingBatch | undefined {
     const last = this.waiting.at(-1);
-    return last?.open && last.bytes + recordBytes <= Math.max(this.batchBytes, recordBytes) ? last : undefined;
+    if (!last?.open) return undefined;
+    const maxBytes = unit !== undefined && unit === last.lastUnit ? MAX_UNIT_BATCH_BYTES : this.batchBytes;
+    return last.bytes + recordBytes <= Math.max(maxBytes, recordBytes) ? last : undefined;
   }
 
   /** Adds a batch for a record of at most `recordBytes`. */

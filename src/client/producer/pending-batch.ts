@@ -42,6 +42,8 @@ export interface ProducerIdentity {
 }
 
 export const NO_SEQUENCE = -1;
+/** If a batch is too large and one record has this share of it, that record is most likely too large by itself. */
+const OVERSIZED_RECORD_SHARE = 0.9;
 
 export class PendingBatch {
   readonly openedAtMs: number;
@@ -63,6 +65,8 @@ export class PendingBatch {
   lastUnit: RecordUnit | undefined;
   /** The units by the index of their first record. Created for the first one. */
   #units: Map<number, RecordUnit | undefined> | undefined;
+  /** Whether the batch has a part of a unit that was too large. */
+  #hasDividedUnit = false;
   #codec: number | undefined;
   #writer: BatchWriter | undefined;
   #bytes: Buffer | undefined;
@@ -195,11 +199,29 @@ export class PendingBatch {
     return this.#writer?.bytes ?? this.#uncompressedBytes;
   }
 
+  /** Whether to split this closed batch if it is too large. Not if that would write a unit without its oversized record. */
+  get isWorthSplitting(): boolean {
+    if (this.count < 2) return false;
+    if (this.#units?.size !== 1 || this.#hasDividedUnit) return true;
+    const cursor = openRecords(this.#bytes!, 0);
+    while (cursor.next()) {
+      if (cursor.recordEnd - cursor.recordAt > OVERSIZED_RECORD_SHARE * this.#uncompressedBytes) return false;
+    }
+    return true;
+  }
+
   /**
-   * Splits this closed batch into closed ones of at most `maxBytes` before compression, each with at least one record. Listeners of
-   * this batch get the results of the parts.
+   * Splits this closed batch into closed ones: in two between its units if it has several, else into parts of at most `maxBytes`
+   * before compression, each with at least one record. Listeners of this batch get the results of the parts.
    */
   split(format: BatchFormat, maxBytes: number): PendingBatch[] {
+    if (this.#units !== undefined && this.#units.size > 1) {
+      const middle = [...this.#units.keys()][this.#units.size >> 1]!;
+      const halves = [this.#newPart(maxBytes), this.#newPart(maxBytes)];
+      this.#distribute(format, halves, (index) => halves[index < middle ? 0 : 1]!);
+      return halves;
+    }
+    this.#hasDividedUnit = true;
     const parts: PendingBatch[] = [];
     this.#distribute(format, parts, (_, bytes) => {
       const last = parts.at(-1);
@@ -239,6 +261,7 @@ export class PendingBatch {
     // If an earlier attempt was written, the broker recognizes the sequence numbers of the parts.
     part.uncertain = this.uncertain;
     part.everUncertain = this.everUncertain;
+    part.#hasDividedUnit = this.#hasDividedUnit;
     return part;
   }
 

@@ -19,7 +19,10 @@ export interface ProducerRecord {
   readonly unit?: RecordUnit;
 }
 
-/** Consecutive records that belong together: if the broker refuses one, the others in its batch are not written either. */
+/**
+ * Consecutive records that belong together. Those for one partition share a batch, also beyond `batchBytes`, and if the broker
+ * refuses one, the others are not written either. A unit is divided only if it is too large for a batch or the buffer is full.
+ */
 export interface RecordUnit {
   /** Compresses the batches with these records, instead of the producer's codec. */
   readonly codec: number | undefined;

@@ -377,7 +377,7 @@ export class Producer implements AsyncDisposable {
     const { clock } = this.#cluster.dependencies;
     const timestamp = record.timestamp ?? clock.wallMs();
     const batchesBefore = queue.waiting.length;
-    const batch = queue.openBatch(bytes) ?? queue.newBatch(bytes, acceptedMs ?? clock.monotonicMs());
+    const batch = queue.openBatch(bytes, record.unit) ?? queue.newBatch(bytes, acceptedMs ?? clock.monotonicMs());
     const recordIndex = batch.append(
       timestamp,
       key,

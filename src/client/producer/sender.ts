@@ -460,7 +460,7 @@ export class Sender {
       if (!hasTooFewReplicas(code) && !this.#updateLeader(queue, response, endpoints))
         this.#cluster.forgetTopic(queue.topic);
       this.#retry(entry, brokerError(code, nameOf(queue)));
-    } else if (code === ErrorCode.MESSAGE_TOO_LARGE && batch.count > 1) {
+    } else if (code === ErrorCode.MESSAGE_TOO_LARGE && batch.isWorthSplitting) {
       this.#split(entry, brokerError(code, nameOf(queue), errorTextOf(response)));
     } else {
       this.#onRefused(entry, response);
@@ -472,14 +472,15 @@ export class Sender {
     const { queue, batch } = entry;
     const error = brokerError(response.errorCode, nameOf(queue), errorTextOf(response));
     const indexes = new Set(response.recordErrors.map(({ batchIndex }) => batchIndex));
-    // A transaction fails as a whole. If an earlier attempt was written, the other records would be written twice.
-    const maySeparate = indexes.size > 0 && this.#transaction === undefined && !batch.everUncertain;
+    // A transaction fails as a whole.
+    const maySeparate = indexes.size > 0 && this.#transaction === undefined;
     const parts = maySeparate ? batch.separate(this.#format, indexes) : undefined;
     if (parts === undefined) {
       this.#failBatch(entry, error);
       return;
     }
-    // The sequence numbers only keep the place in the queue. After the gap, all batches get new ones.
+    // After the gap, batches get new sequence numbers. But if an earlier attempt may have been written, the other records
+    // are sent with these first, so that a broker that has the attempt refuses them.
     if (batch.baseSequence !== NO_SEQUENCE) queue.assignSequences(batch, [parts.kept, parts.refused], this.#identity!);
     queue.requeue(batch, [parts.kept]);
     this.#failBatch({ ...entry, batch: parts.refused }, error);
@@ -520,7 +521,7 @@ export class Sender {
     if (hasSubscribers('retried')) publish('retried', { topic, partition, records: batch.count, error });
     const halfBytes = batch.uncompressedBytes >> 1;
     queue.batchBytes = Math.min(queue.batchBytes, halfBytes);
-    const parts = batch.split(this.#format, halfBytes);
+    const parts = batch.split(this.#format, queue.batchBytes);
     if (batch.baseSequence !== NO_SEQUENCE) queue.assignSequences(batch, parts, this.#identity!);
     queue.requeue(batch, parts);
   }
