@@ -52,6 +52,22 @@ test('send resolves with the partition and offset of the record', () =>
     assert.deepEqual(log.partitions[0], numbers(5));
   }));
 
+test('a batch that was written without a response is not written again if its retry has an invalid record', () =>
+  withProducer({}, async ({ producer, log }) => {
+    log.failure = () => {
+      if (log.partitions[0]!.length === 0) return 'lost after';
+      log.invalidValue = '1';
+      return 'none';
+    };
+    const results = await Promise.allSettled(numbers(3).map((value) => producer.send({ topic: 'orders', value })));
+    assert.deepEqual(
+      results.map((each) => each.status === 'rejected' && each.reason.code),
+      ['OUT_OF_ORDER_SEQUENCE_NUMBER', 'INVALID_RECORD', 'OUT_OF_ORDER_SEQUENCE_NUMBER'],
+    );
+    await producer.send({ topic: 'orders', value: '3' });
+    assert.deepEqual(log.partitions[0], numbers(4));
+  }));
+
 test('records that are sent together share a compressed batch', () =>
   withProducer({ compression: 'zstd' }, async ({ producer, log }) => {
     for (const value of numbers(100)) producer.write({ topic: 'orders', value });

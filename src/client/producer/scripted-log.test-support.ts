@@ -42,6 +42,8 @@ export class ScriptedLog {
   failure: () => Failure = () => 'none';
   /** Maximum batch size, like `max.message.bytes`. */
   maxMessageBytes = 1 << 20;
+  /** A record with this value is invalid, and the response names it. */
+  invalidValue: string | undefined;
   readonly #producers: Map<number, ProducerState>[];
   #nextProducerId = 1000;
 
@@ -68,11 +70,16 @@ export class ScriptedLog {
     });
   }
 
-  #append(index: number, records: Buffer, failure: Failure): { errorCode: number; baseOffset: number } {
+  #append(index: number, records: Buffer, failure: Failure) {
     if (failure === 'not leader') return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, baseOffset: -1 };
     if (failure === 'too few replicas') return { errorCode: ErrorCode.NOT_ENOUGH_REPLICAS, baseOffset: -1 };
     const valid = validateBatches(records, { ...RULES, maxMessageBytes: this.maxMessageBytes });
     if (!valid.ok) return { errorCode: valid.errorCode, baseOffset: -1 };
+    const batchIndex = [...readRecords(records, 0)].findIndex(({ value }) => String(value) === this.invalidValue);
+    if (batchIndex >= 0) {
+      const recordErrors = [{ batchIndex, batchIndexErrorMessage: null }];
+      return { errorCode: ErrorCode.INVALID_RECORD, baseOffset: -1, recordErrors };
+    }
     const log = this.partitions[index]!;
     const producerId = batch.producerId(records, 0);
     if (producerId !== batch.NO_PRODUCER_ID) {
