@@ -134,6 +134,29 @@ test('a record whose value cannot be read can be passed on with its bytes', asyn
   assert.deepEqual(Reflect.get({ ...record }, 'rawValue'), Buffer.from('{'));
 });
 
+test('waitForRecords leaves out aborted records, and ends in time if the broker stops', async () => {
+  await using broker = await startBroker({ topics: ['orders'] });
+  const client = new Client({ brokers: broker.bootstrapServers });
+  const producer = client.producer({ transactionalId: 'orders' });
+  const aborted = producer.transaction(async (transaction) => {
+    await transaction.send({ topic: 'orders', value: 'no' });
+    throw new Error('undone');
+  });
+  await assert.rejects(aborted, /undone/);
+  await producer.transaction((transaction) => transaction.send({ topic: 'orders', value: 'yes' }));
+  await client.close();
+  assert.deepEqual(
+    (await broker.waitForRecords('orders', { timeoutMs: 60_000 })).map(({ value }) => value),
+    ['yes'],
+  );
+  const waiting = assert.rejects(broker.waitForRecords('none', { timeoutMs: 200 }), {
+    code: 'REQUEST_TIMED_OUT',
+    message: /after 200 ms/,
+  });
+  await broker.stop();
+  await waiting;
+});
+
 test('waitForRecords waits for the topic and the records, and says what is missing', async () => {
   await using broker = await startBroker();
   await using client = new Client({ brokers: broker.bootstrapServers });

@@ -11,6 +11,7 @@ import type { BrokerServices } from '../broker/services.ts';
 import { anObject, checked, checkOptions, either, listOf, oneOf, text, wholeNumber } from '../client/arguments.ts';
 import { Cluster } from '../client/cluster.ts';
 import { PartitionReader } from '../client/consumer/reader.ts';
+import type { Isolation } from '../client/list-offsets.ts';
 import { Client } from '../client/public/client.ts';
 import { ReceivedRecord } from '../client/public/received-record.ts';
 import { type Deserializer, deserializer, string } from '../client/public/serializers.ts';
@@ -50,6 +51,8 @@ export interface WaitOptions<K, V> {
   readonly count?: number;
   /** In real time, also under fake timers. Default: 4000, which is below the time that test runners give a test. */
   readonly timeoutMs?: number;
+  /** Default: `read_committed`, so that a test does not pass on the records of an aborted transaction. */
+  readonly isolation?: Isolation;
   readonly key?: Deserializer<K>;
   readonly value?: Deserializer<V>;
 }
@@ -117,6 +120,8 @@ class EmbeddedBrokerProcess {
   readonly #options: EmbeddedBrokerOptions;
   readonly #faults = new RequestFaults(requestNames(), (ms) => new Promise((done) => systemClock.after(ms, done)));
   #broker: RunningNode | undefined;
+  /** Aborted while the broker is stopped. */
+  #running = new AbortController();
   #address: { readonly host: string; readonly port: number } | undefined;
   #closing: Promise<void> | undefined;
 
@@ -162,6 +167,7 @@ class EmbeddedBrokerProcess {
     });
     const logger = logLevel === undefined ? silentLogger : createLogger(logLevel);
     this.#broker = await startNode({ config: loaded }, { logger, interceptor: this.#faults.intercept });
+    this.#running = new AbortController();
     const { host: advertisedHost, port: openPort } = this.#broker.advertised[0]!;
     this.#address ??= { host: advertisedHost, port: openPort };
   }
@@ -181,6 +187,7 @@ class EmbeddedBrokerProcess {
   async #records<K = string, V = string>(
     topic: string,
     deserializers: { readonly key?: Deserializer<K>; readonly value?: Deserializer<V> } = {},
+    reading: { readonly isolation?: Isolation; readonly signal?: AbortSignal } = {},
   ): Promise<ReceivedRecord<K, V>[]> {
     // Without a deserializer, the type is `string`.
     const text = string as Deserializer<unknown>;
@@ -189,7 +196,7 @@ class EmbeddedBrokerProcess {
     const records: ReceivedRecord<K, V>[] = [];
     const cluster = new Cluster({ bootstrapServers: this.#bootstrapServers });
     try {
-      const reader = await PartitionReader.open(cluster, { partitions: [topic], until: 'end' });
+      const reader = await PartitionReader.open(cluster, { partitions: [topic], until: 'end', ...reading });
       for await (const batch of reader.batches()) {
         const cursor = batch.cursor();
         while (cursor.next()) {
@@ -207,6 +214,7 @@ class EmbeddedBrokerProcess {
     checkOptions(checked('options', options, anObject), {
       count: wholeNumber(0),
       timeoutMs: wholeNumber(0),
+      isolation: oneOf('read_uncommitted', 'read_committed'),
       key: deserializer,
       value: deserializer,
     });
@@ -215,17 +223,16 @@ class EmbeddedBrokerProcess {
     await using client = new Client({ brokers: this.#bootstrapServers });
     for (;;) {
       if (this.#closing !== undefined) throw new SluiceError('CLIENT_CLOSED', 'the broker is closed');
-      const exists =
-        this.#broker !== undefined && (await client.admin().listTopics()).some(({ name }) => name === topic);
-      const records = exists ? await this.#records(topic, options) : [];
+      const found = await this.#readIfPresent(client, topic, options);
+      const [exists, records] = [found !== undefined, found ?? []];
       if (records.length >= count) return records;
       if (systemClock.monotonicMs() >= deadlineMs) {
-        const found = exists
+        const state = exists
           ? `has ${records.length} of ${count} records`
           : this.#broker === undefined
             ? 'is on a stopped broker'
             : 'does not exist';
-        throw new SluiceError('REQUEST_TIMED_OUT', `topic ${topic} ${found} after ${timeoutMs} ms`, {
+        throw new SluiceError('REQUEST_TIMED_OUT', `topic ${topic} ${state} after ${timeoutMs} ms`, {
           remedy: 'Check that the program sends to this broker and topic, or raise timeoutMs.',
         });
       }
@@ -233,7 +240,24 @@ class EmbeddedBrokerProcess {
     }
   }
 
+  /** Undefined if the topic does not exist, or if the broker is stopped, also meanwhile. */
+  async #readIfPresent<K, V>(
+    client: Client,
+    topic: string,
+    options: WaitOptions<K, V>,
+  ): Promise<ReceivedRecord<K, V>[] | undefined> {
+    const { signal } = this.#running;
+    try {
+      if (!(await client.admin().listTopics({ signal })).some(({ name }) => name === topic)) return undefined;
+      return await this.#records(topic, options, { isolation: options.isolation ?? 'read_committed', signal });
+    } catch (error) {
+      if (signal.aborted) return undefined;
+      throw error;
+    }
+  }
+
   async #stop(): Promise<void> {
+    this.#running.abort();
     const broker = this.#broker;
     this.#broker = undefined;
     await broker?.close();
