@@ -91,6 +91,8 @@ async function writeTopic(bootstrap: string, topic: string, partitions: readonly
   const admin = kafka.admin();
   await admin.connect();
   await createTopic(admin, { topic, numPartitions: partitions.length });
+  // Apache Kafka names a leader before it serves the partition. kafkajs would then repeat a call, with its partitioner.
+  await admin.fetchTopicOffsets(topic);
   await admin.disconnect();
   const producer = kafka.producer();
   await producer.connect();

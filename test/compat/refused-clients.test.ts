@@ -115,7 +115,7 @@ const FAULTS = [
 
 /** Prints a list with the errors of each client, which writes one record. */
 const WRITE_WITH_LIBRDKAFKA = `
-import json, sys, time, confluent_kafka
+import json, os, sys, time, confluent_kafka
 errors = []
 producers = []
 for settings, topic in json.loads(sys.argv[1]):
@@ -130,8 +130,8 @@ while time.time() < deadline and not all(errors):
         producer.poll(0.01)
 print(json.dumps(errors))
 sys.stdout.flush()
-for producer in producers:
-    producer.purge()
+# librdkafka can crash if Python ends while its threads still connect.
+os._exit(0)
 `;
 
 const directory = makeTemporaryDirectory('sluice-refused');

@@ -6,7 +6,7 @@ import { type Available, absent, buildOnce } from '../../compat/harness/toolchai
 
 /** Returns the main file of `sluice`, or the reason why it is not available, such as a clone without the history. */
 export async function findReleasedSluice(commit: string): Promise<Available<string>> {
-  // Below the root of the repository, Node finds the dependencies.
+  // Below the root of the repository, Node finds the dependencies. `pino` is installed only for these releases.
   const directory = join(projectRoot, 'dist', `released-${commit}`);
   try {
     await buildOnce(directory, async (temporaryDirectory) => {
