@@ -10,7 +10,7 @@ import type { Clock, Timer } from '../base/clock.ts';
 export const MAX_CONNECTIONS = 256;
 /** The others stay free for new connections. */
 const MAX_KEPT_CONNECTIONS = MAX_CONNECTIONS / 2;
-/** For the TLS handshake and the headers, or for the rest of a body that nobody reads and the next headers. */
+/** A client must send the headers of its next request within this time. It includes the TLS handshake and any unread body. */
 export const REQUEST_WAIT_MS = 10_000;
 const MAX_PIPELINED_REQUESTS = 16;
 

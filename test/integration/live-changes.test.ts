@@ -1,7 +1,7 @@
 /** Changes of options in a running broker pass the checks of a start, and an operator can override stored values. */
 
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { connect } from 'node:tls';
@@ -12,6 +12,7 @@ import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alt
 import { TestAuthority } from '../support/certificates.ts';
 import { eventually } from '../support/node-processes.ts';
 import { unusedPort } from '../support/ports.ts';
+import { blocksIn } from '../support/security-guide.ts';
 import { SluiceCommand } from '../support/sluice-command.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
 
@@ -196,4 +197,16 @@ test('a change that would cut a node off from the others is refused', async () =
     assert.match((await alter(first, resourceOf(1, name, value)))[0] ?? 'accepted', message);
   }
   assert.deepEqual(await alter(second, resourceOf(2, STORE_OPTION, authority.path('new.p12'))), [null]);
+});
+
+test('the command in docs/security.md replaces the key store of a running broker', async () => {
+  await using broker = await startTestBroker({
+    config: { ...CONFIG, listeners: 'PLAINTEXT://127.0.0.1:0,SASL_SSL://127.0.0.1:0' },
+  });
+  const pem = ['new.crt', 'new.key'].map((name) => readFileSync(authority.path(name), 'utf8'));
+  writeFileSync(authority.path('new.pem'), pem.join(''));
+  const [command] = blocksIn('docs/security.md', 'Changes while a broker runs');
+  const [, ...args] = command!.trim().replace('/etc/sluice', directory).split(' ');
+  await new SluiceCommand({ brokers: `127.0.0.1:${broker.port}` }).output(args);
+  await eventually(async () => assert.equal(await subjectAt(broker.ports.get('SASL_SSL')!), 'CN=new'));
 });

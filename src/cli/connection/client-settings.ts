@@ -67,7 +67,7 @@ export function isSecuritySetting(name: string): boolean {
   return /^(?:enable\.)?(?:ssl|sasl|security|https)[._]/i.test(name);
 }
 
-/** Returns the settings with Java's names where there are any. Throws INVALID_CONFIG for one that would be ignored. */
+/** Renames a setting of librdkafka if Java has the same one. Throws INVALID_CONFIG for a setting that would be ignored. */
 export function checkedSettings(properties: ClientProperties, origin: string): ClientProperties {
   const settings = new Map(properties);
   for (const [name, value] of properties) {

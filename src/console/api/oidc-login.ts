@@ -220,7 +220,7 @@ export class ProviderTokens {
     const { revocation_endpoint: revocation, end_session_endpoint: endSession } = configuration.serverMetadata();
     const refreshToken = this.#refreshToken;
     this.#forget();
-    // If that fails, nobody else has the token.
+    // A failed revocation is ignored, because only this console had the token and it has just forgotten it.
     if (revocation !== undefined && refreshToken !== undefined)
       await openid.tokenRevocation(configuration, refreshToken).catch(() => undefined);
     if (endSession === undefined) return undefined;

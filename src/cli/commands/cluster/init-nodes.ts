@@ -16,7 +16,7 @@ export interface NewNode {
 }
 
 export interface SharedSettings {
-  /** The user name of all nodes. It has a random part, so that nobody creates a user with it by accident. */
+  /** The user name of all nodes. It has a random part, so that an administrator cannot give it to a client by accident. */
   readonly nodeUser: string;
   /** The value of `sluice.initial.scram.credentials`. */
   readonly initialUsers: string;
