@@ -24,8 +24,12 @@ export async function runQueueClient(classPath: string, load: QueueLoad): Promis
   const { system, action, port, queue, warmUpMessages, messages, messageBytes } = load;
   const program = [...JVM_FLAGS, '-cp', classPath, 'Queues', system, action];
   const [count, seconds] = (await runForNumbers('java', [
-    ...[...program, port, queue],
-    ...[warmUpMessages, messages, messageBytes],
+    ...program,
+    port,
+    queue,
+    warmUpMessages,
+    messages,
+    messageBytes,
   ])) as [number, number];
   return count / seconds;
 }

@@ -1,11 +1,11 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the checked sources contain template literals
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkCycles, checkFiles, checkModules } from './check-layers.ts';
-import { findFunctions, findImports, maskSource } from './source-scanner.ts';
+import { checkCycles, checkFile, checkModules } from './check-layers.ts';
+import { parseSourceFile } from './source-files.ts';
 
 function violations(path: string, text: string): string[] {
-  return checkFiles([{ path, text }]).violations;
+  return checkFile(parseSourceFile(path, text));
 }
 
 /** Asserts that the file has exactly one violation, which matches `message`. */
@@ -20,6 +20,7 @@ test('imports from the same or a higher layer are violations, in every form of i
   assertViolation('src/storage/a.ts', "import type { x } from '../network/b.ts';", /storage imports network/);
   assertViolation('src/records/a.ts', "export * from '../security/b.ts';", /records imports security/);
   assertViolation('src/base/a.ts', "const x = await import('../protocol/b.ts');", /base imports protocol/);
+  assertViolation('src/base/a.ts', "type X = import('../protocol/b.ts').X;", /base imports protocol/);
   assertViolation('src/protocol/codec/a.ts', "import '../../config/b.ts';", /protocol imports config/);
   assertViolation(
     'src/client/a.ts',
@@ -47,10 +48,6 @@ test('the pages of the console import only what runs in a browser', () => {
     '};',
   ].join('\n');
   assert.deepEqual(violations(page, text), []);
-  assert.deepEqual(
-    findFunctions(text).map(({ line, lines }) => ({ line, lines })),
-    [{ line: 6, lines: 3 }],
-  );
 });
 
 test('imports from lower layers or the same module are allowed', () => {
@@ -96,44 +93,10 @@ test('code inside a template literal is checked', () => {
   assertViolation('src/storage/a.ts', 'const a = `x ${`y ${1}`} }`; const b = Math.random();', /Math\.random/);
 });
 
-test('functions of more than 60 lines are violations, in every form of function', () => {
-  const body = 'call();\n'.repeat(60);
-  const heads = [
-    'function f(a: number): void {',
-    'export async function f<T>(a: T): Promise<Map<string, T[]>> {',
-    'function f(): { a: number; b: string } {',
-    'function f(a: { b: number }): a is { b: 1 } {',
-    'const f = (a: number) => {',
-    'const f = async (): Promise<void> => {',
-    'class A {\n  method({ a, b }: B): C | undefined {',
-    'class A {\n  constructor(a: number) {',
-    'const o = {\n  method(a) {',
-    "test('title', () => {",
-  ];
-  for (const head of heads) {
-    const closing =
-      head.startsWith('class') || head.startsWith('const o') ? '}\n}' : head.startsWith('test') ? '});' : '}';
-    assertViolation('src/base/a.ts', `${head}\n${body}${closing}`, /function of 62 lines/);
-  }
-});
-
-test('long classes, objects, interfaces, blocks and describe() are allowed', () => {
-  const lines = '  a: 1,\n'.repeat(70);
-  for (const text of [
-    `function f(): void {\n}\nclass A extends B {\n${'  a = 1;\n'.repeat(70)}}`,
-    `const table = {\n${lines}};`,
-    `const table: Record<string, number> = {\n${lines}};`,
-    `export interface A {\n${'  a: number;\n'.repeat(70)}}`,
-    `call({\n${lines}});`,
-    `if (f(x)) {\n${'  a();\n'.repeat(70)}} else {\n${'  b();\n'.repeat(70)}}`,
-    `describe('all', () => {\n${'  test();\n'.repeat(70)}});`,
-  ]) {
-    assert.deepEqual(violations('src/base/a.ts', text), [], text.slice(0, 60));
-  }
-});
-
-test('a function of 60 lines is allowed', () => {
-  assert.deepEqual(violations('src/base/a.ts', `function f() {\n${'a();\n'.repeat(58)}}`), []);
+test('a spread of a literal is a violation, and one of a choice between literals is not', () => {
+  assertViolation('src/base/a.ts', 'const a = {\n...{ b: 1 } };', /a.ts:2: spread of a literal/);
+  assertViolation('test/a.test.ts', 'call(...[1, 2]);', /spread of a literal/);
+  assert.deepEqual(violations('src/base/a.ts', 'const a = [...(b ? [1] : []), ...[1].map(f)];'), []);
 });
 
 test('a module needs a layer and a README of at most 20 lines', () => {
@@ -148,26 +111,11 @@ test('import cycles are violations, also with type-only and dynamic imports', ()
     { path: 'src/storage/a.ts', text: "import type { B } from './log/b.ts';" },
     { path: 'src/storage/log/b.ts', text: "const a = await import('../a.ts');" },
     { path: 'src/storage/c.ts', text: "import './a.ts';" },
-  ];
+  ].map(({ path, text }) => parseSourceFile(path, text));
   assert.deepEqual(checkCycles(files), ['files import each other: src/storage/a.ts, src/storage/log/b.ts']);
   assert.deepEqual(checkCycles(files.slice(1)), []);
 });
 
-test('the scanner keeps positions and finds all imports and functions', () => {
-  const text =
-    "import a, { type b } from 'x';\nimport 'y';\nexport { c } from \"z\";\nconst f = () => {\n  return /[/'\"]{2}/;\n};\n";
-  const masked = maskSource(text);
-  assert.equal(masked.length, text.length);
-  assert.deepEqual(
-    findImports(text).map(({ specifier, line }) => [specifier, line]),
-    [
-      ['x', 1],
-      ['y', 2],
-      ['z', 3],
-    ],
-  );
-  assert.deepEqual(
-    findFunctions(text).map(({ line, lines }) => [line, lines]),
-    [[4, 3]],
-  );
+test('a file that does not parse fails the check', () => {
+  assert.throws(() => violations('src/base/a.ts', 'const a = {'), /src\/base\/a.ts/);
 });

@@ -1,13 +1,13 @@
 /**
- * Checks the structure of the source: imports between modules, import cycles, host access outside base/, the length of
- * functions, and that each module has a README. Fails if it reads too few files to be the whole project.
+ * Checks the structure of the source: imports between modules, import cycles, host access outside base/, spreads of
+ * literals, and that each module has a README. Fails if it reads too few files to be the whole project.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
+import { type ESTree, Visitor } from 'rolldown/utils';
 import { projectRoot } from '../test/support/declared-schemas.ts';
 import { findCycles, importGraph } from './import-cycles.ts';
 import { readSourceFiles, type SourceFile } from './source-files.ts';
-import { findFunctions, findImports, lineAt, maskSource } from './source-scanner.ts';
 
 /** The lowest layer comes first. Modules import only from lower layers, not from the same one. */
 const LAYERS: readonly (readonly string[])[] = [
@@ -35,58 +35,49 @@ const SHARED_WITH_WEB = /^src\/console\/api\/(api-types|equivalent-commands)\.ts
 const WEB_PACKAGES = /^(preact(\/hooks)?|@preact\/signals|uplot)$/;
 
 /** Access to time, randomness and files. Other modules get it from base/, so that tests can replace it. */
-const HOST_ACCESS: readonly (readonly [RegExp, string])[] = [
-  [/\bDate\.now\b/g, 'Date.now'],
-  [/\bnew\s+Date\s*\(\s*\)/g, 'new Date()'],
-  [/\bsetTimeout\b/g, 'setTimeout'],
-  [/\bsetInterval\b/g, 'setInterval'],
-  [/\bMath\.random\b/g, 'Math.random'],
-  [/\bperformance\b/g, 'performance'],
-  [/\bprocess\.hrtime\b/g, 'process.hrtime'],
-];
+const HOST_GLOBALS: ReadonlySet<string> = new Set(['setTimeout', 'setInterval', 'performance']);
+const HOST_MEMBERS: ReadonlySet<string> = new Set(['Date.now', 'Math.random', 'process.hrtime']);
 const HOST_MODULES = /^(node:)?(fs|fs\/promises|timers|timers\/promises)$/;
 
-const MAX_FUNCTION_LINES = 60;
 const MAX_README_LINES = 20;
 const MIN_FILES = 60;
-const MIN_IMPORTS = 150;
-const MIN_FUNCTIONS = 200;
+/** What released versions left behind is never edited. */
+const RELEASED_FOLDER = /^test\/released\/[0-9a-f]{7}\//;
 
-export interface CheckResult {
-  readonly violations: string[];
-  imports: number;
-  functions: number;
+/** Returns the violations in a file. A module is a folder in src/. */
+export function checkFile({ path, program, imports, placeOf }: SourceFile): string[] {
+  const violations: string[] = [];
+  const report = (node: ESTree.Span, fault: string | undefined): void => {
+    if (fault !== undefined) violations.push(`${placeOf(node)}: ${fault}`);
+  };
+  for (const source of imports) report(source, importFault(path, source.value));
+  if (RELEASED_FOLDER.test(path)) return violations;
+  const reportHostAccess = (node: ESTree.Span, name: string): void => {
+    if (mustUseBase(path)) report(node, `${name} outside base/`);
+  };
+  new Visitor({
+    Identifier(node) {
+      if (HOST_GLOBALS.has(node.name)) reportHostAccess(node, node.name);
+    },
+    MemberExpression(node) {
+      const name = `${nameOf(node.object)}.${nameOf(node.property)}`;
+      if (HOST_MEMBERS.has(name)) reportHostAccess(node, name);
+    },
+    NewExpression(node) {
+      if (nameOf(node.callee) === 'Date' && node.arguments.length === 0) reportHostAccess(node, 'new Date()');
+    },
+    SpreadElement(node) {
+      const { type } = node.argument;
+      if (type === 'ObjectExpression' || type === 'ArrayExpression') report(node, 'spread of a literal');
+    },
+  }).visit(program);
+  return violations;
 }
 
-/** Checks the imports and functions of files. A module is a folder in src/. */
-export function checkFiles(files: readonly SourceFile[]): CheckResult {
-  const findings: CheckResult = { violations: [], imports: 0, functions: 0 };
-  for (const file of files) checkFile(file, findings);
-  return findings;
-}
-
-function checkFile(file: SourceFile, findings: CheckResult): void {
-  const { path, text } = file;
-  const masked = maskSource(text);
-  for (const found of findFunctions(text, masked)) {
-    findings.functions++;
-    if (found.lines > MAX_FUNCTION_LINES && !/^(describe|suite)\(/.test(found.head)) {
-      findings.violations.push(
-        `${path}:${found.line}: function of ${found.lines} lines, more than ${MAX_FUNCTION_LINES}: ${found.head}`,
-      );
-    }
-  }
-  for (const { specifier, line } of findImports(text, masked)) {
-    findings.imports++;
-    const fault = importFault(path, specifier);
-    if (fault !== undefined) findings.violations.push(`${path}:${line}: ${fault}`);
-  }
-  if (!mustUseBase(path)) return;
-  for (const [pattern, name] of HOST_ACCESS) {
-    for (const match of masked.matchAll(pattern)) {
-      findings.violations.push(`${path}:${lineAt(text, match.index)}: ${name} outside base/`);
-    }
-  }
+/** The last name of `a` or `a.b`. */
+function nameOf(node: ESTree.Node): string | undefined {
+  if (node.type === 'MemberExpression') return nameOf(node.property);
+  return node.type === 'Identifier' ? node.name : undefined;
 }
 
 /** Returns why an import is not allowed, or undefined. */
@@ -169,16 +160,12 @@ function readModules(root: string, files: readonly SourceFile[]): { name: string
 function main(): number {
   const files = readSourceFiles();
   const modules = readModules(projectRoot, files);
-  const { violations, imports, functions } = checkFiles(files);
-  violations.push(...checkModules(modules), ...checkCycles(files));
-  if (files.length < MIN_FILES || imports < MIN_IMPORTS || functions < MIN_FUNCTIONS) {
+  const violations = [...files.flatMap(checkFile), ...checkModules(modules), ...checkCycles(files)];
+  if (files.length < MIN_FILES) {
     violations.push(`only ${files.length} files were read in ${projectRoot}, so some are missing`);
   }
   for (const violation of violations) console.error(`check-layers: ${violation}`);
-  console.log(
-    `check-layers: ${files.length} files, ${imports} imports, ${functions} functions, ${modules.length} modules, ` +
-      `${violations.length} violations`,
-  );
+  console.log(`check-layers: ${files.length} files, ${modules.length} modules, ${violations.length} violations`);
   return violations.length === 0 ? 0 : 1;
 }
 

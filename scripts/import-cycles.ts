@@ -4,7 +4,6 @@
  */
 import { posix } from 'node:path';
 import { readSourceFiles, type SourceFile } from './source-files.ts';
-import { findImports } from './source-scanner.ts';
 
 /** Each file's imports within the project. */
 export type ImportGraph = ReadonlyMap<string, readonly string[]>;
@@ -12,10 +11,10 @@ export type ImportGraph = ReadonlyMap<string, readonly string[]>;
 export function importGraph(files: readonly SourceFile[]): ImportGraph {
   const paths = new Set(files.map(({ path }) => path));
   return new Map(
-    files.map(({ path, text }) => {
-      const imported = findImports(text)
-        .filter(({ specifier }) => specifier.startsWith('.'))
-        .map(({ specifier }) => posix.join(posix.dirname(path), specifier));
+    files.map(({ path, imports }) => {
+      const imported = imports
+        .filter(({ value }) => value.startsWith('.'))
+        .map(({ value }) => posix.join(posix.dirname(path), value));
       return [path, imported.filter((target) => paths.has(target))];
     }),
   );

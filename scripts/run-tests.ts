@@ -26,17 +26,28 @@ const COMPAT_CONCURRENCY = 3;
 const QUICK_PROCESSES = 4;
 /** The quick test files that take longer than five seconds, the slowest first. */
 const SLOW_FILES = [
-  ...['integration/demo.', 'integration/option-table.', 'zookeeper/zookeeper-quorum.', 'integration/kafkajs-entry.'],
-  ...['released/command-lines.', 'integration/records-command.', 'integration/groups-command.', 'client/cluster.'],
-  ...['integration/consumer.', 'integration/cluster-command.', 'producer/producer.', 'verify/verify.'],
-  ...['integration/examples.', 'integration/host-clock.', 'zookeeper/unreadable-znodes.', 'integration/cli.'],
-  ...[
-    'integration/first-process-ends.',
-    'released/data.',
-    'released/layouts.',
-    'integration/transactions.',
-    'replication-tests/replication.',
-  ],
+  'integration/demo.',
+  'integration/option-table.',
+  'zookeeper/zookeeper-quorum.',
+  'integration/kafkajs-entry.',
+  'released/command-lines.',
+  'integration/records-command.',
+  'integration/groups-command.',
+  'client/cluster.',
+  'integration/consumer.',
+  'integration/cluster-command.',
+  'producer/producer.',
+  'verify/verify.',
+  'integration/examples.',
+  'integration/host-clock.',
+  'zookeeper/unreadable-znodes.',
+  'integration/cli.',
+
+  'integration/first-process-ends.',
+  'released/data.',
+  'released/layouts.',
+  'integration/transactions.',
+  'replication-tests/replication.',
 ];
 /** Suites whose files start whole clusters, each file in its own sandbox. */
 const SANDBOXED_SUITES: ReadonlySet<string> = new Set(['cluster', 'ecosystem']);

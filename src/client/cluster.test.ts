@@ -162,7 +162,11 @@ test('the error for an unreachable advertised address names advertised.listeners
   await withBroker(
     async ({ broker, cluster }) => {
       broker.serve(metadata, () => ({
-        ...{ throttleTimeMs: 0, clusterId: 'scripted', controllerId: 7, topics: [], errorCode: 0 },
+        throttleTimeMs: 0,
+        clusterId: 'scripted',
+        controllerId: 7,
+        topics: [],
+        errorCode: 0,
         brokers: [{ nodeId: 7, host: '127.0.0.1', port, rack: null }],
       }));
       const retriedErrors: unknown[] = [];

@@ -89,8 +89,11 @@ describe('a session with ZooKeeper', () => {
     await world.run(4);
     world.ensemble.dropConnections('one');
     assert.deepEqual(await reasons, [
-      ...['CONNECTION_LOSS', 'CONNECTION_LOSS', 'CONNECTION_LOSS'],
-      ...['NOT_CONNECTED', 'NOT_CONNECTED'],
+      'CONNECTION_LOSS',
+      'CONNECTION_LOSS',
+      'CONNECTION_LOSS',
+      'NOT_CONNECTED',
+      'NOT_CONNECTED',
     ]);
     const { children } = await world.value(session.getChildren('/a'));
     assert.ok(

@@ -89,8 +89,15 @@ test("Apache Kafka's tools describe, reset and delete groups, and read __consume
   assert.match(afterReset!, partitionLine(end - 5, end));
   const readOffsetsTopic = (formatter: string) =>
     [
-      ...[CONSOLE_CONSUMER, '--topic', '__consumer_offsets', '--from-beginning', '--timeout-ms', '8000'],
-      ...['--formatter', `${FORMATTERS}.${formatter}`, ...classic],
+      CONSOLE_CONSUMER,
+      '--topic',
+      '__consumer_offsets',
+      '--from-beginning',
+      '--timeout-ms',
+      '8000',
+      '--formatter',
+      `${FORMATTERS}.${formatter}`,
+      ...classic,
     ] as unknown as readonly [string, ...string[]];
   const [offsets, metadata, , listedLater] = await runTools(java, [
     readOffsetsTopic('OffsetsMessageFormatter'),

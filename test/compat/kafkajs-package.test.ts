@@ -23,12 +23,21 @@ const TYPE_ARGUMENTS: Readonly<Record<string, string>> = {
 
 /** Types whose messages always have headers, which those of kafkajs may lack. So they are compared only as results. */
 const RESULTS_ONLY = new Set([
-  ...['KafkaMessage', 'Batch', 'EachBatchPayload', 'EachMessagePayload'],
-  ...['ConsumerEachBatchPayload', 'ConsumerEachMessagePayload', 'KafkaJSDeleteTopicRecordsError'],
+  'KafkaMessage',
+  'Batch',
+  'EachBatchPayload',
+  'EachMessagePayload',
+  'ConsumerEachBatchPayload',
+  'ConsumerEachMessagePayload',
+  'KafkaJSDeleteTopicRecordsError',
 ]);
 /** Types that accept more than in kafkajs. So they are compared only as arguments. */
 const ARGUMENTS_ONLY = new Set([
-  ...['ConsumerConfig', 'ConsumerRunConfig', 'EachBatchHandler', 'EachMessageHandler', 'KafkaConfig'],
+  'ConsumerConfig',
+  'ConsumerRunConfig',
+  'EachBatchHandler',
+  'EachMessageHandler',
+  'KafkaConfig',
 ]);
 
 /** A program that compiles if each type of kafkajs can be replaced by Sluice's type of the same name. */

@@ -26,7 +26,11 @@ async function testTopicsAndRecords(suite: SuiteContext): Promise<void> {
     sluice.json<{ name: string; partitions: number }[]>('topics list', ['topics', 'list']),
     sluice.json<{ partitions: { endOffset: number }[] }[]>('topics describe', ['topics', 'describe', TOPIC]),
     sluice.json<{ offset: number | null; timestamp: number | null }[]>('topics offsets', [
-      ...['topics', 'offsets', TOPIC, '--at', 'max-timestamp'],
+      'topics',
+      'offsets',
+      TOPIC,
+      '--at',
+      'max-timestamp',
     ]),
     sluice.json<{ replicas: unknown[] }[]>('cluster log-dirs', ['cluster', 'log-dirs', '--topic', TOPIC]),
   ]);

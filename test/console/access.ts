@@ -80,8 +80,13 @@ export function testAcls(context: Context): void {
     );
     await page.row('topic orders').waitFor();
     const acl = {
-      ...{ principal: 'User:alice', permission: 'allow', operation: 'write', host: '*' },
-      ...{ resourceType: 'topic', patternType: 'literal', resourceName: 'orders' },
+      principal: 'User:alice',
+      permission: 'allow',
+      operation: 'write',
+      host: '*',
+      resourceType: 'topic',
+      patternType: 'literal',
+      resourceName: 'orders',
     };
     assert.deepEqual(await admin.describeAcls(), [acl]);
 

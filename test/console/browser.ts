@@ -86,7 +86,8 @@ export async function serveSecureConsole(): Promise<SecureConsole> {
   const client = new Client({ brokers, sasl: { mechanism: 'PLAIN', ...ADMIN } });
   const served = await openConsole({ bootstrapServers: brokers }, PAGES, { version: VERSION });
   return {
-    ...{ url: served.url, client },
+    url: served.url,
+    client,
     connect: (name, secret) =>
       new Client({ brokers, sasl: { mechanism: 'SCRAM-SHA-256', username: name, password: secret } }),
     [Symbol.asyncDispose]: async () => {
@@ -108,7 +109,10 @@ export async function serveConsole(
   const more = { version: VERSION, history, routes: clientRoutes(() => measured) };
   const served = await openConsole({ bootstrapServers: broker.bootstrapServers }, PAGES, more);
   return {
-    ...{ url: served.url, broker, client, measured },
+    url: served.url,
+    broker,
+    client,
+    measured,
     [Symbol.asyncDispose]: async () => {
       await served[Symbol.asyncDispose]();
       await close();
@@ -123,7 +127,8 @@ export async function serveConsoleOf(brokers: string): Promise<AnyConsole> {
   const client = new Client({ brokers });
   const served = await openConsole({ bootstrapServers: brokers }, PAGES, { version: VERSION });
   return {
-    ...{ url: served.url, client },
+    url: served.url,
+    client,
     [Symbol.asyncDispose]: async () => {
       await served[Symbol.asyncDispose]();
       await client.close();

@@ -23,7 +23,8 @@ export async function fillCluster(client: Client): Promise<void> {
     timestamp: now - (ORDERS - index) * 1000,
   }));
   const payments = orders.slice(0, 120).map(({ key }, index) => ({
-    ...{ topic: 'payments', key },
+    topic: 'payments',
+    key,
     value: JSON.stringify({ order: 1000 + index, paid: true }),
   }));
   const levels = ITEMS.map((item, index) => ({ topic: 'stock-levels', key: item, value: String(index * 12) }));

@@ -254,7 +254,10 @@ describe('sluice cluster', () => {
 
   it('lists the API versions of a broker', async () => {
     const versions = await sluice.json<{ api: string; from: number; to: number }[]>('cluster api-versions', [
-      ...['cluster', 'api-versions', '--broker', '1'],
+      'cluster',
+      'api-versions',
+      '--broker',
+      '1',
     ]);
     const produce = versions.find(({ api }) => api === 'Produce');
     assert.deepEqual([produce?.from, produce?.to], [0, 13]);
@@ -263,7 +266,8 @@ describe('sluice cluster', () => {
 
   it('shows and changes features', async () => {
     const features = await sluice.json<{ feature: string; level: number; supportedTo: number }[]>('cluster features', [
-      ...['cluster', 'features'],
+      'cluster',
+      'features',
     ]);
     const metadata = features.find(({ feature }) => feature === 'metadata.version');
     assert.ok(metadata !== undefined && metadata.level >= 1, JSON.stringify(features));

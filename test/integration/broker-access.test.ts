@@ -61,7 +61,8 @@ it('lets users log in if one of the listeners needs it, over TLS and without the
     assert.equal('key' in (options.tls as object), false);
     const { bootstrapServers: brokers, tls } = options;
     await using client = new Client({
-      ...{ brokers: String(brokers), tls: tls! },
+      brokers: String(brokers),
+      tls: tls!,
       sasl: { mechanism: 'PLAIN', username: 'admin', password: 'right' },
     });
     assert.deepEqual(await client.admin().listTopics(), []);

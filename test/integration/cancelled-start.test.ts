@@ -150,7 +150,9 @@ for (const [peer, options] of Object.entries(PEERS)) {
     const server = await hangingServer(context);
     const config = loadBrokerConfig({
       overrides: {
-        ...{ listeners: 'PLAINTEXT://127.0.0.1:0', 'log.dirs': directory, 'node.id': '2' },
+        listeners: 'PLAINTEXT://127.0.0.1:0',
+        'log.dirs': directory,
+        'node.id': '2',
         // The broker must not leave it to this timeout.
         'request.timeout.ms': '3600000',
         ...options(server.address),

@@ -52,7 +52,13 @@ describe('the command line', () => {
 
   it('creates, lists, describes, alters and deletes topics', async () => {
     const [created] = (await command.json('topics create', [
-      ...['topics', 'create', 'orders', '--partitions', '2', '--config', 'retention.ms=60000'],
+      'topics',
+      'create',
+      'orders',
+      '--partitions',
+      '2',
+      '--config',
+      'retention.ms=60000',
     ])) as { readonly name: string; readonly partitions: number }[];
     assert.deepEqual([created!.name, created!.partitions], ['orders', 2]);
     const again = await sluice(['topics', 'create', 'orders']);

@@ -201,7 +201,8 @@ it('cancels a reassignment', async () => {
   assert.equal(moving.code, 1);
   assert.match(moving.stderr, /1 partition is already being reassigned/);
   const ongoing = await command.json<{ topic: string; adding: number[] }[]>('cluster reassignments', [
-    ...['cluster', 'reassignments'],
+    'cluster',
+    'reassignments',
   ]);
   assert.deepEqual(
     ongoing.map(({ topic, adding }) => [topic, adding]),

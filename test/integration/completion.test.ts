@@ -74,8 +74,11 @@ function run(
   { clusterAddress = brokers, shipped = false }: ShellOptions = {},
 ): Promise<{ stdout: string; stderr: string }> {
   const env = {
-    ...{ PATH: `${join(home, shipped ? 'shipped' : '')}:${process.env['PATH']}`, HOME: home, XDG_CONFIG_HOME: home },
-    ...{ SLUICE_BROKERS: clusterAddress, LC_ALL: 'C.UTF-8' },
+    PATH: `${join(home, shipped ? 'shipped' : '')}:${process.env['PATH']}`,
+    HOME: home,
+    XDG_CONFIG_HOME: home,
+    SLUICE_BROKERS: clusterAddress,
+    LC_ALL: 'C.UTF-8',
   };
   return new Promise((resolve) => {
     execFile(program, args, { cwd: home, env }, (_, stdout, stderr) => resolve({ stdout, stderr }));
@@ -172,8 +175,11 @@ describe('other shells', () => {
     const { stdout, stderr } = await run('zsh', ['-f', '-c', script]);
     assert.equal(stderr, '');
     assert.deepEqual(stdout.trim().split('\n'), [
-      ...['compdef _sluice sluice', 'orders-eu:1 partition', 'files'],
-      ...['orders:1 partition', 'orders-eu:1 partition'],
+      'compdef _sluice sluice',
+      'orders-eu:1 partition',
+      'files',
+      'orders:1 partition',
+      'orders-eu:1 partition',
     ]);
   });
 });

@@ -82,7 +82,8 @@ it('lets users log in, and measures the cluster only with a user of its own', as
 async function logIn(url: string, user: string, password: string) {
   const headers = { 'content-type': 'application/json', origin: url };
   const answer = await fetch(`${url}/api/session`, {
-    ...{ method: 'POST', headers },
+    method: 'POST',
+    headers,
     body: JSON.stringify({ user, password }),
   });
   const cookie = answer.headers.get('set-cookie')!.split(';')[0]!;

@@ -96,8 +96,13 @@ describe('equivalent commands', () => {
 
   it('name users, ACLs, quotas, transactions and replicas with options that exist', async () => {
     const acl: Acl = {
-      ...{ principal: 'User:al ice', permission: 'deny', operation: 'describeConfigs', host: '10.0.0.0/8' },
-      ...{ resourceType: 'transactionalId', patternType: 'prefixed', resourceName: 'pay' },
+      principal: 'User:al ice',
+      permission: 'deny',
+      operation: 'describeConfigs',
+      host: '10.0.0.0/8',
+      resourceType: 'transactionalId',
+      patternType: 'prefixed',
+      resourceName: 'pay',
     };
     const quota = { user: 'bob', clientId: '<default>', ip: null, quota: 'request_percentage' };
     await run(commands.setQuota({ ...quota, value: 50 }));

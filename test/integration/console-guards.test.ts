@@ -71,8 +71,13 @@ describe('the guards of a console', () => {
     await using page = await openWith(describedHostAcls(undefined, systemClock));
     await logIn(page, 'admin');
     await page.call('POST', '/api/acls', {
-      ...{ principal: 'User:alice', permission: 'deny', operation: 'all', host: '192.0.2.7' },
-      ...{ resourceType: 'topic', patternType: 'literal', resourceName: '*' },
+      principal: 'User:alice',
+      permission: 'deny',
+      operation: 'all',
+      host: '192.0.2.7',
+      resourceType: 'topic',
+      patternType: 'literal',
+      resourceName: '*',
     });
     assert.equal((await logIn(page, 'alice')).login, 'done', 'on the machine of the console');
     const remote = consoleAt(page.url, { headers: { 'x-forwarded-for': '192.0.2.7' } });

@@ -112,8 +112,13 @@ describe('a console with users', () => {
     );
 
     const acl: Acl = {
-      ...{ principal: 'User:alice', permission: 'allow', operation: 'describe', host: '*' },
-      ...{ resourceType: 'topic', patternType: 'prefixed', resourceName: 'sec' },
+      principal: 'User:alice',
+      permission: 'allow',
+      operation: 'describe',
+      host: '*',
+      resourceType: 'topic',
+      patternType: 'prefixed',
+      resourceName: 'sec',
     };
     await page.call('POST', '/api/acls', acl);
     assert.deepEqual(await page.call('GET', '/api/acls'), [acl]);

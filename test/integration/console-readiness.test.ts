@@ -51,12 +51,13 @@ it('sluice start is ready only between the recovery of its logs and the handover
   const admin = client.admin();
   const partition = async () => (await admin.describeTopics(['orders']))[0]!.partitions[0]!;
   const config = {
-    ...{ 'node.id': '2', 'process.roles': 'broker', 'controller.quorum.voters': `1@${controller.address}` },
-    ...{
-      'controlled.shutdown.max.retries': '100',
-      'replica.fetch.backoff.ms': '10',
-      'replica.fetch.wait.max.ms': '20',
-    },
+    'node.id': '2',
+    'process.roles': 'broker',
+    'controller.quorum.voters': `1@${controller.address}`,
+
+    'controlled.shutdown.max.retries': '100',
+    'replica.fetch.backoff.ms': '10',
+    'replica.fetch.wait.max.ms': '20',
   };
   {
     await using _earlier = await startTestBroker({ dataDirectory, config });

@@ -55,7 +55,11 @@ describe('the records of the console', () => {
       body: rest.body,
       // Small chunks, so that lines and characters are split.
       stream: Readable.from(rest.file === undefined ? [] : chunksOf(rest.file, 7)),
-      ...{ cluster, admin, signal: abort.signal, clock: systemClock, logger: silentLogger },
+      cluster,
+      admin,
+      signal: abort.signal,
+      clock: systemClock,
+      logger: silentLogger,
       snapshots: new Snapshots(new SnapshotReader(cluster, admin), systemClock),
     });
     return { response, abort };

@@ -166,7 +166,11 @@ for (const groupProtocol of PROTOCOLS) {
       { ...systemDependencies, clock },
     );
     const slow = new Consumer(slowCluster, {
-      ...{ groupId: topic, offsetReset: 'earliest', groupProtocol, maxPollIntervalMs: MINUTE_MS, ...SHORT_INTERVALS },
+      groupId: topic,
+      offsetReset: 'earliest',
+      groupProtocol,
+      maxPollIntervalMs: MINUTE_MS,
+      ...SHORT_INTERVALS,
       onAssigned: () => void events.push('assigned'),
       onRevoked: () => void events.push('revoked'),
       onLost: () => void events.push('lost'),

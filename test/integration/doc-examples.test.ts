@@ -53,8 +53,16 @@ before(async () => {
   cpSync(join(projectRoot, 'test', 'integration', 'doc-examples', 'names.d.ts'), join(project, 'source', 'names.d.ts'));
   for (const { name, code } of examples) writeFileSync(join(project, name), code);
   const compilerOptions = {
-    ...{ strict: true, skipLibCheck: true, allowJs: true, checkJs: true, rootDir: 'source', outDir: 'run' },
-    ...{ target: 'es2022', lib: ['es2023', 'esnext.disposable'], module: 'nodenext', types: ['node'] },
+    strict: true,
+    skipLibCheck: true,
+    allowJs: true,
+    checkJs: true,
+    rootDir: 'source',
+    outDir: 'run',
+    target: 'es2022',
+    lib: ['es2023', 'esnext.disposable'],
+    module: 'nodenext',
+    types: ['node'],
     verbatimModuleSyntax: true,
   };
   writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['source'] }));

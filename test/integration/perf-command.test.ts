@@ -50,7 +50,13 @@ it('keeps to --rate and --duration, and takes values from a file', async () => {
   const timed = await sluice.json<PerfResult>('perf produce', ['perf', 'produce', 'perf', '--duration', '500ms']);
   assert.ok(timed.seconds >= 0.5 && timed.records > 0);
   const slow = await sluice.json<PerfResult>('perf produce', [
-    ...['perf', 'produce', 'perf', '--duration', '500ms', '--rate', '50'],
+    'perf',
+    'produce',
+    'perf',
+    '--duration',
+    '500ms',
+    '--rate',
+    '50',
   ]);
   // The first record is sent immediately.
   assert.ok(slow.records > 0 && slow.records <= slow.seconds * 50 + 1, `${slow.records} in ${slow.seconds} s`);

@@ -150,7 +150,9 @@ describe('sluice consume', () => {
     for await (const _ of createInterface({ input: consume.stdout })) if (++lines === 20) consume.signal('SIGINT');
     assert.equal((await consume.ended).code, 0);
     const rows = await sluice.json<{ lag: number; consumerId: string | null }[]>('groups describe', [
-      ...['groups', 'describe', 'stopped'],
+      'groups',
+      'describe',
+      'stopped',
     ]);
     assert.deepEqual(
       rows.map(({ lag, consumerId }) => [lag, consumerId]),
@@ -273,8 +275,13 @@ describe('sluice produce', () => {
     await produce(Buffer.from('\ufeffwhole\r\n'), '--whole', '-k', 'k6');
     await produce(Buffer.from('raw\r\n'), '-D', '\\n', '-k', 'k7');
     assert.deepEqual(await read('saved', '%k %v{json}\\n'), [
-      ...['k1 "Grüße"', 'k2 "b"', 'k3 "Grüße"', 'k4 "Grüße"', 'k5 "1.10"'],
-      ...['k6 "\ufeffwhole\\r\\n"', 'k7 "raw\\r"'],
+      'k1 "Grüße"',
+      'k2 "b"',
+      'k3 "Grüße"',
+      'k4 "Grüße"',
+      'k5 "1.10"',
+      'k6 "\ufeffwhole\\r\\n"',
+      'k7 "raw\\r"',
     ]);
   });
 

@@ -8,21 +8,32 @@ import { Client, type EmbeddedBroker, json, SluiceError, startBroker, string } f
 import { Kafka, KafkaJSError, logLevel } from 'sluice/kafkajs';
 
 const WRONG: readonly unknown[] = [
-  ...[undefined, null, true, 7, -1, 1.5, Number.NaN, 3n, '', 'nonsense', '0', Symbol('wrong'), () => undefined],
-  ...[
-    {},
-    [],
-    [undefined],
-    [null],
-    [7],
-    ['nonsense'],
-    [{}],
-    [[]],
-    { topic: 7 },
-    { signal: 'never' },
-    new Map(),
-    new Date(0),
-  ],
+  undefined,
+  null,
+  true,
+  7,
+  -1,
+  1.5,
+  Number.NaN,
+  3n,
+  '',
+  'nonsense',
+  '0',
+  Symbol('wrong'),
+  () => undefined,
+
+  {},
+  [],
+  [undefined],
+  [null],
+  [7],
+  ['nonsense'],
+  [{}],
+  [[]],
+  { topic: 7 },
+  { signal: 'never' },
+  new Map(),
+  new Date(0),
 ];
 const topicPartition = { topic: 'orders', partition: 0 };
 

@@ -76,7 +76,9 @@ export function consoleAt(url: string, { headers: always, ...connection }: Brows
       sent.on('error', reject).end(body);
     });
   const client: ConsoleClient = {
-    ...{ url, send, cookie: '' },
+    url,
+    send,
+    cookie: '',
     call: async (method, path, body) => {
       const { status, text } = await sendAsPage(method, path, body);
       if (status !== 200) throw new Error(`${method} ${path}: ${status} ${text}`);

@@ -56,7 +56,9 @@ export async function startTestBroker(options: TestBrokerOptions = {}): Promise<
   const config = loadBrokerConfig({
     environment: options.environment ?? {},
     overrides: {
-      ...{ listeners: 'PLAINTEXT://127.0.0.1:0', 'log.dirs': dataDirectory, 'node.id': '1' },
+      listeners: 'PLAINTEXT://127.0.0.1:0',
+      'log.dirs': dataDirectory,
+      'node.id': '1',
       ...KEEP_OLD_RECORDS,
       ...options.config,
     },

@@ -25,7 +25,10 @@ class Fixture {
   configs = new Map<string, ReadonlyMap<string, string>>();
   readonly closeListeners: (() => void)[] = [];
   readonly connection = {
-    ...{ id: 7, remoteAddress: '10.0.0.9', remotePort: 4000, state: new SessionSlots() },
+    id: 7,
+    remoteAddress: '10.0.0.9',
+    remotePort: 4000,
+    state: new SessionSlots(),
     onClose: (listener: () => void) => void this.closeListeners.push(listener),
   } as unknown as Connection;
   readonly metrics = new ClientMetrics({

@@ -16,17 +16,25 @@ const PARTITION_ERROR_CODE = 'partitionErrorCode';
 const ERROR_MESSAGE = 'errorMessage';
 /** Fields that show which item of the request an item of the response is about. */
 const IDENTITY: ReadonlySet<string> = new Set([
-  ...['name', 'topic', 'topicName', 'topicId', 'index', 'partition', 'partitionIndex', 'id', 'feature', 'user'],
-  ...[
-    'groupId',
-    'memberId',
-    'groupInstanceId',
-    'transactionalId',
-    'producerId',
-    'resourceType',
-    'resourceName',
-    'entity',
-  ],
+  'name',
+  'topic',
+  'topicName',
+  'topicId',
+  'index',
+  'partition',
+  'partitionIndex',
+  'id',
+  'feature',
+  'user',
+
+  'groupId',
+  'memberId',
+  'groupInstanceId',
+  'transactionalId',
+  'producerId',
+  'resourceType',
+  'resourceName',
+  'entity',
 ]);
 /** The schemas have no default for these offsets, which are unknown after an error. */
 const UNKNOWN_OFFSETS: ReadonlySet<string> = new Set(['baseOffset', 'lowWatermark']);

@@ -93,7 +93,9 @@ test("librdkafka's settings for TLS become those of Node", () => {
 
 test("librdkafka's settings for OAuth give the token its extensions", async () => {
   const { sasl } = read(
-    ...['security.protocol=SASL_SSL', 'sasl.mechanisms=OAUTHBEARER', 'sasl.oauthbearer.method=OIDC'],
+    'security.protocol=SASL_SSL',
+    'sasl.mechanisms=OAUTHBEARER',
+    'sasl.oauthbearer.method=OIDC',
     `sasl.oauthbearer.token.endpoint.url=file://${file('a.b.c')}`,
     'sasl.oauthbearer.extensions=logicalCluster=one,pool=two',
   );
@@ -103,9 +105,18 @@ test("librdkafka's settings for OAuth give the token its extensions", async () =
 
 test('a security setting that would be ignored is refused by name, without its value', () => {
   for (const line of [
-    ...['ssl.engine.location', 'ssl.providers', 'ssl.engine.factory.class', 'security.providers', 'sasl.pasword'],
-    ...['sasl.client.callback.handler.class', 'sasl.login.callback.handler.class', 'sasl.oauthbearer.config'],
-    ...['ssl.keystore.type', 'enable.ssl.certificate.verification', 'sasl.mechanism', 'ssl.keystore.key'],
+    'ssl.engine.location',
+    'ssl.providers',
+    'ssl.engine.factory.class',
+    'security.providers',
+    'sasl.pasword',
+    'sasl.client.callback.handler.class',
+    'sasl.login.callback.handler.class',
+    'sasl.oauthbearer.config',
+    'ssl.keystore.type',
+    'enable.ssl.certificate.verification',
+    'sasl.mechanism',
+    'ssl.keystore.key',
   ]) {
     const isRight = ({ message }: Error) => message.includes(line) && !message.includes('Kx81');
     assert.throws(() => read(...LOGIN, `${line}=Kx81`), isRight, line);

@@ -19,8 +19,13 @@ export interface OffsetRange {
 }
 
 const NAMES: Readonly<Record<string, 'start' | 'end'>> = {
-  ...{ start: 'start', beginning: 'start', earliest: 'start', oldest: 'start' },
-  ...{ end: 'end', latest: 'end', newest: 'end' },
+  start: 'start',
+  beginning: 'start',
+  earliest: 'start',
+  oldest: 'start',
+  end: 'end',
+  latest: 'end',
+  newest: 'end',
 };
 
 const ALLOWED = 'start, end, a number, +10, -10, @TIME';

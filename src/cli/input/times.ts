@@ -5,8 +5,12 @@ import { invalidArgument } from './arguments.ts';
 
 const DAY_MS = 86_400_000;
 const UNITS_MS: Readonly<Record<string, number>> = {
-  ...{ ms: 1, s: 1000, m: 60_000 },
-  ...{ h: 3_600_000, d: DAY_MS, w: 7 * DAY_MS },
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+  d: DAY_MS,
+  w: 7 * DAY_MS,
 };
 
 const ISO_DURATION = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/i;

@@ -5,7 +5,12 @@ import { recordFormatter } from './record-format.ts';
 import { recordUnpacker } from './record-unpack.ts';
 
 const record: ConsumedRecord = {
-  ...{ topic: 'orders', partition: 3, offset: 42, leaderEpoch: 7, timestamp: 1, headers: [] },
+  topic: 'orders',
+  partition: 3,
+  offset: 42,
+  leaderEpoch: 7,
+  timestamp: 1,
+  headers: [],
   key: Buffer.from('00000007', 'hex'),
   value: Buffer.from('0102fffe000000000000002a7461696c', 'hex'),
 };

@@ -123,7 +123,10 @@ export function shareGroup(group: ShareGroup): Described {
     epoch: group.groupEpoch,
     lastRebalance: null,
     members: group.members.map(({ memberId, clientId, clientHost: host, assignment }) => ({
-      ...{ id: memberId, instanceId: null, clientId, host },
+      id: memberId,
+      instanceId: null,
+      clientId,
+      host,
       assignment: topicPartitionsIn(assignment.topicPartitions),
     })),
   };

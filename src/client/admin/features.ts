@@ -61,7 +61,8 @@ export function updateFeatures(
     const body = {
       timeoutMs: cluster.options.connection.requestTimeoutMs,
       featureUpdates: updates.map(({ name, level, change }) => ({
-        ...{ feature: name, maxVersionLevel: level },
+        feature: name,
+        maxVersionLevel: level,
         // Each version has only one of these fields.
         ...(isFirstVersion ? { allowDowngrade: change !== 'upgrade' } : { upgradeType: FEATURE_CHANGES[change] }),
       })),

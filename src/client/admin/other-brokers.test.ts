@@ -64,7 +64,8 @@ test('features that can be disabled are listed, and downgraded with every versio
     broker.serve(apiVersions, (_, version) => ({
       errorCode: 0,
       apiKeys: apis.map(({ key, request: { versions } }) => ({
-        ...{ apiKey: key, minVersion: versions.from },
+        apiKey: key,
+        minVersion: versions.from,
         maxVersion: broker.highestVersions.get(key) ?? versions.to,
       })),
       // Like Kafka: versions before 4 leave out features that start at level 0.
@@ -141,7 +142,11 @@ test('brokers of other systems do not return the metrics of clients', () =>
 
 function shareMember(memberId: string) {
   return {
-    ...{ memberId, memberEpoch: 1, clientId: 'worker', clientHost: '/127.0.0.1', subscribedTopicNames: ['orders'] },
+    memberId,
+    memberEpoch: 1,
+    clientId: 'worker',
+    clientHost: '/127.0.0.1',
+    subscribedTopicNames: ['orders'],
     assignment: {
       topicPartitions: [{ topicId: 'AAAAAAAAAAAAAAAAAAAAAA', topicName: 'orders', partitions: [0] }],
     },
@@ -154,7 +159,8 @@ test('describes a share group with its start offsets, and refuses groups of an u
     const none = { groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '', members: [] };
     broker.topics = [{ name: 'orders', leaders: [1] }];
     broker.serve(findCoordinator, ({ coordinatorKeys }) => ({
-      ...{ errorMessage: null, host: '' },
+      errorMessage: null,
+      host: '',
       coordinators: coordinatorKeys.map((key) => ({
         key,
         nodeId: 1,
@@ -169,7 +175,12 @@ test('describes a share group with its start offsets, and refuses groups of an u
     }));
     broker.serve(describeGroups, ({ groups }) => ({
       groups: groups.map((groupId) => ({
-        ...{ ...notFound, groupId, groupState: 'Dead', protocolType: '', protocolData: '', members: [] },
+        ...notFound,
+        groupId,
+        groupState: 'Dead',
+        protocolType: '',
+        protocolData: '',
+        members: [],
       })),
     }));
     broker.serve(shareGroupDescribe, ({ groupIds }) => ({
@@ -182,10 +193,12 @@ test('describes a share group with its start offsets, and refuses groups of an u
     broker.serve(describeShareGroupOffsets, () => ({
       groups: [
         {
-          ...{ groupId: 'shared', errorCode: 0 },
+          groupId: 'shared',
+          errorCode: 0,
           topics: [
             {
-              ...{ topicName: 'orders', topicId: 'AAAAAAAAAAAAAAAAAAAAAA' },
+              topicName: 'orders',
+              topicId: 'AAAAAAAAAAAAAAAAAAAAAA',
               partitions: [{ partitionIndex: 0, startOffset: 3, leaderEpoch: 0, errorCode: 0 }],
             },
           ],

@@ -43,7 +43,12 @@ async function timeAt(connection: BrokerConnection, position: RecordPosition): P
   const response = await connection.request(
     fetch,
     {
-      ...{ maxWaitMs: 0, minBytes: 0, maxBytes: 1, isolationLevel: 0, sessionId: 0, sessionEpoch: -1 },
+      maxWaitMs: 0,
+      minBytes: 0,
+      maxBytes: 1,
+      isolationLevel: 0,
+      sessionId: 0,
+      sessionEpoch: -1,
       topics: [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 1 }] }],
       forgottenTopicsData: [],
     },

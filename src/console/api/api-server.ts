@@ -196,7 +196,14 @@ export class ApiServer {
     const { clock, logger } = this.#dependencies;
     const body = method === 'GET' || route.body === 'stream' ? undefined : await readJson(request, this.#dependencies);
     const apiRequest: ApiRequest = {
-      ...{ params, body, stream: request, cluster, admin, snapshots, clock, logger },
+      params,
+      body,
+      stream: request,
+      cluster,
+      admin,
+      snapshots,
+      clock,
+      logger,
       query: new URLSearchParams(query),
       signal: closed.signal,
     };
@@ -253,7 +260,8 @@ export class ApiServer {
     );
     if (known === undefined) {
       this.#dependencies.logger.error('A request to the console failed', {
-        ...{ method: request.method, path: request.url?.split('?')[0] },
+        method: request.method,
+        path: request.url?.split('?')[0],
         reason: error instanceof Error ? error.stack : messageOf(error),
       });
     }

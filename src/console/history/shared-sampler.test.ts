@@ -16,7 +16,9 @@ class Brokers {
       return new Map([CLUSTER, topicSeries('a')].map((name) => [name, Float32Array.of(brokerId, 1, NaN, 0)]));
     };
     return new SharedSampler({
-      ...{ brokerId, own: { read }, clock: this.clock },
+      brokerId,
+      own: { read },
+      clock: this.clock,
       brokers: async () => [...this.available].reverse(),
       copyFrom: async (id) => {
         if (!this.available.has(id)) throw new Error('closed');

@@ -132,36 +132,60 @@ describe('EndTxn', () => {
 
   it('of a producer that keeps its epoch can be repeated, but not reversed', () => {
     assert.deepEqual(outcomes({ committed: true }), [
-      ...['INVALID_TXN_STATE', 'PrepareCommit 7/3', 'CONCURRENT_TRANSACTIONS'],
-      ...['CONCURRENT_TRANSACTIONS', 'NONE', 'INVALID_TXN_STATE'],
+      'INVALID_TXN_STATE',
+      'PrepareCommit 7/3',
+      'CONCURRENT_TRANSACTIONS',
+      'CONCURRENT_TRANSACTIONS',
+      'NONE',
+      'INVALID_TXN_STATE',
     ]);
     assert.deepEqual(outcomes({ committed: false }), [
-      ...['INVALID_TXN_STATE', 'PrepareAbort 7/3', 'CONCURRENT_TRANSACTIONS'],
-      ...['CONCURRENT_TRANSACTIONS', 'INVALID_TXN_STATE', 'NONE'],
+      'INVALID_TXN_STATE',
+      'PrepareAbort 7/3',
+      'CONCURRENT_TRANSACTIONS',
+      'CONCURRENT_TRANSACTIONS',
+      'INVALID_TXN_STATE',
+      'NONE',
     ]);
     assert.deepEqual(outcomes({ producerEpoch: 2 }), new Array(6).fill('PRODUCER_FENCED'));
   });
 
   it('of transaction version 2 with the current epoch is a new request, and bumps the epoch', () => {
     assert.deepEqual(outcomes({ clientVersion: 2, committed: true }), [
-      ...['INVALID_TXN_STATE', 'PrepareCommit 7/4', 'CONCURRENT_TRANSACTIONS'],
-      ...['CONCURRENT_TRANSACTIONS', 'INVALID_TXN_STATE', 'INVALID_TXN_STATE'],
+      'INVALID_TXN_STATE',
+      'PrepareCommit 7/4',
+      'CONCURRENT_TRANSACTIONS',
+      'CONCURRENT_TRANSACTIONS',
+      'INVALID_TXN_STATE',
+      'INVALID_TXN_STATE',
     ]);
     assert.deepEqual(outcomes({ clientVersion: 2, committed: false }), [
-      ...['PrepareAbort 7/4', 'PrepareAbort 7/4', 'CONCURRENT_TRANSACTIONS'],
-      ...['CONCURRENT_TRANSACTIONS', 'PrepareAbort 7/4', 'PrepareAbort 7/4'],
+      'PrepareAbort 7/4',
+      'PrepareAbort 7/4',
+      'CONCURRENT_TRANSACTIONS',
+      'CONCURRENT_TRANSACTIONS',
+      'PrepareAbort 7/4',
+      'PrepareAbort 7/4',
     ]);
   });
 
   it('with the previous epoch is a retry after a lost response', () => {
     const repeated = { clientVersion: 2, producerEpoch: 2 };
     assert.deepEqual(outcomes({ ...repeated, committed: true }), [
-      ...['PRODUCER_FENCED', 'PRODUCER_FENCED', 'CONCURRENT_TRANSACTIONS'],
-      ...['CONCURRENT_TRANSACTIONS', 'NONE', 'INVALID_TXN_STATE'],
+      'PRODUCER_FENCED',
+      'PRODUCER_FENCED',
+      'CONCURRENT_TRANSACTIONS',
+      'CONCURRENT_TRANSACTIONS',
+      'NONE',
+      'INVALID_TXN_STATE',
     ]);
     assert.deepEqual(outcomes({ ...repeated, committed: false }), [
-      ...['PRODUCER_FENCED', 'PRODUCER_FENCED', 'CONCURRENT_TRANSACTIONS'],
-      ...['CONCURRENT_TRANSACTIONS', 'INVALID_TXN_STATE', 'NONE'],
+      'PRODUCER_FENCED',
+      'PRODUCER_FENCED',
+      'CONCURRENT_TRANSACTIONS',
+      'CONCURRENT_TRANSACTIONS',
+      'INVALID_TXN_STATE',
+      'NONE',
     ]);
   });
 

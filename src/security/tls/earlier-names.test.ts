@@ -46,8 +46,14 @@ test('no name is a spelling of another subject', () => {
 test('ACLs, super users and quotas apply in both spellings', () => {
   const requester = { principal: userPrincipal(NAME), host: '::1' };
   const acl = (principal: string, host: string, permissionType: number) => ({
-    ...{ id: '', resourceType: ResourceType.topic, resourceName: 'a', patternType: PatternType.literal },
-    ...{ principal, host, operation: Operation.read, permissionType },
+    id: '',
+    resourceType: ResourceType.topic,
+    resourceName: 'a',
+    patternType: PatternType.literal,
+    principal,
+    host,
+    operation: Operation.read,
+    permissionType,
   });
   const allows = (acls: ReturnType<typeof acl>[], ...superUsers: string[]): boolean =>
     new AclAuthorizer(acls, { superUsers: new Set(superUsers), allowsWithoutAcl: false }).decide(

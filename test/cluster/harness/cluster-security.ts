@@ -97,8 +97,13 @@ export class ClusterSecurity {
     const altered = await connection.request(alterUserScramCredentials, 0, { deletions: [], upsertions });
     const creations = Object.keys(USERS).flatMap((name) =>
       RIGHTS.map(([resourceType, operation]) => ({
-        ...{ resourceType, resourceName: WILDCARD, resourcePatternType: PatternType.literal },
-        ...{ principal: `User:${name}`, host: WILDCARD, operation, permissionType: Permission.allow },
+        resourceType,
+        resourceName: WILDCARD,
+        resourcePatternType: PatternType.literal,
+        principal: `User:${name}`,
+        host: WILDCARD,
+        operation,
+        permissionType: Permission.allow,
       })),
     );
     const created = await connection.request(createAcls, 3, { creations });

@@ -279,8 +279,12 @@ const CHANGES: readonly RightsRequest[] = [
         api: 'JoinGroup',
         about: groupId,
         body: () => ({
-          ...{ groupId, sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000, memberId: 'unknown' },
-          ...{ protocolType: 'consumer', protocols: [{ name: 'range', metadata: Buffer.alloc(0) }] },
+          groupId,
+          sessionTimeoutMs: 10_000,
+          rebalanceTimeoutMs: 10_000,
+          memberId: 'unknown',
+          protocolType: 'consumer',
+          protocols: [{ name: 'range', metadata: Buffer.alloc(0) }],
         }),
       },
       {
@@ -300,8 +304,12 @@ const CHANGES: readonly RightsRequest[] = [
     api: 'ConsumerGroupHeartbeat',
     about: `${subscribedTopicNames}`,
     body: () => ({
-      ...{ groupId: CONSUMER_GROUPS[0], memberId: 'unknown', memberEpoch: 5, rebalanceTimeoutMs: 10_000 },
-      ...{ subscribedTopicNames, topicPartitions: [] },
+      groupId: CONSUMER_GROUPS[0],
+      memberId: 'unknown',
+      memberEpoch: 5,
+      rebalanceTimeoutMs: 10_000,
+      subscribedTopicNames,
+      topicPartitions: [],
     }),
   })),
   {
@@ -358,8 +366,13 @@ const CHANGES: readonly RightsRequest[] = [
     body: () => ({
       creations: [
         {
-          ...{ resourceType: 2, resourceName: 'x', resourcePatternType: 3, principal: 'User:x', host: '*' },
-          ...{ operation: 3, permissionType: 3 },
+          resourceType: 2,
+          resourceName: 'x',
+          resourcePatternType: 3,
+          principal: 'User:x',
+          host: '*',
+          operation: 3,
+          permissionType: 3,
         },
       ],
     }),

@@ -44,8 +44,14 @@ async function download(directory: string, { pom, properties = {} }: MavenJars):
   await runSuccessfully(
     'mvn',
     [
-      ...['-B', '-q', '-f', pom, ...definitions, 'dependency:copy-dependencies'],
-      ...['-DincludeScope=runtime', `-DoutputDirectory=${temporaryDirectory}`],
+      '-B',
+      '-q',
+      '-f',
+      pom,
+      ...definitions,
+      'dependency:copy-dependencies',
+      '-DincludeScope=runtime',
+      `-DoutputDirectory=${temporaryDirectory}`,
     ],
     { timeoutMs: DOWNLOAD_TIMEOUT_MS },
   );

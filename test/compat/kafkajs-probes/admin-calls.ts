@@ -19,8 +19,13 @@ const group = async (context: ProbeContext) => {
   await context.commit(1);
 };
 const aclOf = (name: string) => ({
-  ...{ resourceType: TOPIC, resourceName: name, resourcePatternType: 3 },
-  ...{ principal: `User:${name}`, host: '*', operation: 3, permissionType: 3 },
+  resourceType: TOPIC,
+  resourceName: name,
+  resourcePatternType: 3,
+  principal: `User:${name}`,
+  host: '*',
+  operation: 3,
+  permissionType: 3,
 });
 const acl = ({ admin, name }: ProbeContext) => admin.createAcls({ acl: [aclOf(name)] });
 
@@ -44,7 +49,9 @@ export const adminCalls: Readonly<Record<string, Call>> = Object.fromEntries([
   call(
     'createTopics',
     (name) => ({
-      ...{ validateOnly: false, waitForLeaders: true, timeout: 5000 },
+      validateOnly: false,
+      waitForLeaders: true,
+      timeout: 5000,
       topics: [
         {
           topic: name,

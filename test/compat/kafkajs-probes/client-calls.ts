@@ -60,9 +60,16 @@ export const committed = async ({ admin, name }: ProbeContext) =>
 export const clientCalls: Readonly<Record<string, Call>> = {
   'new Kafka': {
     arguments: ({ name, bootstrap }) => ({
-      ...{ brokers: [bootstrap], clientId: name, ssl: false, sasl: undefined, enforceRequestTimeout: true },
-      ...{ connectionTimeout: 30_000, requestTimeout: 30_000, authenticationTimeout: 30_000 },
-      ...{ reauthenticationThreshold: 10_000, logLevel: 1 },
+      brokers: [bootstrap],
+      clientId: name,
+      ssl: false,
+      sasl: undefined,
+      enforceRequestTimeout: true,
+      connectionTimeout: 30_000,
+      requestTimeout: 30_000,
+      authenticationTimeout: 30_000,
+      reauthenticationThreshold: 10_000,
+      logLevel: 1,
       retry: { retries: 1, initialRetryTime: 10, maxRetryTime: 100, factor: 0.2, multiplier: 2 },
     }),
     run: async (config, context) => {
@@ -72,8 +79,13 @@ export const clientCalls: Readonly<Record<string, Call>> = {
   },
   'kafka.producer': {
     arguments: ({ name }) => ({
-      ...{ metadataMaxAge: 60_000, allowAutoTopicCreation: true, idempotent: true, maxInFlightRequests: 1 },
-      ...{ transactionalId: name, transactionTimeout: 30_000, retry: { retries: 3 } },
+      metadataMaxAge: 60_000,
+      allowAutoTopicCreation: true,
+      idempotent: true,
+      maxInFlightRequests: 1,
+      transactionalId: name,
+      transactionTimeout: 30_000,
+      retry: { retries: 3 },
     }),
     run: async (config, context) => {
       const producer = context.kafka().producer(config);
@@ -86,9 +98,20 @@ export const clientCalls: Readonly<Record<string, Call>> = {
   },
   'kafka.consumer': {
     arguments: ({ name }) => ({
-      ...{ groupId: name, sessionTimeout: 30_000, rebalanceTimeout: 60_000, heartbeatInterval: 2000, rackId: 'a' },
-      ...{ metadataMaxAge: 60_000, maxBytesPerPartition: 10_000, minBytes: 1, maxBytes: 100_000, maxWaitTimeInMs: 50 },
-      ...{ allowAutoTopicCreation: true, maxInFlightRequests: 5, readUncommitted: false, retry: { retries: 1 } },
+      groupId: name,
+      sessionTimeout: 30_000,
+      rebalanceTimeout: 60_000,
+      heartbeatInterval: 2000,
+      rackId: 'a',
+      metadataMaxAge: 60_000,
+      maxBytesPerPartition: 10_000,
+      minBytes: 1,
+      maxBytes: 100_000,
+      maxWaitTimeInMs: 50,
+      allowAutoTopicCreation: true,
+      maxInFlightRequests: 5,
+      readUncommitted: false,
+      retry: { retries: 1 },
     }),
     run: async (config, context) => {
       await context.createTopic('old');
@@ -97,7 +120,10 @@ export const clientCalls: Readonly<Record<string, Call>> = {
   },
   'producer.send': {
     arguments: ({ name }) => ({
-      ...{ topic: name, acks: 1, timeout: 30_000, compression: 1 },
+      topic: name,
+      acks: 1,
+      timeout: 30_000,
+      compression: 1,
       messages: [
         { key: 'k', value: 'v', partition: 1, timestamp: '1500000000000', headers: { one: 'x', many: ['y'] } },
       ],
@@ -137,8 +163,12 @@ export const clientCalls: Readonly<Record<string, Call>> = {
   },
   'consumer.run': {
     arguments: () => ({
-      ...{ autoCommit: true, autoCommitInterval: 100, autoCommitThreshold: 1, eachBatchAutoResolve: true },
-      ...{ partitionsConsumedConcurrently: 2, eachBatch: async () => undefined },
+      autoCommit: true,
+      autoCommitInterval: 100,
+      autoCommitThreshold: 1,
+      eachBatchAutoResolve: true,
+      partitionsConsumedConcurrently: 2,
+      eachBatch: async () => undefined,
     }),
     run: async (config, context) => {
       await context.createTopic('old');

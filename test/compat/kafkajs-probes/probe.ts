@@ -48,8 +48,17 @@ export async function outcomeOf(call: () => unknown): Promise<unknown> {
 
 /** Fields whose values differ between runs. Only their types are compared. */
 const VARYING = new Set([
-  ...['memberId', 'leaderId', 'duration', 'stack', 'retryTime', 'id', 'createdAt', 'sentAt', 'pendingDuration'],
-  ...['correlationId', 'size'],
+  'memberId',
+  'leaderId',
+  'duration',
+  'stack',
+  'retryTime',
+  'id',
+  'createdAt',
+  'sentAt',
+  'pendingDuration',
+  'correlationId',
+  'size',
 ]);
 
 /** Plain data without the run's name, in which `undefined`, buffers and errors stay recognizable. */

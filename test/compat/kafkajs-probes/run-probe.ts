@@ -38,7 +38,12 @@ export async function runProbe(
   };
   try {
     return await program({
-      ...{ library, bootstrap, name, kafka, connected, write },
+      library,
+      bootstrap,
+      name,
+      kafka,
+      connected,
+      write,
       admin: await connected(kafka().admin()),
       async createTopic(...values) {
         await client.admin().createTopic({ name, partitions: 2 });

@@ -66,8 +66,13 @@ const ANY: AclFilter = { resourceType: 1, resourcePatternType: 1, operation: 1, 
 
 const acls = withAdmin(async (admin, _, topic) => {
   const acl = {
-    ...{ principal: 'User:a', host: '*', operation: 3, permissionType: 3 },
-    ...{ resourceType: 2, resourceName: topic, resourcePatternType: 3 },
+    principal: 'User:a',
+    host: '*',
+    operation: 3,
+    permissionType: 3,
+    resourceType: 2,
+    resourceName: topic,
+    resourcePatternType: 3,
   };
   return [
     await failureOf(() => admin.describeAcls(ANY)),

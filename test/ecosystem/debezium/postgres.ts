@@ -69,8 +69,18 @@ export class Postgres {
     if (process.getuid?.() === 0) await runSuccessfully('chown', ['-R', 'postgres:', this.#directory]);
     await runSuccessfully(
       ...asUser(join(this.#programs, 'initdb'), [
-        ...['--pgdata', data, '--username', this.user, '--auth', 'scram-sha-256', '--pwfile', passwordFile],
-        ...['--no-sync', '--no-locale', '--encoding', 'UTF8'],
+        '--pgdata',
+        data,
+        '--username',
+        this.user,
+        '--auth',
+        'scram-sha-256',
+        '--pwfile',
+        passwordFile,
+        '--no-sync',
+        '--no-locale',
+        '--encoding',
+        'UTF8',
       ]),
     );
     const settings = {

@@ -36,7 +36,11 @@ export async function describeLogDirectories(options: LogDirsOptions): Promise<v
 
 function toJson({ broker, path, totalBytes, usableBytes, cordoned, replicas }: LogDirectory) {
   return {
-    ...{ broker, path, totalBytes: bytesOrNull(totalBytes), usableBytes: bytesOrNull(usableBytes), cordoned },
+    broker,
+    path,
+    totalBytes: bytesOrNull(totalBytes),
+    usableBytes: bytesOrNull(usableBytes),
+    cordoned,
     replicas: replicas.map(({ topic, partition, bytes, offsetLag, future }) => {
       return { topic, partition, bytes, offsetLag, future };
     }),
@@ -52,7 +56,12 @@ function directoryRow({ broker, path, totalBytes, usableBytes, cordoned, replica
   const sizeOf = (bytes: number): string | null => (bytes < 0 ? null : formatBytes(bytes));
   const bytes = replicas.reduce((sum, each) => sum + each.bytes, 0);
   return {
-    ...{ broker, path, replicas: replicas.length, bytes: formatBytes(bytes) },
-    ...{ free: sizeOf(usableBytes), total: sizeOf(totalBytes), cordoned },
+    broker,
+    path,
+    replicas: replicas.length,
+    bytes: formatBytes(bytes),
+    free: sizeOf(usableBytes),
+    total: sizeOf(totalBytes),
+    cordoned,
   };
 }

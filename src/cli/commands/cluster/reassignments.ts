@@ -13,8 +13,11 @@ export async function listReassignments(options: ClientOptions): Promise<void> {
   else if (reassignments.length === 0) printMessage('no reassignment is in progress');
   else {
     const rows = reassignments.map(({ topic, partition, replicas, adding, removing }) => ({
-      ...{ topic, partition, replicas: replicas.join(',') },
-      ...{ adding: adding.join(',') || null, removing: removing.join(',') || null },
+      topic,
+      partition,
+      replicas: replicas.join(','),
+      adding: adding.join(',') || null,
+      removing: removing.join(',') || null,
     }));
     printRows(rows, { json: false, columns: ['topic', 'partition', 'replicas', 'adding', 'removing'] });
   }

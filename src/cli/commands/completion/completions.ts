@@ -25,8 +25,14 @@ export interface Completion {
 
 /** The keys of these tables are the placeholders that the help shows, such as `topic` for `<topic>`. */
 const NAMES: Readonly<Record<string, NameKind>> = {
-  ...{ topic: 'topics', topics: 'topics', 'name[:partitions]': 'topics' },
-  ...{ group: 'groups', groups: 'groups', broker: 'brokers', profile: 'profiles', profiles: 'profiles' },
+  topic: 'topics',
+  topics: 'topics',
+  'name[:partitions]': 'topics',
+  group: 'groups',
+  groups: 'groups',
+  broker: 'brokers',
+  profile: 'profiles',
+  profiles: 'profiles',
 };
 const PATHS = new Set(['file', 'files', 'dir', 'directories']);
 const EXAMPLES: Readonly<Record<string, readonly string[]>> = {

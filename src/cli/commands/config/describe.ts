@@ -63,8 +63,12 @@ function toJson({ type, name, entries }: ConfigDescription, { synonyms }: Descri
     type,
     name,
     configs: entries.map((entry) => ({
-      ...{ name: entry.name, value: entry.value, source: entry.source },
-      ...{ readOnly: entry.readOnly, sensitive: entry.sensitive, type: entry.type },
+      name: entry.name,
+      value: entry.value,
+      source: entry.source,
+      readOnly: entry.readOnly,
+      sensitive: entry.sensitive,
+      type: entry.type,
       ...(synonyms && { synonyms: entry.synonyms }),
     })),
   };
@@ -78,7 +82,9 @@ function printConfigs({ type, name, entries }: ConfigDescription, { synonyms, al
   }
   const rows = entries.map(
     (entry): Row => ({
-      ...{ name: entry.name, value: entry.sensitive ? '(hidden)' : entry.value, source: entry.source },
+      name: entry.name,
+      value: entry.sensitive ? '(hidden)' : entry.value,
+      source: entry.source,
       synonyms: entry.synonyms.map((each) => `${each.source}: ${each.name}=${each.value ?? ''}`).join(', '),
     }),
   );

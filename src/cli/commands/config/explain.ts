@@ -14,7 +14,9 @@ export function explainConfig(options: ExplainConfigOptions): void {
     .explain()
     .filter(({ source }) => !options.changed || source !== 'default')
     .map(({ name, value, source, origin, inert }) => ({
-      ...{ name, value, source },
+      name,
+      value,
+      source,
       origin: origin === '' ? null : origin,
       effect: inert === undefined ? 'yes' : EFFECTS[inert],
     }));

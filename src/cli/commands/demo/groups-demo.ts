@@ -147,7 +147,9 @@ class GroupsDemo {
 
   #join(group: string, name: string): GroupConsumer {
     const consumer = new GroupConsumer({
-      ...{ addresses: this.#options.addresses, group, name },
+      addresses: this.#options.addresses,
+      group,
+      name,
       recordsPerSecond: group === WORKERS ? LINES_PER_SECOND_AND_WORKER : Number.POSITIVE_INFINITY,
       onRecord: (record) => this.#received.get(group)!.add(record),
       onFailure: (error) => {

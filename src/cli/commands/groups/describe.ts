@@ -28,8 +28,15 @@ const DEFAULT_WATCH_SECONDS = 2;
 const CLEAR_SCREEN = '\u001b[2J\u001b[H';
 
 const OFFSET_COLUMNS = [
-  ...['group', 'topic', 'partition', 'currentOffset', 'logEndOffset', 'lag'],
-  ...['consumerId', 'host', 'clientId'],
+  'group',
+  'topic',
+  'partition',
+  'currentOffset',
+  'logEndOffset',
+  'lag',
+  'consumerId',
+  'host',
+  'clientId',
 ];
 const MEMBER_COLUMNS = ['group', 'consumerId', 'instanceId', 'host', 'clientId', 'partitions', 'assignment'];
 const STATE_COLUMNS = ['group', 'type', 'state', 'coordinator', 'assignor', 'members', 'protocolType'];
@@ -106,7 +113,11 @@ async function groupRows(admin: Admin, group: GroupDescription, options: Describ
 
 function memberRows({ id: group, members }: GroupDescription): Row[] {
   return members.map(({ id: consumerId, instanceId, host, clientId, assignment }) => ({
-    ...{ group, consumerId, instanceId, host, clientId },
+    group,
+    consumerId,
+    instanceId,
+    host,
+    clientId,
     partitions: assignment.length,
     assignment: formatAssignment(assignment) || null,
   }));

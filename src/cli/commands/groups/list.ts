@@ -12,8 +12,14 @@ export interface ListGroupsOptions extends ClientOptions {
 
 /** The states of all group types. */
 const STATES = [
-  ...['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable', 'Dead'],
-  ...['Assigning', 'Reconciling', 'NotReady'],
+  'Empty',
+  'PreparingRebalance',
+  'CompletingRebalance',
+  'Stable',
+  'Dead',
+  'Assigning',
+  'Reconciling',
+  'NotReady',
 ];
 const TYPES = ['classic', 'consumer', 'share', 'streams'];
 

@@ -228,8 +228,15 @@ function* dumpSnapshot(path: string): Generator<DumpEntry> {
     const { lastOffset = -1, offsetDelta = 0 } = batches.at(-1) ?? {};
     const { lastTimestamp, coordinatorEpoch, transactionStart } = producer;
     yield {
-      ...{ type: 'producer', producerId, epoch, lastSequence, lastOffset, offsetDelta },
-      ...{ lastTimestamp, coordinatorEpoch, transactionStart },
+      type: 'producer',
+      producerId,
+      epoch,
+      lastSequence,
+      lastOffset,
+      offsetDelta,
+      lastTimestamp,
+      coordinatorEpoch,
+      transactionStart,
     };
   }
 }

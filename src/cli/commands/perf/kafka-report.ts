@@ -53,8 +53,15 @@ export function consumerLine({ records, bytes, seconds, startedMs, endedMs, join
   const fetchMs = Math.max(0, Math.round(seconds * 1000 - joinMs));
   const fetch = ratesOf({ records, bytes, seconds: fetchMs / 1000 });
   return [
-    ...[formatTime(startedMs), formatTime(endedMs), (bytes / MIB).toFixed(4), mibPerSecond.toFixed(4), records],
-    ...[recordsPerSecond.toFixed(4), Math.round(joinMs), fetchMs, fetch.mibPerSecond.toFixed(4)],
+    formatTime(startedMs),
+    formatTime(endedMs),
+    (bytes / MIB).toFixed(4),
+    mibPerSecond.toFixed(4),
+    records,
+    recordsPerSecond.toFixed(4),
+    Math.round(joinMs),
+    fetchMs,
+    fetch.mibPerSecond.toFixed(4),
     fetch.recordsPerSecond.toFixed(4),
   ].join(', ');
 }

@@ -116,7 +116,11 @@ async function readPartitions(admin: Admin, topic: TopicDescription): Promise<De
   };
   await Promise.all([...new Set(withLeader.map(({ leader }) => leader))].map(readOffsets));
   return topic.partitions.map(({ partition, leader, leaderEpoch, replicas, inSync }) => ({
-    ...{ partition, leader, leaderEpoch, replicas, inSync },
+    partition,
+    leader,
+    leaderEpoch,
+    replicas,
+    inSync,
     startOffset: starts.get(partition) ?? null,
     endOffset: ends.get(partition) ?? null,
   }));

@@ -40,7 +40,8 @@ async function offsetRows(
   }
   const offsets = await admin.listOffsets(partitions.map(({ topic, partition }) => ({ topic, partition, at })));
   return offsets.map(({ topic, partition, offset, timestamp }) => ({
-    ...{ topic, partition },
+    topic,
+    partition,
     // -1 if the partition is empty or has no record with such a timestamp.
     offset: offset < 0 ? null : offset,
     timestamp: timestamp < 0 ? null : timestamp,

@@ -6,8 +6,14 @@ import { printOutcomes } from '../../output/outcomes.ts';
 import { selectPartitions } from './partitions.ts';
 
 const COLUMNS = [
-  ...['topic', 'partition', 'producerId', 'producerEpoch', 'lastSequence', 'lastTimestamp'],
-  ...['coordinatorEpoch', 'transactionStart'],
+  'topic',
+  'partition',
+  'producerId',
+  'producerEpoch',
+  'lastSequence',
+  'lastTimestamp',
+  'coordinatorEpoch',
+  'transactionStart',
 ];
 
 export async function describeProducers(names: readonly string[], options: ClientOptions): Promise<void> {

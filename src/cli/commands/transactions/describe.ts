@@ -6,8 +6,14 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { printRows, type Row, reportError } from '../../output/output.ts';
 
 const COLUMNS = [
-  ...['transactionalId', 'coordinator', 'producerId', 'producerEpoch', 'state'],
-  ...['timeoutMs', 'startedAt', 'partitions'],
+  'transactionalId',
+  'coordinator',
+  'producerId',
+  'producerEpoch',
+  'state',
+  'timeoutMs',
+  'startedAt',
+  'partitions',
 ];
 
 export async function describeTransactions(ids: readonly string[], options: ClientOptions): Promise<void> {

@@ -81,7 +81,11 @@ export class CsvParser {
     }
     const cell = (column: Column): string => cells[this.#columns!.indexOf(column)] ?? '';
     const [key, value, partition, timestamp, headers] = [
-      ...[cell('key'), cell('value'), cell('partition').trim(), cell('timestamp').trim(), cell('headers')],
+      cell('key'),
+      cell('value'),
+      cell('partition').trim(),
+      cell('timestamp').trim(),
+      cell('headers'),
     ] as [string, string, string, string, string];
     return {
       key: key === '' ? null : cellBytes(key),

@@ -70,7 +70,9 @@ export class SnapshotReader {
       const before = previous?.topics.get(info.name);
       const isSame = before !== undefined && before.info.id === info.id;
       topics.set(info.name, {
-        ...{ info, ...now, lastRecordAt: this.#newest.timestampOf(info.name) },
+        info,
+        ...now,
+        lastRecordAt: this.#newest.timestampOf(info.name),
         recordsPerSecond: isSame ? ratePerSecond(before.ends, now.ends, seconds) : undefined,
         bytesPerSecond: isSame ? ratePerSecond(before.bytes, now.bytes, seconds) : undefined,
       });

@@ -65,7 +65,10 @@ function brokerOf(
   const directories = state.disks.get(id);
   const sizes = directories?.flatMap((directory) => directory.replicas.map(({ bytes }) => bytes));
   return {
-    ...{ id, host, port, rack },
+    id,
+    host,
+    port,
+    rack,
     isController: id === state.cluster.controllerId,
     isFenced: fenced,
     leaders: state.leaders.get(id) ?? 0,

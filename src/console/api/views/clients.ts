@@ -66,7 +66,12 @@ function summaryOf(client: ClientMetrics): ClientSummary {
       Object.entries<string>(names).map(([name, metric]) => [name, metrics.get(metric) ?? null]),
     ) as Record<Names, number | null>;
   return {
-    ...{ clientId, instanceId, address, software, version, measuredAt },
+    clientId,
+    instanceId,
+    address,
+    software,
+    version,
+    measuredAt,
     producer: valuesOf(PRODUCER_METRICS),
     consumer: valuesOf(CONSUMER_METRICS),
   };

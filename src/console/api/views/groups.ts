@@ -70,7 +70,8 @@ async function describeGroup({ params, admin, cluster, clock }: ApiRequest): Pro
   const partitionList = lags.map((each, index): GroupPartition => {
     const { topic, partition, current, end, lag, member } = each;
     return {
-      ...{ topic, partition },
+      topic,
+      partition,
       committed: current?.toString() ?? null,
       endOffset: end?.toString() ?? null,
       lag: lag ?? null,
@@ -79,7 +80,10 @@ async function describeGroup({ params, admin, cluster, clock }: ApiRequest): Pro
     };
   });
   return {
-    ...{ id, type, state, coordinator },
+    id,
+    type,
+    state,
+    coordinator,
     otherProtocol: hasPartitions(group.protocolType) ? null : group.protocolType,
     assignor: assignor === '' ? null : assignor,
     members: members.length,

@@ -29,7 +29,11 @@ async function listReassignments({ admin }: ApiRequest): Promise<Reassignment[]>
     const copiedBytes = sizesOf(adding).reduce((sum, each) => sum + each, 0);
     const isKnown = directories.length > 0;
     return {
-      ...{ topic, partition, replicas, adding, removing },
+      topic,
+      partition,
+      replicas,
+      adding,
+      removing,
       copiedBytes: isKnown ? copiedBytes : null,
       totalBytes: isKnown ? size * adding.length : null,
     };

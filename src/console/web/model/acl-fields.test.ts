@@ -4,8 +4,13 @@ import type { Acl } from '../../api/api-types.ts';
 import { operationText, ruleText } from './acl-fields.ts';
 
 const acl: Acl = {
-  ...{ principal: 'User:alice', permission: 'allow', operation: 'read', host: '*' },
-  ...{ resourceType: 'topic', patternType: 'literal', resourceName: 'orders' },
+  principal: 'User:alice',
+  permission: 'allow',
+  operation: 'read',
+  host: '*',
+  resourceType: 'topic',
+  patternType: 'literal',
+  resourceName: 'orders',
 };
 
 test('the text of an ACL names its operation and resource', () => {

@@ -4,14 +4,30 @@ import type { ClientSummary } from '../../api/api-types.ts';
 import { busyRatio, consumerLimit, isConsumer, isProducer, producerLimit, sendTimeMs } from './client-limits.ts';
 
 const NOTHING: ClientSummary = {
-  ...{ clientId: 'a', instanceId: 'i', address: '10.0.0.1', software: null, version: null, measuredAt: null },
+  clientId: 'a',
+  instanceId: 'i',
+  address: '10.0.0.1',
+  software: null,
+  version: null,
+  measuredAt: null,
   producer: {
-    ...{ recordsPerSecond: null, requestLatencyMs: null, queueTimeMs: null, throttleTimeMs: null },
-    ...{ batchBytes: null, bufferAvailableBytes: null, retriesPerSecond: null, errorsPerSecond: null },
+    recordsPerSecond: null,
+    requestLatencyMs: null,
+    queueTimeMs: null,
+    throttleTimeMs: null,
+    batchBytes: null,
+    bufferAvailableBytes: null,
+    retriesPerSecond: null,
+    errorsPerSecond: null,
   },
   consumer: {
-    ...{ recordsPerSecond: null, fetchLatencyMs: null, throttleTimeMs: null, fetchBytes: null },
-    ...{ idleRatio: null, commitLatencyMs: null, maxLag: null },
+    recordsPerSecond: null,
+    fetchLatencyMs: null,
+    throttleTimeMs: null,
+    fetchBytes: null,
+    idleRatio: null,
+    commitLatencyMs: null,
+    maxLag: null,
   },
 };
 
@@ -41,7 +57,7 @@ test('a consumer is limited by a quota, its own work or the brokers, but not by 
 test('clients without metrics are neither producers nor consumers', () => {
   assert.deepEqual(
     [isProducer(NOTHING), isConsumer(NOTHING), sendTimeMs(NOTHING), busyRatio(NOTHING)],
-    [...[false, false], ...[null, null]],
+    [false, false, null, null],
   );
   const producer = { ...NOTHING, producer: { ...NOTHING.producer, queueTimeMs: 4, requestLatencyMs: 3 } };
   assert.deepEqual([isProducer(producer), sendTimeMs(producer)], [true, 7]);

@@ -4,7 +4,13 @@ import { formatAge, formatBytes, formatCount, formatDuration, formatRate, format
 
 test('sizes use the largest unit in which they are at least 1', () => {
   assert.deepEqual([0, 1023, 1024, 1536, 10_240, 1_048_575, 5 * 2 ** 40].map(formatBytes), [
-    ...['0 B', '1,023 B', '1 KiB', '1.5 KiB', '10 KiB', '1 MiB', '5 TiB'],
+    '0 B',
+    '1,023 B',
+    '1 KiB',
+    '1.5 KiB',
+    '10 KiB',
+    '1 MiB',
+    '5 TiB',
   ]);
 });
 
@@ -16,7 +22,12 @@ test('counts are grouped, or short for axes', () => {
 
 test('durations and ages have one unit', () => {
   assert.deepEqual([0.2, 59, 3599, 7300, 86_400, 200_000].map(formatDuration), [
-    ...['0 s', '59 s', '59 min', '2 h', '1 day', '2 days'],
+    '0 s',
+    '59 s',
+    '59 min',
+    '2 h',
+    '1 day',
+    '2 days',
   ]);
   assert.equal(formatAge(10_000, 10_400), 'now');
   assert.equal(formatAge(10_000, 70_000), '1 min ago');

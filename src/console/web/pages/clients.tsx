@@ -32,7 +32,11 @@ function numberColumn(
   format: (value: number | null) => string,
 ): Column<ClientSummary> {
   return {
-    ...{ id, title, width: '5.5rem', isNumber: true, from: 'desktop' },
+    id,
+    title,
+    width: '5.5rem',
+    isNumber: true,
+    from: 'desktop',
     sortBy: value,
     render: (client) => format(value(client)),
   };

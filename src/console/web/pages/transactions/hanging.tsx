@@ -54,22 +54,37 @@ function columnsOf(onAbort: (transaction: HangingTransaction) => void): Column<H
     topicColumn(),
     PARTITION_COLUMN,
     {
-      ...{ id: 'offset', title: 'First offset', width: '8rem', isNumber: true, from: 'tablet' },
+      id: 'offset',
+      title: 'First offset',
+      width: '8rem',
+      isNumber: true,
+      from: 'tablet',
       sortBy: ({ startOffset }) => Number(startOffset),
       render: ({ startOffset }) => startOffset,
     },
     {
-      ...{ id: 'producer', title: 'Producer id', width: '8rem', isNumber: true, from: 'desktop' },
+      id: 'producer',
+      title: 'Producer id',
+      width: '8rem',
+      isNumber: true,
+      from: 'desktop',
       sortBy: ({ producerId }) => producerId,
       render: ({ producerId }) => producerId,
     },
     {
-      ...{ id: 'last', title: 'Last record', width: '9rem', isNumber: true, from: 'tablet' },
+      id: 'last',
+      title: 'Last record',
+      width: '9rem',
+      isNumber: true,
+      from: 'tablet',
       sortBy: ({ lastRecordAt }) => lastRecordAt,
       render: ({ lastRecordAt }) => <Age time={lastRecordAt} />,
     },
     {
-      ...{ id: 'abort', isForChanges: true, title: '', width: '4.5rem' },
+      id: 'abort',
+      isForChanges: true,
+      title: '',
+      width: '4.5rem',
       render: (transaction) => (
         <button
           type="button"
