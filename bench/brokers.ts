@@ -10,10 +10,10 @@
  * sizes, as in the paper.
  */
 import { parseArgs } from 'node:util';
-import { startApacheKafka } from '../test/compat/harness/apache-kafka.ts';
-import type { RunningBroker } from '../test/compat/harness/broker-process.ts';
-import { KAFKA_VERSION, kafkaClassPath } from '../test/compat/harness/kafka-jars.ts';
-import { startSluice } from '../test/compat/harness/sluice.ts';
+import { startApacheKafka } from '../test/harness/kafka/apache-kafka.ts';
+import { KAFKA_VERSION, kafkaClassPath } from '../test/harness/kafka/kafka-jars.ts';
+import { startSluice } from '../test/harness/sluice/sluice-process.ts';
+import type { RunningBroker } from '../test/harness/system/running-broker.ts';
 import { findConsumer } from './generators.ts';
 import { compileProgram, runForNumbers } from './native-program.ts';
 import { createTopic } from './new-topic.ts';

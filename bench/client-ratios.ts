@@ -13,7 +13,7 @@
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Client } from '../src/index.ts';
-import { startSluice } from '../test/compat/harness/sluice.ts';
+import { startSluice } from '../test/harness/sluice/sluice-process.ts';
 import { fill } from './clients/fill-topic.ts';
 import { kafkajs, sluiceKafkajs } from './clients/kafkajs.ts';
 import { cpuMs, type LoadedClient, PRODUCING } from './clients/loaded-client.ts';

@@ -14,7 +14,7 @@ import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { Client } from '../src/index.ts';
-import { startSluice } from '../test/compat/harness/sluice.ts';
+import { startSluice } from '../test/harness/sluice/sluice-process.ts';
 import { fill } from './clients/fill-topic.ts';
 
 const CLIENTS = ['sluice', 'sluice/kafkajs', 'platformatic', 'kafkajs'] as const;

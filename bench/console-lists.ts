@@ -16,9 +16,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Client } from '../src/client/public/client.ts';
-import { startSluice } from '../test/compat/harness/sluice.ts';
-import { ConsolePage, skipReason } from '../test/console/browser.ts';
-import { unusedPorts } from '../test/support/ports.ts';
+import { ConsolePage, skipReason } from '../test/harness/console/browser.ts';
+import { startSluice } from '../test/harness/sluice/sluice-process.ts';
+import { unusedPorts } from '../test/harness/system/ports.ts';
 import { cpuSeconds } from './process-usage.ts';
 import { quantile } from './report.ts';
 

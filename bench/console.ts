@@ -15,11 +15,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
 import { Client } from '../src/client/public/client.ts';
-import { waitUntilServing } from '../test/compat/harness/broker-process.ts';
-import { endChild, endWithThisProcess } from '../test/compat/harness/program.ts';
-import { sluiceMain } from '../test/compat/harness/sluice.ts';
-import { ConsolePage, skipReason } from '../test/console/browser.ts';
-import { unusedPorts } from '../test/support/ports.ts';
+import { ConsolePage, skipReason } from '../test/harness/console/browser.ts';
+import { sluiceMain } from '../test/harness/sluice/sluice-process.ts';
+import { unusedPorts } from '../test/harness/system/ports.ts';
+import { endChild, endWithThisProcess } from '../test/harness/system/program.ts';
+import { waitUntilServing } from '../test/harness/system/running-broker.ts';
 import { cpuSeconds, residentMebibytes } from './process-usage.ts';
 import { quantile } from './report.ts';
 

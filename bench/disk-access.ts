@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
-import { runSuccessfully } from '../test/compat/harness/program.ts';
+import { runSuccessfully } from '../test/harness/system/program.ts';
 import { compileProgram } from './native-program.ts';
 import { formatNumber, median, table, writeResults } from './results.ts';
 

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describeAnomalies } from '../test/cluster/checker/anomalies.ts';
 import { killLeader } from '../test/cluster/faults/failover.ts';
-import { startCluster } from '../test/cluster/harness/start-cluster.ts';
-import type { SystemName } from '../test/cluster/harness/system.ts';
 import { startWorkload } from '../test/cluster/workload/workload.ts';
+import { startCluster } from '../test/harness/cluster/start-cluster.ts';
+import type { SystemName } from '../test/harness/cluster/system.ts';
 
 const TOPIC = 'failover';
 const PARTITIONS = 6;

@@ -2,8 +2,8 @@
  * Load generators: Apache Kafka's ProducerPerformance, kcat, a C program with librdkafka, and one that sends Fetch requests
  * itself. JavaScript clients are too slow to measure a broker.
  */
-import { runSuccessfully } from '../test/compat/harness/program.ts';
-import { findCommand } from '../test/compat/harness/toolchain.ts';
+import { runSuccessfully } from '../test/harness/system/program.ts';
+import { findCommand } from '../test/harness/system/toolchain.ts';
 import { compileProgram, runForNumbers } from './native-program.ts';
 
 export interface ProduceLoad {

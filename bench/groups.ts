@@ -10,8 +10,8 @@ import { type Channel, connect } from '../src/network/channel.ts';
 import { apiVersions } from '../src/protocol/apis/api-versions.ts';
 import { createTopics } from '../src/protocol/apis/create-topics.ts';
 import { findCoordinator } from '../src/protocol/apis/find-coordinator.ts';
-import type { RunningBroker } from '../test/compat/harness/broker-process.ts';
-import { startTarget } from '../test/compat/harness/target.ts';
+import { startTarget } from '../test/harness/clients/target.ts';
+import type { RunningBroker } from '../test/harness/system/running-broker.ts';
 import { type BenchMember, ClassicBenchMember, ConsumerBenchMember } from './group-members.ts';
 import { cpuSeconds, residentMebibytes } from './process-usage.ts';
 

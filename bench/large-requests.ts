@@ -14,13 +14,18 @@ import { parseArgs } from 'node:util';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
 import { MAX_REQUEST_ELEMENTS } from '../src/protocol/reader.ts';
 import type { Api } from '../src/protocol/schema.ts';
-import { endWithThisProcess } from '../test/compat/harness/program.ts';
-import { declaredSchemas } from '../test/support/declared-schemas.ts';
-import { countElements, LARGE_TOPIC, type LargeRequest, largeRequests } from '../test/support/large-requests.ts';
-import { unusedPort } from '../test/support/ports.ts';
-import { MAIN } from '../test/support/sluice-command.ts';
-import { makeTopic, startTestBroker } from '../test/support/test-broker.ts';
-import { TestConnection } from '../test/support/test-connection.ts';
+import { declaredSchemas } from '../test/harness/protocol/declared-schemas.ts';
+import {
+  countElements,
+  LARGE_TOPIC,
+  type LargeRequest,
+  largeRequests,
+} from '../test/harness/protocol/large-requests.ts';
+import { TestConnection } from '../test/harness/protocol/test-connection.ts';
+import { MAIN } from '../test/harness/sluice/sluice-command.ts';
+import { makeTopic, startTestBroker } from '../test/harness/sluice/test-broker.ts';
+import { unusedPort } from '../test/harness/system/ports.ts';
+import { endWithThisProcess } from '../test/harness/system/program.ts';
 import { cpuSeconds } from './process-usage.ts';
 
 const HEAP_MEBIBYTES = 512;

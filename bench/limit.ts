@@ -9,7 +9,7 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
-import { startSluice } from '../test/compat/harness/sluice.ts';
+import { startSluice } from '../test/harness/sluice/sluice-process.ts';
 import { findDrain } from './generators.ts';
 import { compileProgram, runForNumbers, startServer } from './native-program.ts';
 import { createTopic } from './new-topic.ts';

@@ -11,7 +11,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { KAFKA_VERSION, kafkaClassPath } from '../test/compat/harness/kafka-jars.ts';
+import { KAFKA_VERSION, kafkaClassPath } from '../test/harness/kafka/kafka-jars.ts';
 import { findConsumer, findDrain } from './generators.ts';
 import { FULL, SMOKE, type System } from './measurement-context.ts';
 import { MEASURES, runSystem } from './measures.ts';

@@ -1,5 +1,5 @@
 /** What a measurement needs: a new broker, the size of the load, and a function that records samples. */
-import type { RunningBroker } from '../test/compat/harness/broker-process.ts';
+import type { RunningBroker } from '../test/harness/system/running-broker.ts';
 import type { Reader } from './generators.ts';
 import type { Sample } from './report.ts';
 

@@ -2,9 +2,9 @@
  * Measures one system in one round. Each round starts a new broker and runs the measurements in order, because some read
  * what earlier ones have written.
  */
-import { startApacheKafka } from '../test/compat/harness/apache-kafka.ts';
-import { startSluice } from '../test/compat/harness/sluice.ts';
-import { unusedPorts } from '../test/support/ports.ts';
+import { startApacheKafka } from '../test/harness/kafka/apache-kafka.ts';
+import { startSluice } from '../test/harness/sluice/sluice-process.ts';
+import { unusedPorts } from '../test/harness/system/ports.ts';
 import { firstAcknowledgement } from './first-record.ts';
 import { produce, type Reader, type ReadLoad, type ReadResult, readWithKcat } from './generators.ts';
 import { measureCompression, measureLatency, measureShareOfLimit } from './load-measures.ts';

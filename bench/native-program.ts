@@ -3,8 +3,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { cacheDirectory, projectRoot } from '../test/compat/harness/paths.ts';
-import { endChild, endWithThisProcess, runSuccessfully } from '../test/compat/harness/program.ts';
+import { cacheDirectory, projectRoot } from '../test/harness/system/paths.ts';
+import { endChild, endWithThisProcess, runSuccessfully } from '../test/harness/system/program.ts';
 
 const RUN_TIMEOUT_MS = 300_000;
 const START_TIMEOUT_MS = 10_000;

@@ -1,5 +1,5 @@
 /** Puts the page cache into the same state before each measurement. */
-import { runSuccessfully } from '../test/compat/harness/program.ts';
+import { runSuccessfully } from '../test/harness/system/program.ts';
 
 const TIMEOUT_MS = 180_000;
 

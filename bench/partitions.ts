@@ -12,10 +12,10 @@ import { type Channel, connect } from '../src/network/channel.ts';
 import { createTopics } from '../src/protocol/apis/create-topics.ts';
 import { produce } from '../src/protocol/apis/produce.ts';
 import { buildBatch } from '../src/records/builder.ts';
-import { waitUntilServing } from '../test/compat/harness/broker-process.ts';
-import { endWithThisProcess } from '../test/compat/harness/program.ts';
-import { sluiceMain } from '../test/compat/harness/sluice.ts';
-import { unusedPorts } from '../test/support/ports.ts';
+import { sluiceMain } from '../test/harness/sluice/sluice-process.ts';
+import { unusedPorts } from '../test/harness/system/ports.ts';
+import { endWithThisProcess } from '../test/harness/system/program.ts';
+import { waitUntilServing } from '../test/harness/system/running-broker.ts';
 import { firstAcknowledgement } from './first-record.ts';
 import { cpuSeconds, residentMebibytes } from './process-usage.ts';
 

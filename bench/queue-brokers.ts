@@ -7,10 +7,10 @@ import { createWriteStream, existsSync, mkdirSync, readFileSync, rmSync, writeFi
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
-import { JVM_FLAGS } from '../test/compat/harness/apache-kafka.ts';
-import { endChild, endWithThisProcess } from '../test/compat/harness/program.ts';
-import { findCommand } from '../test/compat/harness/toolchain.ts';
-import { unusedPorts } from '../test/support/ports.ts';
+import { JVM_FLAGS } from '../test/harness/kafka/apache-kafka.ts';
+import { unusedPorts } from '../test/harness/system/ports.ts';
+import { endChild, endWithThisProcess } from '../test/harness/system/program.ts';
+import { findCommand } from '../test/harness/system/toolchain.ts';
 
 export interface QueueBroker {
   readonly pid: number;

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { cacheDirectory } from '../test/compat/harness/paths.ts';
-import { runSuccessfully } from '../test/compat/harness/program.ts';
+import { cacheDirectory } from '../test/harness/system/paths.ts';
+import { runSuccessfully } from '../test/harness/system/program.ts';
 import { nativeDirectory, runForNumbers } from './native-program.ts';
 
 const BUILD_TIMEOUT_MS = 300_000;

@@ -1,6 +1,6 @@
 /** Sends recorded requests with acks=all to a cluster: each broker gets those of the partitions that it leads. */
 import { join } from 'node:path';
-import type { Cluster } from '../test/cluster/harness/cluster.ts';
+import type { Cluster } from '../test/harness/cluster/cluster.ts';
 import { replay, writeFrames } from './recorded-frames.ts';
 
 const LEADERS_TIMEOUT_MS = 60_000;

@@ -4,9 +4,9 @@
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cluster } from '../test/cluster/harness/cluster.ts';
-import { startCluster } from '../test/cluster/harness/start-cluster.ts';
-import type { SystemName } from '../test/cluster/harness/system.ts';
+import type { Cluster } from '../test/harness/cluster/cluster.ts';
+import { startCluster } from '../test/harness/cluster/start-cluster.ts';
+import type { SystemName } from '../test/harness/cluster/system.ts';
 import { produce } from './generators.ts';
 import { flushPageCache, touchFreeMemory } from './page-cache.ts';
 import { cpuSeconds, residentMebibytes } from './process-usage.ts';

@@ -12,8 +12,8 @@
  */
 import { cpus, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
-import { SYSTEM_NAMES, type SystemName } from '../test/cluster/harness/system.ts';
-import { KAFKA_VERSION, kafkaClassPath } from '../test/compat/harness/kafka-jars.ts';
+import { SYSTEM_NAMES, type SystemName } from '../test/harness/cluster/system.ts';
+import { KAFKA_VERSION, kafkaClassPath } from '../test/harness/kafka/kafka-jars.ts';
 import { type FailoverOptions, failoverGaps } from './failover-gaps.ts';
 import { FULL, MEASURES, measureRound, type ReplicatedSize, SMOKE } from './replicated-measures.ts';
 import { markdownTable, quantile, type Sample, summarize } from './report.ts';

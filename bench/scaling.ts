@@ -13,7 +13,7 @@
 import { rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
-import { startSluice } from '../test/compat/harness/sluice.ts';
+import { startSluice } from '../test/harness/sluice/sluice-process.ts';
 import { svg } from './plot.ts';
 import { formatNumber, median, table, writeResults } from './results.ts';
 import { CURVES, type Curve, FULL, type Point, type Scale, SMOKE } from './scaling-curves.ts';

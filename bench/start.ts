@@ -5,7 +5,7 @@
  * usage: node dist/bench/start.js [ROUNDS]
  */
 import { execFileSync } from 'node:child_process';
-import { startSluice } from '../test/compat/harness/sluice.ts';
+import { startSluice } from '../test/harness/sluice/sluice-process.ts';
 import { firstAcknowledgement } from './first-record.ts';
 import { median } from './results.ts';
 

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { type ESTree, Visitor } from 'rolldown/utils';
-import { projectRoot } from '../test/support/declared-schemas.ts';
+import { projectRoot } from '../test/harness/protocol/declared-schemas.ts';
 import { findCycles, importGraph } from './import-cycles.ts';
 import { readSourceFiles, type SourceFile } from './source-files.ts';
 

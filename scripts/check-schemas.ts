@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Api } from '../src/protocol/schema.ts';
 import { formatVersions, includesVersion, type VersionRange } from '../src/protocol/versions.ts';
-import { type Declared, declaredSchemas, projectRoot } from '../test/support/declared-schemas.ts';
+import { type Declared, declaredSchemas, projectRoot } from '../test/harness/protocol/declared-schemas.ts';
 import {
   type PlainField,
   type PlainMessage,

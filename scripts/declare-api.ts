@@ -1,7 +1,7 @@
 /** Generates the declaration of an API or a stored record from Kafka's message definitions, as a start for a new file. */
 import { join, resolve } from 'node:path';
 import { INT64_MAX } from '../src/protocol/schema.ts';
-import { projectRoot } from '../test/support/declared-schemas.ts';
+import { projectRoot } from '../test/harness/protocol/declared-schemas.ts';
 import {
   defaultText,
   fieldName,

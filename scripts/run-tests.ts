@@ -12,7 +12,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { dirname, extname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { runCommand, runInSandbox } from '../test/cluster/harness/sandbox.ts';
+import { runCommand, runInSandbox } from '../test/harness/system/sandbox.ts';
 import type { SharedProcessOptions } from './shared-process.ts';
 
 /** Concurrent test files of other suites, for a small machine. */

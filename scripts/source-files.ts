@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { type ESTree, parseSync, Visitor } from 'rolldown/utils';
-import { projectRoot } from '../test/support/declared-schemas.ts';
+import { projectRoot } from '../test/harness/protocol/declared-schemas.ts';
 
 const FOLDERS = ['src', 'test', 'scripts', 'bench'];
 

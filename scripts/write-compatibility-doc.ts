@@ -8,14 +8,14 @@ import { createHandlers } from '../src/broker/requests/handlers.ts';
 import type { BrokerServices } from '../src/broker/services.ts';
 import { API_NAMES, apiName } from '../src/cli/output/api-names.ts';
 import { formatVersions } from '../src/protocol/versions.ts';
-import { KNOWN_DIFFERENCES } from '../test/compat/harness/differential/known-differences.ts';
-import { KAFKA_VERSION } from '../test/compat/harness/kafka-jars.ts';
-import { clientsDirectory, projectRoot } from '../test/compat/harness/paths.ts';
-import { CONFLUENT_KAFKA_VERSION } from '../test/compat/harness/toolchain.ts';
 import { CONNECT_VERSION } from '../test/ecosystem/connect/connect-worker.ts';
 import { DEBEZIUM_VERSION } from '../test/ecosystem/debezium/debezium.ts';
 import { FLINK_VERSION } from '../test/ecosystem/flink-job.ts';
 import { MIRROR_MAKER_VERSION } from '../test/ecosystem/mirror-maker/mirror-maker.ts';
+import { KNOWN_DIFFERENCES } from '../test/harness/differential/known-differences.ts';
+import { KAFKA_VERSION } from '../test/harness/kafka/kafka-jars.ts';
+import { clientsDirectory, projectRoot } from '../test/harness/system/paths.ts';
+import { CONFLUENT_KAFKA_VERSION } from '../test/harness/system/toolchain.ts';
 
 /** Limits of APIs that are only partly supported. */
 const REMARKS: Readonly<Record<string, string>> = {

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { METRICS, type Metric } from '../src/console/metrics/catalogue.ts';
-import { projectRoot } from '../test/support/declared-schemas.ts';
+import { projectRoot } from '../test/harness/protocol/declared-schemas.ts';
 
 const HEAD = `# Metrics
 

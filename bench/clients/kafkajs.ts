@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { clientsDirectory } from '../../test/compat/harness/paths.ts';
+import { clientsDirectory } from '../../test/harness/system/paths.ts';
 import { Count, type LoadedClient, newGroupId } from './loaded-client.ts';
 
 /** The part of kafkajs that is used here. */

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { clientsDirectory } from '../../test/compat/harness/paths.ts';
+import { clientsDirectory } from '../../test/harness/system/paths.ts';
 import { Count, type LoadedClient, newGroupId } from './loaded-client.ts';
 
 /** The part of @platformatic/kafka that is used here. */

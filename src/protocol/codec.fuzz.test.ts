@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { declaredSchemas } from '../../test/support/declared-schemas.ts';
-import { randomValue } from '../../test/support/schema-values.ts';
+import { declaredSchemas } from '../../test/harness/protocol/declared-schemas.ts';
+import { randomValue } from '../../test/harness/protocol/schema-values.ts';
 import { type Random, seededRandom } from '../base/random.ts';
 import { atDepth, freshSeed } from '../base/random-tests.test-support.ts';
 import { interpretDecode, interpretEncode } from './codec/interpret.ts';

@@ -9,7 +9,7 @@ import assert from 'node:assert/strict';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { declaredSchemas } from '../../test/support/declared-schemas.ts';
+import { declaredSchemas } from '../../test/harness/protocol/declared-schemas.ts';
 import { decodeMessage, encodeToBuffer } from './codec.ts';
 import type { Field, Fields } from './schema.ts';
 import { includesVersion } from './versions.ts';

@@ -1,7 +1,7 @@
 /** A response must be encodable in the version of the request even if it has values for fields of later versions. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { declaredSchemas } from '../../test/support/declared-schemas.ts';
+import { declaredSchemas } from '../../test/harness/protocol/declared-schemas.ts';
 import { defaultOf } from './codec/interpret.ts';
 import { decodeMessage, encodeToBuffer } from './codec.ts';
 import { type Field, type Fields, isOmittable, type MessageSchema } from './schema.ts';

@@ -13,13 +13,13 @@ import { cpSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { drawLayout, formatLayout } from '../support/layouts.ts';
+import type { Cluster } from '../harness/cluster/cluster.ts';
+import { KRAFT_NODES, layoutsUnderTest } from '../harness/cluster/drawn-cluster.ts';
+import { drawLayout, formatLayout } from '../harness/cluster/layouts.ts';
+import { type ClusterSetup, startCluster } from '../harness/cluster/start-cluster.ts';
+import { insideSandbox, runInSandbox, sandboxPrefix } from '../harness/system/sandbox.ts';
 import { describeAnomalies } from './checker/anomalies.ts';
 import { type RoundsReport, runRounds } from './faults/rounds.ts';
-import type { Cluster } from './harness/cluster.ts';
-import { KRAFT_NODES, layoutsUnderTest } from './harness/drawn-cluster.ts';
-import { insideSandbox, runInSandbox, sandboxPrefix } from './harness/sandbox.ts';
-import { type ClusterSetup, startCluster } from './harness/start-cluster.ts';
 import { RecreatedTopic } from './workload/recreated-topic.ts';
 import { type RunReport, startWorkload } from './workload/workload.ts';
 

@@ -7,10 +7,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type Invocation, requireToolchain } from '../compat/harness/toolchain.ts';
+import { startCluster } from '../harness/cluster/start-cluster.ts';
+import { type Invocation, requireToolchain } from '../harness/system/toolchain.ts';
 import { describeAnomalies } from './checker/anomalies.ts';
 import { distribution } from './faults/failover.ts';
-import { startCluster } from './harness/start-cluster.ts';
 import { findWorkloadClient } from './workload/programs.ts';
 import { Workload } from './workload/workload.ts';
 

@@ -2,7 +2,7 @@
  * Injects faults into a cluster of a drawn layout while clients write and read: first single faults, measured one by one,
  * then random faults. At the end the history of the clients is checked.
  *
- * - SLUICE_LAYOUT and SLUICE_CLUSTER_SYSTEM choose another cluster; see harness/drawn-cluster.ts.
+ * - SLUICE_LAYOUT and SLUICE_CLUSTER_SYSTEM choose another cluster; see test/harness/cluster/drawn-cluster.ts.
  * - SLUICE_CLUSTER_KILLS is the number of leaders to kill (5).
  * - SLUICE_SEED=n repeats the layout and the random faults.
  * - SLUICE_CLUSTER_MINUTES is the duration of the random faults (1).
@@ -13,7 +13,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freshSeed } from '../../src/base/random-tests.test-support.ts';
-import { requireToolchain } from '../compat/harness/toolchain.ts';
+import type { Cluster } from '../harness/cluster/cluster.ts';
+import { clusterUnderTest, describeSetup, LIGHT_LAYOUTS } from '../harness/cluster/drawn-cluster.ts';
+import { startCluster } from '../harness/cluster/start-cluster.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 import { describeAnomalies } from './checker/anomalies.ts';
 import {
   distribution,
@@ -24,9 +27,6 @@ import {
   terminateLeader,
 } from './faults/failover.ts';
 import { runRounds } from './faults/rounds.ts';
-import type { Cluster } from './harness/cluster.ts';
-import { clusterUnderTest, describeSetup, LIGHT_LAYOUTS } from './harness/drawn-cluster.ts';
-import { startCluster } from './harness/start-cluster.ts';
 import { findWorkloadClient } from './workload/programs.ts';
 import { STANDARD_CLIENTS, startWorkload, type Workload } from './workload/workload.ts';
 

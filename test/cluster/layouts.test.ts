@@ -4,10 +4,10 @@
  */
 import { test } from 'node:test';
 import { freshSeed } from '../../src/base/random-tests.test-support.ts';
-import { drawLayout, formatLayout, roundLength } from '../support/layouts.ts';
-import { layoutSeed, layoutsUnderTest } from './harness/drawn-cluster.ts';
-import { expectFirstRecords } from './harness/origins.ts';
-import { startCluster } from './harness/start-cluster.ts';
+import { layoutSeed, layoutsUnderTest } from '../harness/cluster/drawn-cluster.ts';
+import { drawLayout, formatLayout, roundLength } from '../harness/cluster/layouts.ts';
+import { expectFirstRecords } from '../harness/cluster/origins.ts';
+import { startCluster } from '../harness/cluster/start-cluster.ts';
 
 const choices = layoutsUnderTest({});
 const count = process.env['SLUICE_CLUSTER_LAYOUTS'] ?? '1';

@@ -2,13 +2,14 @@
  * Builds the clients of the cluster tests before the tests run in a sandbox without internet access, and prints what is
  * missing. With CI=true, a missing program is an error. Run: node dist/test/cluster/prepare.js
  */
-import { kafkaClassPath } from '../compat/harness/kafka-jars.ts';
-import { releasedCommitOf } from '../support/layouts.ts';
-import { layoutsUnderTest } from './harness/drawn-cluster.ts';
-import { migrationsUnderTest } from './harness/migrations.ts';
-import { findReleasedSluice } from './harness/released-sluice.ts';
-import { sandboxPrefix } from './harness/sandbox.ts';
-import { findZooKeeper } from './harness/zookeeper.ts';
+
+import { layoutsUnderTest } from '../harness/cluster/drawn-cluster.ts';
+import { releasedCommitOf } from '../harness/cluster/layouts.ts';
+import { migrationsUnderTest } from '../harness/cluster/migrations.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { findZooKeeper } from '../harness/kafka/zookeeper.ts';
+import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
+import { sandboxPrefix } from '../harness/system/sandbox.ts';
 import { findWorkloadClient, WORKLOAD_CLIENTS } from './workload/programs.ts';
 
 async function main(): Promise<number> {

@@ -11,10 +11,10 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { childrenOf } from '../../bench/process-usage.ts';
 import { availableCores } from '../../src/base/cores.ts';
-import { endChild, endWithThisProcess } from '../compat/harness/program.ts';
-import { sluiceMain } from '../compat/harness/sluice.ts';
-import { createNetwork, type Host } from './harness/network.ts';
-import { insideSandbox } from './harness/sandbox.ts';
+import { createNetwork, type Host } from '../harness/cluster/network.ts';
+import { sluiceMain } from '../harness/sluice/sluice-process.ts';
+import { endChild, endWithThisProcess } from '../harness/system/program.ts';
+import { insideSandbox } from '../harness/system/sandbox.ts';
 
 const MACHINES = 3;
 const READY_MS = 60_000;

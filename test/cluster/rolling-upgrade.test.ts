@@ -7,13 +7,13 @@ import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { Client, string } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { type Ensemble, findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
+import { type BrokerProcess, startBrokerProcess } from '../harness/sluice/broker-process.ts';
+import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
+import { MAIN } from '../harness/sluice/sluice-command.ts';
+import { unusedConsecutivePorts } from '../harness/system/ports.ts';
 import { votersAt } from '../released/capture-layouts.ts';
 import { LAYOUT_PORTS, NODE_IDS, raftNodeConfig, waitUntilHealthy } from '../released/layouts.ts';
-import { type BrokerProcess, startBrokerProcess } from '../support/broker-process.ts';
-import { unusedConsecutivePorts } from '../support/ports.ts';
-import { MAIN } from '../support/sluice-command.ts';
-import { findReleasedSluice } from './harness/released-sluice.ts';
-import { type Ensemble, findZooKeeper, startEnsemble } from './harness/zookeeper.ts';
 
 const TOPIC = 'orders';
 const LAST_VALUE = 'end';

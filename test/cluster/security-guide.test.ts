@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client, type ClientOptions } from '../../src/client/public/client.ts';
-import { SecurityGuide } from '../support/security-guide.ts';
+import { SecurityGuide } from '../harness/security/security-guide.ts';
 
 /** Writes until `steps` ends, and adds each acknowledged value to `written`. Rejects if a write fails. */
 async function writeDuring<T>(options: ClientOptions, written: string[], steps: () => Promise<T>): Promise<T> {

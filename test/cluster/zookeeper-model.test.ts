@@ -14,8 +14,8 @@ import { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts'
 import { ZooKeeperError } from '../../src/zookeeper/errors.ts';
 import { openSession } from '../../src/zookeeper/session.ts';
 import type { Operation, Stat, ZooKeeper } from '../../src/zookeeper/zookeeper.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { type Ensemble, findZooKeeper, startEnsemble } from './harness/zookeeper.ts';
+import { type Ensemble, findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
 
 const SEEDS = 12;
 const STEPS = 150;

@@ -12,8 +12,8 @@ import { METADATA_VERSION_LEVEL, type MetadataRecord, newRecord } from '../../sr
 import { nodeTransport } from '../../src/network/transport.ts';
 import { openSession } from '../../src/zookeeper/session.ts';
 import type { ZooKeeper } from '../../src/zookeeper/zookeeper.ts';
-import { runSuccessfully } from '../compat/harness/program.ts';
-import { type Ensemble, findZooKeeper, startEnsemble } from './harness/zookeeper.ts';
+import { type Ensemble, findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
+import { runSuccessfully } from '../harness/system/program.ts';
 
 const skip = (await findZooKeeper()).reason ?? false;
 const SESSION_MS = 6000;

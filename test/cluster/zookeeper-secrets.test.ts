@@ -10,9 +10,9 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { nodeTransport } from '../../src/network/transport.ts';
 import { openSession, type SessionOptions } from '../../src/zookeeper/session.ts';
 import { CREATOR_AND_READERS, type ZooKeeper } from '../../src/zookeeper/zookeeper.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker, type TestBrokerOptions } from '../support/test-broker.ts';
-import { type Ensemble, findZooKeeper, startEnsemble } from './harness/zookeeper.ts';
+import { type Ensemble, findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker, type TestBrokerOptions } from '../harness/sluice/test-broker.ts';
 
 const skip = (await findZooKeeper()).reason ?? false;
 const dependencies = { clock: systemClock, random: systemRandom, transport: nodeTransport, logger: silentLogger };

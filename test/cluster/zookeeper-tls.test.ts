@@ -6,10 +6,10 @@ import { after, before, describe, it } from 'node:test';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { createAuthority, createCertificate } from '../../src/security/tls/certificate-authority.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker } from '../support/test-broker.ts';
-import { type Ensemble, findZooKeeper, startEnsemble } from './harness/zookeeper.ts';
+import { type Ensemble, findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
 
 const skip = (await findZooKeeper()).reason ?? false;
 const DAY_MS = 86_400_000;

@@ -1,8 +1,8 @@
 /** `sluice doctor`, `sluice cluster describe`, health and metrics show that ZooKeeper has no majority. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eventually, NodeProcesses } from '../support/node-processes.ts';
-import { findZooKeeper, startEnsemble } from './harness/zookeeper.ts';
+import { findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
+import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
 
 const skip = (await findZooKeeper()).reason ?? false;
 

@@ -7,9 +7,9 @@ import zlib from 'node:zlib';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { startBroker } from '../../src/node/embedded.ts';
-import { hasNodeTools, requireTool, toolsDirectory } from './harness/node-tools.ts';
-import { projectRoot } from './harness/paths.ts';
-import { runSuccessfully } from './harness/program.ts';
+import { hasNodeTools, requireTool, toolsDirectory } from '../harness/clients/node-tools.ts';
+import { projectRoot } from '../harness/system/paths.ts';
+import { runSuccessfully } from '../harness/system/program.ts';
 
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'] as const;
 const NO_ZSTD = 'zstd needs Node 22.15 or the package @toondepauw/node-zstd, which cannot be loaded';

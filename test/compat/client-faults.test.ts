@@ -11,9 +11,9 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { UNRESOLVABLE_HOST } from '../../src/client/scripted-broker.test-support.ts';
 import { Client, type ClientOptions, PartitionError, SluiceError, string } from '../../src/index.ts';
-import { unusedPorts } from '../support/ports.ts';
-import type { RunningBroker } from './harness/broker-process.ts';
-import { startTarget, type TargetOptions } from './harness/target.ts';
+import { startTarget, type TargetOptions } from '../harness/clients/target.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
+import type { RunningBroker } from '../harness/system/running-broker.ts';
 
 const SETTINGS = {
   'group.initial.rebalance.delay.ms': '0',

@@ -8,12 +8,12 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Kafka } from '../../src/client/kafkajs/index.ts';
 import { Client } from '../../src/client/public/client.ts';
 import type { ClientList } from '../../src/console/api/api-types.ts';
-import { openConsole } from '../support/console-client.ts';
-import { eventually } from '../support/node-processes.ts';
-import { ended, SluiceCommand } from '../support/sluice-command.ts';
-import { hasNodeTools, requireTool } from './harness/node-tools.ts';
-import { projectRoot } from './harness/paths.ts';
-import { endWithThisProcess, runSuccessfully } from './harness/program.ts';
+import { hasNodeTools, requireTool } from '../harness/clients/node-tools.ts';
+import { openConsole } from '../harness/console/console-client.ts';
+import { eventually } from '../harness/sluice/node-processes.ts';
+import { ended, SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { projectRoot } from '../harness/system/paths.ts';
+import { endWithThisProcess, runSuccessfully } from '../harness/system/program.ts';
 
 const SERVER = `
 listeners=SASL_SSL://localhost:0

@@ -5,11 +5,11 @@ import { type RequestOptions, request } from 'node:https';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { it, type TestContext } from 'node:test';
-import { eventually, NodeProcesses } from '../support/node-processes.ts';
-import { unusedConsecutivePorts } from '../support/ports.ts';
-import { assertRefusesAnonymous, sendRequest } from '../support/refused-clients.ts';
-import { blocksIn, runLines } from '../support/security-guide.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
+import { assertRefusesAnonymous, sendRequest } from '../harness/security/refused-clients.ts';
+import { blocksIn, runLines } from '../harness/security/security-guide.ts';
+import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { unusedConsecutivePorts } from '../harness/system/ports.ts';
 
 const [INIT, START, USE, RENEW] = blocksIn('docs/security.md', 'A new secured cluster') as [
   string,

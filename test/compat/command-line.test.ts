@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { TestConnection } from '../support/test-connection.ts';
-import { startApacheKafka } from './harness/apache-kafka.ts';
-import type { RunningBroker } from './harness/broker-process.ts';
-import { kafkaClassPath } from './harness/kafka-jars.ts';
-import { startSluice } from './harness/sluice.ts';
-import { findCommand, requireToolchain } from './harness/toolchain.ts';
+import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { TestConnection } from '../harness/protocol/test-connection.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startSluice } from '../harness/sluice/sluice-process.ts';
+import type { RunningBroker } from '../harness/system/running-broker.ts';
+import { findCommand, requireToolchain } from '../harness/system/toolchain.ts';
 
 const SHARE_GROUP_HEARTBEAT = 76;
 const FIRST_MS = Date.UTC(2026, 4, 1, 12);

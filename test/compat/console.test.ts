@@ -6,11 +6,11 @@ import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Client } from '../../src/client/public/client.ts';
 import type * as Api from '../../src/console/api/api-types.ts';
-import { until } from '../console/held-broker.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startApacheKafka } from './harness/apache-kafka.ts';
-import { kafkaClassPath } from './harness/kafka-jars.ts';
-import { requireToolchain } from './harness/toolchain.ts';
+import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { until } from '../harness/sluice/held-broker.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 const SETTINGS = {
   'offsets.topic.num.partitions': '1',

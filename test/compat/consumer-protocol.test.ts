@@ -4,12 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { BackgroundProducer } from './harness/background-producer.ts';
-import { runOne } from './harness/client.ts';
-import { findFirst } from './harness/clients.ts';
-import { GroupBroker } from './harness/group-broker.ts';
-import { findMember, GroupMembers } from './harness/group-members.ts';
-import { findPythonClient, type Invocation, requireToolchain } from './harness/toolchain.ts';
+import { BackgroundProducer } from '../harness/clients/background-producer.ts';
+import { runOne } from '../harness/clients/client.ts';
+import { findFirst } from '../harness/clients/clients.ts';
+import { GroupBroker } from '../harness/clients/group-broker.ts';
+import { findMember, GroupMembers } from '../harness/clients/group-members.ts';
+import { findPythonClient, type Invocation, requireToolchain } from '../harness/system/toolchain.ts';
 
 const PARTITIONS = 12;
 const RECORDS_PER_SECOND = 2000;

@@ -1,12 +1,12 @@
 /** Every client reads the records that every other client has written, with each codec. */
 import assert from 'node:assert/strict';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import type { RunningBroker } from './harness/broker-process.ts';
-import { type Client, positionsFor, runAll, runOne } from './harness/client.ts';
-import { type ClientName, findClient } from './harness/clients.ts';
-import { assertSameRecords, makeCorpus, type TestRecord } from './harness/records.ts';
-import { startTarget } from './harness/target.ts';
-import { type Available, requireToolchain } from './harness/toolchain.ts';
+import { type Client, positionsFor, runAll, runOne } from '../harness/clients/client.ts';
+import { type ClientName, findClient } from '../harness/clients/clients.ts';
+import { assertSameRecords, makeCorpus, type TestRecord } from '../harness/clients/records.ts';
+import { startTarget } from '../harness/clients/target.ts';
+import type { RunningBroker } from '../harness/system/running-broker.ts';
+import { type Available, requireToolchain } from '../harness/system/toolchain.ts';
 
 const WRITERS: readonly ClientName[] = [
   'sluice',

@@ -9,10 +9,10 @@ import { expireDelegationToken } from '../../src/protocol/apis/expire-delegation
 import { renewDelegationToken } from '../../src/protocol/apis/renew-delegation-token.ts';
 import { PatternType, Permission, ResourceType } from '../../src/security/acl-types.ts';
 import { Operation } from '../../src/security/operations.ts';
-import type { Body } from '../support/test-connection.ts';
-import { type BrokerClient, BrokerPair, type CompareOptions } from './harness/differential/broker-pair.ts';
-import { kafkaClassPath } from './harness/kafka-jars.ts';
-import { requireToolchain } from './harness/toolchain.ts';
+import { type BrokerClient, BrokerPair, type CompareOptions } from '../harness/differential/broker-pair.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import type { Body } from '../harness/protocol/test-connection.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 const USERS = ['admin', 'alice', 'bob', 'carol', 'dave'] as const;
 const PASSWORD = 'secret';

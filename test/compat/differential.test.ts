@@ -1,9 +1,18 @@
 /**
  * Sends the same valid and invalid requests to Apache Kafka 4.4 and Sluice, for every API and version that Sluice supports, and
- * compares the responses. harness/differential/known-differences.ts lists the deliberate differences.
+ * compares the responses. test/harness/differential/known-differences.ts lists the deliberate differences.
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { BrokerPair } from '../harness/differential/broker-pair.ts';
+import {
+  type FoundDifference,
+  findKnownDifference,
+  KNOWN_DIFFERENCES,
+  type KnownDifference,
+} from '../harness/differential/known-differences.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 import { clusterScenarios } from './differential/cluster.ts';
 import { configScenarios, lastScenarios } from './differential/configs.ts';
 import { featureScenarios } from './differential/features.ts';
@@ -16,15 +25,6 @@ import { reassignmentScenarios } from './differential/reassignments.ts';
 import { securityScenarios } from './differential/security.ts';
 import { topicScenarios } from './differential/topics.ts';
 import { transactionScenarios } from './differential/transactions.ts';
-import { BrokerPair } from './harness/differential/broker-pair.ts';
-import {
-  type FoundDifference,
-  findKnownDifference,
-  KNOWN_DIFFERENCES,
-  type KnownDifference,
-} from './harness/differential/known-differences.ts';
-import { kafkaClassPath } from './harness/kafka-jars.ts';
-import { requireToolchain } from './harness/toolchain.ts';
 
 const SCENARIOS = {
   ...clusterScenarios,

@@ -6,12 +6,12 @@ import assert from 'node:assert/strict';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import type { RunningBroker } from './harness/broker-process.ts';
-import { type Client, type Operation, runAll, type ToolOutcome } from './harness/client.ts';
-import { findClient } from './harness/clients.ts';
-import { makeCorpus, type TestRecord } from './harness/records.ts';
-import { startTarget } from './harness/target.ts';
-import { requireToolchain } from './harness/toolchain.ts';
+import { type Client, type Operation, runAll, type ToolOutcome } from '../harness/clients/client.ts';
+import { findClient } from '../harness/clients/clients.ts';
+import { makeCorpus, type TestRecord } from '../harness/clients/records.ts';
+import { startTarget } from '../harness/clients/target.ts';
+import type { RunningBroker } from '../harness/system/running-broker.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 const DUMP_LOG_SEGMENTS = 'org.apache.kafka.tools.DumpLogSegments';
 const METADATA_PARTITION = '__cluster_metadata-0';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { renameSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Client } from '../../src/index.ts';
-import { startSluice } from './harness/sluice.ts';
+import { startSluice } from '../harness/sluice/sluice-process.ts';
 
 test('sluice start exits with 1 when its only log directory has failed', { timeout: 60_000 }, async (context) => {
   const broker = await startSluice();

@@ -9,14 +9,14 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
-import { TestConnection } from '../support/test-connection.ts';
-import { BackgroundProducer } from './harness/background-producer.ts';
-import { runOne } from './harness/client.ts';
-import { findFirst } from './harness/clients.ts';
-import { GroupBroker } from './harness/group-broker.ts';
-import { findMember, GroupMembers, type GroupProtocol, type MemberClient } from './harness/group-members.ts';
-import { GroupMonitor } from './harness/group-monitor.ts';
-import { findPythonClient, type Invocation, requireToolchain } from './harness/toolchain.ts';
+import { BackgroundProducer } from '../harness/clients/background-producer.ts';
+import { runOne } from '../harness/clients/client.ts';
+import { findFirst } from '../harness/clients/clients.ts';
+import { GroupBroker } from '../harness/clients/group-broker.ts';
+import { findMember, GroupMembers, type GroupProtocol, type MemberClient } from '../harness/clients/group-members.ts';
+import { GroupMonitor } from '../harness/clients/group-monitor.ts';
+import { TestConnection } from '../harness/protocol/test-connection.ts';
+import { findPythonClient, type Invocation, requireToolchain } from '../harness/system/toolchain.ts';
 
 const CLIENTS: Readonly<Record<GroupProtocol, readonly MemberClient[]>> = {
   classic: ['sluice', 'kafkajs', 'platformatic', 'confluent-kafka', 'franz-go', 'java'],

@@ -3,11 +3,11 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { type Client, consumeAll, type Operation, runAll, type ToolOutcome } from './harness/client.ts';
-import { findClient, findFirst } from './harness/clients.ts';
-import { GroupBroker } from './harness/group-broker.ts';
-import { assertSameRecords, makeCorpus } from './harness/records.ts';
-import { requireToolchain } from './harness/toolchain.ts';
+import { type Client, consumeAll, type Operation, runAll, type ToolOutcome } from '../harness/clients/client.ts';
+import { findClient, findFirst } from '../harness/clients/clients.ts';
+import { GroupBroker } from '../harness/clients/group-broker.ts';
+import { assertSameRecords, makeCorpus } from '../harness/clients/records.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 let broker: GroupBroker;
 before(async () => {

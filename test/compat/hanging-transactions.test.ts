@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client } from '../../src/index.ts';
-import { leaveTransactionOpen } from '../support/hanging-transaction.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { runAll } from './harness/client.ts';
-import { findClient } from './harness/clients.ts';
-import { startTarget } from './harness/target.ts';
-import { requireToolchain } from './harness/toolchain.ts';
+import { runAll } from '../harness/clients/client.ts';
+import { findClient } from '../harness/clients/clients.ts';
+import { startTarget } from '../harness/clients/target.ts';
+import { leaveTransactionOpen } from '../harness/protocol/hanging-transaction.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 test('kafka-transactions and sluice transactions find hanging transactions and abort them', async (context) => {
   const java = requireToolchain(context, await findClient('java'));

@@ -7,7 +7,7 @@ import { createSecureContext } from 'node:tls';
 import fc from 'fast-check';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { readKeyStore, readTrustStore } from '../../src/security/tls/stores.ts';
-import { TestAuthority } from '../support/certificates.ts';
+import { TestAuthority } from '../harness/security/certificates.ts';
 
 const PASSWORD = 'store-secret';
 const directory = makeTemporaryDirectory('sluice-java-stores');

@@ -10,10 +10,10 @@ import { type JaasEntry, parseJaas, parseJaasSections } from '../../src/security
 import { der, objectId, sequence } from '../../src/security/tls/der.ts';
 import { formatName } from '../../src/security/tls/distinguished-name.ts';
 import { mapPrincipal, parseMappingRules } from '../../src/security/tls/principal-mapping.ts';
-import { kafkaClassPath } from './harness/kafka-jars.ts';
-import { clientsDirectory } from './harness/paths.ts';
-import { runProgram } from './harness/program.ts';
-import { compileJava, requireToolchain } from './harness/toolchain.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { clientsDirectory } from '../harness/system/paths.ts';
+import { runProgram } from '../harness/system/program.ts';
+import { compileJava, requireToolchain } from '../harness/system/toolchain.ts';
 
 const SEED = Number(process.env['SEED'] ?? 1);
 const INVALID = '(invalid)';

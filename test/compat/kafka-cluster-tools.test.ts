@@ -4,11 +4,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import type { RunningBroker } from './harness/broker-process.ts';
-import { type Client, runAll, type ToolOutcome } from './harness/client.ts';
-import { findClient } from './harness/clients.ts';
-import { startSluice } from './harness/sluice.ts';
-import { type Available, requireToolchain } from './harness/toolchain.ts';
+import { type Client, runAll, type ToolOutcome } from '../harness/clients/client.ts';
+import { findClient } from '../harness/clients/clients.ts';
+import { startSluice } from '../harness/sluice/sluice-process.ts';
+import type { RunningBroker } from '../harness/system/running-broker.ts';
+import { type Available, requireToolchain } from '../harness/system/toolchain.ts';
 
 const TOPIC_COMMAND = 'org.apache.kafka.tools.TopicCommand';
 const REASSIGN_PARTITIONS = 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand';

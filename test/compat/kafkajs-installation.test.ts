@@ -6,9 +6,9 @@ import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { INNER_FILES } from '../../src/client/kafkajs-package/inner-files.ts';
-import { hasNodeTools, requireTool, toolPackages } from './harness/node-tools.ts';
-import { projectRoot } from './harness/paths.ts';
-import { runSuccessfully } from './harness/program.ts';
+import { hasNodeTools, requireTool, toolPackages } from '../harness/clients/node-tools.ts';
+import { projectRoot } from '../harness/system/paths.ts';
+import { runSuccessfully } from '../harness/system/program.ts';
 
 const REPLACEMENT = join(projectRoot, 'dist', 'kafkajs');
 const recipes = [...readFileSync(join(projectRoot, 'docs', 'kafkajs.md'), 'utf8').matchAll(/```json\n([^`]+)```/g)];

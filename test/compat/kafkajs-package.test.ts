@@ -4,10 +4,10 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { clientsDirectory, projectRoot } from './harness/paths.ts';
-import { runSuccessfully } from './harness/program.ts';
-import { startTarget } from './harness/target.ts';
-import { findNodeClient, requireToolchain } from './harness/toolchain.ts';
+import { startTarget } from '../harness/clients/target.ts';
+import { clientsDirectory, projectRoot } from '../harness/system/paths.ts';
+import { runSuccessfully } from '../harness/system/program.ts';
+import { findNodeClient, requireToolchain } from '../harness/system/toolchain.ts';
 
 const INSTALL_TIMEOUT_MS = 300_000;
 const INSTALL_OPTIONS = ['--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline'];

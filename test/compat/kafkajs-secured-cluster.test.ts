@@ -4,8 +4,8 @@ import { readFileSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { CompressionTypes, type Consumer, Kafka, logLevel, type Producer } from '../../src/client/kafkajs/index.ts';
-import { TestAuthority } from '../support/certificates.ts';
-import { eventually, NodeProcesses } from '../support/node-processes.ts';
+import { TestAuthority } from '../harness/security/certificates.ts';
+import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { waitUntil } from './kafkajs-scenarios/scenario.ts';
 
 const IDS = [1, 2, 3];

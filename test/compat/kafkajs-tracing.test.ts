@@ -10,9 +10,9 @@ import { after, type TestContext, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { startBroker } from '../../src/node/embedded.ts';
-import { hasNodeTools, requireTool, toolPackages, toolsDirectory } from './harness/node-tools.ts';
-import { projectRoot } from './harness/paths.ts';
-import { runSuccessfully } from './harness/program.ts';
+import { hasNodeTools, requireTool, toolPackages, toolsDirectory } from '../harness/clients/node-tools.ts';
+import { projectRoot } from '../harness/system/paths.ts';
+import { runSuccessfully } from '../harness/system/program.ts';
 
 interface Span {
   readonly name: string;

@@ -8,9 +8,9 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../src/index.ts';
-import { endWithThisProcess, runSuccessfully } from './harness/program.ts';
-import { startSluice } from './harness/sluice.ts';
-import { findKcat, requireToolchain } from './harness/toolchain.ts';
+import { startSluice } from '../harness/sluice/sluice-process.ts';
+import { endWithThisProcess, runSuccessfully } from '../harness/system/program.ts';
+import { findKcat, requireToolchain } from '../harness/system/toolchain.ts';
 
 const TOPIC = 'moves';
 const MOVES = 10;

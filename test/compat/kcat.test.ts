@@ -1,3 +1,3 @@
-import { clientSuite } from './harness/suite.ts';
+import { clientSuite } from '../harness/clients/suite.ts';
 
 clientSuite('kcat');

@@ -12,12 +12,12 @@ import { saslHandshake } from '../../src/protocol/apis/sasl-handshake.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { decodeResponseFrame, encodeRequestFrame } from '../../src/protocol/frames.ts';
 import type { Api } from '../../src/protocol/schema.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { startTestBroker } from '../support/test-broker.ts';
-import type { Body } from '../support/test-connection.ts';
-import { startApacheKafka } from './harness/apache-kafka.ts';
-import { kafkaClassPath } from './harness/kafka-jars.ts';
-import { requireToolchain } from './harness/toolchain.ts';
+import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import type { Body } from '../harness/protocol/test-connection.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 const home = makeTemporaryDirectory('sluice-logins');
 after(() => rmSync(home, { recursive: true, force: true }));

@@ -1,10 +1,10 @@
 /** Clients that need a missing feature get an error at once instead of retrying until they time out. */
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
-import type { RunningBroker } from './harness/broker-process.ts';
-import { runProgram } from './harness/program.ts';
-import { startSluice } from './harness/sluice.ts';
-import { findKcat, requireToolchain } from './harness/toolchain.ts';
+import { startSluice } from '../harness/sluice/sluice-process.ts';
+import { runProgram } from '../harness/system/program.ts';
+import type { RunningBroker } from '../harness/system/running-broker.ts';
+import { findKcat, requireToolchain } from '../harness/system/toolchain.ts';
 
 let broker: RunningBroker;
 before(async () => {

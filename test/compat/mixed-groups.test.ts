@@ -3,12 +3,12 @@
  * Each client must understand the assignments of the others, every record must be read, and no partition may have two owners.
  */
 import { after, before, test } from 'node:test';
-import { BackgroundProducer } from './harness/background-producer.ts';
-import { runOne } from './harness/client.ts';
-import { findFirst } from './harness/clients.ts';
-import { GroupBroker } from './harness/group-broker.ts';
-import { findMember, GroupMembers, sluiceMember } from './harness/group-members.ts';
-import { findPythonClient, requireToolchain } from './harness/toolchain.ts';
+import { BackgroundProducer } from '../harness/clients/background-producer.ts';
+import { runOne } from '../harness/clients/client.ts';
+import { findFirst } from '../harness/clients/clients.ts';
+import { GroupBroker } from '../harness/clients/group-broker.ts';
+import { findMember, GroupMembers, sluiceMember } from '../harness/clients/group-members.ts';
+import { findPythonClient, requireToolchain } from '../harness/system/toolchain.ts';
 
 const PARTITIONS = 12;
 const MIN_RECORDS = 20_000;

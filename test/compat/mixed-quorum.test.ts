@@ -14,10 +14,10 @@ import { emptyImage } from '../../src/metadata/image.ts';
 import { encodeSnapshot } from '../../src/metadata/quorums/snapshot-file.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { startApacheKafka } from './harness/apache-kafka.ts';
-import { randomClusterId } from './harness/broker-process.ts';
-import { kafkaClassPath } from './harness/kafka-jars.ts';
+import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
+import { randomClusterId } from '../harness/system/running-broker.ts';
 
 const KAFKA_ID = 3;
 const TOPIC = 'mixed';

@@ -4,9 +4,9 @@ import { existsSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { clientsDirectory, projectRoot } from './harness/paths.ts';
-import { runSuccessfully } from './harness/program.ts';
-import { requireToolchain } from './harness/toolchain.ts';
+import { clientsDirectory, projectRoot } from '../harness/system/paths.ts';
+import { runSuccessfully } from '../harness/system/program.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 const directory = join(clientsDirectory, 'formats');
 const bin = (name: string) => join(directory, 'node_modules', '.bin', name);

@@ -16,12 +16,12 @@ import { startNode } from '../../src/node/node.ts';
 import { type ApiVersionsResponse, apiVersions } from '../../src/protocol/apis/api-versions.ts';
 import { type UpdateFeaturesResponse, updateFeatures } from '../../src/protocol/apis/update-features.ts';
 import { readMetaProperties, writeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { TestConnection } from '../support/test-connection.ts';
-import { JVM_FLAGS, startApacheKafka } from './harness/apache-kafka.ts';
-import { randomClusterId } from './harness/broker-process.ts';
-import { runSuccessfully } from './harness/program.ts';
-import { targetClassPath } from './harness/target.ts';
+import { targetClassPath } from '../harness/clients/target.ts';
+import { JVM_FLAGS, startApacheKafka } from '../harness/kafka/apache-kafka.ts';
+import { TestConnection } from '../harness/protocol/test-connection.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
+import { runSuccessfully } from '../harness/system/program.ts';
+import { randomClusterId } from '../harness/system/running-broker.ts';
 
 const LEVEL_OF_3_6 = 14;
 const LEVEL_OF_3_9 = 21;

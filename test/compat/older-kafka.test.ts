@@ -1,8 +1,8 @@
 /** Sluice's client and command line work with older releases of Apache Kafka. */
 import assert from 'node:assert/strict';
 import { describe } from 'node:test';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { clientSuite, type SuiteContext, type SuiteTest } from './harness/suite.ts';
+import { clientSuite, type SuiteContext, type SuiteTest } from '../harness/clients/suite.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
 const FIRST_MS = Date.UTC(2026, 4, 1, 12);
 const TOPIC = 'orders';

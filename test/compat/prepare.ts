@@ -4,17 +4,17 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { findZooKeeper } from '../cluster/harness/zookeeper.ts';
-import { startApacheKafka } from './harness/apache-kafka.ts';
-import { archiveClasses } from './harness/class-archives.ts';
-import { runAll } from './harness/client.ts';
-import { type ClientName, findClient } from './harness/clients.ts';
-import { kafkaClassPath } from './harness/kafka-jars.ts';
-import { clientsDirectory } from './harness/paths.ts';
-import { runSuccessfully } from './harness/program.ts';
-import { startSluice } from './harness/sluice.ts';
-import { KAFKA_TARGETS, targetClassPath } from './harness/target.ts';
-import { findJavaClient } from './harness/toolchain.ts';
+import { runAll } from '../harness/clients/client.ts';
+import { type ClientName, findClient } from '../harness/clients/clients.ts';
+import { KAFKA_TARGETS, targetClassPath } from '../harness/clients/target.ts';
+import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
+import { archiveClasses } from '../harness/kafka/class-archives.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { findZooKeeper } from '../harness/kafka/zookeeper.ts';
+import { startSluice } from '../harness/sluice/sluice-process.ts';
+import { clientsDirectory } from '../harness/system/paths.ts';
+import { runSuccessfully } from '../harness/system/program.ts';
+import { findJavaClient } from '../harness/system/toolchain.ts';
 
 const CLIENTS: readonly ClientName[] = ['kcat', 'confluent-kafka', 'franz-go', 'java', 'kafkajs', 'platformatic'];
 const INSTALL_TIMEOUT_MS = 300_000;

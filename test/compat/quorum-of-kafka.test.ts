@@ -7,12 +7,12 @@ import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { newUuid } from '../../src/base/uuid.ts';
 import { encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
-import { eventually } from '../support/node-processes.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startApacheKafka } from './harness/apache-kafka.ts';
-import { randomClusterId } from './harness/broker-process.ts';
-import { kafkaClassPath } from './harness/kafka-jars.ts';
+import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { eventually } from '../harness/sluice/node-processes.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
+import { randomClusterId } from '../harness/system/running-broker.ts';
 
 const { value: classPath, reason } = await kafkaClassPath();
 

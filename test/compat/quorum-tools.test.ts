@@ -4,11 +4,11 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { startTestBroker } from '../support/test-broker.ts';
-import { runAll } from './harness/client.ts';
-import { findClient } from './harness/clients.ts';
-import { requireToolchain } from './harness/toolchain.ts';
+import { runAll } from '../harness/clients/client.ts';
+import { findClient } from '../harness/clients/clients.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 const NODES = [1, 2, 3];
 const QUORUM_TOOL = 'org.apache.kafka.tools.MetadataQuorumCommand';

@@ -7,12 +7,12 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import type { RunningBroker } from './harness/broker-process.ts';
-import { type Client, runOne } from './harness/client.ts';
-import { type ClientName, findClient, findFirst } from './harness/clients.ts';
-import { projectRoot } from './harness/paths.ts';
-import { startSluice } from './harness/sluice.ts';
-import { requireToolchain } from './harness/toolchain.ts';
+import { type Client, runOne } from '../harness/clients/client.ts';
+import { type ClientName, findClient, findFirst } from '../harness/clients/clients.ts';
+import { startSluice } from '../harness/sluice/sluice-process.ts';
+import { projectRoot } from '../harness/system/paths.ts';
+import type { RunningBroker } from '../harness/system/running-broker.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 const TOPIC = 'ledger';
 const READERS: readonly ClientName[] = ['kcat', 'confluent-kafka', 'franz-go', 'java'];

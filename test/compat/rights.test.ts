@@ -13,8 +13,12 @@ import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
 import { initProducerId } from '../../src/protocol/apis/init-producer-id.ts';
 import { offsetCommit } from '../../src/protocol/apis/offset-commit.ts';
 import type { Api } from '../../src/protocol/schema.ts';
-import { declaredSchemas } from '../support/declared-schemas.ts';
-import type { Body } from '../support/test-connection.ts';
+import { type BrokerClient, BrokerPair } from '../harness/differential/broker-pair.ts';
+import { findKnownDifference } from '../harness/differential/known-differences.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { declaredSchemas } from '../harness/protocol/declared-schemas.ts';
+import type { Body } from '../harness/protocol/test-connection.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 import {
   CONSUMER_GROUPS,
   GROUPS,
@@ -27,10 +31,6 @@ import {
   TRANSACTIONS,
 } from './differential/rights-requests.ts';
 import { NOBODY, USERS } from './differential/rights-users.ts';
-import { type BrokerClient, BrokerPair } from './harness/differential/broker-pair.ts';
-import { findKnownDifference } from './harness/differential/known-differences.ts';
-import { kafkaClassPath } from './harness/kafka-jars.ts';
-import { requireToolchain } from './harness/toolchain.ts';
 
 const PASSWORD = 'secret';
 const ADMIN = 'admin';

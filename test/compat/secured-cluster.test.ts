@@ -5,9 +5,9 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { ended, SluiceCommand } from '../support/sluice-command.ts';
-import { endWithThisProcess, runSuccessfully } from './harness/program.ts';
-import { findKcat, requireToolchain } from './harness/toolchain.ts';
+import { ended, SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { endWithThisProcess, runSuccessfully } from '../harness/system/program.ts';
+import { findKcat, requireToolchain } from '../harness/system/toolchain.ts';
 
 const LOGIN = 'sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required';
 const SERVER = `

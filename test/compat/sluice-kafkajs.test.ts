@@ -4,10 +4,10 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import * as sluiceKafkajs from '../../src/client/kafkajs/index.ts';
-import { clientsDirectory } from './harness/paths.ts';
-import { clientSuite } from './harness/suite.ts';
-import { startTarget } from './harness/target.ts';
-import { findNodeClient, requireToolchain } from './harness/toolchain.ts';
+import { clientSuite } from '../harness/clients/suite.ts';
+import { startTarget } from '../harness/clients/target.ts';
+import { clientsDirectory } from '../harness/system/paths.ts';
+import { findNodeClient, requireToolchain } from '../harness/system/toolchain.ts';
 
 clientSuite('sluice-kafkajs');
 

@@ -13,11 +13,11 @@ import { listOffsets } from '../../src/client/list-offsets.ts';
 import { Client } from '../../src/index.ts';
 import { txnOffsetCommit } from '../../src/protocol/apis/txn-offset-commit.ts';
 import * as batch from '../../src/records/batch.ts';
-import { unusedPorts } from '../support/ports.ts';
-import type { RunningBroker } from './harness/broker-process.ts';
-import { kafkaClassPath } from './harness/kafka-jars.ts';
-import { startTarget, type Target } from './harness/target.ts';
-import { requireToolchain } from './harness/toolchain.ts';
+import { startTarget, type Target } from '../harness/clients/target.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
+import type { RunningBroker } from '../harness/system/running-broker.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 /** Transactional ids, each with a topic of its name. The first two are in different partitions of `__transaction_state`. */
 const [COMMITTING, ABORTING, ONGOING] = ['a', 'b', 'c'];

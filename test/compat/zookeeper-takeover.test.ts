@@ -6,13 +6,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { findZooKeeper, startEnsemble } from '../cluster/harness/zookeeper.ts';
-import { startApacheKafka } from './harness/apache-kafka.ts';
-import type { RunningBroker } from './harness/broker-process.ts';
-import { runSuccessfully } from './harness/program.ts';
-import { sluiceMain, startSluice } from './harness/sluice.ts';
-import { targetClassPath } from './harness/target.ts';
-import { type Available, absent, requireToolchain } from './harness/toolchain.ts';
+import { targetClassPath } from '../harness/clients/target.ts';
+import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
+import { findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
+import { sluiceMain, startSluice } from '../harness/sluice/sluice-process.ts';
+import { runSuccessfully } from '../harness/system/program.ts';
+import type { RunningBroker } from '../harness/system/running-broker.ts';
+import { type Available, absent, requireToolchain } from '../harness/system/toolchain.ts';
 
 const BROKER_ID = 5;
 

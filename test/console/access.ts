@@ -1,7 +1,7 @@
 /** The login, users, ACLs and quotas. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { ADMIN, type Context } from './browser.ts';
+import { ADMIN, type Context } from '../harness/console/browser.ts';
 
 const NAME = '<b class=foreign>"bob" & co</b>';
 

@@ -1,7 +1,7 @@
 /** Brokers: their disks, replicas and configuration. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import type { Context } from './browser.ts';
+import type { Context } from '../harness/console/browser.ts';
 
 export function testBrokers(context: Context): void {
   it('shows a broker with its disks and replicas', async () => {

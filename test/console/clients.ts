@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { MeasuredClient } from '../../src/broker/client-metrics/client-metrics.ts';
-import type { Context } from './browser.ts';
+import type { Context } from '../harness/console/browser.ts';
 
 function measured(clientId: string, metrics: Readonly<Record<string, number>>): MeasuredClient {
   const named = Object.entries(metrics).map(([name, value]): [string, number] => [`org.apache.kafka.${name}`, value]);

@@ -1,7 +1,5 @@
 /** Drives the web console as a user does. Another client checks each result in the cluster. */
 import { after, afterEach, before, describe } from 'node:test';
-import { testAcls, testLogout, testQuotas, testUsers } from './access.ts';
-import { testBrokers } from './brokers.ts';
 import {
   ConsolePage,
   type Context,
@@ -10,7 +8,9 @@ import {
   serveConsole,
   serveSecureConsole,
   skipReason,
-} from './browser.ts';
+} from '../harness/console/browser.ts';
+import { testAcls, testLogout, testQuotas, testUsers } from './access.ts';
+import { testBrokers } from './brokers.ts';
 import { testClients } from './clients.ts';
 import { testControls } from './controls.ts';
 import { fillCluster } from './example-data.ts';

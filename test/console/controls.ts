@@ -1,7 +1,7 @@
 /** Controls that change only what the browser shows. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import type { Context } from './browser.ts';
+import type { Context } from '../harness/console/browser.ts';
 
 export function testControls(context: Context): void {
   it('sorts a list, and shows internal topics on request', async () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { Client } from '../../src/client/public/client.ts';
-import type { Context } from './browser.ts';
+import type { Context } from '../harness/console/browser.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)><b class=foreign>"it\'s" &amp;</b>';
 const CONTROLS = 'a\u0007b\u202egnp.exe';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { Client } from '../../src/client/public/client.ts';
-import type { Context } from './browser.ts';
+import type { Context } from '../harness/console/browser.ts';
 
 async function groupNames(client: Client): Promise<string[]> {
   return (await client.admin().listGroups()).map(({ id }) => id);

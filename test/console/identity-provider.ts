@@ -6,7 +6,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import Provider, { type Configuration } from 'oidc-provider';
-import type { TestAuthority } from '../support/certificates.ts';
+import type { TestAuthority } from '../harness/security/certificates.ts';
 
 export const CLIENT = { id: 'sluice-console', secret: 'SECRET' } as const;
 export const TOKEN_LIFETIME_MS = 600_000;

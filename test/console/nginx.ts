@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
-import { endWithThisProcess } from '../compat/harness/program.ts';
-import type { TestAuthority } from '../support/certificates.ts';
-import { ended } from '../support/sluice-command.ts';
+import type { TestAuthority } from '../harness/security/certificates.ts';
+import { ended } from '../harness/sluice/sluice-command.ts';
+import { endWithThisProcess } from '../harness/system/program.ts';
 
 export const NGINX = '/usr/sbin/nginx';
 

@@ -11,9 +11,9 @@ import { readBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { findAccess } from '../../src/console/api/access.ts';
 import type { OidcLoginResponse, Session } from '../../src/console/api/api-types.ts';
 import { consoleSettings } from '../../src/console/http-settings.ts';
-import { TestAuthority } from '../support/certificates.ts';
-import { type Answer, type ConsoleClient, consoleAt, openConsole } from '../support/console-client.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { type Answer, type ConsoleClient, consoleAt, openConsole } from '../harness/console/console-client.ts';
+import { TestAuthority } from '../harness/security/certificates.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 import { CLIENT, type IdentityProvider, openIdentityProvider, TOKEN_LIFETIME_MS } from './identity-provider.ts';
 
 describe('a console with OpenID Connect', () => {

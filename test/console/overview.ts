@@ -1,7 +1,7 @@
 /** The first page: health, problems and brokers. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { type Context, SCREENSHOTS } from './browser.ts';
+import { type Context, SCREENSHOTS } from '../harness/console/browser.ts';
 import { startClicks } from './example-data.ts';
 
 export function testOverview(context: Context): void {

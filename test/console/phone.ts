@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { Client } from '../../src/client/public/client.ts';
-import { ADMIN, type ConsolePage, type Context, serveSecureConsole } from './browser.ts';
+import { ADMIN, type ConsolePage, type Context, serveSecureConsole } from '../harness/console/browser.ts';
 
 const PHONE = { width: 390, height: 844 };
 const LONG = 'com.example.warehouse.inventory.reservations.confirmed.europe.v2';

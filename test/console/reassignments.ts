@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { Client } from '../../src/client/public/client.ts';
-import { startTestBroker } from '../support/test-broker.ts';
-import { type ConsolePage, type Context, serveConsoleOf } from './browser.ts';
-import { startHeldBroker, until } from './held-broker.ts';
+import { type ConsolePage, type Context, serveConsoleOf } from '../harness/console/browser.ts';
+import { startHeldBroker, until } from '../harness/sluice/held-broker.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
 import { checkFitsPhone, onPhone } from './phone.ts';
 
 const TOPIC = 'moving';

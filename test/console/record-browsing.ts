@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ConsolePage, type Context, serveConsoleOf } from './browser.ts';
-import { startHeldBroker } from './held-broker.ts';
+import { type ConsolePage, type Context, serveConsoleOf } from '../harness/console/browser.ts';
+import { startHeldBroker } from '../harness/sluice/held-broker.ts';
 
 /** The console reports its progress with the first batch after a quarter of a second. */
 const MIN_SEARCH_MS = 300;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { it } from 'node:test';
 import { buffer } from '../../src/client/public/serializers.ts';
-import type { ConsolePage, Context, ServedConsole } from './browser.ts';
+import type { ConsolePage, Context, ServedConsole } from '../harness/console/browser.ts';
 
 const RECORDS = [
   { partition: 1, key: 'a', value: 'two\nlines, "quoted"', headers: { trace: 't-1' } },

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { buffer } from '../../src/client/public/serializers.ts';
-import type { Context } from './browser.ts';
+import type { Context } from '../harness/console/browser.ts';
 
 export function testRecordSearch(context: Context): void {
   it('searches in keys, values and headers, and shows a record', async () => {

@@ -12,12 +12,12 @@ import type { Page } from 'playwright-core';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { parseProperties } from '../../src/config/properties-file.ts';
 import type { Acl, Session } from '../../src/console/api/api-types.ts';
-import { TestAuthority } from '../support/certificates.ts';
-import { type BrowserOptions, type ConsoleClient, consoleAt } from '../support/console-client.ts';
-import { projectRoot } from '../support/declared-schemas.ts';
-import { eventually, NodeProcesses } from '../support/node-processes.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { launchBrowser, skipReason } from './browser.ts';
+import { launchBrowser, skipReason } from '../harness/console/browser.ts';
+import { type BrowserOptions, type ConsoleClient, consoleAt } from '../harness/console/console-client.ts';
+import { projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { TestAuthority } from '../harness/security/certificates.ts';
+import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
 import { type IdentityProvider, openIdentityProvider } from './identity-provider.ts';
 import { NGINX, startNginx } from './nginx.ts';
 

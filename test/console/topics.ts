@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { Client } from '../../src/client/public/client.ts';
-import type { Context } from './browser.ts';
+import type { Context } from '../harness/console/browser.ts';
 
 async function configOf(client: Client, topic: string, config: string): Promise<string | null | undefined> {
   const [described] = await client.admin().describeConfigs([{ type: 'topic', name: topic, options: [config] }]);

@@ -1,8 +1,8 @@
 /** Transactions: the list, one transaction, and its end. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { leaveTransactionOpen } from '../support/hanging-transaction.ts';
-import type { Context } from './browser.ts';
+import type { Context } from '../harness/console/browser.ts';
+import { leaveTransactionOpen } from '../harness/protocol/hanging-transaction.ts';
 
 /** Shows that the id is text everywhere, also in the URL and in the command. */
 const ID = 'pay/1 <b class=foreign>"it\'s"</b>';

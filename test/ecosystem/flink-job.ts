@@ -3,12 +3,12 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, openSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { Client } from '../../src/client/public/client.ts';
-import { archiveClasses, archiveFlags } from '../compat/harness/class-archives.ts';
-import { mavenClassPath } from '../compat/harness/maven-jars.ts';
-import { projectRoot } from '../compat/harness/paths.ts';
-import { endWithThisProcess } from '../compat/harness/program.ts';
-import { startSluice } from '../compat/harness/sluice.ts';
-import { type Available, compileJava } from '../compat/harness/toolchain.ts';
+import { archiveClasses, archiveFlags } from '../harness/kafka/class-archives.ts';
+import { mavenClassPath } from '../harness/kafka/maven-jars.ts';
+import { startSluice } from '../harness/sluice/sluice-process.ts';
+import { projectRoot } from '../harness/system/paths.ts';
+import { endWithThisProcess } from '../harness/system/program.ts';
+import { type Available, compileJava } from '../harness/system/toolchain.ts';
 
 /** The newest release of the connector, and the release of Flink that it is built for. */
 const CONNECTOR_VERSION = '5.0.0-2.2';

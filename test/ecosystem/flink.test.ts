@@ -14,9 +14,9 @@ import { seededRandom } from '../../src/base/random.ts';
 import { freshSeed } from '../../src/base/random-tests.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { string } from '../../src/client/public/serializers.ts';
-import { startTarget } from '../compat/harness/target.ts';
-import { requireToolchain } from '../compat/harness/toolchain.ts';
-import { unusedPorts } from '../support/ports.ts';
+import { startTarget } from '../harness/clients/target.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 import { FlinkJob, findRunningSums, OUTPUTS } from './flink-job.ts';
 
 const FAULTS = Number(process.env['SLUICE_FLINK_FAULTS'] ?? 3);

@@ -1,8 +1,8 @@
 /** A Java program that tests start, kill and start again. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
-import { archiveFlags, type ClassRecording, recordClasses } from '../compat/harness/class-archives.ts';
-import { endChild, endWithThisProcess } from '../compat/harness/program.ts';
+import { archiveFlags, type ClassRecording, recordClasses } from '../harness/kafka/class-archives.ts';
+import { endChild, endWithThisProcess } from '../harness/system/program.ts';
 
 const JVM_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xshare:auto', '-Xmx256m'];
 const LOGGING = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn';

@@ -4,7 +4,7 @@
  *
  * usage: prepare [PROGRAM...]   such as 'Kafka Streams' (default: all)
  */
-import { findZooKeeper } from '../cluster/harness/zookeeper.ts';
+import { findZooKeeper } from '../harness/kafka/zookeeper.ts';
 import { findConnect } from './connect/connect-worker.ts';
 import { findDebezium } from './debezium/debezium.ts';
 import { findPostgres } from './debezium/postgres.ts';

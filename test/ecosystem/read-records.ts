@@ -1,4 +1,4 @@
-import type { SluiceCommand } from '../support/sluice-command.ts';
+import type { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
 export interface ConsumedRecord {
   readonly topic: string;

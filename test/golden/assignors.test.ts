@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import type { GroupSpec, TopicPartitions } from '../../src/coordinator/group/assignors/assignor.ts';
 import { rangeAssignor } from '../../src/coordinator/group/assignors/range.ts';
 import { uniformAssignor } from '../../src/coordinator/group/assignors/uniform.ts';
-import { projectRoot } from '../support/declared-schemas.ts';
+import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 
 type Partitions = Record<string, number[]>;
 interface Case {

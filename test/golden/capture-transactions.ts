@@ -5,12 +5,12 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { startApacheKafka } from '../compat/harness/apache-kafka.ts';
-import { type Operation, runAll, runOne } from '../compat/harness/client.ts';
-import { findClient } from '../compat/harness/clients.ts';
-import { KAFKA_VERSION, kafkaClassPath } from '../compat/harness/kafka-jars.ts';
-import { projectRoot } from '../compat/harness/paths.ts';
-import type { TestRecord } from '../compat/harness/records.ts';
+import { type Operation, runAll, runOne } from '../harness/clients/client.ts';
+import { findClient } from '../harness/clients/clients.ts';
+import type { TestRecord } from '../harness/clients/records.ts';
+import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
+import { KAFKA_VERSION, kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 
 const TOPIC = 'ledger';
 const CODECS = { a: 'none', b: 'gzip', c: 'zstd', d: 'lz4' } as const;

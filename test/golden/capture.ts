@@ -7,14 +7,14 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startApacheKafka } from '../compat/harness/apache-kafka.ts';
-import { type Client, type Operation, positionsFor } from '../compat/harness/client.ts';
-import { type ClientName, findClient } from '../compat/harness/clients.ts';
-import { KAFKA_VERSION, kafkaClassPath } from '../compat/harness/kafka-jars.ts';
-import { projectRoot } from '../compat/harness/paths.ts';
-import { type RecordedFrame, type RecordingProxy, startRecordingProxy } from '../compat/harness/recording-proxy.ts';
-import { makeCorpus } from '../compat/harness/records.ts';
-import { unusedPorts } from '../support/ports.ts';
+import { type Client, type Operation, positionsFor } from '../harness/clients/client.ts';
+import { type ClientName, findClient } from '../harness/clients/clients.ts';
+import { makeCorpus } from '../harness/clients/records.ts';
+import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
+import { KAFKA_VERSION, kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { type RecordedFrame, type RecordingProxy, startRecordingProxy } from '../harness/protocol/recording-proxy.ts';
+import { projectRoot } from '../harness/system/paths.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
 
 type CapturedClient = Exclude<ClientName, 'sluice' | 'sluice-kafkajs'>;
 

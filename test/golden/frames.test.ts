@@ -23,7 +23,7 @@ import {
 import { Reader } from '../../src/protocol/reader.ts';
 import type { Api, MessageSchema } from '../../src/protocol/schema.ts';
 import { includesVersion } from '../../src/protocol/versions.ts';
-import { declaredSchemas, projectRoot } from '../support/declared-schemas.ts';
+import { declaredSchemas, projectRoot } from '../harness/protocol/declared-schemas.ts';
 
 interface GoldenFrame {
   readonly apiKey: number;

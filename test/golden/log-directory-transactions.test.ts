@@ -20,7 +20,7 @@ import type { Log } from '../../src/storage/log/log.ts';
 import { defaultLogConfig } from '../../src/storage/log/log-config.ts';
 import { createLog, openLog } from '../../src/storage/log/open-log.ts';
 import { decodeSnapshot } from '../../src/storage/producers/producer-snapshot.ts';
-import { projectRoot } from '../support/declared-schemas.ts';
+import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 
 interface Golden {
   readonly lastStableOffset: number;

@@ -15,7 +15,7 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import type { Log } from '../../src/storage/log/log.ts';
 import { defaultLogConfig } from '../../src/storage/log/log-config.ts';
 import { createLog, openLog } from '../../src/storage/log/open-log.ts';
-import { projectRoot } from '../support/declared-schemas.ts';
+import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 
 const dependencies = { fileSystem: disk, clock: systemClock, logger: silentLogger, random: systemRandom };
 const config = { ...defaultLogConfig, segmentBytes: 1500, indexIntervalBytes: 300, retentionMs: -1 };

@@ -5,7 +5,7 @@ import { Kafka, KafkaJSSASLAuthenticationError, logLevel } from '../../src/clien
 import { ownLoginOf } from '../../src/client/kafkajs/kafkajs-sasl.ts';
 import type { KafkaConfig } from '../../src/client/kafkajs/kafkajs-types.ts';
 import { type Acl, Client } from '../../src/index.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule';
 let broker: TestBroker;

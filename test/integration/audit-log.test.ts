@@ -7,9 +7,9 @@ import { after, before, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { type Acl, Client } from '../../src/index.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
-import { consoleAt } from '../support/console-client.ts';
-import { eventually, NodeProcesses } from '../support/node-processes.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { consoleAt } from '../harness/console/console-client.ts';
+import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const JAAS =
   'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="hush-1" ' +

@@ -11,10 +11,10 @@ import { metadata } from '../../src/protocol/apis/metadata.ts';
 import { produce } from '../../src/protocol/apis/produce.ts';
 import type { Api } from '../../src/protocol/schema.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { declaredSchemas } from '../support/declared-schemas.ts';
-import { randomValue } from '../support/schema-values.ts';
-import { isResponding, makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import { type ReadResult, TestConnection } from '../support/test-connection.ts';
+import { declaredSchemas } from '../harness/protocol/declared-schemas.ts';
+import { randomValue } from '../harness/protocol/schema-values.ts';
+import { type ReadResult, TestConnection } from '../harness/protocol/test-connection.ts';
+import { isResponding, makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const CONFIG = {
   'socket.request.max.bytes': '1000000',

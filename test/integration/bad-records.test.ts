@@ -7,9 +7,9 @@ import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
 import { CODECS, compress, MAX_UNCOMPRESSED_BYTES } from '../../src/records/compression/codecs.ts';
 import { crc32c } from '../../src/records/crc32c.ts';
-import { batchOf, fetchFrom, produceTo, readAll } from '../support/partition-io.ts';
-import { isResponding, makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import type { TestConnection } from '../support/test-connection.ts';
+import { batchOf, fetchFrom, produceTo, readAll } from '../harness/protocol/partition-io.ts';
+import type { TestConnection } from '../harness/protocol/test-connection.ts';
+import { isResponding, makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 let broker: TestBroker;
 let connection: TestConnection;

@@ -12,9 +12,9 @@ import { silentLogger } from '../../src/base/logger.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { startNode } from '../../src/node/node.ts';
 import { deleteRecords } from '../../src/protocol/apis/delete-records.ts';
-import { batchOf, fetchFrom, produceTo } from '../support/partition-io.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { makeTopic, startTestBroker } from '../support/test-broker.ts';
+import { batchOf, fetchFrom, produceTo } from '../harness/protocol/partition-io.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { makeTopic, startTestBroker } from '../harness/sluice/test-broker.ts';
 
 const OFFSET_OUT_OF_RANGE = 1;
 /** The test cancels one start after 0 file system calls, the next after 5, then 10, and so on. */

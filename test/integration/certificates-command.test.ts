@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
 interface Created {
   readonly files: readonly string[];

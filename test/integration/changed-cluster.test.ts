@@ -6,9 +6,9 @@ import { type TestContext, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Client } from '../../src/index.ts';
 import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
-import { eventually } from '../support/node-processes.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { eventually } from '../harness/sluice/node-processes.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
 
 type Options = Readonly<Record<string, string>>;
 type Replica = { readonly replicaId: number; readonly logEndOffset: number };

@@ -6,9 +6,9 @@ import { after, before, describe, it } from 'node:test';
 import { disk } from '../../src/base/disk.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { JSON_OUTPUT, mismatch } from '../../src/cli/output/json-output.ts';
-import { unusedPort } from '../support/ports.ts';
-import { type CommandResult, ended, MAIN, SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker } from '../support/test-broker.ts';
+import { type CommandResult, ended, MAIN, SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
+import { unusedPort } from '../harness/system/ports.ts';
 
 const START_TIMEOUT_MS = 60_000;
 

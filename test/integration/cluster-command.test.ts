@@ -6,9 +6,9 @@ import { createTopics } from '../../src/protocol/apis/create-topics.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
 import { produce } from '../../src/protocol/apis/produce.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { type CommandResult, SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import type { TestConnection } from '../support/test-connection.ts';
+import type { TestConnection } from '../harness/protocol/test-connection.ts';
+import { type CommandResult, SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const TOPIC = 'orders';
 /** The partitions of the topic. They all start with the replicas 1 and 2, and broker 1 as leader. */

@@ -7,9 +7,9 @@ import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
 import { batchBytes, codecOf, LOG_OVERHEAD } from '../../src/records/batch.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import { readRecords } from '../../src/records/reader.ts';
-import { fetchFrom, produceTo } from '../support/partition-io.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import type { TestConnection } from '../support/test-connection.ts';
+import { fetchFrom, produceTo } from '../harness/protocol/partition-io.ts';
+import type { TestConnection } from '../harness/protocol/test-connection.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const TOPIC_RESOURCE = 2;
 const SET = 0;

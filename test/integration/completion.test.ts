@@ -10,9 +10,9 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { MAIN, SluiceCommand } from '../support/sluice-command.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import type { TestConnection } from '../support/test-connection.ts';
+import type { TestConnection } from '../harness/protocol/test-connection.ts';
+import { MAIN, SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 let broker: TestBroker;
 let connection: TestConnection;

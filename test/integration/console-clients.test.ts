@@ -10,7 +10,7 @@ import { startBroker } from '../../src/node/embedded.ts';
 import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
 import { getTelemetrySubscriptions } from '../../src/protocol/apis/get-telemetry-subscriptions.ts';
 import { pushTelemetry } from '../../src/protocol/apis/push-telemetry.ts';
-import { openConsole } from '../support/console-client.ts';
+import { openConsole } from '../harness/console/console-client.ts';
 
 const LATENCY = 'org.apache.kafka.producer.request.latency.avg';
 

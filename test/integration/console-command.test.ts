@@ -7,8 +7,8 @@ import { it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import type { Session, TopicSummary } from '../../src/console/api/api-types.ts';
 import { startBroker } from '../../src/node/embedded.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker } from '../support/test-broker.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 async function begin(sluice: SluiceCommand, ...options: readonly string[]) {
   const command = sluice.begin(['console', '--port', '0', '--json', ...options]);

@@ -6,7 +6,7 @@ import { Client } from '../../src/client/public/client.ts';
 import type { Acl } from '../../src/console/api/api-types.ts';
 import { EquivalentCommands } from '../../src/console/api/equivalent-commands.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
 /** Prints the input and the arguments that bash passes to each command. */
 const RECORD = `sluice() { printf '%s\\0' "$#" "$@" "$([ -p /dev/stdin ] && cat)"; }`;

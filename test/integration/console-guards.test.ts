@@ -9,8 +9,8 @@ import { AddressGuard, type HostAcls } from '../../src/console/api/address-guard
 import type { Session } from '../../src/console/api/api-types.ts';
 import { describedHostAcls } from '../../src/console/api/described-acls.ts';
 import { ROUTES } from '../../src/console/web-console.ts';
-import { type ConsoleClient, consoleAt, openConsole } from '../support/console-client.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { type ConsoleClient, consoleAt, openConsole } from '../harness/console/console-client.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule';
 

@@ -11,8 +11,8 @@ import type {
   TransactionSummary,
   User,
 } from '../../src/console/api/api-types.ts';
-import { type ConsoleClient, openConsole } from '../support/console-client.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { type ConsoleClient, openConsole } from '../harness/console/console-client.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule';
 

@@ -11,11 +11,11 @@ import { Client } from '../../src/client/public/client.ts';
 import { BrokerStatus } from '../../src/console/broker-status.ts';
 import { openHttpListener } from '../../src/console/http-listener.ts';
 import type { RunningNode } from '../../src/node/node.ts';
-import { startHeldBroker, until } from '../console/held-broker.ts';
+import { startHeldBroker, until } from '../harness/sluice/held-broker.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
 import { ClusterWorld } from '../simulation/cluster-world.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker } from '../support/test-broker.ts';
 
 const PHASES = {
   starting: { status: 503, reason: /is starting/, state: '1' },

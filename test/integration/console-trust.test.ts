@@ -11,7 +11,7 @@ import { SimulatedClock } from '../../src/base/simulated-clock.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { readBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { brokerTrust } from '../../src/console/broker-trust.ts';
-import { TestAuthority } from '../support/certificates.ts';
+import { TestAuthority } from '../harness/security/certificates.ts';
 
 const directory = makeTemporaryDirectory('sluice-trust');
 after(() => rmSync(directory, { recursive: true, force: true }));

@@ -15,7 +15,7 @@ import type {
   TopicSummary,
 } from '../../src/console/api/api-types.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
-import { type ConsoleClient, openConsole } from '../support/console-client.ts';
+import { type ConsoleClient, openConsole } from '../harness/console/console-client.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)> "\u202e';
 

@@ -8,7 +8,7 @@ import { Consumer } from '../../src/client/consumer/consumer.ts';
 import type { ConsumerOptions } from '../../src/client/consumer/consumer-options.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const PROTOCOLS = ['classic', 'consumer'] as const;
 const SHORT_INTERVALS = { heartbeatIntervalMs: 200, autoCommitIntervalMs: 100 } as const;

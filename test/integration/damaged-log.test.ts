@@ -11,9 +11,9 @@ import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import * as batch from '../../src/records/batch.ts';
 import { matchesChecksum } from '../../src/records/bounds.ts';
-import { batchOf, fetchFrom, produceTo, readAll, valuesIn } from '../support/partition-io.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import type { TestConnection } from '../support/test-connection.ts';
+import { batchOf, fetchFrom, produceTo, readAll, valuesIn } from '../harness/protocol/partition-io.ts';
+import type { TestConnection } from '../harness/protocol/test-connection.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const TOPIC = 'damaged';
 const RECORDS = 40;

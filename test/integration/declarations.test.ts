@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { projectRoot } from '../support/declared-schemas.ts';
+import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 
 const INDEX = join(projectRoot, 'dist', 'src', 'index.d.ts');
 const STRICT = {

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { projectRoot } from '../support/declared-schemas.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
+import { projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
 const INPUT = join(projectRoot, 'LICENSE');
 

@@ -13,9 +13,9 @@ import { allocateProducerIds } from '../../src/protocol/apis/allocate-producer-i
 import { createTopics } from '../../src/protocol/apis/create-topics.ts';
 import { initProducerId } from '../../src/protocol/apis/init-producer-id.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { batchOf, produceTo, readAll } from '../support/partition-io.ts';
-import { isResponding, makeTopic, startTestBroker } from '../support/test-broker.ts';
-import type { TestConnection } from '../support/test-connection.ts';
+import { batchOf, produceTo, readAll } from '../harness/protocol/partition-io.ts';
+import type { TestConnection } from '../harness/protocol/test-connection.ts';
+import { isResponding, makeTopic, startTestBroker } from '../harness/sluice/test-broker.ts';
 
 const VOLUME_BYTES = 24 * 2 ** 20;
 /** A file that the test deletes at the end to free space. */

@@ -11,7 +11,7 @@ import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { startBroker } from '../../src/node/embedded.ts';
-import { projectRoot } from '../support/declared-schemas.ts';
+import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 
 const BLOCK = /^ *```(js|javascript|mjs|cjs|ts|typescript)\b(.*)\n([\s\S]*?)^ *```/gm;
 /** Its blocks are the types of the output of commands. */

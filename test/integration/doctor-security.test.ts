@@ -9,8 +9,8 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import type { Finding } from '../../src/client/checks/findings.ts';
 import { nodeTransport, type Transport } from '../../src/network/transport.ts';
 import { createAuthority, createCertificate } from '../../src/security/tls/certificate-authority.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const DAY_MS = 86_400_000;
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule';

@@ -8,9 +8,9 @@ import { after, before, it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import type { Finding } from '../../src/client/checks/findings.ts';
 import { UNRESOLVABLE_HOST } from '../../src/client/scripted-broker.test-support.ts';
-import { unusedPort } from '../support/ports.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
+import { unusedPort } from '../harness/system/ports.ts';
 
 interface Report {
   readonly errors: number;

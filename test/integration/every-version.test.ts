@@ -9,10 +9,10 @@ import { atDepth, freshSeed } from '../../src/base/random-tests.test-support.ts'
 import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
 import { type Api, INT64_MAX } from '../../src/protocol/schema.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { declaredSchemas } from '../support/declared-schemas.ts';
-import { randomValue } from '../support/schema-values.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import type { Body, TestConnection } from '../support/test-connection.ts';
+import { declaredSchemas } from '../harness/protocol/declared-schemas.ts';
+import { randomValue } from '../harness/protocol/schema-values.ts';
+import type { Body, TestConnection } from '../harness/protocol/test-connection.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const TOPIC = 'every-version';
 /** Low limits, so that random requests cannot create many partitions, which would be slow. */

@@ -9,8 +9,8 @@ import { it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { describeCluster } from '../../src/protocol/apis/describe-cluster.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
-import { unusedPort } from '../support/ports.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
+import { unusedPort } from '../harness/system/ports.ts';
 
 it('brokers join through the controller listener, with either option', async () => {
   const port = await unusedPort();

@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { ended, MAIN } from '../support/sluice-command.ts';
+import { ended, MAIN } from '../harness/sluice/sluice-command.ts';
 
 /** A broker that tried to move its leaderships during the shutdown would never exit, and the test would time out. */
 const ENDLESS_SHUTDOWN_RETRIES = ['--set', 'controlled.shutdown.max.retries=1000000'];

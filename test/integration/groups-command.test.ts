@@ -12,9 +12,9 @@ import { offsetCommit } from '../../src/protocol/apis/offset-commit.ts';
 import { produce } from '../../src/protocol/apis/produce.ts';
 import { syncGroup } from '../../src/protocol/apis/sync-group.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { ended, SluiceCommand } from '../support/sluice-command.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import type { TestConnection } from '../support/test-connection.ts';
+import type { TestConnection } from '../harness/protocol/test-connection.ts';
+import { ended, SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const TOPIC = 'orders';
 const FIRST_MS = 1_700_000_000_000;

@@ -8,8 +8,8 @@ import { Client } from '../../src/index.ts';
 import { addRaftVoter } from '../../src/protocol/apis/add-raft-voter.ts';
 import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
 
 const NODES = [1, 2, 3];
 const SOON = {

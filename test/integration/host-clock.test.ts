@@ -6,10 +6,16 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
 import { produce } from '../../src/protocol/apis/produce.ts';
-import { startBrokerProcess } from '../support/broker-process.ts';
-import { batchOf, fetchFrom, PRODUCE_VERSION_WITH_NAMES, produceBody, readAll } from '../support/partition-io.ts';
-import { makeTopic } from '../support/test-broker.ts';
-import type { TestConnection } from '../support/test-connection.ts';
+import {
+  batchOf,
+  fetchFrom,
+  PRODUCE_VERSION_WITH_NAMES,
+  produceBody,
+  readAll,
+} from '../harness/protocol/partition-io.ts';
+import type { TestConnection } from '../harness/protocol/test-connection.ts';
+import { startBrokerProcess } from '../harness/sluice/broker-process.ts';
+import { makeTopic } from '../harness/sluice/test-broker.ts';
 
 const LIBRARIES = '/usr/lib';
 const LIBRARY = 'faketime/libfaketimeMT.so.1';

@@ -17,8 +17,8 @@ import { openHttpListener } from '../../src/console/http-listener.ts';
 import { type Exchange, openHttpServer } from '../../src/console/http-server.ts';
 import { httpSettings } from '../../src/console/http-settings.ts';
 import { RENEWAL_INTERVAL_MS } from '../../src/console/http-tls.ts';
-import { TestAuthority } from '../support/certificates.ts';
-import { consoleAt } from '../support/console-client.ts';
+import { consoleAt } from '../harness/console/console-client.ts';
+import { TestAuthority } from '../harness/security/certificates.ts';
 
 const directory = makeTemporaryDirectory('sluice-http');
 after(() => rmSync(directory, { recursive: true, force: true }));

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { describeConfigs } from '../../src/protocol/apis/describe-configs.ts';
 import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
-import { startTestBroker } from '../support/test-broker.ts';
-import type { Body, TestConnection } from '../support/test-connection.ts';
+import type { Body, TestConnection } from '../harness/protocol/test-connection.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 const OFFSETS = '__consumer_offsets';
 const CONFIG = { 'offsets.topic.num.partitions': '3', 'num.partitions': '1', 'group.initial.rebalance.delay.ms': '0' };

@@ -19,7 +19,7 @@ import {
   logLevel,
 } from '../../src/client/kafkajs/index.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
-import { projectRoot } from '../support/declared-schemas.ts';
+import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 
 let broker: EmbeddedBroker;
 let kafka: Kafka;

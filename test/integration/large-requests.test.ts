@@ -6,11 +6,11 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { atDepth } from '../../src/base/random-tests.test-support.ts';
-import { declaredSchemas } from '../support/declared-schemas.ts';
-import { largeRequests } from '../support/large-requests.ts';
-import { eventually } from '../support/node-processes.ts';
-import { isResponding, makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import type { Body, TestConnection } from '../support/test-connection.ts';
+import { declaredSchemas } from '../harness/protocol/declared-schemas.ts';
+import { largeRequests } from '../harness/protocol/large-requests.ts';
+import type { Body, TestConnection } from '../harness/protocol/test-connection.ts';
+import { eventually } from '../harness/sluice/node-processes.ts';
+import { isResponding, makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 /** Elements of a request. With the larger number, which `npm run test:simulation` uses, quadratic work takes minutes. */
 const LENGTH = atDepth({ quick: 3000, thorough: 60_000 });

@@ -10,9 +10,9 @@ import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
 import { fetch } from '../../src/protocol/apis/fetch.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import { TestConnection } from '../support/test-connection.ts';
+import { TestConnection } from '../harness/protocol/test-connection.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
 
 /** The API keys with "controller" in the field `listeners` of Kafka 4.4's definitions. */
 const OF_BOTH = [

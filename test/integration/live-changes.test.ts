@@ -9,12 +9,12 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Client } from '../../src/index.ts';
 import { alterConfigs } from '../../src/protocol/apis/alter-configs.ts';
 import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts';
-import { TestAuthority } from '../support/certificates.ts';
-import { eventually } from '../support/node-processes.ts';
-import { unusedPort } from '../support/ports.ts';
-import { blocksIn } from '../support/security-guide.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { TestAuthority } from '../harness/security/certificates.ts';
+import { blocksIn } from '../harness/security/security-guide.ts';
+import { eventually } from '../harness/sluice/node-processes.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
+import { unusedPort } from '../harness/system/ports.ts';
 
 const directory = makeTemporaryDirectory('sluice-live-changes');
 const authority = new TestAuthority(directory);

@@ -17,9 +17,9 @@ import { deleteRecords } from '../../src/protocol/apis/delete-records.ts';
 import { describeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts';
 import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { batchOf, produceTo, readAll } from '../support/partition-io.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import type { TestConnection } from '../support/test-connection.ts';
+import { batchOf, produceTo, readAll } from '../harness/protocol/partition-io.ts';
+import type { TestConnection } from '../harness/protocol/test-connection.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const TOPIC = 'spread';
 const PARTITIONS = 4;

@@ -9,8 +9,8 @@ import { JSON_OUTPUT, mismatch } from '../../src/cli/output/json-output.ts';
 import { createTopics } from '../../src/client/admin/topics.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { startBroker } from '../../src/node/embedded.ts';
-import { projectRoot } from '../support/declared-schemas.ts';
-import { type CommandResult, SluiceCommand } from '../support/sluice-command.ts';
+import { projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { type CommandResult, SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
 const command = new SluiceCommand();
 const sluice = (...parameters: readonly string[]): Promise<CommandResult> => command.run(['log', ...parameters]);

@@ -8,8 +8,8 @@ import { after, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { createTopics } from '../../src/protocol/apis/create-topics.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
-import { batchOf, produceTo, readAll } from '../support/partition-io.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { batchOf, produceTo, readAll } from '../harness/protocol/partition-io.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const TOPIC = 'orders';
 const parent = makeTemporaryDirectory('sluice-lost-directories');

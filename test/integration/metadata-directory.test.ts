@@ -8,8 +8,8 @@ import { type TestContext, test } from 'node:test';
 import { SluiceError } from '../../src/base/errors.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Client } from '../../src/index.ts';
-import { fetchFrom } from '../support/partition-io.ts';
-import { startTestBroker } from '../support/test-broker.ts';
+import { fetchFrom } from '../harness/protocol/partition-io.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 type Options = Readonly<Record<string, string>>;
 

@@ -14,7 +14,7 @@ import { openHttpListener } from '../../src/console/http-listener.ts';
 import type { HttpServer } from '../../src/console/http-server.ts';
 import { METRICS } from '../../src/console/metrics/catalogue.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
-import { projectRoot } from '../support/declared-schemas.ts';
+import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 
 interface Answer {
   readonly status: number;

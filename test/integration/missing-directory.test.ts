@@ -8,9 +8,9 @@ import { after, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { electLeaders } from '../../src/protocol/apis/elect-leaders.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { batchOf, produceTo, readAll } from '../support/partition-io.ts';
-import { makeTopic, startTestBroker } from '../support/test-broker.ts';
-import type { TestConnection } from '../support/test-connection.ts';
+import { batchOf, produceTo, readAll } from '../harness/protocol/partition-io.ts';
+import type { TestConnection } from '../harness/protocol/test-connection.ts';
+import { makeTopic, startTestBroker } from '../harness/sluice/test-broker.ts';
 
 const TOPIC = 'spread';
 const PARTITIONS = [0, 1, 2, 3, 4];

@@ -4,8 +4,8 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 let home = '';
 let broker: TestBroker;

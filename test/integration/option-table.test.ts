@@ -19,9 +19,9 @@ import { tlsOptions } from '../../src/config/options/tls.ts';
 import { otherValue } from '../../src/config/other-value.test-support.ts';
 import { topicSynonyms } from '../../src/config/topic-options.ts';
 import { getTelemetrySubscriptions } from '../../src/protocol/apis/get-telemetry-subscriptions.ts';
-import { TestAuthority } from '../support/certificates.ts';
-import { IdentityProvider } from '../support/identity-provider.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { TestAuthority } from '../harness/security/certificates.ts';
+import { IdentityProvider } from '../harness/security/identity-provider.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 /** The values, as JSON, with which the brokers have read each option. */
 const reads = new Map<BrokerOptionName, Set<string>>();

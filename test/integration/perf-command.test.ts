@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const RECORDS = 5000;
 

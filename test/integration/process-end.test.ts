@@ -7,9 +7,9 @@ import { extname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fetch } from '../../src/protocol/apis/fetch.ts';
 import { produce } from '../../src/protocol/apis/produce.ts';
-import { batchOf, fetchBody, produceBody, producedOf } from '../support/partition-io.ts';
-import { makeTopic, startTestBroker } from '../support/test-broker.ts';
-import { TestConnection } from '../support/test-connection.ts';
+import { batchOf, fetchBody, produceBody, producedOf } from '../harness/protocol/partition-io.ts';
+import { TestConnection } from '../harness/protocol/test-connection.ts';
+import { makeTopic, startTestBroker } from '../harness/sluice/test-broker.ts';
 
 const INDEX = new URL(`../../src/index${extname(import.meta.filename)}`, import.meta.url).href;
 

@@ -11,9 +11,9 @@ import type { Finding } from '../../src/client/checks/findings.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import type { Quorum as ConsoleQuorum } from '../../src/console/api/api-types.ts';
 import { startNode } from '../../src/node/node.ts';
-import { openConsole } from '../support/console-client.ts';
-import { eventually, NodeProcesses } from '../support/node-processes.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
+import { openConsole } from '../harness/console/console-client.ts';
+import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
 const VOTERS = [1, 2, 3];
 

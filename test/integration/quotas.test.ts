@@ -10,9 +10,9 @@ import { metadata } from '../../src/protocol/apis/metadata.ts';
 import { produce } from '../../src/protocol/apis/produce.ts';
 import type { Api } from '../../src/protocol/schema.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import type { Body, TestConnection } from '../support/test-connection.ts';
+import type { Body, TestConnection } from '../harness/protocol/test-connection.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const TOPIC = 'orders';
 const BATCH_BYTES = 5000;

@@ -9,8 +9,8 @@ import { bearerLogin } from '../../src/network/oauth/bearer-login.ts';
 import { logIn, type SaslLogin } from '../../src/network/sasl-login.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
 import { createClientExchange, type PasswordCredentials } from '../../src/security/sasl/client-exchange.ts';
-import { IdentityProvider } from '../support/identity-provider.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { IdentityProvider } from '../harness/security/identity-provider.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const JAAS = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const SESSION_MS = 60_000;

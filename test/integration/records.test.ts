@@ -17,9 +17,9 @@ import {
   produceTo,
   readAll,
   valuesIn,
-} from '../support/partition-io.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import { type Body, decodeResult, type TestConnection } from '../support/test-connection.ts';
+} from '../harness/protocol/partition-io.ts';
+import { type Body, decodeResult, type TestConnection } from '../harness/protocol/test-connection.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 let broker: TestBroker;
 let connection: TestConnection;

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import type { Quorum } from '../../src/cli/commands/cluster/quorum-summary.ts';
 import { QUORUM_REQUEST } from '../../src/client/admin/quorum.ts';
 import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
-import { commandsIn, eventually, NodeProcesses } from '../support/node-processes.ts';
-import { TestConnection } from '../support/test-connection.ts';
+import { TestConnection } from '../harness/protocol/test-connection.ts';
+import { commandsIn, eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
 
 type Six = [string, string, string, string, string, string];
 const [SHOW, RECOVER, COPY, RECOVER_FROM_COPY, REJOIN, DESCRIBE] = commandsIn('A lost majority') as Six;

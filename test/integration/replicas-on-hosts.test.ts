@@ -1,7 +1,7 @@
 /** `sluice start --brokers auto` keeps replicas on different machines, whichever node is the controller. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NodeProcesses } from '../support/node-processes.ts';
+import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 
 test('dedicated controllers refuse two replicas on the machine of brokers that ask for that', async (context) => {
   const nodes = await NodeProcesses.create(context);

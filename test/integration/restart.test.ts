@@ -11,11 +11,11 @@ import { describeConfigs } from '../../src/protocol/apis/describe-configs.ts';
 import { initProducerId } from '../../src/protocol/apis/init-producer-id.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { batchOf, produceTo, readAll } from '../support/partition-io.ts';
-import { SHUTDOWN_MODES, type StoppableBroker, startStoppable } from '../support/shutdown-modes.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import { type Body, TestConnection } from '../support/test-connection.ts';
+import { batchOf, produceTo, readAll } from '../harness/protocol/partition-io.ts';
+import { type Body, TestConnection } from '../harness/protocol/test-connection.ts';
+import { SHUTDOWN_MODES, type StoppableBroker, startStoppable } from '../harness/sluice/shutdown-modes.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 /** Creates a directory that is removed after the test. `endBroker` ends the broker that uses it before that. */
 function directoryFor(context: TestContext, endBroker?: () => Promise<void> | undefined): string {

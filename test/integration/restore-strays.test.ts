@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { commandsIn, eventually, NodeProcesses } from '../support/node-processes.ts';
+import { commandsIn, eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { type Damage, restoreDamage } from './stray-logs/damage.ts';
 
 const RECORDS = ['0a', '0b', '1a', '1b', '2a', '2b', '3a', '3b'];

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { eventually, NodeProcesses } from '../support/node-processes.ts';
+import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
 
 const ALL = [1, 2, 3];
 const RECOVER = ['cluster', 'recover-quorum', '--config', 'server.properties', '--execute'];

@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
 import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts';
 import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
-import { batchOf, produceTo } from '../support/partition-io.ts';
-import { makeTopic, startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import type { TestConnection } from '../support/test-connection.ts';
+import { batchOf, produceTo } from '../harness/protocol/partition-io.ts';
+import type { TestConnection } from '../harness/protocol/test-connection.ts';
+import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const TOPIC = 'kept';
 const HOUR_MS = 3_600_000;

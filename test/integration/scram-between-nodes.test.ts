@@ -18,11 +18,11 @@ import { newRecord } from '../../src/metadata/records.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { describeCluster } from '../../src/protocol/apis/describe-cluster.ts';
 import { encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
-import { eventually } from '../support/node-processes.ts';
-import { unusedPorts } from '../support/ports.ts';
-import { connectTo, sendRequest } from '../support/refused-clients.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker } from '../support/test-broker.ts';
+import { connectTo, sendRequest } from '../harness/security/refused-clients.ts';
+import { eventually } from '../harness/sluice/node-processes.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
 
 const mechanism = 'SCRAM-SHA-256';
 const as = (username: string, password = `${username}-secret`) => ({ sasl: { mechanism, username, password } });

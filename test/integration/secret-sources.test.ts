@@ -10,8 +10,8 @@ import { jaasEntry } from '../../src/broker/authentication/sasl-settings.ts';
 import { loadConsoleConfig } from '../../src/cli/commands/console/console-config.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker } from '../support/test-broker.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 const home = makeTemporaryDirectory('sluice-secret-sources');
 after(() => rmSync(home, { recursive: true, force: true }));

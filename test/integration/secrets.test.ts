@@ -6,8 +6,8 @@ import { after, before, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { brokerOptionNames, brokerOptions } from '../../src/config/broker-options.ts';
 import { isSensitive, type Option } from '../../src/config/option.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const SECRET = 'Xk7-hidden-Xk7-of-16-or-more';
 const home = makeTemporaryDirectory('sluice-secrets');

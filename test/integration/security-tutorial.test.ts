@@ -1,7 +1,7 @@
 /** Follows the steps of docs/security.md that move an open broker to a secured one. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { SecurityGuide } from '../support/security-guide.ts';
+import { SecurityGuide } from '../harness/security/security-guide.ts';
 
 it('an open broker becomes a secured one, and its clients move in between', async (context) => {
   const guide = await SecurityGuide.start(context, [1]);

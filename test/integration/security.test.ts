@@ -17,9 +17,9 @@ import { PatternType, Permission, ResourceType } from '../../src/security/acl-ty
 import { Operation } from '../../src/security/operations.ts';
 import { createClientExchange } from '../../src/security/sasl/client-exchange.ts';
 import { saltPassword } from '../../src/security/sasl/scram-keys.ts';
-import { hasOpenssl, TestAuthority } from '../support/certificates.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { hasOpenssl, TestAuthority } from '../harness/security/certificates.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const directory = makeTemporaryDirectory('sluice-security');
 let authority: TestAuthority;

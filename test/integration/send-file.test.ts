@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { libc } from '../../src/base/libc.ts';
-import { startBrokerProcess } from '../support/broker-process.ts';
-import { batchOf, fetchFrom, produceTo, readAll } from '../support/partition-io.ts';
-import { makeTopic } from '../support/test-broker.ts';
+import { batchOf, fetchFrom, produceTo, readAll } from '../harness/protocol/partition-io.ts';
+import { startBrokerProcess } from '../harness/sluice/broker-process.ts';
+import { makeTopic } from '../harness/sluice/test-broker.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'sluice-trace-'));
 after(() => rmSync(directory, { recursive: true, force: true }));

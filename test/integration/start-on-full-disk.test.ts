@@ -11,9 +11,9 @@ import { after, test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 import { deleteTopics } from '../../src/protocol/apis/delete-topics.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import { batchOf, produceTo, readAll } from '../support/partition-io.ts';
-import { SHUTDOWN_MODES, startStoppable } from '../support/shutdown-modes.ts';
-import { makeTopic } from '../support/test-broker.ts';
+import { batchOf, produceTo, readAll } from '../harness/protocol/partition-io.ts';
+import { SHUTDOWN_MODES, startStoppable } from '../harness/sluice/shutdown-modes.ts';
+import { makeTopic } from '../harness/sluice/test-broker.ts';
 
 const VOLUME_BYTES = 16 * 2 ** 20;
 /** The test waits until the broker has written its whole reserve, because a killed broker would leave a smaller one. */

@@ -15,8 +15,8 @@ import {
   createAuthority,
   createCertificate,
 } from '../../src/security/tls/certificate-authority.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const DAY_MS = 86_400_000;
 const home = makeTemporaryDirectory('sluice-tls-listeners');

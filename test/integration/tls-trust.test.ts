@@ -9,7 +9,7 @@ import type { SluiceError } from '../../src/base/errors.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { clientTlsOptions } from '../../src/security/tls/tls-options.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const home = makeTemporaryDirectory('sluice-tls-trust');
 after(() => rmSync(home, { recursive: true, force: true }));

@@ -6,9 +6,9 @@ import { after, before, describe, it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Kafka, logLevel } from '../../src/client/kafkajs/index.ts';
 import { Client, type ClientOptions } from '../../src/client/public/client.ts';
-import { AUDIENCE, IdentityProvider } from '../support/identity-provider.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { AUDIENCE, IdentityProvider } from '../harness/security/identity-provider.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const MODULE = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule';
 

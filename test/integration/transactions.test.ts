@@ -8,8 +8,8 @@ import { Kafka, logLevel } from '../../src/client/kafkajs/index.ts';
 import { TransactionSession } from '../../src/client/producer/transaction-session.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { leaveGroup } from '../../src/protocol/apis/leave-group.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const brokers: TestBroker[] = [];
 let client: Client;

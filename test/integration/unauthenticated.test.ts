@@ -9,12 +9,12 @@ import { seededRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Client } from '../../src/index.ts';
 import type { Api } from '../../src/protocol/schema.ts';
-import { hasOpenssl, TestAuthority } from '../support/certificates.ts';
-import { declaredSchemas } from '../support/declared-schemas.ts';
-import { eventually } from '../support/node-processes.ts';
-import { randomValue } from '../support/schema-values.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
-import { TestConnection } from '../support/test-connection.ts';
+import { declaredSchemas } from '../harness/protocol/declared-schemas.ts';
+import { randomValue } from '../harness/protocol/schema-values.ts';
+import { TestConnection } from '../harness/protocol/test-connection.ts';
+import { hasOpenssl, TestAuthority } from '../harness/security/certificates.ts';
+import { eventually } from '../harness/sluice/node-processes.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const LOGIN = new Set(['ApiVersions', 'SaslHandshake', 'SaslAuthenticate']);
 const JAAS = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b" user_a="b";';

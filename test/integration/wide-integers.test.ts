@@ -13,10 +13,10 @@ import { offsetCommit } from '../../src/protocol/apis/offset-commit.ts';
 import { offsetFetch } from '../../src/protocol/apis/offset-fetch.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { BatchWriter } from '../../src/records/builder.ts';
-import { fetchFrom, produceTo } from '../support/partition-io.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { makeTopic, startTestBroker } from '../support/test-broker.ts';
-import type { Body, TestConnection } from '../support/test-connection.ts';
+import { fetchFrom, produceTo } from '../harness/protocol/partition-io.ts';
+import type { Body, TestConnection } from '../harness/protocol/test-connection.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { makeTopic, startTestBroker } from '../harness/sluice/test-broker.ts';
 
 const LONG_MAX = 2n ** 63n - 1n;
 const NANOSECONDS = 1_730_176_462_000_000_123n;

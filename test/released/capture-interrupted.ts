@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Client, string } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { startBrokerProcess } from '../support/broker-process.ts';
+import { startBrokerProcess } from '../harness/sluice/broker-process.ts';
 import { describe } from './capture-data.ts';
 import { saveTree } from './file-tree.ts';
 

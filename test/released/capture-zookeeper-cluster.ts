@@ -18,8 +18,8 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { nodeTransport } from '../../src/network/transport.ts';
 import { openSession } from '../../src/zookeeper/session.ts';
 import type { ZooKeeper } from '../../src/zookeeper/zookeeper.ts';
-import { startEnsemble } from '../cluster/harness/zookeeper.ts';
-import { type BrokerProcess, startBrokerProcess } from '../support/broker-process.ts';
+import { startEnsemble } from '../harness/kafka/zookeeper.ts';
+import { type BrokerProcess, startBrokerProcess } from '../harness/sluice/broker-process.ts';
 import { describe } from './capture-data.ts';
 import { saveTree } from './file-tree.ts';
 

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { Client } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 import { commandLines, FILES, LINES_AFTER_STOP, LINES_UNTIL_SIGNAL } from './786f72c/command-lines.ts';
 import { ReleasedCommands } from './released-commands.ts';
 

@@ -8,9 +8,9 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { Client, startBroker } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { projectRoot } from '../support/declared-schemas.ts';
-import { unusedConsecutivePorts } from '../support/ports.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
+import { projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { unusedConsecutivePorts } from '../harness/system/ports.ts';
 import { describe } from './capture-data.ts';
 import { restoreTree } from './file-tree.ts';
 

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { projectRoot } from '../support/declared-schemas.ts';
-import { ended, type SluiceCommand } from '../support/sluice-command.ts';
+import { projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { ended, type SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import type { CommandLine } from './786f72c/command-lines.ts';
 import type { ReleasedInterface } from './capture-interface.ts';
 

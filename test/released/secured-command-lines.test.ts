@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Client } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { leaveTransactionOpen } from '../support/hanging-transaction.ts';
-import { SluiceCommand } from '../support/sluice-command.ts';
-import { startTestBroker } from '../support/test-broker.ts';
+import { leaveTransactionOpen } from '../harness/protocol/hanging-transaction.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
 import { commandLines, FILES, LINE_UNTIL_SIGNAL } from './78167f8/command-lines.ts';
 import { optionsOf, ReleasedCommands, releasedInterface } from './released-commands.ts';
 

@@ -9,7 +9,7 @@ import { Cluster } from '../../src/client/cluster.ts';
 import { connect } from '../../src/network/channel.ts';
 import { forgetAllCopyBuffers } from '../../src/network/copy-buffers.ts';
 import { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
-import { type Layout, PLAIN_LAYOUT } from '../support/layouts.ts';
+import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { SimulatedHost } from './host.ts';
 import { microtasks } from './microtasks.ts';
 import { SimulatedNetwork } from './network.ts';

@@ -7,7 +7,7 @@ import { Findings } from '../../src/client/checks/findings.ts';
 import { checkObservers } from '../../src/client/checks/quorum-checks.ts';
 import { latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
 import { removeRaftVoter } from '../../src/protocol/apis/remove-raft-voter.ts';
-import { drawLayout, narrowChoices } from '../support/layouts.ts';
+import { drawLayout, narrowChoices } from '../harness/cluster/layouts.ts';
 import { moveVotersToLog, startCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';
 import { copyDirectory, replaceDirectory } from './disk-images.ts';

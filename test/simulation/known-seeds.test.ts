@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { drawLayout, narrowChoices } from '../support/layouts.ts';
+import { drawLayout, narrowChoices } from '../harness/cluster/layouts.ts';
 import { randomClusterHistory, runClusterHistory, simulateCluster } from './simulate-cluster.ts';
 
 const SEEDS = [

@@ -10,7 +10,7 @@ import {
   narrowChoices,
   possibleLayouts,
   roundLength,
-} from '../support/layouts.ts';
+} from '../harness/cluster/layouts.ts';
 import { SIMULATED_LAYOUTS } from './node-properties.ts';
 
 function pairsIn(layouts: readonly Layout[]): string[] {

@@ -1,5 +1,5 @@
 /** The properties of the nodes of a simulated cluster, for each layout. */
-import type { Layout, LayoutChoices } from '../support/layouts.ts';
+import type { Layout, LayoutChoices } from '../harness/cluster/layouts.ts';
 
 /** Other programs and several brokers on a machine need real processes. */
 export const SIMULATED_LAYOUTS = {

@@ -11,7 +11,7 @@
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { drawLayout, type Layout, narrowChoices } from '../support/layouts.ts';
+import { drawLayout, type Layout, narrowChoices } from '../harness/cluster/layouts.ts';
 import { KINDS_WITH_OPERATOR } from './cluster-steps.ts';
 import { QUORUM_KINDS, type QuorumKind } from './cluster-world.ts';
 import { SIMULATED_LAYOUTS } from './node-properties.ts';

@@ -1,7 +1,7 @@
 /** Simulates clusters with random steps from a seed, and shortens the list of steps that leads to a failure. */
 import { messageOf } from '../../src/base/errors.ts';
 import { seededRandom } from '../../src/base/random.ts';
-import { formatLayout, type Layout } from '../support/layouts.ts';
+import { formatLayout, type Layout } from '../harness/cluster/layouts.ts';
 import { startCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';
 import { type ClusterStep, KINDS_WITH_OPERATOR, randomClusterStep, runClusterStep } from './cluster-steps.ts';

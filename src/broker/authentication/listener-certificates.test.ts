@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { TlsOptions } from 'node:tls';
-import { hasOpenssl, TestAuthority } from '../../../test/support/certificates.ts';
+import { hasOpenssl, TestAuthority } from '../../../test/harness/security/certificates.ts';
 import { disk } from '../../base/disk.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.ts';

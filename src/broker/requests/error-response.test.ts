@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { declaredSchemas } from '../../../test/support/declared-schemas.ts';
-import { randomValue } from '../../../test/support/schema-values.ts';
+import { declaredSchemas } from '../../../test/harness/protocol/declared-schemas.ts';
+import { randomValue } from '../../../test/harness/protocol/schema-values.ts';
 import { type LogFields, type Logger, silentLogger } from '../../base/logger.ts';
 import { seededRandom } from '../../base/random.ts';
 import { atDepth } from '../../base/random-tests.test-support.ts';

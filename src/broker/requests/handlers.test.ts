@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { declaredSchemas } from '../../../test/support/declared-schemas.ts';
+import { declaredSchemas } from '../../../test/harness/protocol/declared-schemas.ts';
 import { describeShareGroupOffsets } from '../../protocol/apis/describe-share-group-offsets.ts';
 import { shareGroupDescribe } from '../../protocol/apis/share-group-describe.ts';
 import type { BrokerServices } from '../services.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../../test/support/declared-schemas.ts';
+import { projectRoot } from '../../../test/harness/protocol/declared-schemas.ts';
 
 const docs = readFileSync(join(projectRoot, 'docs', 'clients.md'), 'utf8');
 const folder = join(projectRoot, 'src', 'client');

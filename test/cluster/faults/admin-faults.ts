@@ -4,7 +4,7 @@
  */
 import { Admin } from '../../../src/client/admin/admin.ts';
 import { Cluster as ClientCluster } from '../../../src/client/cluster.ts';
-import type { Cluster } from '../harness/cluster.ts';
+import type { Cluster } from '../../harness/cluster/cluster.ts';
 import { brokerFault, type FaultKind, type FaultWorld, pause, type ReplicaAssignment, restart } from './fault.ts';
 
 const REPLICAS = 3;

@@ -1,6 +1,6 @@
 /** All faults, and the choice of those that a cluster supports. */
 import type { Random } from '../../../src/base/random.ts';
-import type { Cluster } from '../harness/cluster.ts';
+import type { Cluster } from '../../harness/cluster/cluster.ts';
 import { ADMIN_FAULTS } from './admin-faults.ts';
 import { CLIENT_FAULTS } from './client-faults.ts';
 import { ENSEMBLE_FAULTS } from './ensemble-faults.ts';

@@ -12,8 +12,8 @@ import { offsetCommit } from '../../../src/protocol/apis/offset-commit.ts';
 import { produce } from '../../../src/protocol/apis/produce.ts';
 import { encodeRequestFrame } from '../../../src/protocol/frames.ts';
 import type { Api } from '../../../src/protocol/schema.ts';
-import { randomValue } from '../../support/schema-values.ts';
-import type { Broker } from '../harness/broker.ts';
+import type { Broker } from '../../harness/cluster/broker.ts';
+import { randomValue } from '../../harness/protocol/schema-values.ts';
 import { always, brokerFault, type FaultKind } from './fault.ts';
 
 /**

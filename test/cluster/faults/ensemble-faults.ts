@@ -1,6 +1,6 @@
 /** ZooKeeper faults: one server or a majority is killed or suspended. */
-import type { Cluster } from '../harness/cluster.ts';
-import type { Ensemble, EnsembleNode } from '../harness/zookeeper.ts';
+import type { Cluster } from '../../harness/cluster/cluster.ts';
+import type { Ensemble, EnsembleNode } from '../../harness/kafka/zookeeper.ts';
 import { always, type FaultKind, type FaultWorld } from './fault.ts';
 
 const hasEnsemble = ({ system }: Cluster): boolean => system.ensemble !== undefined;

@@ -2,9 +2,9 @@
  * Injects a single fault into a healthy cluster and measures the longest gap in acknowledged writes that follows. Each
  * function heals the cluster before it returns.
  */
-import type { Broker } from '../harness/broker.ts';
-import type { Cluster } from '../harness/cluster.ts';
-import type { PartitionInfo } from '../harness/cluster-view.ts';
+import type { Broker } from '../../harness/cluster/broker.ts';
+import type { Cluster } from '../../harness/cluster/cluster.ts';
+import type { PartitionInfo } from '../../harness/cluster/cluster-view.ts';
 import { monotonicMicroseconds } from '../workload/recorder.ts';
 import type { Workload } from '../workload/workload.ts';
 import { pause } from './fault.ts';

@@ -1,8 +1,8 @@
 /** The interface of a fault, which can be injected into a cluster and healed again. All choices come from a seed. */
 import type { Random } from '../../../src/base/random.ts';
-import type { Broker } from '../harness/broker.ts';
-import type { Cluster } from '../harness/cluster.ts';
-import type { ClusterView } from '../harness/cluster-view.ts';
+import type { Broker } from '../../harness/cluster/broker.ts';
+import type { Cluster } from '../../harness/cluster/cluster.ts';
+import type { ClusterView } from '../../harness/cluster/cluster-view.ts';
 
 export interface FaultWorld {
   readonly cluster: Cluster;

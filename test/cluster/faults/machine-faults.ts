@@ -1,6 +1,6 @@
 /** Faults of a broker's machine: a failing or slow disk, and a clock that jumps. */
-import type { Cluster } from '../harness/cluster.ts';
-import type { MachineFault } from '../harness/faulty-machine.ts';
+import type { Cluster } from '../../harness/cluster/cluster.ts';
+import type { MachineFault } from '../../harness/cluster/faulty-machine.ts';
 import { brokerFault, type FaultKind, restart } from './fault.ts';
 
 const HOUR_SECONDS = 3600;

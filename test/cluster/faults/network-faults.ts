@@ -1,7 +1,7 @@
 /** Network faults: links that lose all packets in one or both directions, and slow links. */
-import type { Broker } from '../harness/broker.ts';
-import type { Cluster } from '../harness/cluster.ts';
-import type { Host, Link } from '../harness/network.ts';
+import type { Broker } from '../../harness/cluster/broker.ts';
+import type { Cluster } from '../../harness/cluster/cluster.ts';
+import type { Host, Link } from '../../harness/cluster/network.ts';
 import { always, brokerFault, type FaultKind, never, pick } from './fault.ts';
 
 const canCut = ({ network }: Cluster): boolean => network.cuttable;

@@ -1,5 +1,5 @@
 /** Process faults: SIGKILL, SIGTERM and SIGSTOP. */
-import type { Broker } from '../harness/broker.ts';
+import type { Broker } from '../../harness/cluster/broker.ts';
 import {
   type ActiveFault,
   always,

@@ -6,9 +6,9 @@
 import { existsSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Random } from '../../../src/base/random.ts';
-import type { Broker, BrokerEnvironment } from '../harness/broker.ts';
-import { viewOf } from '../harness/cluster-view.ts';
-import { logDirectoriesOf } from '../harness/log-directories.ts';
+import type { Broker, BrokerEnvironment } from '../../harness/cluster/broker.ts';
+import { viewOf } from '../../harness/cluster/cluster-view.ts';
+import { logDirectoriesOf } from '../../harness/cluster/log-directories.ts';
 import {
   always,
   brokerFault,

@@ -4,10 +4,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { archiveFlags } from '../../compat/harness/class-archives.ts';
-import { kafkaClassPath } from '../../compat/harness/kafka-jars.ts';
-import { cacheDirectory, projectRoot } from '../../compat/harness/paths.ts';
-import { runSuccessfully } from '../../compat/harness/program.ts';
+import { archiveFlags } from '../../harness/kafka/class-archives.ts';
+import { kafkaClassPath } from '../../harness/kafka/kafka-jars.ts';
+import { cacheDirectory, projectRoot } from '../../harness/system/paths.ts';
+import { runSuccessfully } from '../../harness/system/program.ts';
 import {
   type Available,
   absent,
@@ -16,7 +16,7 @@ import {
   findNodeClient,
   findPythonClient,
   type Invocation,
-} from '../../compat/harness/toolchain.ts';
+} from '../../harness/system/toolchain.ts';
 
 export const WORKLOAD_CLIENTS = ['confluent-kafka', 'franz-go', 'java', 'kafkajs'] as const;
 /** Sluice's own client has only the transactional roles. */

@@ -7,8 +7,8 @@ import { Admin } from '../../../src/client/admin/admin.ts';
 import { Cluster as ClientCluster } from '../../../src/client/cluster.ts';
 import { PartitionReader } from '../../../src/client/consumer/reader.ts';
 import { Producer } from '../../../src/client/producer/producer.ts';
-import type { Cluster } from '../harness/cluster.ts';
-import { viewOf } from '../harness/cluster-view.ts';
+import type { Cluster } from '../../harness/cluster/cluster.ts';
+import { viewOf } from '../../harness/cluster/cluster-view.ts';
 
 const TOPIC = 'recreated';
 const PARTITIONS = 3;

@@ -1,9 +1,9 @@
 /** Runs one client of another project in a process of its own, and passes the lines that it prints to the recorder. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { endWithThisProcess } from '../../compat/harness/program.ts';
-import type { Invocation } from '../../compat/harness/toolchain.ts';
-import type { ClientSecurity } from '../harness/cluster-security.ts';
+import type { ClientSecurity } from '../../harness/cluster/cluster-security.ts';
+import { endWithThisProcess } from '../../harness/system/program.ts';
+import type { Invocation } from '../../harness/system/toolchain.ts';
 import type { Recorder } from './recorder.ts';
 
 /** `transact` writes transactions, and `process` is a member of a group that processes their values in transactions. */

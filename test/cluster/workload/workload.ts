@@ -3,12 +3,12 @@
  * everything from the start, the replicas are compared, and the history is checked.
  */
 import { Cluster as ClientCluster } from '../../../src/client/cluster.ts';
-import type { Invocation } from '../../compat/harness/toolchain.ts';
+import type { Cluster } from '../../harness/cluster/cluster.ts';
+import { viewOf } from '../../harness/cluster/cluster-view.ts';
+import type { Invocation } from '../../harness/system/toolchain.ts';
 import type { CheckReport } from '../checker/checker.ts';
 import type { LeaderLine, Partition } from '../checker/history.ts';
-import type { Cluster } from '../harness/cluster.ts';
-import { viewOf } from '../harness/cluster-view.ts';
-import { storedReplicas } from '../harness/stored-replicas.ts';
+import { storedReplicas } from '../checker/stored-replicas.ts';
 import { findWorkloadClient } from './programs.ts';
 import { Progress } from './progress.ts';
 import { checkHistoryFile, monotonicMicroseconds, Recorder } from './recorder.ts';

@@ -7,10 +7,10 @@ import { getTelemetrySubscriptions } from '../../../src/protocol/apis/get-teleme
 import { metadata } from '../../../src/protocol/apis/metadata.ts';
 import { pushTelemetry } from '../../../src/protocol/apis/push-telemetry.ts';
 import { decodeResponseFrame } from '../../../src/protocol/frames.ts';
-import type { Body } from '../../support/test-connection.ts';
-import type { BrokerClient, BrokerPair } from '../harness/differential/broker-pair.ts';
-import type { Comparable } from '../harness/differential/compare.ts';
-import type { Scenarios } from '../harness/differential/scenarios.ts';
+import type { BrokerClient, BrokerPair } from '../../harness/differential/broker-pair.ts';
+import type { Comparable } from '../../harness/differential/compare.ts';
+import type { Scenarios } from '../../harness/differential/scenarios.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 
 const CLIENT = { clientSoftwareName: 'a-client', clientSoftwareVersion: '1.0.2' };
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAB7Q';

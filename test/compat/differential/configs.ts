@@ -3,9 +3,9 @@ import { alterConfigs } from '../../../src/protocol/apis/alter-configs.ts';
 import { describeConfigs } from '../../../src/protocol/apis/describe-configs.ts';
 import { incrementalAlterConfigs } from '../../../src/protocol/apis/incremental-alter-configs.ts';
 import { listConfigResources } from '../../../src/protocol/apis/list-config-resources.ts';
-import type { Body } from '../../support/test-connection.ts';
-import type { BrokerPair } from '../harness/differential/broker-pair.ts';
-import type { Scenarios } from '../harness/differential/scenarios.ts';
+import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
+import type { Scenarios } from '../../harness/differential/scenarios.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 
 const TOPIC = 2;
 const BROKER = 4;

@@ -3,9 +3,9 @@ import { METADATA_VERSION_LEVEL } from '../../../src/metadata/records.ts';
 import { apiVersions } from '../../../src/protocol/apis/api-versions.ts';
 import { consumerGroupHeartbeat } from '../../../src/protocol/apis/consumer-group-heartbeat.ts';
 import { updateFeatures } from '../../../src/protocol/apis/update-features.ts';
-import type { Body } from '../../support/test-connection.ts';
-import type { BrokerPair } from '../harness/differential/broker-pair.ts';
-import type { Scenarios } from '../harness/differential/scenarios.ts';
+import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
+import type { Scenarios } from '../../harness/differential/scenarios.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 
 const CLIENT = { clientSoftwareName: 'a-client', clientSoftwareVersion: '1.0' };
 const UPGRADE = 1;

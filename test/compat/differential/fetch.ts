@@ -3,9 +3,9 @@ import { deleteRecords } from '../../../src/protocol/apis/delete-records.ts';
 import { fetch } from '../../../src/protocol/apis/fetch.ts';
 import { produce } from '../../../src/protocol/apis/produce.ts';
 import { buildBatch } from '../../../src/records/builder.ts';
-import type { Body } from '../../support/test-connection.ts';
-import type { BrokerClient, BrokerPair, Responses } from '../harness/differential/broker-pair.ts';
-import type { Scenarios } from '../harness/differential/scenarios.ts';
+import type { BrokerClient, BrokerPair, Responses } from '../../harness/differential/broker-pair.ts';
+import type { Scenarios } from '../../harness/differential/scenarios.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 import {
   batchOf,
   compareFetch,

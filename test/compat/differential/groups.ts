@@ -11,9 +11,9 @@ import { offsetDelete } from '../../../src/protocol/apis/offset-delete.ts';
 import { offsetFetch } from '../../../src/protocol/apis/offset-fetch.ts';
 import { syncGroup } from '../../../src/protocol/apis/sync-group.ts';
 import type { Api } from '../../../src/protocol/schema.ts';
-import type { Body } from '../../support/test-connection.ts';
-import type { BodyOrFunction, BrokerClient, BrokerPair, Responses } from '../harness/differential/broker-pair.ts';
-import type { Scenarios } from '../harness/differential/scenarios.ts';
+import type { BodyOrFunction, BrokerClient, BrokerPair, Responses } from '../../harness/differential/broker-pair.ts';
+import type { Scenarios } from '../../harness/differential/scenarios.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 import { bytesOf } from './requests.ts';
 
 const TOPIC = 'read-by-groups';

@@ -4,9 +4,9 @@ import { listOffsets } from '../../../src/protocol/apis/list-offsets.ts';
 import { offsetForLeaderEpoch } from '../../../src/protocol/apis/offset-for-leader-epoch.ts';
 import { buildBatch } from '../../../src/records/builder.ts';
 import { CODECS } from '../../../src/records/compression/codecs.ts';
-import type { Body } from '../../support/test-connection.ts';
-import type { BrokerPair } from '../harness/differential/broker-pair.ts';
-import type { Scenarios } from '../harness/differential/scenarios.ts';
+import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
+import type { Scenarios } from '../../harness/differential/scenarios.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 import { batchOf, bytesOf, compareProduce, NOW_MS } from './requests.ts';
 
 const recordsAt = (...timestamps: readonly number[]) =>

@@ -4,9 +4,9 @@ import { initProducerId } from '../../../src/protocol/apis/init-producer-id.ts';
 import { produce } from '../../../src/protocol/apis/produce.ts';
 import { buildBatch } from '../../../src/records/builder.ts';
 import { CODECS, type CodecName } from '../../../src/records/compression/codecs.ts';
-import type { Body } from '../../support/test-connection.ts';
-import type { BrokerPair } from '../harness/differential/broker-pair.ts';
-import type { Scenarios } from '../harness/differential/scenarios.ts';
+import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
+import type { Scenarios } from '../../harness/differential/scenarios.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 import {
   batchOf,
   bytesOf,

@@ -7,9 +7,9 @@ import { metadata } from '../../../src/protocol/apis/metadata.ts';
 import { produce } from '../../../src/protocol/apis/produce.ts';
 import type { Api } from '../../../src/protocol/schema.ts';
 import { buildBatch } from '../../../src/records/builder.ts';
-import type { Body } from '../../support/test-connection.ts';
-import type { BrokerPair } from '../harness/differential/broker-pair.ts';
-import type { Scenarios } from '../harness/differential/scenarios.ts';
+import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
+import type { Scenarios } from '../../harness/differential/scenarios.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 
 type Names = Readonly<Record<string, string | null>>;
 

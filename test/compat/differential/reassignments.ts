@@ -4,9 +4,9 @@ import { electLeaders } from '../../../src/protocol/apis/elect-leaders.ts';
 import { listPartitionReassignments } from '../../../src/protocol/apis/list-partition-reassignments.ts';
 import { unregisterBroker } from '../../../src/protocol/apis/unregister-broker.ts';
 import { unregisterController } from '../../../src/protocol/apis/unregister-controller.ts';
-import type { Body } from '../../support/test-connection.ts';
-import type { BrokerPair } from '../harness/differential/broker-pair.ts';
-import type { Scenarios } from '../harness/differential/scenarios.ts';
+import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
+import type { Scenarios } from '../../harness/differential/scenarios.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 
 const TOPIC = 'led';
 const timeoutMs = 5_000;

@@ -3,8 +3,8 @@ import { fetch } from '../../../src/protocol/apis/fetch.ts';
 import { produce } from '../../../src/protocol/apis/produce.ts';
 import { type BatchSpec, buildBatch, type NewRecord } from '../../../src/records/builder.ts';
 import { crc32c } from '../../../src/records/crc32c.ts';
-import type { Body } from '../../support/test-connection.ts';
-import type { BrokerClient, BrokerPair, CompareOptions, Responses } from '../harness/differential/broker-pair.ts';
+import type { BrokerClient, BrokerPair, CompareOptions, Responses } from '../../harness/differential/broker-pair.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 
 export const NEWEST_PRODUCE = produce.request.versions.to;
 export const NEWEST_FETCH = fetch.request.versions.to;

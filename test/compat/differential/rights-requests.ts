@@ -2,7 +2,7 @@
  * The requests for the comparison of rights. Each names resources that a user may have a right for (`a-…`), and others (`b-…`).
  * They run in this order, because the last ones delete what others read.
  */
-import type { Body } from '../../support/test-connection.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 import { batchOf } from './requests.ts';
 
 export const TOPICS = ['a-topic', 'b-topic'] as const;

@@ -4,7 +4,7 @@
  */
 import { CLUSTER_NAME, PatternType, Permission, ResourceType, WILDCARD } from '../../../src/security/acl-types.ts';
 import { CLUSTER_OPERATIONS, GROUP_OPERATIONS, Operation, TOPIC_OPERATIONS } from '../../../src/security/operations.ts';
-import type { Body } from '../../support/test-connection.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 
 const OPERATIONS = {
   topic: TOPIC_OPERATIONS,

@@ -11,9 +11,9 @@ import { listTransactions } from '../../../src/protocol/apis/list-transactions.t
 import { renewDelegationToken } from '../../../src/protocol/apis/renew-delegation-token.ts';
 import { saslAuthenticate } from '../../../src/protocol/apis/sasl-authenticate.ts';
 import { saslHandshake } from '../../../src/protocol/apis/sasl-handshake.ts';
-import type { Body } from '../../support/test-connection.ts';
-import type { BrokerPair } from '../harness/differential/broker-pair.ts';
-import type { Scenarios } from '../harness/differential/scenarios.ts';
+import type { BrokerPair } from '../../harness/differential/broker-pair.ts';
+import type { Scenarios } from '../../harness/differential/scenarios.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 
 const [TOPIC, LITERAL, READ, ALLOW, ANY] = [2, 3, 3, 3, 1];
 

@@ -3,9 +3,9 @@ import { createPartitions } from '../../../src/protocol/apis/create-partitions.t
 import { createTopics } from '../../../src/protocol/apis/create-topics.ts';
 import { deleteTopics } from '../../../src/protocol/apis/delete-topics.ts';
 import { metadata } from '../../../src/protocol/apis/metadata.ts';
-import type { Body } from '../../support/test-connection.ts';
-import type { BrokerClient, BrokerPair } from '../harness/differential/broker-pair.ts';
-import type { Scenarios } from '../harness/differential/scenarios.ts';
+import type { BrokerClient, BrokerPair } from '../../harness/differential/broker-pair.ts';
+import type { Scenarios } from '../../harness/differential/scenarios.ts';
+import type { Body } from '../../harness/protocol/test-connection.ts';
 
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAB7Q';
 const TIMEOUT_MS = 5_000;

@@ -10,9 +10,9 @@ import { findCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { initProducerId } from '../../../src/protocol/apis/init-producer-id.ts';
 import { txnOffsetCommit } from '../../../src/protocol/apis/txn-offset-commit.ts';
 import type { Api } from '../../../src/protocol/schema.ts';
-import type { Body, RequestResult } from '../../support/test-connection.ts';
-import type { BrokerClient, BrokerPair } from '../harness/differential/broker-pair.ts';
-import type { Scenarios } from '../harness/differential/scenarios.ts';
+import type { BrokerClient, BrokerPair } from '../../harness/differential/broker-pair.ts';
+import type { Scenarios } from '../../harness/differential/scenarios.ts';
+import type { Body, RequestResult } from '../../harness/protocol/test-connection.ts';
 
 const TOPIC = 'in-transactions';
 const STATES = ['Empty', 'Ongoing', 'CompleteCommit', 'CompleteAbort'] as const;

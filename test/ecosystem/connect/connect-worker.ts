@@ -1,11 +1,11 @@
 /** Runs a worker of Kafka Connect in distributed mode, and manages its connectors through its REST interface. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { propertiesFile } from '../../cluster/harness/system.ts';
-import { mavenClassPath } from '../../compat/harness/maven-jars.ts';
-import { projectRoot } from '../../compat/harness/paths.ts';
-import type { Available } from '../../compat/harness/toolchain.ts';
-import { unusedPorts } from '../../support/ports.ts';
+import { propertiesFile } from '../../harness/cluster/system.ts';
+import { mavenClassPath } from '../../harness/kafka/maven-jars.ts';
+import { projectRoot } from '../../harness/system/paths.ts';
+import { unusedPorts } from '../../harness/system/ports.ts';
+import type { Available } from '../../harness/system/toolchain.ts';
 import { JavaProcess } from '../java-process.ts';
 
 /** The release of the file connectors, which work only with the same release of Kafka Connect. */

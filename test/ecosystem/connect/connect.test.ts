@@ -9,9 +9,9 @@ import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startTarget } from '../../compat/harness/target.ts';
-import { requireToolchain } from '../../compat/harness/toolchain.ts';
-import { SluiceCommand } from '../../support/sluice-command.ts';
+import { startTarget } from '../../harness/clients/target.ts';
+import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
+import { requireToolchain } from '../../harness/system/toolchain.ts';
 import { readRecords } from '../read-records.ts';
 import { waitFor } from '../wait-for.ts';
 import { BROKER_SETTINGS, ConnectWorker, findConnect } from './connect-worker.ts';

@@ -1,9 +1,9 @@
 /** Debezium's connector for PostgreSQL, which runs in a worker of Kafka Connect. */
 import { join } from 'node:path';
-import { KAFKA_VERSION } from '../../compat/harness/kafka-jars.ts';
-import { mavenClassPath } from '../../compat/harness/maven-jars.ts';
-import { projectRoot } from '../../compat/harness/paths.ts';
-import type { Available } from '../../compat/harness/toolchain.ts';
+import { KAFKA_VERSION } from '../../harness/kafka/kafka-jars.ts';
+import { mavenClassPath } from '../../harness/kafka/maven-jars.ts';
+import { projectRoot } from '../../harness/system/paths.ts';
+import type { Available } from '../../harness/system/toolchain.ts';
 import type { Postgres } from './postgres.ts';
 
 export const DEBEZIUM_VERSION = '3.7.1.Final';

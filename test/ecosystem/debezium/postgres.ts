@@ -13,9 +13,9 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { endChild, endWithThisProcess, runProgram, runSuccessfully } from '../../compat/harness/program.ts';
-import { type Available, absent } from '../../compat/harness/toolchain.ts';
-import { unusedPorts } from '../../support/ports.ts';
+import { unusedPorts } from '../../harness/system/ports.ts';
+import { endChild, endWithThisProcess, runProgram, runSuccessfully } from '../../harness/system/program.ts';
+import { type Available, absent } from '../../harness/system/toolchain.ts';
 import { waitFor } from '../wait-for.ts';
 
 /** Debian's packages have a directory for each release here. */

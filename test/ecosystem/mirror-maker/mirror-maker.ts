@@ -1,11 +1,11 @@
 /** Runs MirrorMaker 2 as a process of its own, which copies the topics of one cluster to another. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { propertiesFile } from '../../cluster/harness/system.ts';
-import { mavenClassPath } from '../../compat/harness/maven-jars.ts';
-import { projectRoot } from '../../compat/harness/paths.ts';
-import type { Available } from '../../compat/harness/toolchain.ts';
-import { unusedPorts } from '../../support/ports.ts';
+import { propertiesFile } from '../../harness/cluster/system.ts';
+import { mavenClassPath } from '../../harness/kafka/maven-jars.ts';
+import { projectRoot } from '../../harness/system/paths.ts';
+import { unusedPorts } from '../../harness/system/ports.ts';
+import type { Available } from '../../harness/system/toolchain.ts';
 import { JavaProcess } from '../java-process.ts';
 
 export const MIRROR_MAKER_VERSION = '4.3.2';

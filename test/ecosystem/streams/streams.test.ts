@@ -12,11 +12,11 @@ import { seededRandom } from '../../../src/base/random.ts';
 import { freshSeed } from '../../../src/base/random-tests.test-support.ts';
 import { Client } from '../../../src/client/public/client.ts';
 import { string } from '../../../src/client/public/serializers.ts';
-import type { Cluster } from '../../cluster/harness/cluster.ts';
-import { clusterUnderTest } from '../../cluster/harness/drawn-cluster.ts';
-import { startCluster } from '../../cluster/harness/start-cluster.ts';
-import { requireToolchain } from '../../compat/harness/toolchain.ts';
-import { SluiceCommand } from '../../support/sluice-command.ts';
+import type { Cluster } from '../../harness/cluster/cluster.ts';
+import { clusterUnderTest } from '../../harness/cluster/drawn-cluster.ts';
+import { startCluster } from '../../harness/cluster/start-cluster.ts';
+import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
+import { requireToolchain } from '../../harness/system/toolchain.ts';
 import { findWordCount, WordCountInstance } from './word-count.ts';
 
 const KILLS = Number(process.env['SLUICE_STREAMS_KILLS'] ?? 8);

@@ -2,11 +2,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, openSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { KAFKA_VERSION } from '../../compat/harness/kafka-jars.ts';
-import { mavenClassPath } from '../../compat/harness/maven-jars.ts';
-import { projectRoot } from '../../compat/harness/paths.ts';
-import { endWithThisProcess } from '../../compat/harness/program.ts';
-import { type Available, compileJava } from '../../compat/harness/toolchain.ts';
+import { KAFKA_VERSION } from '../../harness/kafka/kafka-jars.ts';
+import { mavenClassPath } from '../../harness/kafka/maven-jars.ts';
+import { projectRoot } from '../../harness/system/paths.ts';
+import { endWithThisProcess } from '../../harness/system/program.ts';
+import { type Available, compileJava } from '../../harness/system/toolchain.ts';
 
 const SOURCES = join(projectRoot, 'test', 'ecosystem', 'streams');
 const JVM_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xshare:auto', '-Xmx256m'];

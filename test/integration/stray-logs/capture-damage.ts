@@ -10,9 +10,9 @@ import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
 import { Client } from '../../../src/index.ts';
+import { projectRoot } from '../../harness/protocol/declared-schemas.ts';
+import { startBrokerProcess } from '../../harness/sluice/broker-process.ts';
 import { saveTree } from '../../released/file-tree.ts';
-import { startBrokerProcess } from '../../support/broker-process.ts';
-import { projectRoot } from '../../support/declared-schemas.ts';
 
 const root = makeTemporaryDirectory('sluice-damage');
 const at = (...names: string[]): string => join(root, ...names);

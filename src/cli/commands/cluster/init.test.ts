@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { SluiceCommand } from '../../../../test/support/sluice-command.ts';
+import { SluiceCommand } from '../../../../test/harness/sluice/sluice-command.ts';
 import { makeTemporaryDirectory } from '../../../base/temporary-directory.ts';
 import { loadBrokerConfig } from '../../../config/load-broker-config.ts';
 

@@ -1,6 +1,6 @@
 /** The common part of the group members with Node clients. Their output is that of group_member.py. */
 
-/** harness/wall-time.ts explains this calculation. */
+/** test/harness/clients/wall-time.ts explains this calculation. */
 const offsetMs = Array.from({ length: 20_000 }, () => Date.now() - performance.now()).reduce((largest, difference) =>
   Math.max(largest, difference),
 );

@@ -1,6 +1,6 @@
 /**
  * The common part of the Node programs. Reads a script from stdin, runs its operations, and writes the results to stdout.
- * Records are in files, whose format harness/records.ts describes.
+ * Records are in files, whose format test/harness/clients/records.ts describes.
  */
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';

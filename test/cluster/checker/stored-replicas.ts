@@ -1,0 +1,98 @@
+/** Reads the batches that each broker of a stopped cluster has on disk, as lines of a history. */
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as batch from '../../../src/records/batch.ts';
+import type { BrokerEnvironment } from '../../harness/cluster/broker.ts';
+import { logDirectoriesOf } from '../../harness/cluster/log-directories.ts';
+import type { ReplicaLine, StoredBatch } from './history.ts';
+
+const PARTITION_DIRECTORY = /^(.+)-(\d+)$/;
+const SEGMENT = /^(\d{20})\.log$/;
+const HIGH_WATERMARKS = 'replication-offset-checkpoint';
+const START_OFFSETS = 'log-start-offset-checkpoint';
+const METADATA_TOPIC = '__cluster_metadata';
+
+interface Replica {
+  readonly broker: number;
+  readonly directory: string;
+  readonly startOffset: number;
+  readonly highWatermark: number;
+}
+
+/**
+ * Returns one line per replica. The high watermark of a partition is the highest one in any broker's checkpoint,
+ * because after all writes ended every replica has the records below it. Partitions of `topic` have their number as
+ * name, as in the lines of the workload. Others are named topic/number.
+ */
+export function storedReplicas(environments: readonly BrokerEnvironment[], topic: string, at: number): ReplicaLine[] {
+  const byPartition = new Map<string, Replica[]>();
+  for (const { nodeId: id, path: dataDirectory } of environments.flatMap(logDirectoriesOf)) {
+    const highWatermarks = readCheckpoint(join(dataDirectory, HIGH_WATERMARKS));
+    const starts = readCheckpoint(join(dataDirectory, START_OFFSETS));
+    for (const name of readdirSync(dataDirectory)) {
+      const [, topicName, number] = PARTITION_DIRECTORY.exec(name) ?? [];
+      if (topicName === undefined || topicName === METADATA_TOPIC) continue;
+      const replica: Replica = {
+        broker: id,
+        directory: join(dataDirectory, name),
+        startOffset: starts.get(name) ?? 0,
+        highWatermark: highWatermarks.get(name) ?? 0,
+      };
+      const partition = topicName === topic ? number! : `${topicName}/${number}`;
+      byPartition.set(partition, [...(byPartition.get(partition) ?? []), replica]);
+    }
+  }
+  return [...byPartition].flatMap(([partition, replicas]) => {
+    const highWatermark = Math.max(...replicas.map((replica) => replica.highWatermark));
+    return replicas.map(({ broker, directory, startOffset }): ReplicaLine => {
+      const name = /^\d+$/.test(partition) ? Number(partition) : partition;
+      return {
+        type: 'replica',
+        at,
+        partition: name,
+        broker,
+        startOffset,
+        highWatermark,
+        batches: readBatches(directory),
+      };
+    });
+  });
+}
+
+/** Returns the offsets by topic-partition. There are none if the file does not exist. */
+function readCheckpoint(file: string): Map<string, number> {
+  if (!existsSync(file)) return new Map();
+  const [, , ...lines] = readFileSync(file, 'utf8').trimEnd().split('\n');
+  return new Map(
+    lines.map((line) => {
+      const [topic, partition, offset] = line.split(' ');
+      return [`${topic}-${partition}`, Number(offset)];
+    }),
+  );
+}
+
+function readBatches(directory: string): StoredBatch[] {
+  const batches: StoredBatch[] = [];
+  for (const name of readdirSync(directory)
+    .filter((each) => SEGMENT.test(each))
+    .sort()) {
+    const bytes = readFileSync(join(directory, name));
+    let at = 0;
+    while (at + batch.BATCH_HEADER_BYTES <= bytes.length) {
+      const end = at + batch.batchBytes(bytes, at);
+      // The end of the file may be preallocated and empty.
+      if (batch.lengthField(bytes, at) <= 0 || end > bytes.length) break;
+      batches.push([batch.baseOffset(bytes, at), batch.lastOffset(bytes, at), describeBatch(bytes, at, end)]);
+      at = end;
+    }
+  }
+  return batches;
+}
+
+/** Returns a digest of the batch. Its leader epoch and producer help to find out where a different batch comes from. */
+function describeBatch(bytes: Buffer, at: number, end: number): string {
+  const digest = createHash('md5').update(bytes.subarray(at, end)).digest('base64url').slice(0, 12);
+  const producer = `${batch.producerId(bytes, at)}/${batch.producerEpoch(bytes, at)}/${batch.baseSequence(bytes, at)}`;
+  return `epoch ${batch.leaderEpoch(bytes, at)} producer ${producer} ${digest}`;
+}

@@ -1,0 +1,145 @@
+/**
+ * The ways in which a cluster can be set up, and a drawing of them from a seed. Most faults need only two circumstances, so
+ * a few consecutive seeds have every pair of values.
+ */
+import { type Random, seededRandom } from '../../../src/base/random.ts';
+
+export const DIMENSIONS = {
+  nodes: [
+    'single',
+    /** One node is the controller, and the other brokers observe it. */
+    'one-voter',
+    /** Three nodes are brokers and controllers. */
+    'combined',
+    /** Three controllers, and brokers on other machines. */
+    'dedicated',
+    /** Like `combined`, with `--brokers auto` on each machine. */
+    'all-cores',
+    'zookeeper',
+    /** The metadata moves from ZooKeeper to three combined nodes while the cluster serves clients. */
+    'migrating',
+  ],
+  origin: [
+    'founded',
+    /** From one node with data, which has the lowest or the highest id. */
+    'grown-lowest',
+    'grown-highest',
+    /** The voters have moved from the configuration to the metadata log (`kraft.version` 1). */
+    'dynamic-voters',
+    /** Upgraded from a released commit. */
+    'release-786f72c',
+    'release-78167f8',
+    /** Taken over from Apache Kafka with static or dynamic voters, or at an older `metadata.version`. */
+    'kafka-static',
+    'kafka-dynamic',
+    'kafka-older',
+  ],
+  /** With `separate-metadata`, `metadata.log.dir` is none of `log.dirs`. */
+  directories: ['one', 'several', 'separate-metadata'],
+  /** `secured` has SASL and ACLs on the listeners of brokers and controllers, and TLS if the sockets are real. */
+  security: ['open', 'secured'],
+} as const;
+
+export type Dimension = keyof typeof DIMENSIONS;
+export type Layout = { readonly [Name in Dimension]: (typeof DIMENSIONS)[Name][number] };
+/** The values that a test can use. A missing dimension has all. */
+export type LayoutChoices = { readonly [Name in Dimension]?: readonly Layout[Name][] };
+
+export const PLAIN_LAYOUT: Layout = { nodes: 'combined', origin: 'founded', directories: 'one', security: 'open' };
+
+const NAMES = Object.keys(DIMENSIONS) as Dimension[];
+const GROWN: readonly Layout['nodes'][] = ['one-voter', 'combined', 'all-cores', 'zookeeper', 'migrating'];
+const NODES_BY_ORIGIN: Readonly<Record<Layout['origin'], readonly Layout['nodes'][]>> = {
+  founded: DIMENSIONS.nodes,
+  'grown-lowest': GROWN,
+  'grown-highest': GROWN,
+  'dynamic-voters': ['combined', 'dedicated', 'all-cores'],
+  'release-786f72c': ['single', 'one-voter', 'zookeeper', 'migrating'],
+  'release-78167f8': DIMENSIONS.nodes,
+  'kafka-static': ['combined', 'dedicated', 'all-cores'],
+  'kafka-dynamic': ['combined', 'dedicated', 'all-cores'],
+  'kafka-older': ['combined', 'dedicated', 'all-cores'],
+};
+/** How often a round is drawn again if it has become too long. */
+const MAX_DRAWS = 20;
+
+/** Whether such a cluster can exist. */
+export function isPossible({ nodes, origin, directories, security }: Layout): boolean {
+  if (!NODES_BY_ORIGIN[origin].includes(nodes)) return false;
+  if (nodes === 'zookeeper' && directories === 'separate-metadata') return false;
+  // A cluster of Apache Kafka that the harness formats in this way does not start.
+  if (origin === 'kafka-dynamic' && directories === 'separate-metadata') return false;
+  // Several log directories need metadata.version 3.7-IV2.
+  if (origin === 'kafka-older' && directories === 'several') return false;
+  return origin !== 'release-786f72c' || security === 'open';
+}
+
+/** Undefined if the origin is no release. */
+export function releasedCommitOf(origin: Layout['origin']): string | undefined {
+  return /^release-(.+)/.exec(origin)?.[1];
+}
+
+export function possibleLayouts(choices: LayoutChoices = {}): Layout[] {
+  let layouts = [PLAIN_LAYOUT];
+  for (const name of NAMES) {
+    const values: readonly string[] = choices[name] ?? DIMENSIONS[name];
+    layouts = layouts.flatMap((layout) => values.map((value) => ({ ...layout, [name]: value })));
+  }
+  return layouts.filter(isPossible);
+}
+
+/** The layout of a seed. Seeds form rounds of `roundLength`, beginning with 1, and each round has every possible pair. */
+export function drawLayout(seed: number, choices: LayoutChoices = {}): Layout {
+  const layouts = possibleLayouts(choices);
+  if (layouts.length === 0) throw new Error(`no cluster can have the layout ${JSON.stringify(choices)}`);
+  const { length } = coverPairs(layouts, seededRandom(0));
+  const number = Math.floor((seed - 1) / length);
+  const random = seededRandom(number + 1);
+  let round = coverPairs(layouts, random);
+  for (let draws = 1; round.length > length; draws++)
+    round = coverPairs(layouts, draws < MAX_DRAWS ? random : seededRandom(0));
+  while (round.length < length) round.push(layouts[random.below(layouts.length)]!);
+  return round[seed - 1 - number * length]!;
+}
+
+export function roundLength(choices: LayoutChoices = {}): number {
+  return coverPairs(possibleLayouts(choices), seededRandom(0)).length;
+}
+
+/** Takes one of the layouts with the most new pairs, until none has any. */
+function coverPairs(layouts: readonly Layout[], random: Random): Layout[] {
+  const chosen: Layout[] = [];
+  let candidates = layouts.map((layout) => ({ layout, pairs: pairsOf(layout) }));
+  while (candidates.length > 0) {
+    const most = Math.max(...candidates.map(({ pairs }) => pairs.length));
+    const best = candidates.filter(({ pairs }) => pairs.length === most);
+    const next = best[random.below(best.length)]!;
+    chosen.push(next.layout);
+    candidates = candidates
+      .map(({ layout, pairs }) => ({ layout, pairs: pairs.filter((pair) => !next.pairs.includes(pair)) }))
+      .filter(({ pairs }) => pairs.length > 0);
+  }
+  return chosen;
+}
+
+function pairsOf(layout: Layout): string[] {
+  return NAMES.flatMap((name, index) => NAMES.slice(index + 1).map((other) => `${layout[name]} ${layout[other]}`));
+}
+
+/** In the form that `narrowChoices` reads. */
+export function formatLayout(layout: Layout): string {
+  return NAMES.map((name) => layout[name]).join(',');
+}
+
+/** Keeps only the values in a text such as `combined,dedicated,secured`. Dimensions that it does not name stay as they are. */
+export function narrowChoices(text: string | undefined, choices: LayoutChoices = {}): LayoutChoices {
+  const words = text === undefined || text === '' ? [] : text.split(',');
+  const all: readonly string[] = NAMES.flatMap((name) => DIMENSIONS[name]);
+  const unknown = words.find((word) => !all.includes(word));
+  if (unknown !== undefined) throw new Error(`layout ${unknown}: must be one of ${all.join(', ')}`);
+  const narrowed = NAMES.flatMap((name) => {
+    const named = DIMENSIONS[name].filter((value) => words.includes(value));
+    return named.length === 0 ? [] : [[name, named]];
+  });
+  return { ...choices, ...Object.fromEntries(narrowed) };
+}

@@ -1,0 +1,95 @@
+/** Prepares the machines of a cluster of real processes, and starts it. */
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { BrokerEnvironment } from './broker.ts';
+import { Cluster } from './cluster.ts';
+import { ClusterSecurity } from './cluster-security.ts';
+import { buildFaultyMachine, createFaultyMachine } from './faulty-machine.ts';
+import { startKafkaSystem } from './kafka-system.ts';
+import { type Layout, PLAIN_LAYOUT } from './layouts.ts';
+import { createNetwork } from './network.ts';
+import { CONTROLLERS, isBroker } from './node-properties.ts';
+import { createCluster } from './origins.ts';
+import { SluiceSystem, startSluiceSystem } from './sluice-system.ts';
+import { mountSmallDisk } from './small-disk.ts';
+import type { SystemName, SystemOptions } from './system.ts';
+
+const NODES_OF_SYSTEMS: Readonly<Record<SystemName, Layout['nodes']>> = {
+  sluice: 'zookeeper',
+  'sluice-raft': 'combined',
+  'sluice-one-voter': 'one-voter',
+  kafka: 'combined',
+};
+const PORT = 19_092;
+
+/** A cluster with a `layout` has the topic and the records of its origin. One with a `system` begins empty. */
+export type ClusterSetup =
+  | { readonly layout: Layout }
+  | {
+      readonly system: SystemName;
+      /** Nodes and clients use TLS, SASL and ACLs. */
+      readonly secured?: boolean;
+    };
+
+export type ClusterOptions = ClusterSetup & {
+  /** Machines with brokers. Dedicated controllers come on top. Default: 3. */
+  readonly brokers?: number;
+  /** Puts each data directory on a disk of this size, if the machine permits it. */
+  readonly diskBytes?: number;
+  /** Allows disk and clock faults, if the machine has a C compiler. */
+  readonly faultyMachines?: boolean;
+  readonly settings?: Readonly<Record<string, string>>;
+  /** Default 'tests'. */
+  readonly flags?: SystemOptions['flags'];
+  /** Only for Apache Kafka. Default: the current release with static voters. */
+  readonly kafka?: SystemOptions['kafka'];
+};
+
+export async function startCluster(options: ClusterOptions): Promise<Cluster> {
+  const home = mkdtempSync(join(tmpdir(), 'sluice-cluster-'));
+  const removeHome = (): void => rmSync(home, { recursive: true, force: true, maxRetries: 3 });
+  process.once('exit', removeHome);
+  const network = await createNetwork();
+  const library = options.faultyMachines === true ? await buildFaultyMachine(home) : undefined;
+  const layout = layoutOf(options);
+  const brokers = layout.nodes === 'single' ? 1 : (options.brokers ?? 3);
+  const environments: BrokerEnvironment[] = [];
+  for (let id = 1; id <= brokers + (layout.nodes === 'dedicated' ? CONTROLLERS : 0); id++) {
+    const directory = join(home, `broker-${id}`);
+    const dataDirectory = join(directory, 'data');
+    mkdirSync(dataDirectory, { recursive: true });
+    const disk = options.diskBytes === undefined ? undefined : mountSmallDisk(dataDirectory, options.diskBytes);
+    const machine =
+      library === undefined ? undefined : createFaultyMachine(library, { home: directory, dataDirectory });
+    const host = await network.addHost(`b${id}`);
+    environments.push({ id, host, port: PORT, home: directory, dataDirectory, disk, machine });
+  }
+  const { settings = {}, flags = 'tests', kafka } = options;
+  const ofBrokers = environments.filter(({ id }) => isBroker(layout, id));
+  const security = layout.security === 'secured' ? new ClusterSecurity(home, environments, ofBrokers) : undefined;
+  const parts = { network, home, environments, settings, flags, security, kafka };
+  const isKafka = 'system' in options && options.system === 'kafka';
+  const system = await (isKafka ? startKafkaSystem(parts) : startSluiceSystem(parts, layout));
+  const cluster = new Cluster({ ...parts, system, layout });
+  try {
+    if ('layout' in options && system instanceof SluiceSystem) await createCluster(cluster, system);
+    else {
+      await cluster.startAll();
+      await security?.createUsers(cluster.brokers[0]!.connect());
+    }
+  } catch (error) {
+    await cluster.close();
+    throw error;
+  }
+  return cluster;
+}
+
+function layoutOf(setup: ClusterSetup): Layout {
+  if ('layout' in setup) return setup.layout;
+  return {
+    ...PLAIN_LAYOUT,
+    nodes: NODES_OF_SYSTEMS[setup.system],
+    security: setup.secured === true ? 'secured' : 'open',
+  };
+}

@@ -1,0 +1,65 @@
+/** A broker in this process that holds requests back, so that a test can look at an operation while it is in progress. */
+import { rmSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { silentLogger } from '../../../src/base/logger.ts';
+import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
+import { loadBrokerConfig } from '../../../src/config/load-broker-config.ts';
+import { startNode } from '../../../src/node/node.ts';
+
+export interface HeldBroker extends AsyncDisposable {
+  readonly address: string;
+  /** From now on, requests of this API wait. */
+  hold(api: string): void;
+  /** Resolves when a request waits. */
+  untilHeld(): Promise<void>;
+  /** Handles the next request, and resolves when the one after it waits. */
+  step(): Promise<void>;
+  /** Handles all requests again. */
+  release(): void;
+}
+
+const POLL_MS = 10;
+/** Only ends a test that would hang. */
+const MAX_POLLS = 6000;
+
+export async function startHeldBroker(settings: Readonly<Record<string, string>>): Promise<HeldBroker> {
+  const directory = makeTemporaryDirectory('sluice-held');
+  const config = loadBrokerConfig({
+    overrides: { listeners: 'PLAINTEXT://127.0.0.1:0', 'log.dirs': directory, ...settings },
+  });
+  const waiting: ((decision: undefined) => void)[] = [];
+  let heldApi: string | undefined;
+  const interceptor = (api: string) =>
+    api === heldApi ? new Promise<undefined>((resolve) => waiting.push(resolve)) : undefined;
+  const broker = await startNode({ config }, { logger: silentLogger, interceptor });
+  const untilHeld = () => until(`a ${heldApi} request arrives`, () => waiting.length > 0);
+  const release = (): void => {
+    heldApi = undefined;
+    for (const handle of waiting.splice(0)) handle(undefined);
+  };
+  return {
+    address: `127.0.0.1:${broker.advertised[0]!.port}`,
+    hold: (api) => {
+      heldApi = api;
+    },
+    untilHeld,
+    step: async () => {
+      await untilHeld();
+      waiting.shift()!(undefined);
+      await untilHeld();
+    },
+    release,
+    [Symbol.asyncDispose]: async () => {
+      release();
+      await broker.close();
+      rmSync(directory, { recursive: true, force: true });
+    },
+  };
+}
+
+export async function until(what: string, isTrue: () => boolean | Promise<boolean>): Promise<void> {
+  for (let polls = 0; !(await isTrue()); polls++) {
+    if (polls === MAX_POLLS) throw new Error(`gave up waiting until ${what}`);
+    await sleep(POLL_MS);
+  }
+}

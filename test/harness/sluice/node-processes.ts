@@ -1,0 +1,157 @@
+/** Nodes of a cluster as processes with a configuration file each, for tests of what operators do to them. */
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
+import { projectRoot } from '../protocol/declared-schemas.ts';
+import { unusedPorts } from '../system/ports.ts';
+import { endWithThisProcess } from '../system/program.ts';
+import { ended, MAIN, SluiceCommand } from './sluice-command.ts';
+
+type Options = Readonly<Record<string, string>>;
+
+const MAX_NODES = 5;
+/** A limit for tests that would otherwise hang. It is far above any expected time. */
+const MAX_ATTEMPTS = 600;
+
+export class NodeProcesses {
+  readonly #root = makeTemporaryDirectory('sluice-nodes');
+  readonly #ports: readonly number[];
+  readonly #running = new Map<number, ChildProcess>();
+  readonly #logs = new Map<number, string>();
+
+  private constructor(ports: readonly number[]) {
+    this.#ports = ports;
+  }
+
+  /** Nodes have the ids 1 to 5. They end with the test. */
+  static async create(context: TestContext): Promise<NodeProcesses> {
+    const nodes = new NodeProcesses(await unusedPorts(3 * MAX_NODES));
+    context.after(async () => {
+      await nodes.kill(...nodes.#running.keys());
+      rmSync(nodes.#root, { recursive: true, force: true });
+    });
+    return nodes;
+  }
+
+  address(id: number, listener: 'broker' | 'controller' | 'http' = 'broker'): string {
+    return `127.0.0.1:${this.#ports[['broker', 'controller', 'http'].indexOf(listener) * MAX_NODES + id - 1]}`;
+  }
+
+  /** A path in the directory of a node, which has `server.properties` and by default `data`. */
+  path(id: number, ...names: readonly string[]): string {
+    return join(this.#root, String(id), ...names);
+  }
+
+  /** Writes the configuration of a single node. */
+  configure(id: number, options: Options = {}): void {
+    const all = {
+      'node.id': String(id),
+      listeners: `PLAINTEXT://${this.address(id)}`,
+      'log.dirs': this.path(id, 'data'),
+      'sluice.http.listener': this.address(id, 'http'),
+      'offsets.topic.num.partitions': '2',
+      'group.initial.rebalance.delay.ms': '0',
+      ...options,
+    };
+    mkdirSync(this.path(id), { recursive: true });
+    const lines = Object.entries(all).map(([name, value]) => `${name}=${value}\n`);
+    writeFileSync(this.path(id, 'server.properties'), lines.join(''));
+  }
+
+  /** Writes the configuration of a node in a cluster with these voters. A node that is not a voter is a broker. */
+  configureMember(id: number, voters: readonly number[], options: Options = {}): void {
+    const listeners = [
+      ...(options['process.roles'] === 'controller' ? [] : [`PLAINTEXT://${this.address(id)}`]),
+      ...(voters.includes(id) ? [`CONTROLLER://${this.address(id, 'controller')}`] : []),
+    ];
+    this.configure(id, {
+      listeners: listeners.join(','),
+      'controller.listener.names': 'CONTROLLER',
+      'controller.quorum.voters': voters.map((each) => `${each}@${this.address(each, 'controller')}`).join(','),
+      ...options,
+    });
+  }
+
+  /** Resolves when the node is ready. Rejects with its log if it ends before. */
+  launch(id: number, more: readonly string[] = []): Promise<void> {
+    const parameters = [MAIN, 'start', '--config', 'server.properties', '--json', ...more];
+    const child = spawn(process.execPath, parameters, { cwd: this.path(id), stdio: ['ignore', 'pipe', 'pipe'] });
+    endWithThisProcess(child);
+    this.#running.set(id, child);
+    this.#logs.set(id, '');
+    child.stderr.setEncoding('utf8').on('data', (text: string) => this.#logs.set(id, this.log(id) + text));
+    return new Promise((resolve, reject) => {
+      child.stdout.once('data', () => resolve());
+      child.once('close', () => reject(new Error(`node ${id} ended: ${this.log(id)}`)));
+    });
+  }
+
+  async start(...ids: readonly number[]): Promise<void> {
+    await Promise.all(ids.map((id) => this.launch(id)));
+  }
+
+  stop(...ids: readonly number[]): Promise<void> {
+    return this.#end(ids, 'SIGTERM');
+  }
+
+  kill(...ids: readonly number[]): Promise<void> {
+    return this.#end(ids, 'SIGKILL');
+  }
+
+  signal(id: number, signal: NodeJS.Signals): void {
+    this.#running.get(id)!.kill(signal);
+  }
+
+  async #end(ids: readonly number[], signal: NodeJS.Signals): Promise<void> {
+    const children = ids.map((id) => this.#running.get(id)!);
+    for (const child of children) child.kill(signal);
+    await Promise.all(children.map(ended));
+    for (const id of ids) this.#running.delete(id);
+  }
+
+  /** What the node has logged since its last start. */
+  log(id: number): string {
+    return this.#logs.get(id) ?? '';
+  }
+
+  /** Runs commands in the directory of the first node, with all of these nodes as brokers. */
+  command(...ids: readonly number[]): SluiceCommand {
+    return new SluiceCommand({ brokers: ids.map((id) => this.address(id)).join(','), cwd: this.path(ids[0]!) });
+  }
+
+  /** Runs commands of the docs in the directory of a node, which stands for `/var/lib/sluice`. Resolves to their output. */
+  async follow(id: number, commands: string): Promise<string> {
+    const script = `sluice() { "$NODE" "$MAIN" "$@"; }\n${commands.replaceAll('/var/lib/sluice', this.path(id))}`;
+    const env = { ...process.env, NODE: process.execPath, MAIN, SLUICE_BROKERS: this.address(id), NO_COLOR: '1' };
+    const { stdout, stderr } = await promisify(execFile)('sh', ['-ec', script], { cwd: this.path(id), env });
+    return stdout + stderr;
+  }
+
+  async get(id: number, path: string): Promise<{ readonly status: number; readonly text: string }> {
+    const response = await fetch(`http://${this.address(id, 'http')}${path}`, { headers: { connection: 'close' } });
+    return { status: response.status, text: await response.text() };
+  }
+}
+
+/** The blocks of shell commands in a section of docs/operations.md, without its subsections. */
+export function commandsIn(heading: string): string[] {
+  const page = readFileSync(join(projectRoot, 'docs', 'operations.md'), 'utf8');
+  const section = page.split(`# ${heading}\n`)[1]!.split(/\n##+ /)[0]!;
+  return [...section.matchAll(/```sh\n(.*?)```/gs)].map((match) => match[1]!);
+}
+
+/** Repeats `attempt` until it does not throw, and rejects with its last error if it never succeeds. */
+export async function eventually<T>(attempt: () => Promise<T>, maxAttempts = MAX_ATTEMPTS): Promise<T> {
+  for (let attempts = 1; ; attempts++) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (attempts >= maxAttempts) throw error;
+    }
+    await pause(100);
+  }
+}

@@ -1,0 +1,25 @@
+/** Builds a released version of Sluice from the history of the repository. */
+import { join } from 'node:path';
+import { projectRoot } from '../system/paths.ts';
+import { runSuccessfully } from '../system/program.ts';
+import { type Available, absent, buildOnce } from '../system/toolchain.ts';
+
+/** Returns the main file of `sluice`, or the reason why it is not available, such as a clone without the history. */
+export async function findReleasedSluice(commit: string): Promise<Available<string>> {
+  // Below the root of the repository, Node finds the dependencies. `pino` is installed only for these releases.
+  const directory = join(projectRoot, 'dist', `released-${commit}`);
+  try {
+    await buildOnce(directory, async (temporaryDirectory) => {
+      const archive = join(temporaryDirectory, 'source.tar');
+      const files = ['package.json', 'tsconfig.json', 'src', 'scripts'];
+      await runSuccessfully('git', ['-C', projectRoot, 'archive', '-o', archive, commit, ...files]);
+      await runSuccessfully('tar', ['-xf', archive, '-C', temporaryDirectory]);
+      const compiler = join(projectRoot, 'node_modules', '.bin', 'tsc');
+      await runSuccessfully(compiler, ['-p', temporaryDirectory, '--noCheck', '--types', 'node']);
+      await runSuccessfully(process.execPath, [join(temporaryDirectory, 'dist', 'scripts', 'bundle-cli.js')]);
+    });
+  } catch (error) {
+    return absent(`${commit} cannot be built: ${(error as Error).message}`);
+  }
+  return { value: join(directory, 'dist', 'bundle', 'cli', 'main.js') };
+}

@@ -1,0 +1,121 @@
+/**
+ * A broker in this process, on a free port. Tests can read its log messages and replace its file system and clock.
+ */
+import { rmSync } from 'node:fs';
+import type { Clock } from '../../../src/base/clock.ts';
+import type { FileSystem } from '../../../src/base/file-system.ts';
+import type { LogFields, Logger } from '../../../src/base/logger.ts';
+import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
+import { loadBrokerConfig } from '../../../src/config/load-broker-config.ts';
+import type { Transport } from '../../../src/network/transport.ts';
+import { startNode } from '../../../src/node/node.ts';
+import { createTopics } from '../../../src/protocol/apis/create-topics.ts';
+import { metadata } from '../../../src/protocol/apis/metadata.ts';
+import { type Body, TestConnection } from '../protocol/test-connection.ts';
+import { type OptionReadListener, recordReads } from './recorded-config.ts';
+
+export interface LogLine {
+  readonly level: 'debug' | 'info' | 'warn' | 'error';
+  readonly message: string;
+  readonly fields: LogFields;
+}
+
+export interface TestBrokerOptions {
+  readonly dataDirectory?: string;
+  readonly config?: Readonly<Record<string, string>>;
+  readonly environment?: Readonly<Record<string, string>>;
+  readonly fileSystem?: FileSystem;
+  readonly clock?: Clock;
+  readonly transport?: Transport;
+  /** Called for each option that the running broker reads, with its value. */
+  readonly onRead?: OptionReadListener;
+}
+
+export interface TestBroker extends AsyncDisposable {
+  readonly port: number;
+  /** By listener name. */
+  readonly ports: ReadonlyMap<string, number>;
+  readonly dataDirectory: string;
+  /** All log messages of level info and above, oldest first. */
+  readonly lines: LogLine[];
+  /** Returns a new connection. */
+  connect(): TestConnection;
+  /** Stops the broker and removes its data directory, unless the test has given one. */
+  close(): Promise<void>;
+}
+
+/** Many tests write records with old timestamps. The first retention check, after 30 seconds, would delete them. */
+const KEEP_OLD_RECORDS = { 'log.retention.ms': '-1' } as const;
+
+export async function startTestBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
+  const dataDirectory = options.dataDirectory ?? makeTemporaryDirectory('sluice-test');
+  const removeData = (): void => {
+    if (options.dataDirectory === undefined) rmSync(dataDirectory, { recursive: true, force: true });
+  };
+  const lines: LogLine[] = [];
+  const config = loadBrokerConfig({
+    environment: options.environment ?? {},
+    overrides: {
+      listeners: 'PLAINTEXT://127.0.0.1:0',
+      'log.dirs': dataDirectory,
+      'node.id': '1',
+      ...KEEP_OLD_RECORDS,
+      ...options.config,
+    },
+  });
+  try {
+    const { fileSystem, clock, transport } = options;
+    const replaced = { ...(fileSystem && { fileSystem }), ...(clock && { clock }), ...(transport && { transport }) };
+    const read = options.onRead === undefined ? config : recordReads(config, options.onRead);
+    const broker = await startNode({ config: read }, { logger: collect(lines), ...replaced });
+    const { port } = broker.advertised[0]!;
+    const ports = new Map(broker.advertised.map(({ listener, port: each }) => [listener, each]));
+    const close = (): Promise<void> => broker.close().finally(removeData);
+    return {
+      port,
+      ports,
+      dataDirectory,
+      lines,
+      connect: () => new TestConnection(port),
+      close,
+      [Symbol.asyncDispose]: close,
+    };
+  } catch (error) {
+    removeData();
+    throw error;
+  }
+}
+
+/** Returns a logger that adds its messages to `lines`. */
+export function collect(lines: LogLine[], inherited: LogFields = {}): Logger {
+  const add = (level: LogLine['level']) => (message: string, fields?: LogFields) => {
+    lines.push({ level, message, fields: { ...inherited, ...fields } });
+  };
+  return {
+    debug: () => undefined,
+    info: add('info'),
+    warn: add('warn'),
+    error: add('error'),
+    with: (fields) => collect(lines, { ...inherited, ...fields }),
+  };
+}
+
+/** Creates a topic and returns its id. */
+export async function makeTopic(
+  connection: TestConnection,
+  name: string,
+  options: { readonly partitions?: number; readonly configs?: Readonly<Record<string, string>> } = {},
+): Promise<string> {
+  const configs = Object.entries(options.configs ?? {}).map(([key, value]) => ({ name: key, value }));
+  const topic = { name, numPartitions: options.partitions ?? 1, replicationFactor: 1, assignments: [], configs };
+  const { topics } = await connection.request(createTopics, 7, { topics: [topic], timeoutMs: 30_000 });
+  const [created] = topics as { errorCode: number; errorMessage: string | null; topicId: string }[];
+  if (created!.errorCode !== 0) throw new Error(`topic ${name}: ${created!.errorCode} ${created!.errorMessage}`);
+  return created!.topicId;
+}
+
+/** Returns whether the broker responds to a metadata request within the time. */
+export async function isResponding(connection: TestConnection, timeoutMs = 30_000): Promise<boolean> {
+  const body: Body = { topics: [], allowAutoTopicCreation: false };
+  return (await connection.send(metadata, 12, body, timeoutMs)).kind === 'response';
+}
