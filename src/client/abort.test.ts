@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import { SluiceError } from '../base/errors.ts';
-import { onAbort, unlessAborted } from './abort.ts';
+import { onAbort } from '../base/waiting.ts';
+import { unlessAborted } from './abort.ts';
 
 const never = new Promise<never>(() => undefined);
 const isAborted = (error: unknown): boolean => error instanceof SluiceError && error.code === 'ABORTED';

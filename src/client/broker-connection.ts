@@ -1,8 +1,9 @@
 /** A connection to a broker, with the API versions that both sides support. */
+
 import { SluiceError } from '../base/errors.ts';
+import { onAbort } from '../base/waiting.ts';
 import type { Channel } from '../network/channel.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
-import { onAbort } from './abort.ts';
 import { type BrokerVersions, HANDSHAKE_VERSIONS, requestApiVersions } from './api-versions.ts';
 import { type Endpoint, formatEndpoint } from './bootstrap.ts';
 import { withCertificateProblem } from './certificate-errors.ts';

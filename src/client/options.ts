@@ -1,10 +1,10 @@
 /** Options of the connection to a cluster, with Kafka's defaults where Kafka has the same option. */
 
+import type { Backoff } from '../base/waiting.ts';
 import type { ChannelOptions } from '../network/channel.ts';
 import { anObject, atLeast, checkOptions, either, flag, oneOf, text } from './arguments.ts';
 import { type Endpoint, parseBootstrapServers } from './bootstrap.ts';
 import { loginWith, type SaslCredentials } from './credentials.ts';
-import type { Backoff } from './retry.ts';
 
 /** Options that all connections of a client share. */
 export type ConnectionOptions = Pick<

@@ -1,31 +1,10 @@
 /** Retries with exponential backoff and a time limit. */
+
 import type { Clock, Timer } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
-import { type StopSignals, unlessAborted } from './abort.ts';
+import { type Backoff, backoffMs, type StopSignals, sleep } from '../base/waiting.ts';
+import { unlessAborted } from './abort.ts';
 import { aborted, mayRetry, timedOut } from './errors.ts';
-
-export interface Backoff {
-  readonly firstMs: number;
-  readonly maxMs: number;
-}
-
-/** Spreads the retries of clients that failed at the same time. */
-const JITTER = 0.2;
-
-/** Pause after this number of consecutive failures. It doubles up to its maximum, with a jitter of 20%. */
-export function backoffMs({ firstMs, maxMs }: Backoff, failures: number, random: Random): number {
-  const grown = Math.min(maxMs, firstMs * 2 ** Math.min(failures - 1, 30));
-  return grown * (1 - JITTER + 2 * JITTER * random.fraction());
-}
-
-/** Resolves after `delayMs`. Rejects with ABORTED as soon as a signal fires. */
-export function sleep(clock: Clock, delayMs: number, signals: StopSignals = []): Promise<void> {
-  let timer: Timer | undefined;
-  const waited = new Promise<void>((resolve) => {
-    timer = clock.after(delayMs, resolve);
-  });
-  return unlessAborted(waited, signals).finally(() => timer?.cancel());
-}
 
 export interface RetryOptions {
   readonly timeoutMs: number;
@@ -63,7 +42,7 @@ export async function retry<T>(
         lastFailure = error;
         const delayMs = backoffMs(backoff, failures + 1, random);
         if (clock.monotonicMs() + delayMs >= deadline) throw error;
-        await sleep(clock, delayMs, signals);
+        await sleep(clock, delayMs, { signals });
       }
     }
   } finally {

@@ -6,6 +6,7 @@ import { formatEndpoint } from '../base/endpoint.ts';
 import { SluiceError } from '../base/errors.ts';
 import { createLogger, type LogLevel, silentLogger } from '../base/logger.ts';
 import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
+import { sleep } from '../base/waiting.ts';
 import { createHandlers } from '../broker/requests/handlers.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import { anObject, checked, checkOptions, either, listOf, oneOf, text, wholeNumber } from '../client/arguments.ts';
@@ -118,7 +119,7 @@ const POLL_INTERVAL_MS = 20;
 class EmbeddedBrokerProcess {
   readonly #dataDir: string;
   readonly #options: EmbeddedBrokerOptions;
-  readonly #faults = new RequestFaults(requestNames(), (ms) => new Promise((done) => systemClock.after(ms, done)));
+  readonly #faults = new RequestFaults(requestNames(), (ms) => sleep(systemClock, ms));
   #broker: RunningNode | undefined;
   /** Aborted while the broker is stopped. */
   #running = new AbortController();
@@ -236,7 +237,7 @@ class EmbeddedBrokerProcess {
           remedy: 'Check that the program sends to this broker and topic, or raise timeoutMs.',
         });
       }
-      await new Promise<void>((resolve) => systemClock.after(POLL_INTERVAL_MS, resolve));
+      await sleep(systemClock, POLL_INTERVAL_MS);
     }
   }
 

@@ -3,6 +3,7 @@ import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BrokerId, LeaderEpoch } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
+import { type Backoff, backoffMs } from '../base/waiting.ts';
 import type { AlterPartitionRequest, AlterPartitionResponse } from '../protocol/apis/alter-partition.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../protocol/error-codes.ts';
 
@@ -39,8 +40,7 @@ export interface IsrProposals {
   submit(proposal: IsrProposal): void;
 }
 
-const MIN_RETRY_MS = 50;
-const MAX_RETRY_MS = 1000;
+const BACKOFF: Backoff = { firstMs: 50, maxMs: 1000 };
 /** The LeaderRecoveryState of every leader. */
 const RECOVERED = 0;
 
@@ -57,7 +57,7 @@ export class IsrProposalQueue implements IsrProposals {
   #waiting: IsrProposal[] = [];
   #isInFlight = false;
   #isScheduled = false;
-  #retryMs = MIN_RETRY_MS;
+  #failures = 0;
   #retryTimer: Timer | undefined;
   #isStopped = false;
 
@@ -107,17 +107,16 @@ export class IsrProposalQueue implements IsrProposals {
     this.#waiting = [...unsettled, ...this.#waiting];
     if (unsettled.length > 0) this.#scheduleRetry();
     else {
-      this.#retryMs = MIN_RETRY_MS;
+      this.#failures = 0;
       if (this.#waiting.length > 0) void this.#send();
     }
   }
 
   #scheduleRetry(): void {
-    this.#retryTimer = this.#clock.after(this.#retryMs, () => {
+    this.#retryTimer = this.#clock.after(backoffMs(BACKOFF, ++this.#failures), () => {
       this.#retryTimer = undefined;
       void this.#send();
     });
-    this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS);
   }
 
   #requestOf(proposals: readonly IsrProposal[]): AlterPartitionRequest {

@@ -9,6 +9,7 @@ import type { FileSystem } from '../../base/file-system.ts';
 import { suppressRepeats } from '../../base/limited-logger.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
+import { sleep } from '../../base/waiting.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { type Endpoint, type SecurityProtocol, usesSasl } from '../../config/listeners.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
@@ -261,9 +262,7 @@ export class SaslAuthenticator {
     if (session.refusal !== failure) this.#report(connection, session, failure);
     const { listenerName: listener } = connection;
     const delayMs = this.#options.config().getForListener(listener, 'connection.failed.authentication.delay.ms');
-    await new Promise<void>((resolve) => {
-      this.#dependencies.clock.after(delayMs, resolve);
-    });
+    await sleep(this.#dependencies.clock, delayMs);
     connection.authenticated = false;
     connection.close();
   }

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { BrokerId } from '../../base/units.ts';
+import { sleep } from '../../base/waiting.ts';
 import type { BrokerReference } from '../../metadata/broker-registration.ts';
 import type { BrokerImage } from '../../metadata/image.ts';
 import type { MetadataQuorum } from '../../metadata/quorum.ts';
@@ -219,7 +220,7 @@ export class BrokerLiveness {
         if (isVoter(brokerId)) this.#probeUnconnected(DISCOVERY_MS, () => true);
         return onStopped(brokerId, broker.epoch);
       }
-      await new Promise<void>((resolve) => clock.after(PROBE_RETRY_MS, resolve));
+      await sleep(clock, PROBE_RETRY_MS);
     }
   }
 

@@ -3,6 +3,7 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import { sleep } from '../../base/waiting.ts';
 import type { BrokerRegistration } from '../../metadata/broker-registration.ts';
 import { isActiveBroker } from '../../metadata/image.ts';
 import { requirementOf, supports } from '../../metadata/metadata-version.ts';
@@ -183,7 +184,7 @@ export class ClusterMembership {
         if (waitedMs >= this.#options.maxDuplicateWaitMs) throw this.#idInUse('is used by another broker');
         logger.warn('Registration failed and is retried', { reason: messageOf(error) });
       }
-      await this.#pause(RETRY_MS);
+      await sleep(this.#dependencies.clock, RETRY_MS);
     }
   }
 
@@ -297,7 +298,7 @@ export class ClusterMembership {
       } catch (error) {
         this.#dependencies.logger.debug('Reporting a failed log directory failed', { reason: messageOf(error) });
       }
-      await this.#pause(RETRY_MS);
+      await sleep(this.#dependencies.clock, RETRY_MS);
     }
   }
 
@@ -328,16 +329,10 @@ export class ClusterMembership {
       await this.#sendHeartbeat(true).catch((error: unknown) => {
         logger.debug('Request for a controlled shutdown failed', { reason: messageOf(error) });
       });
-      if (!this.#mayShutDown) await this.#pause(SHORT_HEARTBEAT_INTERVAL_MS);
+      if (!this.#mayShutDown) await sleep(this.#dependencies.clock, SHORT_HEARTBEAT_INTERVAL_MS);
     }
     if (this.#mayShutDown) return;
     const reason = quorum.controllerProblem === undefined ? {} : { reason: quorum.controllerProblem };
     logger.warn('Broker stops before all leaderships are handed over', { maxHandOverMs, ...reason });
-  }
-
-  #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.#dependencies.clock.after(delayMs, resolve);
-    });
   }
 }

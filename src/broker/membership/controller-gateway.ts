@@ -8,6 +8,7 @@ import { formatEndpoint } from '../../base/endpoint.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { addressBytes } from '../../base/ip-address.ts';
 import type { Logger } from '../../base/logger.ts';
+import { sleep } from '../../base/waiting.ts';
 import type { MetadataQuorum } from '../../metadata/quorum.ts';
 import type { Connection } from '../../network/connection.ts';
 import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
@@ -98,7 +99,7 @@ export class ControllerGateway {
       }
       // No controller can be elected for now.
       if (this.#dependencies.quorum.controllerProblem !== undefined) return undefined;
-      await this.#pause();
+      await sleep(this.#dependencies.clock, RETRY_MS);
     }
     return undefined;
   }
@@ -123,7 +124,7 @@ export class ControllerGateway {
       } catch (error) {
         if (!wasNeverSent(error) || this.#isStopping || this.#nowMs() >= deadlineMs) throw error;
       }
-      await this.#pause();
+      await sleep(this.#dependencies.clock, RETRY_MS);
     }
   }
 
@@ -161,12 +162,6 @@ export class ControllerGateway {
 
   #nowMs(): number {
     return this.#dependencies.clock.monotonicMs();
-  }
-
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#dependencies.clock.after(RETRY_MS, resolve);
-    });
   }
 
   /** Requests that the controller has already received still get their responses. */

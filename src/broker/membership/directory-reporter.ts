@@ -3,6 +3,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerId, TopicPartition } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import { withTimeout } from '../../base/waiting.ts';
 import { LOST_DIRECTORY } from '../../controller/log-directories.ts';
 import { type MetadataImage, UNASSIGNED_DIRECTORY } from '../../metadata/image.ts';
 import { supports } from '../../metadata/metadata-version.ts';
@@ -158,15 +159,8 @@ export class DirectoryReporter {
     this.#isClosed = true;
     this.#timer?.cancel();
     if (!isPending) return;
-    await new Promise<void>((resolve) => {
-      const timer = this.#dependencies.clock.after(MAX_CLOSE_MS, resolve, { keepsProcessAlive: true });
-      this.#report()
-        .catch((error: unknown) => this.#logFailure(error))
-        .finally(() => {
-          timer.cancel();
-          resolve();
-        });
-    });
+    const reported = this.#report().catch((error: unknown) => this.#logFailure(error));
+    await withTimeout(this.#dependencies.clock, MAX_CLOSE_MS, reported);
   }
 }
 

@@ -9,6 +9,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { BrokerId } from '../../base/units.ts';
+import { sleep } from '../../base/waiting.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../controller/topic-names.ts';
 import { partitionsByTopic } from '../../coordinator/transaction/partitions-by-topic.ts';
@@ -113,9 +114,7 @@ export class TransactionVerifier {
       });
       if (!isBusy || clock.monotonicMs() >= deadlineMs) return errorOf;
       // The previous transaction of the producer is still being completed.
-      await new Promise<void>((resolve) => {
-        clock.after(backoffMs, resolve);
-      });
+      await sleep(clock, backoffMs);
     }
   }
 

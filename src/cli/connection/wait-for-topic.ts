@@ -1,5 +1,6 @@
 import { systemClock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { sleep } from '../../base/waiting.ts';
 import { describeConfigs } from '../../client/admin/configs.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -43,7 +44,7 @@ export async function waitForTopic(
       }
       if (!mayBeCreated && requests >= MIN_REQUESTS) break;
       if (systemClock.monotonicMs() - startedMs >= timeoutMs) break;
-      await new Promise<void>((resolve) => systemClock.after(POLL_INTERVAL_MS, resolve));
+      await sleep(systemClock, POLL_INTERVAL_MS);
     }
   } finally {
     stop.abort();

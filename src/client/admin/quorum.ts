@@ -1,6 +1,8 @@
 /** The controllers of a cluster without ZooKeeper: which one leads, and how far the others are. */
+
 import { messageOf } from '../../base/errors.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
+import { sleep } from '../../base/waiting.ts';
 import {
   type DescribeQuorumResponse,
   describeQuorum as describeQuorumApi,
@@ -94,7 +96,7 @@ export function describeQuorum(cluster: Cluster, brokers: readonly Destination[]
         if (report.kind === 'led') return finish(report);
         // An election may be in progress.
         if (report.kind !== 'leaderless' || report.problem !== NO_LEADER) return;
-        await new Promise<void>((wake) => clock.after(RETRY_MS, wake, { keepsProcessAlive: false }));
+        await sleep(clock, RETRY_MS, { keepsProcessAlive: false });
       }
     };
     void Promise.all(asked.map(askUntilSettled)).then(() => finish(combine([...reports.values()])));

@@ -2,12 +2,13 @@
  * Applies changes to the assignment, one after the other: stops delivery, waits for the program, commits its offsets
  * and calls the rebalance callbacks. The group membership, or the program itself, decides about the assignment.
  */
+
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';
+import { backoffMs, sleep } from '../../base/waiting.ts';
 import type { Cluster } from '../cluster.ts';
 import { isUnknownTopic, mayRetry } from '../errors.ts';
-import { backoffMs, sleep } from '../retry.ts';
 import {
   type AssignedPartition,
   type AssignedPartitions,
@@ -260,7 +261,7 @@ export class AssignmentManager {
         const isTemporary =
           mayRetryLookup(error) || (error instanceof SluiceError && MEMBERSHIP_ERRORS.has(error.code));
         if (!isTemporary) return fail(asSluiceError(error));
-        await sleep(clock, backoffMs(this.#cluster.options.backoff, failures, random), [stop]).catch(() => undefined);
+        await sleep(clock, backoffMs(this.#cluster.options.backoff, failures, random), { signals: [stop] });
       }
     }
   }

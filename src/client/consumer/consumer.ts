@@ -5,13 +5,14 @@
  * A record counts as processed when the program asks for the next one, and only processed records are committed
  * automatically. While the program processes a record, heartbeats continue and a rebalance waits for it.
  */
+
 import type { Timer } from '../../base/clock.ts';
 import type { SluiceErrorCode } from '../../base/error-codes.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
+import { onAbort } from '../../base/waiting.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import { onAbort } from '../abort.ts';
 import type { Cluster } from '../cluster.ts';
 import { CoordinatorLink } from '../coordinator-link.ts';
 import { aborted, PartitionError, permanentBrokerError } from '../errors.ts';

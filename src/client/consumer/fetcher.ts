@@ -8,6 +8,7 @@ import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { type BrokerId, type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import { backoffMs, withTimeout } from '../../base/waiting.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import type { CorruptRecords } from '../../records/corrupt-records.ts';
@@ -15,7 +16,6 @@ import type { Cluster } from '../cluster.ts';
 import { brokerError, clientClosed, isUnknownTopic, mayRetry, PartitionError } from '../errors.ts';
 import { listOffsets } from '../list-offsets.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
-import { backoffMs } from '../retry.ts';
 import type { FetchCounters } from './consumer-counters.ts';
 import { publish, publishTruncated } from './consumer-events.ts';
 import {
@@ -580,12 +580,7 @@ export class Fetcher {
       await connection.request(fetch, { ...fetchBody(last, this.#options), maxWaitMs: 0, minBytes: 0 });
     });
     this.#sessions.clear();
-    let timer: Timer | undefined;
-    const tooLong = new Promise((resolve) => {
-      timer = clock.after(CLOSE_SESSIONS_TIMEOUT_MS, () => resolve(undefined));
-    });
-    await Promise.race([Promise.allSettled(open), tooLong]);
-    timer?.cancel();
+    await withTimeout(clock, CLOSE_SESSIONS_TIMEOUT_MS, Promise.allSettled(open));
   }
 
   #fail(error: SluiceError): void {

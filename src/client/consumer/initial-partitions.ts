@@ -4,14 +4,15 @@
  * producers write before the consumer notices the partition. If the id of a topic has changed, the topic was
  * deleted and created again.
  */
+
 import { SluiceError } from '../../base/errors.ts';
 import type { TopicPartition } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import { backoffMs, sleep } from '../../base/waiting.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError, mayRetry } from '../errors.ts';
 import type { MetadataResponse } from '../metadata-cache.ts';
-import { backoffMs, sleep } from '../retry.ts';
 import { publish, warn } from './consumer-events.ts';
 import type { Subscription } from './group/membership.ts';
 import { subscribedTopics } from './group/subscribed-topics.ts';
@@ -87,7 +88,9 @@ export class InitialPartitions {
         return await this.#cluster.retrying(signal, () => this.#cluster.fetchMetadata(names));
       } catch (error) {
         if (!mayRetry(error)) throw error;
-        await sleep(dependencies.clock, backoffMs(options.backoff, failures, dependencies.random), [signal]);
+        await sleep(dependencies.clock, backoffMs(options.backoff, failures, dependencies.random), {
+          signals: [signal],
+        });
       }
     }
   }

@@ -2,10 +2,11 @@
  * Reads partitions without a group and without commits. Iterate once, either over records or over batches, which is
  * faster.
  */
+
 import { SluiceError } from '../../base/errors.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';
+import { onAbort } from '../../base/waiting.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
-import { onAbort } from '../abort.ts';
 import type { Cluster } from '../cluster.ts';
 import { aborted } from '../errors.ts';
 import type { ConsumedRecord, FetchedBatch } from './fetched-batch.ts';

@@ -12,13 +12,13 @@ import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
+import { backoffMs, sleep } from '../../base/waiting.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Consumer } from '../consumer/consumer.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
 import type { OffsetToCommit } from '../consumer/group/committed-offsets.ts';
 import { permanentBrokerError } from '../errors.ts';
 import { groupByTopic } from '../group-by-topic.ts';
-import { backoffMs, sleep } from '../retry.ts';
 import { type HandlerBatch, needsRegisteredCodec, toHandlerBatch, withRegisteredCodecs } from './handler-batch.ts';
 import { toOffsetList } from './kafkajs-arguments.ts';
 import { KafkaJSError, KafkaJSNonRetriableError, KafkaJSNumberOfRetriesExceeded } from './kafkajs-errors.ts';
@@ -350,7 +350,7 @@ export class BatchRunner {
   async #pauseBeforeRetry(running: RunningBatch, pauseMs: number): Promise<void> {
     const revoked = new AbortController();
     running.endPause = () => revoked.abort();
-    await sleep(this.#parts.clock, pauseMs, [this.#stop.signal, revoked.signal]).catch(() => undefined);
+    await sleep(this.#parts.clock, pauseMs, { signals: [this.#stop.signal, revoked.signal] });
     running.endPause = undefined;
   }
 

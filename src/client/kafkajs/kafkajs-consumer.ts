@@ -2,11 +2,13 @@
  * The consumer of kafkajs. This file keeps subscriptions, seeks and pauses; `batch-runner.ts` runs the handlers. Unlike kafkajs,
  * it sends heartbeats while a handler runs.
  */
+
 import type { Timer } from '../../base/clock.ts';
 import { systemClock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
+import { sleep } from '../../base/waiting.ts';
 import { listTopics } from '../admin/topics.ts';
 import { listOf } from '../arguments.ts';
 import type { ClassicAssignor } from '../consumer/assignors/assignor.ts';
@@ -15,7 +17,6 @@ import type { ObservedConsumerOptions } from '../consumer/consumer-options.ts';
 import type { JoinedGroup } from '../consumer/group/group-settings.ts';
 import { groupByTopic } from '../group-by-topic.ts';
 import type { Isolation } from '../list-offsets.ts';
-import { sleep } from '../retry.ts';
 import { BatchRunner, type ConsumerEventPayloads, type GroupMember } from './batch-runner.ts';
 import {
   anObject,
@@ -423,9 +424,8 @@ export class KafkaJSConsumer {
     if (!restart || this.#runConfig === undefined) return;
     const pauseMs = retryTime ?? retry?.initialRetryTime ?? RESTART_PAUSE_MS;
     this.#logger.error(`Restarting the consumer in ${pauseMs}ms`, { retryCount, retryTime: pauseMs, groupId });
-    void sleep(systemClock, pauseMs, [pending.signal]).then(
-      () => this.#start(this.#runConfig!),
-      () => undefined,
+    void sleep(systemClock, pauseMs, { signals: [pending.signal] }).then(() =>
+      pending.signal.aborted ? undefined : this.#start(this.#runConfig!),
     );
   }
 

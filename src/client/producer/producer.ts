@@ -5,11 +5,11 @@
 
 import { SluiceError } from '../../base/errors.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
+import { onAbort } from '../../base/waiting.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { NewHeader } from '../../records/builder.ts';
 import { requireCodec } from '../../records/compression/codecs.ts';
-import { onAbort } from '../abort.ts';
 import { shown } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { aborted, clientClosed, mayRetry, permanentBrokerError } from '../errors.ts';

@@ -1,7 +1,9 @@
 /** The loop that processes the records of a consumer exactly once: each batch in a transaction, together with its offsets. */
+
 import { SluiceError } from '../../base/errors.ts';
+import { backoffMs, sleep } from '../../base/waiting.ts';
 import type { Cluster } from '../cluster.ts';
-import { backoffMs, sleep } from '../retry.ts';
+import { aborted } from '../errors.ts';
 import type { TransactionalConsumer, Transactions } from './transactions.ts';
 
 /** A transaction that fails this often in a row will hardly succeed, for example because it always exceeds its timeout. */
@@ -23,7 +25,8 @@ export async function readProcessWrite<Batch>(cluster: Cluster, loop: ReadProces
       failures = 0;
     } catch (error) {
       if (!mayContinue(error) || ++failures >= MAX_FAILURES) throw error;
-      await sleep(clock, backoffMs(cluster.options.backoff, failures, random), [cluster.closing]);
+      await sleep(clock, backoffMs(cluster.options.backoff, failures, random), { signals: [cluster.closing] });
+      if (cluster.closing.aborted) throw aborted(cluster.closing);
     }
   }
 }

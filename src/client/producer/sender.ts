@@ -6,9 +6,11 @@
  * a batch fails permanently, its sequence numbers are missing on the broker. The producer then retries the batches that may have
  * been written until the broker has said whether they were, and continues with the next epoch of its producer id (KIP-360).
  */
+
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/units.ts';
+import { backoffMs } from '../../base/waiting.ts';
 import { produce } from '../../protocol/apis/produce.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import { formatEndpoint } from '../bootstrap.ts';
@@ -17,7 +19,6 @@ import type { Cluster } from '../cluster.ts';
 import { brokerError, clientClosed, mayRetry, timedOut } from '../errors.ts';
 import { compressBatch } from '../external-codec.ts';
 import type { BrokerInfo, TopicInfo } from '../metadata-cache.ts';
-import { backoffMs } from '../retry.ts';
 import { requestIdentity } from './identity.ts';
 import type { ResolvedProducerOptions } from './options.ts';
 import type { PartitionQueue } from './partition-queue.ts';

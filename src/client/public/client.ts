@@ -2,7 +2,7 @@
  * The entry point: a program has one client per cluster. Producers, consumers and admin share its connections and metadata.
  * A connection is opened when it is first needed.
  */
-import type { Clock } from '../../base/clock.ts';
+import { withTimeout } from '../../base/waiting.ts';
 import { anObject, atLeast, checked, fields, optional } from '../arguments.ts';
 import { Cluster } from '../cluster.ts';
 import { PROCESSING_TIMEOUT_MS } from '../consumer/consumer.ts';
@@ -104,7 +104,7 @@ export class Client implements AsyncDisposable {
     const closing = [...this.#open.values()].map((close) =>
       close(timeoutMs).catch((error: unknown) => failures.push(error)),
     );
-    await within(clock, timeoutMs, Promise.all(closing));
+    await withTimeout(clock, timeoutMs, Promise.all(closing));
     await this.#cluster.close(Math.max(0, startedMs + timeoutMs - clock.monotonicMs()));
     if (failures.length > 0) throw failures[0];
   }
@@ -112,16 +112,4 @@ export class Client implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
-}
-
-/** Resolves when `work` does, but after `timeoutMs` at the latest. */
-async function within(clock: Clock, timeoutMs: number, work: Promise<unknown>): Promise<void> {
-  if (timeoutMs === Infinity) return void (await work);
-  await new Promise<void>((resolve) => {
-    const timer = clock.after(timeoutMs, resolve);
-    void work.then(() => {
-      timer.cancel();
-      resolve();
-    });
-  });
 }

@@ -6,13 +6,14 @@
  * `kafkajs/batch-runner.ts` is the loop for programs of kafkajs. Here the consumer tracks and commits the processed records;
  * there the handler gets whole batches and decides itself which offsets are processed.
  */
+
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { backoffMs, sleep } from '../../base/waiting.ts';
 import { callback as aFunction, fields, text, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Consumer } from '../consumer/consumer.ts';
 import type { HandledRecord } from '../consumer/record-delivery.ts';
 import { Producer } from '../producer/producer.ts';
-import { backoffMs, sleep } from '../retry.ts';
 import type { ReceivedRecord } from './received-record.ts';
 
 export type RecordHandler<K, V> = (record: ReceivedRecord<K, V>) => unknown;
@@ -117,9 +118,7 @@ export class HandlerRunner<K, V> {
           return true;
         }
       }
-      await sleep(clock, backoffMs({ firstMs, maxMs }, failures, random), [this.#consumer.closing]).catch(
-        () => undefined,
-      );
+      await sleep(clock, backoffMs({ firstMs, maxMs }, failures, random), { signals: [this.#consumer.closing] });
       if (this.#consumer.closing.aborted || handled.isRevoked) return false;
       this.#consumer.stillWorking();
     }

@@ -2,9 +2,11 @@
  * Sends the metrics of one producer or consumer to a broker that asks for them (KIP-714). It must not affect the program:
  * it uses only connections that are open already, its timer does not keep the process alive, and it reports no error.
  */
+
 import type { Timer } from '../../base/clock.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import { type Backoff, backoffMs } from '../../base/waiting.ts';
 import { getTelemetrySubscriptions } from '../../protocol/apis/get-telemetry-subscriptions.ts';
 import { pushTelemetry } from '../../protocol/apis/push-telemetry.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -15,8 +17,7 @@ import { type Metric, writeMetrics } from './otlp-writer.ts';
 import type { MetricsSource } from './standard-metrics.ts';
 
 /** Short programs end before the first request. After a failure the pause starts here and doubles. */
-const FIRST_PAUSE_MS = 1000;
-const MAX_PAUSE_MS = 30_000;
+const BACKOFF: Backoff = { firstMs: 1000, maxMs: 30_000 };
 /** Kafka's default and minimum of `interval.ms`. */
 const DEFAULT_INTERVAL_MS = 300_000;
 const MIN_INTERVAL_MS = 100;
@@ -55,7 +56,7 @@ export class MetricsPusher<Counters extends Record<keyof Counters, number>> {
   /** Undefined while the broker wants no metrics. */
   #subscription: Subscription | undefined;
   #intervalMs = DEFAULT_INTERVAL_MS;
-  #pauseMs = FIRST_PAUSE_MS;
+  #failures = 0;
   #connection: BrokerConnection | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
@@ -65,7 +66,7 @@ export class MetricsPusher<Counters extends Record<keyof Counters, number>> {
     this.#source = source;
     this.#first = this.#sample();
     this.#last = this.#first;
-    this.#schedule(FIRST_PAUSE_MS);
+    this.#schedule(BACKOFF.firstMs);
   }
 
   /** Sends the last metrics, without waiting for the response. */
@@ -84,8 +85,7 @@ export class MetricsPusher<Counters extends Record<keyof Counters, number>> {
   }
 
   #nextPauseMs(): number {
-    const pauseMs = this.#pauseMs;
-    this.#pauseMs = Math.min(MAX_PAUSE_MS, 2 * pauseMs);
+    const pauseMs = backoffMs(BACKOFF, ++this.#failures);
     return pauseMs;
   }
 
@@ -99,7 +99,7 @@ export class MetricsPusher<Counters extends Record<keyof Counters, number>> {
     if (this.#subscription === undefined) return this.#subscribe(this.#connection);
     const errorCode = await this.#push(this.#connection, this.#subscription);
     if (errorCode !== ErrorCode.NONE) return this.#onError(errorCode);
-    this.#pauseMs = FIRST_PAUSE_MS;
+    this.#failures = 0;
     return this.#intervalMs;
   }
 

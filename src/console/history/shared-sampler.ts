@@ -3,8 +3,10 @@
  * has, and each broker keeps the whole history. The available broker with the lowest id takes the samples. If it has no console, the
  * next one does.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import type { BrokerId } from '../../base/units.ts';
+import { sleep } from '../../base/waiting.ts';
 import type { ClusterSampler } from './cluster-sampler.ts';
 import { decodeSample, FrameEncoder, type Sample } from './frames.ts';
 
@@ -43,7 +45,7 @@ export class SharedSampler {
     }
     if (this.#wasCopying) {
       await own.read();
-      await new Promise<void>((resolve) => clock.after(BASELINE_MS, resolve, { keepsProcessAlive: false }));
+      await sleep(clock, BASELINE_MS, { keepsProcessAlive: false });
       this.#wasCopying = false;
     }
     const sample = await own.read();

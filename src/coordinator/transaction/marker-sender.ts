@@ -8,6 +8,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerId, ProducerId } from '../../base/units.ts';
+import { sleep } from '../../base/waiting.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { LANES } from '../../network/nodes/lanes.ts';
 import type { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from '../../protocol/apis/write-txn-markers.ts';
@@ -73,9 +74,7 @@ export class MarkerSender {
         const remaining = leader === NO_LEADER ? group : await this.#enqueue(leader, marker, group);
         if (remaining === 'fenced') return false;
         if (remaining.size === 0) return true;
-        await new Promise<void>((resolve) => {
-          this.#dependencies.clock.after(RETRY_MS, resolve, { keepsProcessAlive: false });
-        });
+        await sleep(this.#dependencies.clock, RETRY_MS, { keepsProcessAlive: false });
         return isCurrent() && this.send(marker, remaining, isCurrent);
       }),
     );

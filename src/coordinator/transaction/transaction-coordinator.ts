@@ -5,11 +5,13 @@
  * committed. Then every partition of the transaction gets a marker, and the second record completes the transaction. After
  * a crash, the next coordinator finds the decision in the log and writes the markers again, which is harmless.
  */
+
 import type { Clock, Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { pushAll } from '../../base/push-all.ts';
 import type { BrokerId, ProducerId } from '../../base/units.ts';
+import { sleep, withTimeout } from '../../base/waiting.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../controller/topic-names.ts';
 import type { MetadataDelta } from '../../metadata/delta.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
@@ -330,12 +332,7 @@ export class TransactionCoordinator {
     const { clock } = this.#dependencies;
     const waitMs = deadlineMs - clock.monotonicMs();
     if (waitMs <= 0) return false;
-    let timer: Timer | undefined;
-    const timeout = new Promise<void>((resolve) => {
-      timer = clock.after(waitMs, resolve);
-    });
-    await Promise.race([this.#completionOf(transactionalId), timeout]);
-    timer?.cancel();
+    await withTimeout(clock, waitMs, Promise.resolve(this.#completionOf(transactionalId)));
     return clock.monotonicMs() < deadlineMs;
   }
 
@@ -393,9 +390,7 @@ export class TransactionCoordinator {
   }
 
   #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#dependencies.clock.after(RETRY_MS, resolve, { keepsProcessAlive: false });
-    });
+    return sleep(this.#dependencies.clock, RETRY_MS, { keepsProcessAlive: false });
   }
 
   #abortTimedOut(): void {

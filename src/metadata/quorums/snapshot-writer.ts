@@ -2,12 +2,14 @@
  * Writes the metadata image as a snapshot when the log has grown or enough time has passed. Then deletes older snapshots
  * and the log before them.
  */
+
 import { join } from 'node:path';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/file-system.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Timestamp } from '../../base/units.ts';
+import { Sleeper } from '../../base/waiting.ts';
 import type { Log } from '../../storage/log/log.ts';
 import type { MetadataImage } from '../image.ts';
 import type { QuorumControlRecords } from './quorum-control-records.ts';
@@ -54,7 +56,7 @@ export class SnapshotWriter {
   #running: Promise<void> | undefined;
   #timer: Timer | undefined;
   /** Ends the pause of a snapshot that is being written. */
-  #resume: () => void = () => undefined;
+  readonly #sleeper = new Sleeper();
   #isClosing = false;
 
   constructor(options: SnapshotWriterOptions, dependencies: SnapshotWriterDependencies) {
@@ -117,18 +119,14 @@ export class SnapshotWriter {
 
   /** Lets other work run. Returns at once if the quorum is closing, so that the stop does not wait for a timer. */
   #pause(): Promise<void> {
-    if (this.#isClosing) return Promise.resolve();
-    return new Promise((resolve) => {
-      this.#resume = resolve;
-      this.#dependencies.clock.after(0, resolve);
-    });
+    return this.#isClosing ? Promise.resolve() : this.#sleeper.sleep(this.#dependencies.clock, 0);
   }
 
   /** Resolves when the snapshot that is being written is complete. */
   async close(): Promise<void> {
     this.#isClosing = true;
     this.#timer?.cancel();
-    this.#resume();
+    this.#sleeper.wake();
     await this.#running;
   }
 }

@@ -4,12 +4,13 @@
  * gone.
  */
 
-import type { Clock, Timer } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { pushAll } from '../../base/push-all.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
 import { METADATA_TOPIC_UUID } from '../../base/uuid.ts';
+import { type Backoff, backoffMs, Sleeper } from '../../base/waiting.ts';
 import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { isRefused } from '../../network/nodes/node-connector.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
@@ -47,8 +48,7 @@ export interface StreamFollowerDependencies {
 const MAX_WAIT_MS = 1000;
 const REQUEST_TIMEOUT_MS = 4000;
 const MAX_BYTES = 8 * 2 ** 20;
-const MIN_BACKOFF_MS = 20;
-const MAX_BACKOFF_MS = 500;
+const BACKOFF: Backoff = { firstMs: 20, maxMs: 500 };
 
 export class StreamFollower {
   readonly #options: StreamFollowerOptions;
@@ -59,7 +59,7 @@ export class StreamFollower {
   /** When the active controller last sent a response. Other brokers do not count. */
   #lastFetchMs = Number.NEGATIVE_INFINITY;
   #loop: Promise<void> = Promise.resolve();
-  #endPause: () => void = () => undefined;
+  readonly #sleeper = new Sleeper();
   #lastContactMs: number;
 
   constructor(
@@ -97,7 +97,7 @@ export class StreamFollower {
   /** Closes the connection and connects again at once, because the controller or its address has changed. */
   reconnect(): void {
     void this.#channel?.close();
-    this.#endPause();
+    this.#sleeper.wake();
   }
 
   #recordContact(): void {
@@ -113,14 +113,14 @@ export class StreamFollower {
 
   async #follow(): Promise<void> {
     const { logger, onUnreachable } = this.#dependencies;
-    let backoffMs = MIN_BACKOFF_MS;
+    let failures = 0;
     while (this.#running) {
       try {
         this.#channel = await this.#dependencies.connect();
         this.#recordContact();
         if (this.#channel !== undefined && this.#running) {
           await this.#fetchFrom(this.#channel, () => {
-            backoffMs = MIN_BACKOFF_MS;
+            failures = 0;
           });
         }
       } catch (error) {
@@ -131,21 +131,9 @@ export class StreamFollower {
       }
       void this.#channel?.close();
       this.#channel = undefined;
-      if (this.#running) await this.#pause(backoffMs);
-      backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
+      if (this.#running) await this.#sleeper.sleep(this.#dependencies.clock, backoffMs(BACKOFF, ++failures));
     }
     void this.#channel?.close();
-  }
-
-  #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      let timer: Timer | undefined;
-      this.#endPause = () => {
-        timer?.cancel();
-        resolve();
-      };
-      timer = this.#dependencies.clock.after(delayMs, resolve);
-    });
   }
 
   /** Fetches until the peer is no longer the controller. Throws if a fetch or the connection fails. */

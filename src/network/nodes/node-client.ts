@@ -2,8 +2,10 @@
  * Sends all requests of this node to other nodes. It keeps connections by address and lane, opens them on first use, and sends
  * each request in the highest version that the peer serves. It does not retry.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
+import { withTimeout } from '../../base/waiting.ts';
 import type { Api, DecodedFields, Fields } from '../../protocol/schema.ts';
 import { LANES, type Lane } from './lanes.ts';
 import type { NodeConnection, PeerVersions, RequestBody } from './node-connection.ts';
@@ -133,9 +135,8 @@ export class NodeClient implements Nodes<NodeAddress> {
 
   /** The request that began the attempt may have a later deadline than this one. */
   #untilOpen(to: Address, { attempt }: SharedConnection, timeoutMs: number): Promise<NodeConnection> {
-    return new Promise((resolve, reject) => {
-      const timer = this.#clock.after(timeoutMs, () => reject(unreachable(to, `no answer within ${timeoutMs} ms`)));
-      attempt.connection.then(resolve, reject).finally(() => timer.cancel());
+    return withTimeout(this.#clock, timeoutMs, attempt.connection, () => {
+      throw unreachable(to, `no answer within ${timeoutMs} ms`);
     });
   }
 

@@ -1,7 +1,9 @@
 /** Opens connections to other nodes: TCP, TLS, login and ApiVersions within one time limit. Remembers what went wrong. */
+
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
+import { type Backoff, backoffMs, sleep } from '../../base/waiting.ts';
 import { type Channel, type ChannelOptions, connect } from '../channel.ts';
 import type { Transport } from '../transport.ts';
 import { agreeOnVersions, type NodeConnection } from './node-connection.ts';
@@ -45,8 +47,7 @@ interface Problem {
 
 /** Nodes share a network that responds within milliseconds. */
 const CONNECT_TIMEOUT_MS = 2000;
-const MIN_BACKOFF_MS = 20;
-const MAX_BACKOFF_MS = 1000;
+const BACKOFF: Backoff = { firstMs: 20, maxMs: 1000 };
 const MAX_PROBLEMS = 1000;
 
 export class NodeConnector {
@@ -82,8 +83,11 @@ export class NodeConnector {
   async #open(to: NodeAddress, signal: AbortSignal, onClose: (() => void) | undefined): Promise<NodeConnection> {
     signal.throwIfAborted();
     const { clock } = this.#dependencies;
-    const backoffMs = (this.#problems.get(formatEndpoint(to))?.nextAttemptMs ?? 0) - clock.monotonicMs();
-    if (backoffMs > 0) await this.#pause(backoffMs, signal);
+    const leftMs = (this.#problems.get(formatEndpoint(to))?.nextAttemptMs ?? 0) - clock.monotonicMs();
+    if (leftMs > 0) {
+      await sleep(clock, leftMs, { signals: [signal] });
+      signal.throwIfAborted();
+    }
     const startMs = clock.monotonicMs();
     try {
       // A login can wait for something else than the peer, such as an identity provider.
@@ -126,25 +130,14 @@ export class NodeConnector {
     }
   }
 
-  async #pause(delayMs: number, signal: AbortSignal): Promise<void> {
-    await new Promise<void>((resolve) => {
-      const timer = this.#dependencies.clock.after(delayMs, resolve);
-      signal.addEventListener('abort', () => {
-        timer.cancel();
-        resolve();
-      });
-    });
-    signal.throwIfAborted();
-  }
-
   /**
    * The backoff protects a peer from repeated handshakes and logins. It never delays a failover: a closed port and the first
    * failure cause none, and it counts from the start of the attempt, so it is over after a timeout.
    */
   #recordFailedAttempt(to: Address, error: unknown, startMs: number): void {
     const failures = isRefused(error) ? 0 : (this.#problems.get(formatEndpoint(to))?.failures ?? 0) + 1;
-    const backoffMs = failures < 2 ? 0 : Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS * 2 ** (failures - 2));
-    this.#remember(to, { reason: messageOf(error), failures, nextAttemptMs: startMs + backoffMs });
+    const pauseMs = failures < 2 ? 0 : backoffMs(BACKOFF, failures - 1);
+    this.#remember(to, { reason: messageOf(error), failures, nextAttemptMs: startMs + pauseMs });
   }
 
   #remember(to: Address, problem: Problem): void {

@@ -1,6 +1,8 @@
 /** Gets tokens from the token endpoint of an identity provider, with the client credentials grant (RFC 6749). */
+
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { sleep } from '../../base/waiting.ts';
 import { expiryOf } from '../../security/oauth/json-web-token.ts';
 import { type HttpResponse, type SendHttpRequest, shownUrl } from './http-request.ts';
 
@@ -70,9 +72,7 @@ export class TokenEndpoint {
         const isPermanent = error instanceof SluiceError && !error.retriable;
         if (isPermanent || clock.monotonicMs() + pauseMs >= deadlineMs) throw error;
       }
-      await new Promise<void>((resolve) => {
-        clock.after(pauseMs, resolve);
-      });
+      await sleep(clock, pauseMs);
     }
   }
 

@@ -1,8 +1,10 @@
 /** Asks the other controllers until their answers decide who this node is. */
+
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { sleep } from '../../base/waiting.ts';
 import type { NodeAnswer } from '../../metadata/quorums/raft/ask-node.ts';
 import type { Address, Peer } from '../../metadata/quorums/raft/messages.ts';
 import type { Answer, Identity, WaitReason } from './identity.ts';
@@ -73,7 +75,7 @@ export async function findIdentity(
       logger.warn(message, { unreachable, withoutMetadata: describe('empty'), remedy });
     }
     peers = withNamedVoters(search, answers);
-    await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
+    await sleep(clock, RETRY_MS);
   }
   if (identity.kind === 'refuse') throw identity.error;
   return identity;

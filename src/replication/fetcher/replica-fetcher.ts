@@ -2,6 +2,7 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerId } from '../../base/units.ts';
+import { backoffMs, Sleeper } from '../../base/waiting.ts';
 import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { listOffsets } from '../../protocol/apis/list-offsets.ts';
@@ -82,7 +83,7 @@ export class ReplicaFetcher {
   #failureCount = 0;
   #firstFailureMs = 0;
   #isStopped = false;
-  #wake: () => void = () => undefined;
+  readonly #sleeper = new Sleeper();
 
   constructor(leaderId: BrokerId, dependencies: FetcherDependencies) {
     this.leaderId = leaderId;
@@ -105,7 +106,7 @@ export class ReplicaFetcher {
     const followed = new FollowedPartition(partition);
     this.#partitions.set(partition, followed);
     this.#changed.add(followed);
-    this.#wake();
+    this.#sleeper.wake();
     this.#scheduleUpdate();
   }
 
@@ -122,7 +123,7 @@ export class ReplicaFetcher {
     this.#isStopped = true;
     this.#retry?.timer.cancel();
     this.#disconnect();
-    this.#wake();
+    this.#sleeper.wake();
   }
 
   async #run(): Promise<void> {
@@ -139,8 +140,8 @@ export class ReplicaFetcher {
           this.#firstFailureMs = this.#clock.monotonicMs();
           this.#logger.warn('Fetching from the leader failed', { leader: this.leaderId, reason: error.message });
         }
-        const backoffMs = MIN_BACKOFF_MS * 2 ** this.#failureCount++;
-        await this.#sleep(Math.min(backoffMs, this.#dependencies.settings().backoffMs));
+        const backoff = { firstMs: MIN_BACKOFF_MS, maxMs: this.#dependencies.settings().backoffMs };
+        await this.#sleeper.sleep(this.#clock, backoffMs(backoff, ++this.#failureCount));
       }
     }
   }
@@ -149,12 +150,12 @@ export class ReplicaFetcher {
   async #step(): Promise<void> {
     if (this.#partitions.size === 0) {
       this.#disconnect();
-      await this.#sleep(undefined);
+      await this.#sleeper.sleep(this.#clock, undefined);
       return;
     }
     const channel = this.#channel ?? (await this.#connect());
     if (this.#inFlight.length === 0 && (this.#isStopped || !this.#sendRequest(channel))) {
-      await this.#sleep(this.#nextRequestMs());
+      await this.#sleeper.sleep(this.#clock, this.#nextRequestMs());
       return;
     }
     const request = this.#inFlight[0]!;
@@ -260,17 +261,6 @@ export class ReplicaFetcher {
       delayMs = Math.min(delayMs ?? Number.POSITIVE_INFINITY, waitMs);
     }
     return delayMs;
-  }
-
-  #sleep(delayMs: number | undefined): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = delayMs === undefined ? undefined : this.#clock.after(delayMs, () => this.#wake());
-      this.#wake = () => {
-        timer?.cancel();
-        this.#wake = () => undefined;
-        resolve();
-      };
-    });
   }
 
   /** Applies a response synchronously. The next request must wait for the returned promises. */

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { sleep } from '../../base/waiting.ts';
 
 /** After an idle period, a burst may use the unused quota of at most this much time. */
 const BURST_MS = 100;
@@ -19,6 +20,6 @@ export class Throttle {
     const waitMs = this.#paidUntilMs - now;
     if (!(waitMs > 0)) return undefined;
     // At a low rate the wait is long, and a stop of the process does not wait for it.
-    return new Promise((resolve) => void this.#clock.after(waitMs, resolve, { keepsProcessAlive: false }));
+    return sleep(this.#clock, waitMs, { keepsProcessAlive: false });
   }
 }

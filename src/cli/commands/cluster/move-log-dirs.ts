@@ -1,7 +1,9 @@
 /** `sluice cluster move-log-dirs` */
+
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { type BrokerId, partitionName } from '../../../base/units.ts';
+import { sleep } from '../../../base/waiting.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import type { LogDirectory, ReplicaMove } from '../../../client/admin/brokers.ts';
 import { availableBrokers } from '../../../client/admin/cluster-state.ts';
@@ -121,7 +123,7 @@ async function watchMoves(
     const moving = copies.filter((list) => list.some(({ future }) => future)).length;
     progress.update(moves.length - moving, `${formatCounted(moving, 'replica')} still moving`);
     if (moving > 0) {
-      await new Promise<void>((resolve) => systemClock.after(POLL_INTERVAL_MS, resolve));
+      await sleep(systemClock, POLL_INTERVAL_MS);
       continue;
     }
     progress.end();

@@ -9,7 +9,7 @@ import type { ConfigEntry } from '../../../client/admin/configs.ts';
 import type { QuorumReplica, QuorumReport } from '../../../client/admin/quorum.ts';
 import { probeEnsemble, type ServerHealth } from '../../../metadata/quorums/zookeeper/ensemble-health.ts';
 import { nodeTransport } from '../../../network/transport.ts';
-import { withTimeout } from '../../connection/with-timeout.ts';
+import { abortAfter } from '../../connection/abort-after.ts';
 import { formatTable, printMessage, type Row } from '../../output/output.ts';
 
 export interface Quorum {
@@ -91,7 +91,7 @@ async function readConfigs(admin: Admin, brokers: readonly BrokerId[]): Promise<
     return described?.ok === true ? described.entries : undefined;
   };
   try {
-    return await withTimeout(CONFIG_TIMEOUT_MS, (timeout) => Promise.any(brokers.map((id) => read(id, timeout))));
+    return await abortAfter(CONFIG_TIMEOUT_MS, (timeout) => Promise.any(brokers.map((id) => read(id, timeout))));
   } catch (error) {
     const cause: unknown = error instanceof AggregateError ? error.errors[0] : error;
     printMessage(`cannot read the configuration of broker ${brokers.join(', ')}: ${messageOf(cause)}`);

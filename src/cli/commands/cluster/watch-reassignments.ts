@@ -1,5 +1,6 @@
 import { systemClock } from '../../../base/clock.ts';
 import { type BrokerId, partitionName } from '../../../base/units.ts';
+import { sleep } from '../../../base/waiting.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { printMessage } from '../../output/output.ts';
 import { startProgress } from '../../output/progress.ts';
@@ -30,13 +31,13 @@ export async function watchReassignments(admin: Admin): Promise<string[]> {
       messageMs = systemClock.monotonicMs();
       printMessage(state);
     }
-    await new Promise<void>((resolve) => systemClock.after(POLL_INTERVAL_MS, resolve));
+    await sleep(systemClock, POLL_INTERVAL_MS);
   }
   progress.end();
   for (let rechecks = 0; ; rechecks++) {
     const cancelled = await cancelledPartitions(admin, targets);
     if (cancelled.length === 0 || rechecks === MAX_RECHECKS) return cancelled;
-    await new Promise<void>((resolve) => systemClock.after(POLL_INTERVAL_MS, resolve));
+    await sleep(systemClock, POLL_INTERVAL_MS);
   }
 }
 

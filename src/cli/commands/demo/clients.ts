@@ -1,8 +1,10 @@
 /** The producer and the consumers of the demo, each with its own connections. */
+
 import { readChunks, readLines } from '../../../base/byte-source.ts';
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { partitionName } from '../../../base/units.ts';
+import { sleep } from '../../../base/waiting.ts';
 import { Cluster } from '../../../client/cluster.ts';
 import { Consumer } from '../../../client/consumer/consumer.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
@@ -124,7 +126,7 @@ export class GroupConsumer {
       const nowMs = systemClock.monotonicMs();
       nextMs = Math.max(nextMs, nowMs - MAX_CATCH_UP_MS) + intervalMs;
       if (nextMs <= nowMs) continue;
-      await new Promise<void>((resolve) => systemClock.after(nextMs - nowMs, resolve));
+      await sleep(systemClock, nextMs - nowMs);
     }
   }
 

@@ -2,8 +2,10 @@
  * The second part of the demo. A producer sends lines, the group `workers` shares them, and two other groups each get all of
  * them. Workers are added and killed, and the offsets of a group are reset.
  */
+
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { sleep } from '../../../base/waiting.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { colours } from '../../output/colours.ts';
@@ -210,7 +212,7 @@ class GroupsDemo {
       if (systemClock.monotonicMs() > deadlineMs) {
         throw new SluiceError('DEMO_FAILED', `timeout after ${STEP_TIMEOUT_MS / 1000} s, waiting until ${condition}`);
       }
-      await new Promise<void>((resolve) => systemClock.after(50, resolve));
+      await sleep(systemClock, 50);
     }
   }
 

@@ -1,6 +1,8 @@
 /** `sluice groups describe` */
+
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { sleep } from '../../../base/waiting.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import { type GroupDescription, hasPartitions } from '../../../client/admin/describe-groups.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
@@ -55,9 +57,7 @@ export async function describeGroups(names: readonly string[], options: Describe
   for (;;) {
     if (process.stdout.isTTY && !options.json) process.stdout.write(CLEAR_SCREEN);
     await printGroups(admin, names, options);
-    await new Promise<void>((resolve) => {
-      systemClock.after(seconds * 1000, resolve);
-    });
+    await sleep(systemClock, seconds * 1000);
   }
 }
 

@@ -1,7 +1,9 @@
 /** `sluice perf latency` */
+
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { systemRandom } from '../../../base/random.ts';
+import { withTimeout } from '../../../base/waiting.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { PartitionReader } from '../../../client/consumer/reader.ts';
@@ -75,19 +77,10 @@ async function createTopicIfMissing(cluster: Cluster, topic: string): Promise<vo
   if (!topics.some(({ name }) => name === topic)) await admin.createTopic({ name: topic, partitions: 1 });
 }
 
-async function nextWithTimeout<T>(iterator: AsyncIterator<T, void>): Promise<IteratorResult<T, void>> {
-  let rejectLate: (error: SluiceError) => void = () => undefined;
-  const late = new Promise<never>((_, reject) => {
-    rejectLate = reject;
+function nextWithTimeout<T>(iterator: AsyncIterator<T, void>): Promise<IteratorResult<T, void>> {
+  return withTimeout(systemClock, RECORD_TIMEOUT_MS, iterator.next(), () => {
+    throw new SluiceError('RECORD_LOST', `a record did not arrive within ${RECORD_TIMEOUT_MS / 1000} s`);
   });
-  const timer = systemClock.after(RECORD_TIMEOUT_MS, () =>
-    rejectLate(new SluiceError('RECORD_LOST', `a record did not arrive within ${RECORD_TIMEOUT_MS / 1000} s`)),
-  );
-  try {
-    return await Promise.race([iterator.next(), late]);
-  } finally {
-    timer.cancel();
-  }
 }
 
 function printReport(topic: string, histogram: LatencyHistogram, { json }: PerfLatencyOptions): void {

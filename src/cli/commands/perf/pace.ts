@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/clock.ts';
+import { sleep } from '../../../base/waiting.ts';
 
 /** Shorter timers are inexact. */
 const MIN_TIMER_MS = 2;
@@ -26,8 +27,6 @@ export class Pace {
     if (this.#intervalMs === 0) return undefined;
     const leftMs = this.dueMs(index) - this.#clock.monotonicMs();
     if (leftMs <= 0) return undefined;
-    return new Promise((resolve) => {
-      this.#clock.after(Math.max(MIN_TIMER_MS, leftMs), resolve);
-    });
+    return sleep(this.#clock, Math.max(MIN_TIMER_MS, leftMs));
   }
 }

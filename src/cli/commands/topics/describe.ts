@@ -5,9 +5,9 @@ import { Admin } from '../../../client/admin/admin.ts';
 import { readMinIsr, requiredIsrSize } from '../../../client/admin/min-isr.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import type { TopicDescription } from '../../../client/admin/topics.ts';
+import { abortAfter } from '../../connection/abort-after.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { withTimeout } from '../../connection/with-timeout.ts';
 import { formatTable, printJson, printLine, printMessage, printRows, type Row } from '../../output/output.ts';
 
 export interface DescribeTopicsOptions extends ClientOptions {
@@ -105,7 +105,7 @@ async function readPartitions(admin: Admin, topic: TopicDescription): Promise<De
         { signal },
       );
     try {
-      const [first, last] = await withTimeout(OFFSETS_TIMEOUT_MS, (signal) =>
+      const [first, last] = await abortAfter(OFFSETS_TIMEOUT_MS, (signal) =>
         Promise.all([listOffsets('earliest', signal), listOffsets('latest', signal)]),
       );
       for (const { partition, offset } of first) starts.set(partition, offset);

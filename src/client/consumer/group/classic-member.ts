@@ -5,9 +5,11 @@
  * One task runs from rebalance to rebalance. Heartbeats have their own timer and connection, so that they continue
  * while the task waits. The member decides when the assignment changes; its host, the consumer, applies the change.
  */
+
 import type { Timer } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { TopicPartition } from '../../../base/units.ts';
+import { backoffMs, sleep } from '../../../base/waiting.ts';
 import { heartbeat } from '../../../protocol/apis/heartbeat.ts';
 import { joinGroup } from '../../../protocol/apis/join-group.ts';
 import { leaveGroup } from '../../../protocol/apis/leave-group.ts';
@@ -20,7 +22,6 @@ import type { ResponseBody } from '../../api-types.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { CoordinatorLink } from '../../coordinator-link.ts';
 import { brokerError, mayRetry } from '../../errors.ts';
-import { backoffMs, sleep } from '../../retry.ts';
 import type { PartitionCounts, PreviousAssignment } from '../assignors/assignor.ts';
 import { offeredProtocols, prepareAssignment } from './classic-messages.ts';
 import type { GroupSettings } from './group-settings.ts';
@@ -169,7 +170,7 @@ export class ClassicMember implements GroupMembership {
   async #pause(failures: number): Promise<void> {
     const { options, dependencies } = this.#cluster;
     const delayMs = backoffMs(options.backoff, failures, dependencies.random);
-    await sleep(dependencies.clock, delayMs, [this.#stop.signal]).catch(() => undefined);
+    await sleep(dependencies.clock, delayMs, { signals: [this.#stop.signal] });
   }
 
   async #rebalance(): Promise<void> {

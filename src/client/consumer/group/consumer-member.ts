@@ -6,17 +6,18 @@
  * Only one heartbeat is in flight at a time. Heartbeats have their own timer and connection, so that they continue
  * while a change of the assignment waits for the program.
  */
+
 import type { Timer } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { TopicPartition } from '../../../base/units.ts';
 import { newUuid, type Uuid } from '../../../base/uuid.ts';
+import { backoffMs, sleep } from '../../../base/waiting.ts';
 import { consumerGroupHeartbeat } from '../../../protocol/apis/consumer-group-heartbeat.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { RequestBody, ResponseBody } from '../../api-types.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { CoordinatorLink } from '../../coordinator-link.ts';
 import { brokerError, mayRetry } from '../../errors.ts';
-import { backoffMs } from '../../retry.ts';
 import type { GroupSettings } from './group-settings.ts';
 import {
   type GroupMembership,
@@ -311,14 +312,8 @@ export class ConsumerMember implements GroupMembership {
         this.state = nextState(this.state, 'reconciled');
       }
       if (revoked.length > 0 || added.length > 0) this.#heartbeatNow();
-      if (!isComplete) await this.#pause(UNKNOWN_TOPIC_RETRY_MS);
+      if (!isComplete) await sleep(this.#cluster.dependencies.clock, UNKNOWN_TOPIC_RETRY_MS);
     }
-  }
-
-  #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.#cluster.dependencies.clock.after(delayMs, resolve);
-    });
   }
 
   /** The partitions of topics whose names are known. */

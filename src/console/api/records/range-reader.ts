@@ -2,9 +2,10 @@
  * Reads ranges of offsets of one topic in large requests. The console often runs in the process of a broker, so reading pauses
  * for other clients after every MiB, and little is buffered.
  */
+
 import type { Clock } from '../../../base/clock.ts';
 import type { Offset } from '../../../base/units.ts';
-import { onAbort } from '../../../client/abort.ts';
+import { onAbort } from '../../../base/waiting.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { FetchedBatch } from '../../../client/consumer/fetched-batch.ts';
 import { Fetcher } from '../../../client/consumer/fetcher.ts';

@@ -7,16 +7,17 @@
  * - A live view looks for new records twice a second. Without a filter it begins with the newest page, and reads only the last
  *   records, however many were written. With a filter it returns only new records.
  */
+
 import type { Clock } from '../../../base/clock.ts';
 import type { SluiceError } from '../../../base/errors.ts';
 import type { Offset } from '../../../base/units.ts';
+import { sleep } from '../../../base/waiting.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { type ConsumedRecord, consumedRecord, type FetchedBatch } from '../../../client/consumer/fetched-batch.ts';
 import { corruptBatchError } from '../../../client/consumer/fetcher.ts';
 import { PartitionError } from '../../../client/errors.ts';
 import { listOffsets } from '../../../client/list-offsets.ts';
 import type { OffsetRequest } from '../../../client/offset-request.ts';
-import { sleep } from '../../../client/retry.ts';
 import { CorruptRecords } from '../../../records/corrupt-records.ts';
 import { type Found, PartitionScan, takeInOrder } from './partition-scan.ts';
 import { type OffsetRange, RangeReader } from './range-reader.ts';
@@ -170,7 +171,7 @@ class SearchRun<T> {
     const { cluster, topic, clock, signal, filter } = this.#search;
     const positions = new Map(this.#scans.map(({ partition, end }) => [partition, end]));
     for (;;) {
-      await sleep(clock, LIVE_INTERVAL_MS, [signal]);
+      await sleep(clock, LIVE_INTERVAL_MS, { signals: [signal] });
       const requests = [...positions.keys()].map((partition) => ({ topic, partition, at: 'latest' as const }));
       const ranges: OffsetRange[] = [];
       for (const { partition, offset: end } of await listOffsets(cluster, requests, { signal })) {

@@ -2,7 +2,9 @@
  * Keeps a snapshot of the cluster and refreshes it in the background while the console is in use. So lists of thousands of
  * topics respond at once, and an unused console costs nothing.
  */
+
 import type { Clock, Timer } from '../../../base/clock.ts';
+import { Sleeper } from '../../../base/waiting.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 
@@ -37,7 +39,7 @@ export class Snapshots {
   #timer: Timer | undefined;
   #usedAtMs = 0;
   /** Ends the pause before the details. */
-  #endPause: (() => void) | undefined;
+  readonly #sleeper = new Sleeper();
   #waiting = 0;
   /** Counts the changes that this console has made. */
   #changes = 0;
@@ -61,7 +63,7 @@ export class Snapshots {
   /** Also waits for offsets, sizes and groups. */
   async readComplete(): Promise<ClusterSnapshot> {
     this.#waiting++;
-    this.#endPause?.();
+    this.#sleeper.wake();
     try {
       return await this.#read({ waits: true });
     } finally {
@@ -137,22 +139,13 @@ export class Snapshots {
       () => undefined,
     );
     const listed = await listing;
-    if (previous === undefined && hasManyTopics(listed) && this.#waiting === 0) await this.#pause(DETAILS_DELAY_MS);
+    if (previous === undefined && hasManyTopics(listed) && this.#waiting === 0)
+      await this.#sleeper.sleep(this.#clock, DETAILS_DELAY_MS, { keepsProcessAlive: false });
     this.#complete = await this.#reader.readDetails(listed, { previous, isChanged: changes > this.#included });
     this.#included = changes;
     const tookMs = this.#clock.monotonicMs() - startedMs;
     const pauseMs = previous === undefined ? FIRST_PAUSE_MS : Math.max(MIN_PAUSE_MS, tookMs * PAUSE_PER_MS);
     this.#schedule(Math.min(MAX_PAUSE_MS, pauseMs));
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#clock.after(ms, resolve, { keepsProcessAlive: false });
-      this.#endPause = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
   }
 
   #schedule(pauseMs: number): void {

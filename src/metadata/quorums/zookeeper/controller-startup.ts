@@ -9,8 +9,8 @@ import type { Random } from '../../../base/random.ts';
 import { newUuid } from '../../../base/uuid.ts';
 import type { MetadataImage } from '../../image.ts';
 import type { UnreadableTopics } from '../../quorum.ts';
-import type { Backoff } from './backoff.ts';
 import { type ControllerTerm, isConflict } from './controller-election.ts';
+import type { RetryGate } from './retry-gate.ts';
 import { loadImage } from './store/load-image.ts';
 import { planTopicDeletion } from './store/plan-deletions.ts';
 import { type MultiLimits, packIntoMultis } from './store/plan-writes.ts';
@@ -20,7 +20,7 @@ export interface ControllerStartupOptions {
   readonly followed: MetadataImage;
   readonly limits: MultiLimits;
   /** Started after an error that another attempt would only repeat. */
-  readonly backoff: Backoff;
+  readonly backoff: RetryGate;
   /** Called when an operator changes an unreadable znode. */
   readonly onRepaired: () => void;
 }

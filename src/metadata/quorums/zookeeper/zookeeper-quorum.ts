@@ -13,6 +13,7 @@ import type { Logger } from '../../../base/logger.ts';
 import type { Random } from '../../../base/random.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import { newUuid } from '../../../base/uuid.ts';
+import { type Backoff, backoffMs, Sleeper } from '../../../base/waiting.ts';
 import type { ConnectOptions } from '../../../network/nodes/node-client.ts';
 import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import type { Transport } from '../../../network/transport.ts';
@@ -29,7 +30,6 @@ import { METADATA_VERSION_FEATURE, type MetadataRecord } from '../../records.ts'
 import { RecordStream } from '../../stream/record-stream.ts';
 import { StreamFollower } from '../../stream/stream-follower.ts';
 import { subscribeTo } from '../subscriptions.ts';
-import { Backoff } from './backoff.ts';
 import { type Address, addressOf } from './broker-address.ts';
 import { BrokerRegistrar } from './broker-registrar.ts';
 import {
@@ -54,6 +54,7 @@ import { ElectionEligibility } from './election-eligibility.ts';
 import { findRunningKafka } from './kafka-members.ts';
 import { LiveBrokers } from './live-brokers.ts';
 import { checkCredentials, sessionOptions, type ZooKeeperQuorumOptions } from './quorum-options.ts';
+import { RetryGate } from './retry-gate.ts';
 import { protectSecretZnodes } from './secret-znodes.ts';
 import { loadImage } from './store/load-image.ts';
 import { DEFAULT_LIMITS } from './store/plan-writes.ts';
@@ -69,16 +70,13 @@ export interface ZooKeeperQuorumDependencies {
   readonly connectController: (address: Address, options?: ConnectOptions) => Promise<NodeConnection>;
 }
 
-const MIN_RETRY_MS = 50;
-const MAX_RETRY_MS = 2000;
+const RETRY_BACKOFF: Backoff = { firstMs: 50, maxMs: 2000 };
 /**
  * Minimum time between two takeovers from a controller that refuses connections. It doubles while takeovers continue.
  */
-const MIN_TAKEOVER_PAUSE_MS = 2000;
-const MAX_TAKEOVER_PAUSE_MS = 60_000;
+const TAKEOVER_BACKOFF: Backoff = { firstMs: 2000, maxMs: 60_000 };
 /** Pauses between attempts to load the metadata after an error that only an operator can repair. */
-const MIN_LOAD_PAUSE_MS = 1000;
-const MAX_LOAD_PAUSE_MS = 30_000;
+const LOAD_BACKOFF: Backoff = { firstMs: 1000, maxMs: 30_000 };
 const MAX_PAST_SESSIONS = 100;
 /** How many session timeouts a registration waits for another process that holds the broker id. */
 const MAX_ID_WAIT_SESSIONS = 2;
@@ -127,16 +125,16 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
   #expiryTimer: Timer | undefined;
   /** The czxid of the /controller znode that this broker may replace, for example because its process refuses connections. */
   #replaceableCzxid: number | undefined;
-  readonly #takeoverBackoff = new Backoff(MIN_TAKEOVER_PAUSE_MS, MAX_TAKEOVER_PAUSE_MS);
-  readonly #loadBackoff = new Backoff(MIN_LOAD_PAUSE_MS, MAX_LOAD_PAUSE_MS);
+  readonly #takeoverBackoff = new RetryGate(TAKEOVER_BACKOFF);
+  readonly #loadBackoff = new RetryGate(LOAD_BACKOFF);
   #retries = 0;
   #woken = false;
-  #endPause: () => void = () => undefined;
+  readonly #sleeper = new Sleeper();
   #closing = false;
   #hasMigrated = false;
   readonly #wake = (): void => {
     this.#woken = true;
-    this.#endPause();
+    this.#sleeper.wake();
   };
 
   constructor(options: ZooKeeperQuorumOptions, dependencies: ZooKeeperQuorumDependencies) {
@@ -392,7 +390,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
     while (!this.#closing && isAlive(session.state)) {
       this.#woken = false;
       const retryMs = session.state === 'connected' ? await this.#reconcile(session) : undefined;
-      await this.#pause(retryMs);
+      if (!this.#woken && !this.#closing) await this.#sleeper.sleep(this.#dependencies.clock, retryMs);
     }
     this.#expiryTimer?.cancel();
     this.#resign('the ZooKeeper session ended');
@@ -431,24 +429,13 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
       if (!this.#hasJoined && !error.retriable) throw error;
       if (!error.retriable && !this.#closing) this.#logProblem(error);
     }
-    const retryMs = Math.min(MAX_RETRY_MS, MIN_RETRY_MS * 2 ** this.#retries++);
+    const retryMs = backoffMs(RETRY_BACKOFF, ++this.#retries);
     return retryMs * (0.5 + this.#dependencies.random.fraction() / 2);
   }
 
   #logProblem({ message: reason, remedy }: SluiceError): void {
     const fields = { reason, ...(remedy === undefined ? {} : { remedy }) };
     this.#problemLogger.error('Cannot register with ZooKeeper or find the controller there', fields);
-  }
-
-  #pause(ms: number | undefined): Promise<void> {
-    if (this.#woken || this.#closing) return Promise.resolve();
-    return new Promise((resolve) => {
-      const timer = ms === undefined ? undefined : this.#dependencies.clock.after(ms, resolve);
-      this.#endPause = () => {
-        timer?.cancel();
-        resolve();
-      };
-    });
   }
 
   async #prepare(session: ZooKeeper): Promise<void> {
