@@ -1,8 +1,8 @@
 /** The options of the group coordinator, from the broker configuration. */
 import type { BrokerConfig } from '../config/broker-config.ts';
-import type { ConsumerGroupSettings } from '../coordinator/group/consumer/context.ts';
-import { consumerGroupSettings } from '../coordinator/group/consumer/settings.ts';
 import type { GroupCoordinatorOptions } from '../coordinator/group/group-coordinator.ts';
+import type { ConsumerGroupSettings } from '../coordinator/group/modern/consumer/context.ts';
+import { consumerGroupSettings } from '../coordinator/group/modern/consumer/settings.ts';
 import type { GroupSettings } from '../coordinator/group/settings.ts';
 
 const MINUTE_MS = 60_000;

@@ -25,7 +25,7 @@ import type { SyncGroupRequest, SyncGroupResponse } from '../../protocol/apis/sy
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';
 import type { TransactionMarker } from '../../records/transaction-marker.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { CoordinatorRuntime, type RuntimeOptions } from '../runtime/coordinator-runtime.ts';
+import { CoordinatorRuntime, type RuntimeOptions } from '../runtime/coordinator.ts';
 import { partitionOfKey } from '../runtime/partition-of-key.ts';
 import type { ClientTransaction, Shard } from '../runtime/shard.ts';
 import type { GroupClient } from './classic/context.ts';
@@ -33,8 +33,6 @@ import { joinErrorResponse, syncErrorResponse } from './classic/error-responses.
 import { joinGroup } from './classic/join.ts';
 import { type LeavingMember, leaveGroup } from './classic/leave.ts';
 import { heartbeat, syncGroup } from './classic/sync.ts';
-import type { ConsumerGroupSettings } from './consumer/context.ts';
-import { consumerGroupErrorResponse, type DescribedConsumerGroup } from './consumer/describe.ts';
 import {
   type DeletedGroup,
   type DescribedGroup,
@@ -45,6 +43,8 @@ import {
 } from './group-admin.ts';
 import { type GroupProgress, groupProgress } from './group-progress.ts';
 import { GroupShard } from './group-shard.ts';
+import type { ConsumerGroupSettings } from './modern/consumer/context.ts';
+import { consumerGroupErrorResponse, type DescribedConsumerGroup } from './modern/consumer/describe.ts';
 import { commitErrorResponse, commitOffsets, deleteOffsets } from './offsets/commit.ts';
 import { type FetchedGroup, type FetchGroup, fetchErrorResponse, fetchOffsets } from './offsets/fetch.ts';
 import { decodeGroupRecord, encodeGroupRecord, type GroupRecord, type GroupResult } from './records.ts';

@@ -1,7 +1,7 @@
 /** Why a group last rebalanced, as DescribeGroups and ConsumerGroupDescribe report it. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { SimulatedShard } from './consumer/simulated-shard.test-support.ts';
+import { SimulatedShard } from './modern/simulated-shard.test-support.ts';
 import {
   CLIENT,
   commitRequest,

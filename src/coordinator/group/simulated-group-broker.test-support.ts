@@ -21,8 +21,8 @@ import type { Log } from '../../storage/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts';
 import { createLog, openLog } from '../../storage/log/open-log.ts';
 import type { GroupClient } from './classic/context.ts';
-import { consumerGroupSettings } from './consumer/settings.ts';
 import { GroupCoordinator } from './group-coordinator.ts';
+import { consumerGroupSettings } from './modern/consumer/settings.ts';
 import type { GroupSettings } from './settings.ts';
 
 const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';

@@ -18,7 +18,7 @@ import type { MetadataImage } from '../../metadata/image.ts';
 import { TRANSACTION_VERSION_FEATURE } from '../../metadata/records.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { CoordinatorRuntime, type RuntimeOptions } from '../runtime/coordinator-runtime.ts';
+import { CoordinatorRuntime, type RuntimeOptions } from '../runtime/coordinator.ts';
 import { partitionOfKey } from '../runtime/partition-of-key.ts';
 import type { Shard } from '../runtime/shard.ts';
 import { MarkerSender, type MarkerSenderDependencies } from './marker-sender.ts';

@@ -1,6 +1,6 @@
 /** ConsumerGroupDescribe (69), versions 0-1: groups of the KIP-848 protocol, with their members' current and target assignments. */
 
-import { consumerGroupErrorResponse } from '../../../coordinator/group/consumer/describe.ts';
+import { consumerGroupErrorResponse } from '../../../coordinator/group/modern/consumer/describe.ts';
 import {
   type ConsumerGroupDescribeResponse,
   consumerGroupDescribe,

@@ -1,5 +1,5 @@
 /** ListTransactions (66), versions 0-2: the transactional ids that this broker coordinates. */
-import { Pattern, PatternSyntaxError } from '../../../coordinator/group/consumer/pattern/pattern.ts';
+import { Pattern, PatternSyntaxError } from '../../../coordinator/pattern/pattern.ts';
 import { TRANSACTION_STATUSES, type Transaction } from '../../../coordinator/transaction/transaction.ts';
 import {
   type ListTransactionsRequest,

@@ -4,18 +4,18 @@
  * slices between other requests.
  */
 
-import type { MetadataImage } from '../../../metadata/image.ts';
-import { ErrorCode } from '../../../protocol/error-codes.ts';
-import type { GroupClient } from '../classic/context.ts';
-import { EMPTY_RESULT, type GroupRecord, type GroupResult } from '../records.ts';
+import type { MetadataImage } from '../../../../metadata/image.ts';
+import { ErrorCode } from '../../../../protocol/error-codes.ts';
+import { Pattern, PatternSyntaxError } from '../../../pattern/pattern.ts';
+import type { GroupClient } from '../../classic/context.ts';
+import { EMPTY_RESULT, type GroupRecord, type GroupResult } from '../../records.ts';
+import { metadataHash } from '../metadata-hash.ts';
+import { isRequestError, type RequestError, requestError } from '../request-error.ts';
+import { type ResolvedPattern, Subscriptions } from '../subscriptions.ts';
+import { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupContext } from './context.ts';
-import { ConsumerGroup } from './group.ts';
 import { type ConsumerMember, patternOf, sameTopics } from './member.ts';
-import { metadataHash } from './metadata-hash.ts';
-import { Pattern, PatternSyntaxError } from './pattern/pattern.ts';
 import { epochRecord, patternRecord, patternTombstone } from './records.ts';
-import { isRequestError, type RequestError, requestError } from './request-error.ts';
-import { type ResolvedPattern, Subscriptions } from './subscriptions.ts';
 
 /** Members of a starting group bring new patterns one after the other. This delay lets them be resolved together. */
 const MIN_REFRESH_MS = 10_000;

@@ -13,8 +13,8 @@ import { KeyedTimers } from '../../runtime/keyed-timers.ts';
 import type { GroupClient } from '../classic/context.ts';
 import { GroupShard } from '../group-shard.ts';
 import { decodeGroupRecord, encodeGroupRecord, type GroupRecord, type GroupResult } from '../records.ts';
-import type { ConsumerGroup } from './group.ts';
-import { consumerGroupSettings } from './settings.ts';
+import type { ConsumerGroup } from './consumer/consumer-group.ts';
+import { consumerGroupSettings } from './consumer/settings.ts';
 
 export const CLIENT: GroupClient = { clientId: 'client', clientHost: '/127.0.0.1', apiVersion: 1 };
 

@@ -2,16 +2,16 @@
  * The state of a consumer group: members, epochs, target assignment, partition owners and resolved patterns. Only
  * replayed records change it, except for `metadataStale`.
  */
-import type { Timestamp } from '../../../base/units.ts';
-import type { Uuid } from '../../../base/uuid.ts';
-import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
-import { CONSUMER_PROTOCOL_TYPE } from '../../../protocol/state/consumer-protocol.ts';
-import { NO_PARTITIONS, type TopicPartitions } from '../assignors/assignor.ts';
-import type { CommitDecision, Group, OffsetCommitter } from '../group.ts';
-import type { GroupRecord } from '../records.ts';
+import type { Timestamp } from '../../../../base/units.ts';
+import type { Uuid } from '../../../../base/uuid.ts';
+import { type ErrorCode as Code, ErrorCode } from '../../../../protocol/error-codes.ts';
+import { CONSUMER_PROTOCOL_TYPE } from '../../../../protocol/state/consumer-protocol.ts';
+import { NO_PARTITIONS, type TopicPartitions } from '../../assignors/assignor.ts';
+import type { CommitDecision, Group, OffsetCommitter } from '../../group.ts';
+import type { GroupRecord } from '../../records.ts';
+import { type ResolvedPattern, Subscriptions } from '../subscriptions.ts';
 import { type ConsumerMember, isReconciled, MEMBER_STATE } from './member.ts';
 import { groupTombstones } from './records.ts';
-import { type ResolvedPattern, Subscriptions } from './subscriptions.ts';
 
 const FIRST_EPOCH = 1;
 /** Epoch of a deleted target assignment. */

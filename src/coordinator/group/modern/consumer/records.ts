@@ -1,9 +1,9 @@
 /** Creates the records of consumer groups. */
-import type { TopicPartitions } from '../assignors/assignor.ts';
-import { type GroupRecord, groupRecord, groupTombstone } from '../records.ts';
+import type { TopicPartitions } from '../../assignors/assignor.ts';
+import { type GroupRecord, groupRecord, groupTombstone } from '../../records.ts';
+import type { ResolvedPattern } from '../subscriptions.ts';
 import type { ConsumerMember } from './member.ts';
 import { assignedToRecord, targetToRecord } from './partitions.ts';
-import type { ResolvedPattern } from './subscriptions.ts';
 
 export function memberRecord(groupId: string, member: ConsumerMember): GroupRecord {
   return groupRecord(

@@ -2,21 +2,21 @@
  * The consumer protocol (KIP-848) for the groups of one shard. Requests return records, and only replaying them changes
  * lasting state.
  */
-import type { MetadataDelta } from '../../../metadata/delta.ts';
-import type { MetadataImage } from '../../../metadata/image.ts';
+import type { MetadataDelta } from '../../../../metadata/delta.ts';
+import type { MetadataImage } from '../../../../metadata/image.ts';
 import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
-} from '../../../protocol/apis/consumer-group-heartbeat.ts';
-import type { HeartbeatRequest } from '../../../protocol/apis/heartbeat.ts';
-import type { JoinGroupRequest, JoinGroupResponse } from '../../../protocol/apis/join-group.ts';
-import type { LeaveGroupResponse } from '../../../protocol/apis/leave-group.ts';
-import type { SyncGroupRequest, SyncGroupResponse } from '../../../protocol/apis/sync-group.ts';
-import type { ErrorCode } from '../../../protocol/error-codes.ts';
-import type { ClassicContext, GroupClient } from '../classic/context.ts';
-import type { LeavingMember } from '../classic/leave.ts';
-import type { Group } from '../group.ts';
-import type { GroupResult } from '../records.ts';
+} from '../../../../protocol/apis/consumer-group-heartbeat.ts';
+import type { HeartbeatRequest } from '../../../../protocol/apis/heartbeat.ts';
+import type { JoinGroupRequest, JoinGroupResponse } from '../../../../protocol/apis/join-group.ts';
+import type { LeaveGroupResponse } from '../../../../protocol/apis/leave-group.ts';
+import type { SyncGroupRequest, SyncGroupResponse } from '../../../../protocol/apis/sync-group.ts';
+import type { ErrorCode } from '../../../../protocol/error-codes.ts';
+import type { ClassicContext, GroupClient } from '../../classic/context.ts';
+import type { LeavingMember } from '../../classic/leave.ts';
+import type { Group } from '../../group.ts';
+import type { GroupResult } from '../../records.ts';
 import {
   type GroupContexts,
   heartbeatClassicMember,
@@ -24,9 +24,9 @@ import {
   leaveClassicMembers,
   syncClassicMember,
 } from './classic-members.ts';
+import { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupContext } from './context.ts';
 import { type DescribedConsumerGroup, describeConsumerGroup } from './describe.ts';
-import { ConsumerGroup } from './group.ts';
 import { heartbeat } from './heartbeat.ts';
 import { startAllTimers } from './member-timers.ts';
 import { protocolChange } from './protocol-change.ts';

@@ -1,6 +1,6 @@
 /** Partition sets by topic id in the forms of members, records and messages. */
-import type { Uuid } from '../../../base/uuid.ts';
-import type { TopicPartitions } from '../assignors/assignor.ts';
+import type { Uuid } from '../../../../base/uuid.ts';
+import type { TopicPartitions } from '../../assignors/assignor.ts';
 
 /** The epoch in which each partition was assigned, by topic id and partition. Commits of older epochs are rejected. */
 export type AssignedPartitions = ReadonlyMap<Uuid, ReadonlyMap<number, number>>;

@@ -1,12 +1,12 @@
 /** Computes the target assignment of a group and its records. */
-import type { MetadataImage } from '../../../metadata/image.ts';
-import { type Assignor, type MemberSpec, NO_PARTITIONS, type TopicPartitions } from '../assignors/assignor.ts';
-import type { GroupRecord } from '../records.ts';
-import type { ConsumerGroup } from './group.ts';
+import type { MetadataImage } from '../../../../metadata/image.ts';
+import { type Assignor, type MemberSpec, NO_PARTITIONS, type TopicPartitions } from '../../assignors/assignor.ts';
+import type { GroupRecord } from '../../records.ts';
+import { subscribedTopicIds } from '../subscriptions.ts';
+import type { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerMember } from './member.ts';
 import { samePartitions } from './partitions.ts';
 import { targetEpochRecord, targetRecord } from './records.ts';
-import { subscribedTopicIds } from './subscriptions.ts';
 
 export interface TargetAssignmentInput {
   readonly group: ConsumerGroup;

@@ -1,7 +1,7 @@
 /** Applies the records of consumer groups to the groups of a shard. */
-import type { Group } from '../group.ts';
-import type { GroupRecord, GroupRecordOf } from '../records.ts';
-import { ConsumerGroup, NO_EPOCH } from './group.ts';
+import type { Group } from '../../group.ts';
+import type { GroupRecord, GroupRecordOf } from '../../records.ts';
+import { ConsumerGroup, NO_EPOCH } from './consumer-group.ts';
 import { newMember, withCurrentAssignment, withMetadata, withoutAssignment } from './member.ts';
 import { targetFromRecord } from './partitions.ts';
 

@@ -1,16 +1,16 @@
-import type { Clock } from '../../../base/clock.ts';
-import type { Logger } from '../../../base/logger.ts';
-import type { Random } from '../../../base/random.ts';
-import type { MetadataImage } from '../../../metadata/image.ts';
-import type { ErrorCode } from '../../../protocol/error-codes.ts';
-import type { ShardTimers } from '../../runtime/shard-state.ts';
-import type { Assignor } from '../assignors/assignor.ts';
-import type { Group } from '../group.ts';
-import type { Rebalances } from '../rebalances.ts';
-import type { GroupRecord } from '../records.ts';
-import type { ConsumerGroup } from './group.ts';
+import type { Clock } from '../../../../base/clock.ts';
+import type { Logger } from '../../../../base/logger.ts';
+import type { Random } from '../../../../base/random.ts';
+import type { MetadataImage } from '../../../../metadata/image.ts';
+import type { ErrorCode } from '../../../../protocol/error-codes.ts';
+import type { ShardTimers } from '../../../runtime/shard-state.ts';
+import type { Assignor } from '../../assignors/assignor.ts';
+import type { Group } from '../../group.ts';
+import type { Rebalances } from '../../rebalances.ts';
+import type { GroupRecord } from '../../records.ts';
+import type { RequestError } from '../request-error.ts';
+import type { ConsumerGroup } from './consumer-group.ts';
 import type { GroupDirectory } from './replay.ts';
-import type { RequestError } from './request-error.ts';
 
 /** Settings of one consumer group: its own configs, or else the broker's. */
 export interface ConsumerGroupSettings {

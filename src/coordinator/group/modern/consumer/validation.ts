@@ -1,9 +1,9 @@
 /** Validates the fields of a ConsumerGroupHeartbeat request independently of the group. */
-import type { ConsumerGroupHeartbeatRequest } from '../../../protocol/apis/consumer-group-heartbeat.ts';
-import { ErrorCode } from '../../../protocol/error-codes.ts';
-import type { Assignor } from '../assignors/assignor.ts';
+import type { ConsumerGroupHeartbeatRequest } from '../../../../protocol/apis/consumer-group-heartbeat.ts';
+import { ErrorCode } from '../../../../protocol/error-codes.ts';
+import type { Assignor } from '../../assignors/assignor.ts';
+import { type RequestError, requestError } from '../request-error.ts';
 import { JOINING_EPOCH, LEAVING_EPOCH, STATIC_LEAVING_EPOCH } from './member.ts';
-import { type RequestError, requestError } from './request-error.ts';
 
 /** From this version on members create their own ids (KIP-1082). */
 const MEMBER_ID_REQUIRED_MIN_VERSION = 1;

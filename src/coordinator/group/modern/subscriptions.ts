@@ -4,7 +4,7 @@
  */
 import type { Uuid } from '../../../base/uuid.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
-import { type ConsumerMember, patternOf } from './member.ts';
+import { type ConsumerMember, patternOf } from './consumer/member.ts';
 
 /** The topics that match a pattern. */
 export interface ResolvedPattern {

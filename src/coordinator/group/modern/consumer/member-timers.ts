@@ -2,10 +2,10 @@
  * Timers after which members are fenced: no heartbeat (session), partitions not revoked (rebalance), and for classic
  * members no JoinGroup (join) or SyncGroup (sync) when one is expected.
  */
-import { EMPTY_RESULT } from '../records.ts';
+import { EMPTY_RESULT } from '../../records.ts';
+import { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupContext } from './context.ts';
 import { fenceMembers } from './fence.ts';
-import { ConsumerGroup } from './group.ts';
 import { type ConsumerMember, MEMBER_STATE } from './member.ts';
 import { type TimerKind, timerKey } from './timer-keys.ts';
 

@@ -4,20 +4,20 @@
  * members use this.
  */
 
-import { pushAll } from '../../../base/push-all.ts';
-import type { GroupClient } from '../classic/context.ts';
-import type { GroupRecord } from '../records.ts';
+import { pushAll } from '../../../../base/push-all.ts';
+import type { GroupClient } from '../../classic/context.ts';
+import type { GroupRecord } from '../../records.ts';
+import { metadataHash } from '../metadata-hash.ts';
+import { isRequestError, type RequestError } from '../request-error.ts';
+import { Subscriptions, subscribedTopicIds } from '../subscriptions.ts';
+import type { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupContext } from './context.ts';
-import type { ConsumerGroup } from './group.ts';
 import { type ConsumerMember, isReconciled, patternOf, sameAssignment, sameMetadata, sameTopics } from './member.ts';
 import { updateRevocationTimer } from './member-timers.ts';
-import { metadataHash } from './metadata-hash.ts';
 import type { TopicPartitionList } from './partitions.ts';
 import { updatePatterns } from './patterns.ts';
 import { reconcile } from './reconcile.ts';
 import { assignmentRecord, epochRecord, memberRecord, partitionMetadataTombstone } from './records.ts';
-import { isRequestError, type RequestError } from './request-error.ts';
-import { Subscriptions, subscribedTopicIds } from './subscriptions.ts';
 import { computeTargetAssignment, type TargetAssignment } from './target-assignment.ts';
 
 export interface MemberUpdate {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ConsumerGroupHeartbeatResponse } from '../../../protocol/apis/consumer-group-heartbeat.ts';
-import { ErrorCode } from '../../../protocol/error-codes.ts';
-import { CLIENT, SimulatedShard } from './simulated-shard.test-support.ts';
+import type { ConsumerGroupHeartbeatResponse } from '../../../../protocol/apis/consumer-group-heartbeat.ts';
+import { ErrorCode } from '../../../../protocol/error-codes.ts';
+import { CLIENT, SimulatedShard } from '../simulated-shard.test-support.ts';
 
 function partitionsOf(reply: ConsumerGroupHeartbeatResponse): number[] | undefined {
   return reply.assignment?.topicPartitions.flatMap(({ partitions }) => [...partitions]);

@@ -2,24 +2,24 @@
  * ConsumerGroupHeartbeat: joins, updates and removes a member, computes the target assignment if the group epoch has
  * increased, and reconciles the member with it. Error codes are the same as in Kafka 4.4.
  */
-import { newUuid } from '../../../base/uuid.ts';
+import { newUuid } from '../../../../base/uuid.ts';
 import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
-} from '../../../protocol/apis/consumer-group-heartbeat.ts';
-import { ErrorCode } from '../../../protocol/error-codes.ts';
-import type { GroupClient } from '../classic/context.ts';
-import type { GroupRecord, GroupResult } from '../records.ts';
-import { type AdmissionRequest, admit, checkSize } from './admission.ts';
+} from '../../../../protocol/apis/consumer-group-heartbeat.ts';
+import { ErrorCode } from '../../../../protocol/error-codes.ts';
+import type { GroupClient } from '../../classic/context.ts';
+import type { GroupRecord, GroupResult } from '../../records.ts';
+import { type AdmissionRequest, admit, checkSize } from '../admission.ts';
+import { isRequestError, type RequestError, requestError } from '../request-error.ts';
+import { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupContext } from './context.ts';
 import { fenceMembers } from './fence.ts';
-import { ConsumerGroup } from './group.ts';
 import { type ConsumerMember, JOINING_EPOCH, LEAVING_EPOCH, newMember, STATIC_LEAVING_EPOCH } from './member.ts';
 import { startSession } from './member-timers.ts';
 import { applyMemberUpdate } from './member-update.ts';
 import { NO_ASSIGNED_PARTITIONS, sameAssigned, toTopicPartitionList, withEpoch, withoutEpochs } from './partitions.ts';
 import { assignmentRecord } from './records.ts';
-import { isRequestError, type RequestError, requestError } from './request-error.ts';
 import { checkHeartbeat } from './validation.ts';
 
 type Reply = GroupResult<ConsumerGroupHeartbeatResponse>;

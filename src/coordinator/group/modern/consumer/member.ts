@@ -1,9 +1,9 @@
 /** An immutable member of a consumer group: its subscription and its current assignment. */
-import type { Decoded } from '../../../protocol/schema.ts';
+import type { Decoded } from '../../../../protocol/schema.ts';
 import type {
   consumerGroupCurrentMemberAssignmentValue,
   consumerGroupMemberMetadataValue,
-} from '../../../protocol/state/group-records.ts';
+} from '../../../../protocol/state/group-records.ts';
 import { type AssignedPartitions, assignedFromRecord, NO_ASSIGNED_PARTITIONS, sameAssigned } from './partitions.ts';
 
 /** Reconciliation states with their numbers in records. */

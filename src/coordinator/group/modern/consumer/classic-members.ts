@@ -3,31 +3,31 @@
  * the member one step, SyncGroup returns the assignment of that step, and Heartbeat returns
  * REBALANCE_IN_PROGRESS when the next step is due.
  */
-import { newUuid } from '../../../base/uuid.ts';
-import type { HeartbeatRequest } from '../../../protocol/apis/heartbeat.ts';
-import type { JoinGroupRequest, JoinGroupResponse } from '../../../protocol/apis/join-group.ts';
-import type { LeaveGroupResponse } from '../../../protocol/apis/leave-group.ts';
-import type { SyncGroupRequest, SyncGroupResponse } from '../../../protocol/apis/sync-group.ts';
-import { readSubscription } from '../../../protocol/consumer-protocol.ts';
-import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
+import { newUuid } from '../../../../base/uuid.ts';
+import type { HeartbeatRequest } from '../../../../protocol/apis/heartbeat.ts';
+import type { JoinGroupRequest, JoinGroupResponse } from '../../../../protocol/apis/join-group.ts';
+import type { LeaveGroupResponse } from '../../../../protocol/apis/leave-group.ts';
+import type { SyncGroupRequest, SyncGroupResponse } from '../../../../protocol/apis/sync-group.ts';
+import { readSubscription } from '../../../../protocol/consumer-protocol.ts';
+import { type ErrorCode as Code, ErrorCode } from '../../../../protocol/error-codes.ts';
 import {
   CONSUMER_PROTOCOL_TYPE,
   type ConsumerProtocolSubscription,
-} from '../../../protocol/state/consumer-protocol.ts';
-import type { ClassicContext, GroupClient } from '../classic/context.ts';
-import { joinErrorResponse, syncErrorResponse } from '../classic/error-responses.ts';
-import { type LeavingMember, leaveReason } from '../classic/leave.ts';
-import type { GroupResult } from '../records.ts';
-import { admit, checkSize } from './admission.ts';
+} from '../../../../protocol/state/consumer-protocol.ts';
+import type { ClassicContext, GroupClient } from '../../classic/context.ts';
+import { joinErrorResponse, syncErrorResponse } from '../../classic/error-responses.ts';
+import { type LeavingMember, leaveReason } from '../../classic/leave.ts';
+import type { GroupResult } from '../../records.ts';
+import { admit, checkSize } from '../admission.ts';
+import { isRequestError, type RequestError, requestError } from '../request-error.ts';
+import type { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupContext } from './context.ts';
 import { fenceMembers } from './fence.ts';
-import type { ConsumerGroup } from './group.ts';
 import { type ClassicMemberMetadata, type ConsumerMember, MEMBER_STATE, newMember } from './member.ts';
 import { startJoinTimer, startSession, startSyncTimer } from './member-timers.ts';
 import { applyMemberUpdate, type MemberUpdate } from './member-update.ts';
 import { type TopicPartitionList, withoutEpochs } from './partitions.ts';
 import { canDowngrade, downgrade, encodeAssignment } from './protocol-change.ts';
-import { isRequestError, type RequestError, requestError } from './request-error.ts';
 import { cancelSyncTimer } from './timer-keys.ts';
 
 /** From this version on a client gets a member id first and then joins with it (KIP-394). */

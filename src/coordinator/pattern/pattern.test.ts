@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atDepth, fc, freshSeed } from '../../../../base/random-tests.test-support.ts';
+import { atDepth, fc, freshSeed } from '../../base/random-tests.test-support.ts';
 import { Pattern, PatternSyntaxError } from './pattern.ts';
 
 const matching = (pattern: string, names: readonly string[]): string[] =>

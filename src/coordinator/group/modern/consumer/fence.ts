@@ -1,13 +1,13 @@
 /** Removes members that leave, whose session expired or that were too slow. */
 
-import { pushAll } from '../../../base/push-all.ts';
-import type { GroupRecord, GroupResult } from '../records.ts';
+import { pushAll } from '../../../../base/push-all.ts';
+import type { GroupRecord, GroupResult } from '../../records.ts';
+import { metadataHash } from '../metadata-hash.ts';
+import { Subscriptions } from '../subscriptions.ts';
+import type { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupContext } from './context.ts';
-import type { ConsumerGroup } from './group.ts';
 import { type ConsumerMember, patternOf } from './member.ts';
-import { metadataHash } from './metadata-hash.ts';
 import { epochRecord, memberTombstones, patternTombstone, targetEpochRecord } from './records.ts';
-import { Subscriptions } from './subscriptions.ts';
 import { cancelTimers } from './timer-keys.ts';
 
 /**

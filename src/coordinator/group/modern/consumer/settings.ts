@@ -1,10 +1,10 @@
 /** Determines the settings of a consumer group from the broker configs and the configs of the group. */
-import { assert } from '../../../base/assert.ts';
-import type { BrokerConfig } from '../../../config/broker-config.ts';
-import { groupConfigValue } from '../../../config/group-config.ts';
-import type { Assignor } from '../assignors/assignor.ts';
-import { rangeAssignor } from '../assignors/range.ts';
-import { uniformAssignor } from '../assignors/uniform.ts';
+import { assert } from '../../../../base/assert.ts';
+import type { BrokerConfig } from '../../../../config/broker-config.ts';
+import { groupConfigValue } from '../../../../config/group-config.ts';
+import type { Assignor } from '../../assignors/assignor.ts';
+import { rangeAssignor } from '../../assignors/range.ts';
+import { uniformAssignor } from '../../assignors/uniform.ts';
 import type { ConsumerGroupSettings } from './context.ts';
 
 /** Assignors by their names in `group.consumer.assignors`. */

@@ -1,11 +1,11 @@
 /** ConsumerGroupDescribe: a consumer group with the current and the target assignment of its members. */
-import type { MetadataImage } from '../../../metadata/image.ts';
-import type { ConsumerGroupDescribeResponse } from '../../../protocol/apis/consumer-group-describe.ts';
-import { ErrorCode } from '../../../protocol/error-codes.ts';
-import { NO_PARTITIONS, type TopicPartitions } from '../assignors/assignor.ts';
-import type { Group } from '../group.ts';
-import type { Rebalance } from '../rebalances.ts';
-import { ConsumerGroup } from './group.ts';
+import type { MetadataImage } from '../../../../metadata/image.ts';
+import type { ConsumerGroupDescribeResponse } from '../../../../protocol/apis/consumer-group-describe.ts';
+import { ErrorCode } from '../../../../protocol/error-codes.ts';
+import { NO_PARTITIONS, type TopicPartitions } from '../../assignors/assignor.ts';
+import type { Group } from '../../group.ts';
+import type { Rebalance } from '../../rebalances.ts';
+import { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerMember } from './member.ts';
 import { withoutEpochs } from './partitions.ts';
 

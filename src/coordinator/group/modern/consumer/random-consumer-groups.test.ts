@@ -4,11 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Random, seededRandom } from '../../../base/random.ts';
-import { forEachSeed, freshSeed } from '../../../base/random-tests.test-support.ts';
-import type { ConsumerGroupHeartbeatResponse } from '../../../protocol/apis/consumer-group-heartbeat.ts';
-import { ErrorCode } from '../../../protocol/error-codes.ts';
-import { SimulatedShard } from './simulated-shard.test-support.ts';
+import { type Random, seededRandom } from '../../../../base/random.ts';
+import { forEachSeed, freshSeed } from '../../../../base/random-tests.test-support.ts';
+import type { ConsumerGroupHeartbeatResponse } from '../../../../protocol/apis/consumer-group-heartbeat.ts';
+import { ErrorCode } from '../../../../protocol/error-codes.ts';
+import { SimulatedShard } from '../simulated-shard.test-support.ts';
 
 const HEARTBEAT_MS = 5000;
 const SESSION_MS = 45_000;

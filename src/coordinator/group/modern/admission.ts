@@ -1,10 +1,10 @@
 /** Finds or creates the member that a request belongs to, and checks its epoch, its instance id and the group size. */
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { GroupRecord } from '../records.ts';
-import type { ConsumerGroup } from './group.ts';
-import { type ConsumerMember, JOINING_EPOCH, STATIC_LEAVING_EPOCH } from './member.ts';
-import { ownsOnly, type TopicPartitionList } from './partitions.ts';
-import { assignmentRecord, memberRecord, memberTombstones, targetRecord } from './records.ts';
+import type { ConsumerGroup } from './consumer/consumer-group.ts';
+import { type ConsumerMember, JOINING_EPOCH, STATIC_LEAVING_EPOCH } from './consumer/member.ts';
+import { ownsOnly, type TopicPartitionList } from './consumer/partitions.ts';
+import { assignmentRecord, memberRecord, memberTombstones, targetRecord } from './consumer/records.ts';
 import { type RequestError, requestError } from './request-error.ts';
 
 export interface AdmissionRequest {

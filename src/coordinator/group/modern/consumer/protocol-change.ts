@@ -10,23 +10,24 @@ import {
   readAssignment,
   readSubscription,
   writeAssignment,
-} from '../../../protocol/consumer-protocol.ts';
-import { ErrorCode } from '../../../protocol/error-codes.ts';
-import { CONSUMER_PROTOCOL_TYPE } from '../../../protocol/state/consumer-protocol.ts';
-import type { TopicPartitions } from '../assignors/assignor.ts';
-import { ClassicGroup } from '../classic/classic-group.ts';
-import type { ClassicContext } from '../classic/context.ts';
-import { classicGroupRecord } from '../classic/group-record.ts';
-import { type ClassicMember, metadataOf } from '../classic/member.ts';
-import { PendingRequests } from '../classic/pending-requests.ts';
-import { prepareRebalance, renewSession } from '../classic/rebalance.ts';
-import type { Group } from '../group.ts';
-import type { GroupRecord } from '../records.ts';
+} from '../../../../protocol/consumer-protocol.ts';
+import { ErrorCode } from '../../../../protocol/error-codes.ts';
+import { CONSUMER_PROTOCOL_TYPE } from '../../../../protocol/state/consumer-protocol.ts';
+import type { TopicPartitions } from '../../assignors/assignor.ts';
+import { ClassicGroup } from '../../classic/classic-group.ts';
+import type { ClassicContext } from '../../classic/context.ts';
+import { classicGroupRecord } from '../../classic/group-record.ts';
+import { type ClassicMember, metadataOf } from '../../classic/member.ts';
+import { PendingRequests } from '../../classic/pending-requests.ts';
+import { prepareRebalance, renewSession } from '../../classic/rebalance.ts';
+import type { Group } from '../../group.ts';
+import type { GroupRecord } from '../../records.ts';
+import { metadataHash } from '../metadata-hash.ts';
+import { isRequestError, type RequestError, requestError } from '../request-error.ts';
+import { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroupContext, Downgrade, ProtocolChange, Upgrade } from './context.ts';
-import { ConsumerGroup } from './group.ts';
 import { type ConsumerMember, newMember } from './member.ts';
 import { startSession } from './member-timers.ts';
-import { metadataHash } from './metadata-hash.ts';
 import { withEpoch } from './partitions.ts';
 import {
   assignmentRecord,
@@ -37,7 +38,6 @@ import {
   targetRecord,
 } from './records.ts';
 import { applyRecord, isConsumerGroupRecord } from './replay.ts';
-import { isRequestError, type RequestError, requestError } from './request-error.ts';
 
 export interface ChangeDependencies {
   readonly context: () => ConsumerGroupContext;
