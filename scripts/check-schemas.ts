@@ -2,17 +2,17 @@
  * Compares all declared schemas with Kafka's message definitions, for each field and version. Fails on differences that
  * `INTENDED_DIFFERENCES` does not list, and on entries there that are no longer needed.
  */
-import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
 import type { Api } from '../src/protocol/schema.ts';
 import { formatVersions, includesVersion, type VersionRange } from '../src/protocol/versions.ts';
-import { type Declared, declaredSchemas, projectRoot } from '../test/harness/protocol/declared-schemas.ts';
+import { type Declared, declaredSchemas } from '../test/harness/protocol/declared-schemas.ts';
+import { kafkaDefinitions } from './kafka-definitions.ts';
+import { runAsProgram } from './run-as-program.ts';
 import {
+  type MessageFile,
   type PlainField,
   type PlainMessage,
   plainDefinition,
   plainSchema,
-  readDefinitions,
 } from './schema-definitions.ts';
 
 /** Intended differences with their reasons. */
@@ -132,8 +132,7 @@ function overlaps(left: VersionRange, right: VersionRange): boolean {
   return Math.max(left.from, right.from) <= Math.min(left.to, right.to);
 }
 
-function compareAll(declared: Declared, folder: string): Comparison {
-  const definitions = readDefinitions(folder);
+function compareAll(declared: Declared, definitions: ReadonlyMap<string, MessageFile>): Comparison {
   const result: Comparison = { differences: [], messages: 0, versions: 0, fields: 0 };
   const keys = new Map(declared.apis.flatMap((api) => [api.request, api.response].map((schema) => [schema, api.key])));
   for (const schema of declared.messages) {
@@ -170,14 +169,9 @@ export function findFaults(differences: readonly string[], deliberate: Readonly<
   ];
 }
 
-async function main(): Promise<number> {
-  const folder = resolve(process.argv[2] ?? join(projectRoot, '..', 'shared', 'protocol'));
-  if (!existsSync(folder)) {
-    console.log(`check-schemas: skipped, Kafka's field lists are not at ${folder}`);
-    return 0;
-  }
+async function main(): Promise<void> {
   const declared = await declaredSchemas();
-  const result = compareAll(declared, folder);
+  const result = compareAll(declared, await kafkaDefinitions());
   const faults = findFaults(result.differences, INTENDED_DIFFERENCES);
   if (result.messages < MIN_MESSAGES || result.fields < MIN_FIELDS)
     faults.push('too few schemas were found; declaredSchemas() probably misses some');
@@ -186,7 +180,7 @@ async function main(): Promise<number> {
   console.log(
     `check-schemas: ${messages} messages in ${declared.files} files, ${versions} versions, ${fields} fields, ${faults.length} faults`,
   );
-  return faults.length === 0 ? 0 : 1;
+  if (faults.length > 0) process.exitCode = 1;
 }
 
-if (process.argv[1] === import.meta.filename) process.exitCode = await main();
+await runAsProgram(import.meta, main);

@@ -1,15 +1,8 @@
 /** Generates the declaration of an API or a stored record from Kafka's message definitions, as a start for a new file. */
-import { join, resolve } from 'node:path';
 import { INT64_MAX } from '../src/protocol/schema.ts';
-import { projectRoot } from '../test/harness/protocol/declared-schemas.ts';
-import {
-  defaultText,
-  fieldName,
-  type MessageFile,
-  readDefinitions,
-  structFields,
-  typeOf,
-} from './schema-definitions.ts';
+import { kafkaDefinitions } from './kafka-definitions.ts';
+import { runAsProgram } from './run-as-program.ts';
+import { defaultText, fieldName, type MessageFile, structFields, typeOf } from './schema-definitions.ts';
 
 type FieldFile = NonNullable<MessageFile['fields']>[number];
 
@@ -96,16 +89,12 @@ function literal(kind: string, value: unknown): string {
   return kind === 'string' && text !== 'null' ? `'${text}'` : text;
 }
 
-function main(): number {
-  const [, , name, folder] = process.argv;
-  const definitions = readDefinitions(resolve(folder ?? join(projectRoot, '..', 'shared', 'protocol')));
-  const text = name === undefined ? undefined : declarationOf(name, definitions);
-  if (text === undefined) {
-    console.error(`declare-api: there is no API or record with the name ${name ?? '(none)'}`);
-    return 1;
-  }
+async function main(): Promise<void> {
+  const [, , name] = process.argv;
+  if (name === undefined) throw new Error('give the name of an API or a record, such as ShareFetch');
+  const text = declarationOf(name, await kafkaDefinitions());
+  if (text === undefined) throw new Error(`there is no API or record with the name ${name}`);
   console.log(text);
-  return 0;
 }
 
-if (process.argv[1] === import.meta.filename) process.exitCode = main();
+await runAsProgram(import.meta, main);

@@ -1,9 +1,4 @@
-/**
- * Reads Kafka's message definitions (one JSON file per message) and the schemas of this project, and converts both to
- * the same form for comparison. Only the checks use these files.
- */
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** Converts Kafka's message definitions and the schemas of this project to the same form, for comparison. */
 import { ZERO_UUID } from '../src/base/uuid.ts';
 import { type Field, type Fields, INT64_MAX, type MessageSchema, type StoredRecord } from '../src/protocol/schema.ts';
 import { formatVersions, parseVersions, type VersionRange } from '../src/protocol/versions.ts';
@@ -55,13 +50,6 @@ export interface PlainMessage {
 }
 
 const SCALARS = /^(bool|u?int\d+|float64|uuid|string|bytes|records)$/;
-
-/** Reads all definitions in a folder and its subfolders, by message name. */
-export function readDefinitions(folder: string): Map<string, MessageFile> {
-  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.json'));
-  const definitions = files.map((file) => JSON.parse(readFileSync(join(folder, file), 'utf8')) as MessageFile);
-  return new Map(definitions.map((definition) => [definition.name, definition]));
-}
 
 export function plainDefinition(file: MessageFile): PlainMessage {
   return {

@@ -1,0 +1,16 @@
+import { realpathSync } from 'node:fs';
+import { basename, extname } from 'node:path';
+
+/** Runs `main` if Node was started with this script, and not if a test imports it. A failure prints only its message. */
+export async function runAsProgram({ filename }: ImportMeta, main: () => Promise<void> | void): Promise<void> {
+  // Node resolves links in `filename`. A comparison with the path as it was typed would skip the script without a word.
+  if (process.argv[1] === undefined || realpathSync(process.argv[1]) !== filename) return;
+  try {
+    await main();
+  } catch (error) {
+    // Subclasses, such as TypeError, are defects of the script and need their stack.
+    if ((error as Error).constructor !== Error) throw error;
+    console.error(`${basename(filename, extname(filename))}: ${(error as Error).message}`);
+    process.exitCode = 1;
+  }
+}
