@@ -15,7 +15,9 @@ export type { LogLevel } from './base/logger.ts';
 export type { BrokerId, LeaderEpoch, Offset, Timestamp, TopicPartition } from './base/units.ts';
 export type { Uuid } from './base/uuid.ts';
 export type { Acl, AclFilter, DeletedAcls } from './client/admin/acls.ts';
+export type { Admin } from './client/admin/admin.ts';
 export type {
+  BrokerVersions,
   ClusterDescription,
   LogDirectory,
   LogDirectorySettings,
@@ -35,10 +37,18 @@ export type {
 export type { DelegationToken, NewDelegationToken } from './client/admin/delegation-tokens.ts';
 export type { GroupDescription, GroupMember } from './client/admin/describe-groups.ts';
 export type { Feature, FeatureUpdate } from './client/admin/features.ts';
-export type { DescribedGroup } from './client/admin/group-lag.ts';
-export type { ListedGroup, ListGroupsSettings } from './client/admin/groups.ts';
+export type { DescribedGroup, PartitionLag } from './client/admin/group-lag.ts';
+export type { GroupOffset, ListedGroup, ListGroupsSettings, NewGroupOffset } from './client/admin/groups.ts';
 export type { Outcome } from './client/admin/outcome.ts';
-export type { LeaderEpochRequest } from './client/admin/partitions.ts';
+export type {
+  DeletedRecords,
+  DeleteRecordsRequest,
+  EpochEndOffset,
+  LeaderEpochRequest,
+  OffsetResult,
+  PartitionProducers,
+  ProducerState,
+} from './client/admin/partitions.ts';
 export type { QuotaSettings } from './client/admin/quota-retries.ts';
 export type { EntityQuotas, QuotaChange, QuotaEntity } from './client/admin/quotas.ts';
 export type {
@@ -79,20 +89,7 @@ export type { ProducerOptions } from './client/producer/options.ts';
 export type { Partitioner, PartitionerChoice } from './client/producer/partitioner.ts';
 export type { ProducerCloseOptions, ProducerMetrics } from './client/producer/producer.ts';
 export type { ProducerEvents } from './client/producer/producer-events.ts';
-export type {
-  BrokerVersions,
-  DeletedRecords,
-  DeleteRecordsRequest,
-  EpochEndOffset,
-  GroupOffset,
-  NewGroupOffset,
-  OffsetResult,
-  PartitionLag,
-  PartitionProducers,
-  ProducerState,
-} from './client/public/admin-results.ts';
 export { Client, type ClientCloseOptions, type ClientOptions } from './client/public/client.ts';
-export type { ClientAdmin as Admin } from './client/public/client-admin.ts';
 export type { ClientConsumer as Consumer, ClientConsumerOptions } from './client/public/client-consumer.ts';
 export type {
   ClientProducer as Producer,

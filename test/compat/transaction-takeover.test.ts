@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
+import { describeTransaction } from '../../src/client/admin/transactions.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { CoordinatorLink } from '../../src/client/coordinator-link.ts';
 import { listOffsets } from '../../src/client/list-offsets.ts';
@@ -107,9 +108,7 @@ async function fenceBroker(dataDirectory: string, startKafka: () => Promise<Runn
 
 async function untilStates(cluster: Cluster, expected: string): Promise<void> {
   const states = async () =>
-    (await Promise.all(TOPICS.map((id) => new Admin(cluster).describeTransaction(id))))
-      .map(({ state }) => state)
-      .join();
+    (await Promise.all(TOPICS.map((id) => describeTransaction(cluster, id)))).map(({ state }) => state).join();
   await until(states, expected);
 }
 
@@ -125,7 +124,7 @@ async function until(read: () => Promise<string>, expected: string): Promise<voi
 
 /** The newest version of TxnOffsetCommit names topics only by their ids. */
 async function commitOffsetByTopicId(cluster: Cluster, committedOffset: number): Promise<void> {
-  const { producerId, producerEpoch } = await new Admin(cluster).describeTransaction(ONGOING);
+  const { producerId, producerEpoch } = await describeTransaction(cluster, ONGOING);
   const topics = [
     {
       name: '',

@@ -37,7 +37,7 @@ test('samples have the throughput and the lag of topics and groups, and the API 
     producer.write({ topic: 'orders', partition: 0, value: 'x'.repeat(100), timestamp });
   }
   await producer.flush();
-  await admin.commitGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 40 }]);
+  await admin.commitGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 40n }]);
   passedMs = PASSED_MS;
   const sample = await sampler.read();
 

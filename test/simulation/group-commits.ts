@@ -41,7 +41,7 @@ export class GroupCommits {
       this.#inFlight = false;
       if (this.#world.clock.monotonicMs() - startedMs > MAX_CERTAIN_MS) this.#uncertainOffsets.add(offset);
     };
-    this.#admin.commitGroupOffsets(GROUP, [{ topic, partition: 0, offset }]).then(
+    this.#admin.commitGroupOffsets(GROUP, [{ topic, partition: 0, offset: BigInt(offset) }]).then(
       ([outcome]) => {
         ended();
         if (outcome?.ok === true) this.#acknowledged = offset;
@@ -60,7 +60,7 @@ export class GroupCommits {
   async findError(): Promise<string | undefined> {
     if (this.#acknowledged === 0) return undefined;
     const offsets = await this.#admin.groupOffsets(GROUP);
-    const found = offsets[0]?.offset ?? -1;
+    const found = Number(offsets[0]?.offset ?? -1);
     if (found === this.#acknowledged || this.#uncertainOffsets.has(found)) return undefined;
     return `the committed offset of the group is ${found}, but ${this.#acknowledged} was acknowledged last`;
   }

@@ -61,7 +61,7 @@ const admin = {
       const { start, end } = LOGS[partition]!;
       const found = typeof at === 'number' ? Math.max(start, end - 1 - Math.floor((NOW_MS - at) / 60_000)) : -1;
       const offset = at === 'earliest' ? start : at === 'latest' ? end : found >= end ? -1 : found;
-      return { topic, partition, offset, timestamp: -1, leaderEpoch: 0 };
+      return { topic, partition, offset: BigInt(offset), timestamp: -1, leaderEpoch: 0 };
     }),
 } as Pick<Admin, 'listOffsets'> as Admin;
 

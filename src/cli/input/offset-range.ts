@@ -87,11 +87,10 @@ export async function resolveOffsetRange(
   options: { readonly isolation: Isolation; readonly stopAtEnd: boolean },
 ): Promise<ResolvedRange[]> {
   const { isolation } = options;
-  const listOffsets = (at: 'earliest' | 'latest' | Timestamp) =>
-    admin.listOffsets(
-      partitions.map(({ topic, partition }) => ({ topic, partition, at })),
-      { isolation },
-    );
+  const listOffsets = async (at: 'earliest' | 'latest' | Timestamp): Promise<Offset[]> => {
+    const requests = partitions.map(({ topic, partition }) => ({ topic, partition, at }));
+    return (await admin.listOffsets(requests, { isolation })).map(({ offset }) => Number(offset));
+  };
   const atTimes = (spec: OffsetSpec | undefined) => (spec?.at === 'time' ? listOffsets(spec.time) : undefined);
   const [starts, ends, fromTimes, untilTimes] = await Promise.all([
     listOffsets('earliest'),
@@ -100,9 +99,9 @@ export async function resolveOffsetRange(
     atTimes(until),
   ]);
   return partitions.map(({ topic, partition }, index) => {
-    const bounds = { start: starts[index]!.offset, end: ends[index]!.offset };
-    const first = offsetOf(from, bounds, fromTimes?.[index]?.offset);
-    const last = until === undefined ? Infinity : offsetOf(until, bounds, untilTimes?.[index]?.offset);
+    const bounds = { start: starts[index]!, end: ends[index]! };
+    const first = offsetOf(from, bounds, fromTimes?.[index]);
+    const last = until === undefined ? Infinity : offsetOf(until, bounds, untilTimes?.[index]);
     return { topic, partition, from: first, until: options.stopAtEnd ? Math.min(last, bounds.end) : last };
   });
 }

@@ -8,7 +8,7 @@ import { ExitCode, exitCodeOf } from '../exit-codes.ts';
 import { colours } from './colours.ts';
 
 /** The cells of a table row by column name. */
-export type Row = Readonly<Record<string, string | number | boolean | null>>;
+export type Row = Readonly<Record<string, string | number | bigint | boolean | null>>;
 
 export interface TableOptions {
   readonly json: boolean;
@@ -23,12 +23,17 @@ export function printRows(rows: readonly Row[], options: TableOptions): void {
 }
 
 export function printJson(value: unknown): void {
-  write(process.stdout, `${JSON.stringify(value, undefined, 2)}\n`);
+  write(process.stdout, `${JSON.stringify(value, offsetsAsNumbers, 2)}\n`);
 }
 
 /** Prints one object of a stream on a line of its own. */
 export function printJsonLine(value: unknown): void {
-  write(process.stdout, `${JSON.stringify(value)}\n`);
+  write(process.stdout, `${JSON.stringify(value, offsetsAsNumbers)}\n`);
+}
+
+/** The admin returns offsets as `bigint`, which JSON does not have. */
+function offsetsAsNumbers(_name: string, value: unknown): unknown {
+  return typeof value === 'bigint' ? Number(value) : value;
 }
 
 export function printLine(text: string): void {
@@ -49,7 +54,8 @@ export function formatTable(rows: readonly Row[], columns: readonly string[]): s
   const cells = rows.map((row) => columns.map((column) => visibleText(String(row[column] ?? '-'))));
   const headings = columns.map(headingOf);
   const widths = headings.map((heading, at) => Math.max(heading.length, ...cells.map((line) => line[at]!.length)));
-  const numeric = columns.map((column) => rows.length > 0 && rows.every((row) => typeof row[column] === 'number'));
+  const isNumber = (cell: unknown): boolean => typeof cell === 'number' || typeof cell === 'bigint';
+  const numeric = columns.map((column) => rows.length > 0 && rows.every((row) => isNumber(row[column])));
   const line = (texts: readonly string[]): string =>
     texts
       .map((text, at) => (numeric[at] ? text.padStart(widths[at]!) : text.padEnd(widths[at]!)))

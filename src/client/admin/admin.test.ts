@@ -192,14 +192,14 @@ test('sends requests to the leaders, and repeats only those for a leader that ha
       });
     }
     const outcomes = await admin.deleteRecords([
-      { topic: 'orders', partition: 1, before: 7 },
-      { topic: 'orders', partition: 0, before: 99 },
+      { topic: 'orders', partition: 1, before: 7n },
+      { topic: 'orders', partition: 0, before: 99n },
     ]);
     assert.deepEqual(
       outcomes.map(({ partition, start, ok }) => [partition, start, ok]),
       [
-        [1, 7, true],
-        [0, 99, false],
+        [1, 7n, true],
+        [0, 99n, false],
       ],
     );
     assert.deepEqual([brokers[0]!.count('DeleteRecords'), brokers[1]!.count('DeleteRecords')], [1, 1]);

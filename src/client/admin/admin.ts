@@ -1,28 +1,102 @@
-/** Administration of a cluster. Each method corresponds to a function in one of the other files. */
-import type { BrokerId, Offset, Timestamp, TopicPartition } from '../../base/units.ts';
+/**
+ * The admin of programs, the command line and the web console. It checks the arguments. The other files of this folder make the
+ * requests, one file for each subject.
+ */
+import type { BrokerId, Timestamp, TopicPartition } from '../../base/units.ts';
+import { checked, oneOf, optional, text, toOffset, toPosition, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { type ListOffsetsSettings, listOffsets } from '../list-offsets.ts';
+import type { TopicInfo } from '../metadata-cache.ts';
 import type { OffsetRequest } from '../offset-request.ts';
-import * as acls from './acls.ts';
-import * as brokers from './brokers.ts';
-import * as configs from './configs.ts';
-import * as tokens from './delegation-tokens.ts';
-import { describeGroup } from './describe-groups.ts';
-import * as features from './features.ts';
-import { groupLag } from './group-lag.ts';
-import * as groups from './groups.ts';
-import { allOrThrow } from './outcome.ts';
-import * as partitions from './partitions.ts';
+import { type Acl, type AclFilter, createAcls, type DeletedAcls, deleteAcls, describeAcls } from './acls.ts';
+import * as check from './admin-arguments.ts';
+import {
+  type BrokerVersions,
+  type ClusterDescription,
+  describeCluster,
+  describeLogDirectories,
+  describeVersions,
+  type LogDirectory,
+  type LogDirectorySettings,
+  moveReplicas,
+  type ReplicaMove,
+} from './brokers.ts';
+import {
+  alterConfigs,
+  type ConfigChange,
+  type ConfigDescription,
+  type ConfigResource,
+  type ConfigsRequest,
+  type DescribeConfigsSettings,
+  describeConfigs,
+  listConfigResources,
+  type ResourceType,
+} from './configs.ts';
+import {
+  createDelegationToken,
+  type DelegationToken,
+  expireDelegationToken,
+  listDelegationTokens,
+  type NewDelegationToken,
+  renewDelegationToken,
+} from './delegation-tokens.ts';
+import { describeGroup, type GroupDescription } from './describe-groups.ts';
+import { describeFeatures, type Feature, type FeatureUpdate, updateFeatures } from './features.ts';
+import { type DescribedGroup, groupLag, type PartitionLag } from './group-lag.ts';
+import {
+  commitGroupOffsets,
+  deleteGroupOffsets,
+  deleteGroups,
+  type GroupOffset,
+  groupOffsets,
+  type ListedGroup,
+  type ListGroupsSettings,
+  listGroups,
+  type NewGroupOffset,
+} from './groups.ts';
+import { allOrThrow, type Outcome } from './outcome.ts';
+import {
+  type DeletedRecords,
+  type DeleteRecordsRequest,
+  deleteRecords,
+  describeProducers,
+  type EpochEndOffset,
+  type LeaderEpochRequest,
+  type OffsetResult,
+  offsetsForLeaderEpochs,
+  type PartitionProducers,
+} from './partitions.ts';
 import type { QuotaSettings } from './quota-retries.ts';
-import * as quotas from './quotas.ts';
-import * as reassignments from './reassignments.ts';
-import * as users from './scram-users.ts';
-import * as topics from './topics.ts';
-import * as transactions from './transactions.ts';
+import { alterQuotas, describeQuotas, type EntityQuotas, type QuotaChange, type QuotaEntity } from './quotas.ts';
+import {
+  type ElectedLeader,
+  type ElectionKind,
+  electLeaders,
+  type OngoingReassignment,
+  ongoingReassignments,
+  type Reassignment,
+  reassignPartitions,
+  unregisterBroker,
+} from './reassignments.ts';
+import { createUsers, deleteUsers, listUsers, type NewUser, type User, type UserCredential } from './scram-users.ts';
+import {
+  type CallSettings,
+  type ChangeSettings,
+  type CreatedTopic,
+  createPartitions,
+  createTopics,
+  deleteTopics,
+  describeTopics,
+  listTopics,
+  type NewPartitions,
+  type NewTopic,
+  type TopicDescription,
+} from './topics.ts';
 
-type Settings = topics.CallSettings;
-type TopicSettings = topics.ChangeSettings & QuotaSettings;
+type TopicChangeSettings = ChangeSettings & QuotaSettings;
+type TopicDeletionSettings = CallSettings & QuotaSettings;
 
+/** Methods that take a list return one outcome for each element, in the same order, unless they say otherwise. */
 export class Admin {
   readonly #cluster: Cluster;
 
@@ -31,211 +105,291 @@ export class Admin {
     this.#cluster = cluster;
   }
 
-  createTopics(list: readonly topics.NewTopic[], settings?: TopicSettings) {
-    return topics.createTopics(this.#cluster, list, settings);
+  async createTopics(topics: readonly NewTopic[], settings?: TopicChangeSettings): Promise<Outcome<CreatedTopic>[]> {
+    checked('topics', topics, check.newTopics);
+    return createTopics(this.#cluster, topics, check.topicChangeSettings(settings));
   }
 
   /** Rejects if the broker refuses the topic. */
-  async createTopic(topic: topics.NewTopic, settings?: TopicSettings): Promise<topics.CreatedTopic> {
+  async createTopic(topic: NewTopic, settings?: TopicChangeSettings): Promise<CreatedTopic> {
+    checked('topic', topic, check.newTopic);
     return allOrThrow(await this.createTopics([topic], settings))[0]!;
   }
 
-  deleteTopics(names: readonly string[], settings?: Settings & QuotaSettings) {
-    return topics.deleteTopics(this.#cluster, names, settings);
+  async deleteTopics(
+    names: readonly string[],
+    settings?: TopicDeletionSettings,
+  ): Promise<Outcome<{ readonly name: string }>[]> {
+    return deleteTopics(this.#cluster, checked('names', names, check.names), check.topicDeletionSettings(settings));
   }
 
   /** Rejects if the broker refuses to delete the topic. */
-  async deleteTopic(name: string, settings?: Settings & QuotaSettings): Promise<void> {
-    allOrThrow(await this.deleteTopics([name], settings));
+  async deleteTopic(name: string, settings?: TopicDeletionSettings): Promise<void> {
+    allOrThrow(await this.deleteTopics([checked('name', name, text)], settings));
   }
 
-  createPartitions(list: readonly topics.NewPartitions[], settings?: TopicSettings) {
-    return topics.createPartitions(this.#cluster, list, settings);
+  /** Adds partitions to topics. */
+  async createPartitions(
+    topics: readonly NewPartitions[],
+    settings?: TopicChangeSettings,
+  ): Promise<Outcome<{ readonly name: string }>[]> {
+    checked('topics', topics, check.newPartitions);
+    return createPartitions(this.#cluster, topics, check.topicChangeSettings(settings));
   }
 
-  listTopics(settings?: Settings) {
-    return topics.listTopics(this.#cluster, settings);
+  /** All topics that this client may describe, by name. */
+  async listTopics(settings?: CallSettings): Promise<TopicInfo[]> {
+    return listTopics(this.#cluster, check.callSettings(settings));
   }
 
-  describeTopics(names: readonly string[], settings?: Settings) {
-    return topics.describeTopics(this.#cluster, names, settings);
+  async describeTopics(names: readonly string[], settings?: CallSettings): Promise<Outcome<TopicDescription>[]> {
+    return describeTopics(this.#cluster, checked('names', names, check.names), check.callSettings(settings));
   }
 
-  describeConfigs(resources: readonly configs.ConfigsRequest[], settings?: configs.DescribeConfigsSettings) {
-    return configs.describeConfigs(this.#cluster, resources, settings);
+  /** `options` names the configs to return. Default: all. */
+  async describeConfigs(
+    resources: readonly ConfigsRequest[],
+    settings?: DescribeConfigsSettings,
+  ): Promise<Outcome<ConfigDescription>[]> {
+    checked('resources', resources, check.configResources);
+    return describeConfigs(this.#cluster, resources, check.describeConfigsSettings(settings));
   }
 
-  alterConfigs(changes: readonly configs.ConfigChange[], settings?: topics.ChangeSettings) {
-    return configs.alterConfigs(this.#cluster, changes, settings);
+  /** Changes single configs and leaves the others. */
+  async alterConfigs(changes: readonly ConfigChange[], settings?: ChangeSettings): Promise<Outcome<ConfigResource>[]> {
+    checked('changes', changes, check.configChanges);
+    return alterConfigs(this.#cluster, changes, check.changeSettings(settings));
   }
 
-  listConfigResources(types?: readonly configs.ResourceType[], settings?: Settings) {
-    return configs.listConfigResources(this.#cluster, types, settings);
+  /** Lists the resources that have configs of their own. Without types it needs brokers of Kafka 4.1 or later. */
+  async listConfigResources(types?: readonly ResourceType[], settings?: CallSettings): Promise<ConfigResource[]> {
+    checked('types', types, check.resourceTypes);
+    return listConfigResources(this.#cluster, types ?? undefined, check.callSettings(settings));
   }
 
-  deleteRecords(list: readonly partitions.DeleteRecordsBefore[], settings?: Settings) {
-    return partitions.deleteRecords(this.#cluster, list, settings);
+  async describeCluster(settings?: CallSettings): Promise<ClusterDescription> {
+    return describeCluster(this.#cluster, check.callSettings(settings));
   }
 
-  describeProducers(list: readonly TopicPartition[], settings?: Settings) {
-    return partitions.describeProducers(this.#cluster, list, settings);
+  /** The API versions and features that each broker supports. */
+  async describeVersions(settings?: CallSettings): Promise<BrokerVersions[]> {
+    return describeVersions(this.#cluster, check.callSettings(settings));
   }
 
-  listTransactions(settings?: transactions.ListTransactionsSettings) {
-    return transactions.listTransactions(this.#cluster, settings);
+  /** The log directories of brokers with the replicas in them. */
+  async describeLogDirectories(settings?: LogDirectorySettings): Promise<Outcome<LogDirectory>[]> {
+    return describeLogDirectories(this.#cluster, check.logDirectorySettings(settings));
   }
 
-  describeTransaction(transactionalId: string, settings?: Settings) {
-    return transactions.describeTransaction(this.#cluster, transactionalId, settings);
+  /** Starts to move replicas to other log directories of their brokers. `describeLogDirectories` shows the progress. */
+  async moveReplicas(moves: readonly ReplicaMove[], settings?: CallSettings): Promise<Outcome<ReplicaMove>[]> {
+    return moveReplicas(this.#cluster, checked('moves', moves, check.replicaMoves), check.callSettings(settings));
   }
 
-  findHangingTransactions(list: readonly TopicPartition[], since: Timestamp, settings?: Settings) {
-    return transactions.findHangingTransactions(this.#cluster, list, since, settings);
+  /** Starts to move replicas to other brokers, or cancels that. `ongoingReassignments` shows the progress. */
+  async reassignPartitions(
+    partitions: readonly Reassignment[],
+    settings?: CallSettings,
+  ): Promise<Outcome<TopicPartition>[]> {
+    checked('partitions', partitions, check.reassignments);
+    return reassignPartitions(this.#cluster, partitions, check.callSettings(settings));
   }
 
-  abortTransaction(topicPartition: TopicPartition, start: Offset, settings?: Settings) {
-    return transactions.abortTransaction(this.#cluster, topicPartition, start, settings);
+  /** Lists the reassignments in progress. Default: all partitions. */
+  async ongoingReassignments(
+    partitions?: readonly TopicPartition[],
+    settings?: CallSettings,
+  ): Promise<OngoingReassignment[]> {
+    return ongoingReassignments(this.#cluster, somePartitions(partitions), check.callSettings(settings));
   }
 
-  terminateTransaction(transactionalId: string, settings?: Settings) {
-    return transactions.terminateTransaction(this.#cluster, transactionalId, settings);
+  /** Elects partition leaders. Default: all partitions that need an election. */
+  async electLeaders(
+    kind: ElectionKind,
+    partitions?: readonly TopicPartition[],
+    settings?: CallSettings,
+  ): Promise<Outcome<ElectedLeader>[]> {
+    checked('kind', kind, oneOf('preferred', 'unclean'));
+    return electLeaders(this.#cluster, kind, somePartitions(partitions), check.callSettings(settings));
   }
 
-  offsetsForLeaderEpochs(list: readonly partitions.LeaderEpochRequest[], settings?: Settings) {
-    return partitions.offsetsForLeaderEpochs(this.#cluster, list, settings);
+  async describeFeatures(settings?: CallSettings): Promise<Feature[]> {
+    return describeFeatures(this.#cluster, check.callSettings(settings));
   }
 
-  listOffsets(questions: readonly OffsetRequest[], options?: ListOffsetsSettings) {
-    return listOffsets(this.#cluster, questions, options);
+  /** Changes the levels of features. Either all updates apply or none. */
+  async updateFeatures(updates: readonly FeatureUpdate[], settings?: ChangeSettings): Promise<void> {
+    checked('updates', updates, check.featureUpdates);
+    return updateFeatures(this.#cluster, updates, check.changeSettings(settings));
   }
 
-  describeCluster(settings?: Settings) {
-    return brokers.describeCluster(this.#cluster, settings);
+  /** The quotas of all entities that contain the given names. Default: all entities. */
+  async describeQuotas(entity?: QuotaEntity, settings?: CallSettings): Promise<EntityQuotas[]> {
+    const filter = checked('entity', entity, optional(check.quotaEntity)) ?? undefined;
+    return describeQuotas(this.#cluster, filter, check.callSettings(settings));
   }
 
-  /** Starts to move replicas to other brokers, or cancels that. */
-  reassignPartitions(list: readonly reassignments.Reassignment[], settings?: Settings) {
-    return reassignments.reassignPartitions(this.#cluster, list, settings);
-  }
-
-  ongoingReassignments(list?: readonly TopicPartition[], settings?: Settings) {
-    return reassignments.ongoingReassignments(this.#cluster, list, settings);
-  }
-
-  /** Default: all partitions that need an election. */
-  electLeaders(kind: reassignments.ElectionKind, list?: readonly TopicPartition[], settings?: Settings) {
-    return reassignments.electLeaders(this.#cluster, kind, list, settings);
+  async alterQuotas(
+    changes: readonly QuotaChange[],
+    settings?: ChangeSettings,
+  ): Promise<Outcome<{ readonly entity: QuotaEntity }>[]> {
+    return alterQuotas(this.#cluster, checked('changes', changes, check.quotaChanges), check.changeSettings(settings));
   }
 
   /** Removes the registration of a broker that will not come back. */
-  unregisterBroker(id: BrokerId, settings?: Settings) {
-    return reassignments.unregisterBroker(this.#cluster, id, settings);
+  async unregisterBroker(id: BrokerId, settings?: CallSettings): Promise<void> {
+    return unregisterBroker(this.#cluster, checked('id', id, wholeNumber(0)), check.callSettings(settings));
   }
 
-  describeVersions(settings?: Settings) {
-    return brokers.describeVersions(this.#cluster, settings);
+  /** Creates a token with which programs log in for a user for a limited time. */
+  async createDelegationToken(token?: NewDelegationToken, settings?: CallSettings): Promise<DelegationToken> {
+    checked('token', token, check.newDelegationToken);
+    return createDelegationToken(this.#cluster, token ?? undefined, check.callSettings(settings));
   }
 
-  describeFeatures(settings?: Settings) {
-    return features.describeFeatures(this.#cluster, settings);
+  /** `owners` are principals such as `User:alice`. Default: all tokens that this client may see. */
+  async listDelegationTokens(owners?: readonly string[], settings?: CallSettings): Promise<DelegationToken[]> {
+    checked('owners', owners, optional(check.principals));
+    return listDelegationTokens(this.#cluster, owners ?? undefined, check.callSettings(settings));
   }
 
-  /** Changes the levels of features, either of all or of none. */
-  updateFeatures(updates: readonly features.FeatureUpdate[], settings?: topics.ChangeSettings) {
-    return features.updateFeatures(this.#cluster, updates, settings);
+  /** Returns the new expiry time of the token. Default period: that of the brokers. */
+  async renewDelegationToken(hmac: string, periodMs?: number, settings?: CallSettings): Promise<Timestamp> {
+    checked('hmac', hmac, text);
+    checked('periodMs', periodMs, optional(wholeNumber(0)));
+    return renewDelegationToken(this.#cluster, hmac, periodMs ?? undefined, check.callSettings(settings));
   }
 
-  describeQuotas(entity?: quotas.QuotaEntity, settings?: Settings) {
-    return quotas.describeQuotas(this.#cluster, entity, settings);
+  /** Returns the new expiry time of the token. Without a period, deletes the token at once. */
+  async expireDelegationToken(hmac: string, periodMs?: number, settings?: CallSettings): Promise<Timestamp> {
+    checked('hmac', hmac, text);
+    checked('periodMs', periodMs, optional(wholeNumber(0)));
+    return expireDelegationToken(this.#cluster, hmac, periodMs ?? undefined, check.callSettings(settings));
   }
 
-  alterQuotas(changes: readonly quotas.QuotaChange[], settings?: topics.ChangeSettings) {
-    return quotas.alterQuotas(this.#cluster, changes, settings);
-  }
-
-  createDelegationToken(token?: tokens.NewDelegationToken, settings?: Settings) {
-    return tokens.createDelegationToken(this.#cluster, token, settings);
-  }
-
-  /** Default: all tokens that this client may see. */
-  listDelegationTokens(owners?: readonly string[], settings?: Settings) {
-    return tokens.listDelegationTokens(this.#cluster, owners, settings);
-  }
-
-  renewDelegationToken(hmac: string, periodMs?: number, settings?: Settings) {
-    return tokens.renewDelegationToken(this.#cluster, hmac, periodMs, settings);
-  }
-
-  expireDelegationToken(hmac: string, periodMs?: number, settings?: Settings) {
-    return tokens.expireDelegationToken(this.#cluster, hmac, periodMs, settings);
-  }
-
-  describeLogDirectories(settings?: brokers.LogDirectorySettings) {
-    return brokers.describeLogDirectories(this.#cluster, settings);
-  }
-
-  moveReplicas(moves: readonly brokers.ReplicaMove[], settings?: Settings) {
-    return brokers.moveReplicas(this.#cluster, moves, settings);
-  }
-
-  listGroups(settings?: groups.ListGroupsSettings) {
-    return groups.listGroups(this.#cluster, settings);
+  async listGroups(settings?: ListGroupsSettings): Promise<ListedGroup[]> {
+    return listGroups(this.#cluster, check.listGroupsSettings(settings));
   }
 
   /** Rejects with GROUP_ID_NOT_FOUND if there is no such group. */
-  describeGroup(id: string, settings?: Settings) {
-    return describeGroup(this.#cluster, id, settings);
+  async describeGroup(id: string, settings?: CallSettings): Promise<GroupDescription> {
+    return describeGroup(this.#cluster, checked('id', id, text), check.callSettings(settings));
   }
 
-  /** How far a group is behind in each partition. */
-  groupLag(group: Parameters<typeof groupLag>[1], settings?: Settings) {
-    return groupLag(this.#cluster, group, settings);
+  /** Deletes groups without members, with their committed offsets. */
+  async deleteGroups(ids: readonly string[], settings?: CallSettings): Promise<Outcome<{ readonly id: string }>[]> {
+    return deleteGroups(this.#cluster, checked('ids', ids, check.names), check.callSettings(settings));
   }
 
-  groupOffsets(id: string, settings?: Settings) {
-    return groups.groupOffsets(this.#cluster, id, settings);
+  /** Deletes committed offsets of topics that no member of the group subscribes to. */
+  async deleteGroupOffsets(
+    id: string,
+    partitions: readonly TopicPartition[],
+    settings?: CallSettings,
+  ): Promise<Outcome<TopicPartition>[]> {
+    checked('id', id, text);
+    checked('partitions', partitions, check.topicPartitions);
+    return deleteGroupOffsets(this.#cluster, id, partitions, check.callSettings(settings));
+  }
+
+  /** Finds the ends of logs, or the first record at or after a time. Rejects if one of the requests fails. */
+  async listOffsets(requests: readonly OffsetRequest[], settings?: ListOffsetsSettings): Promise<OffsetResult[]> {
+    checked('requests', requests, check.offsetRequests);
+    const found = await listOffsets(this.#cluster, requests, check.listOffsetsSettings(settings));
+    return found.map((each) => ({ ...each, offset: BigInt(each.offset) }));
+  }
+
+  /** Deletes the records before an offset. They cannot be restored. */
+  async deleteRecords(
+    requests: readonly DeleteRecordsRequest[],
+    settings?: CallSettings,
+  ): Promise<Outcome<DeletedRecords>[]> {
+    checked('requests', requests, check.deleteRecordsRequests);
+    const inner = requests.map(({ before, ...partition }, index) => ({
+      ...partition,
+      before: before === 'latest' ? before : toOffset(`requests[${index}].before`, before),
+    }));
+    return deleteRecords(this.#cluster, inner, check.callSettings(settings));
+  }
+
+  /** The idempotent and transactional producers that the leader of each partition remembers. */
+  async describeProducers(
+    partitions: readonly TopicPartition[],
+    settings?: CallSettings,
+  ): Promise<Outcome<PartitionProducers>[]> {
+    checked('partitions', partitions, check.topicPartitions);
+    return describeProducers(this.#cluster, partitions, check.callSettings(settings));
+  }
+
+  /** Where the records of a leader epoch end in each partition. */
+  async offsetsForLeaderEpochs(
+    partitions: readonly LeaderEpochRequest[],
+    settings?: CallSettings,
+  ): Promise<Outcome<EpochEndOffset>[]> {
+    checked('partitions', partitions, check.leaderEpochs);
+    return offsetsForLeaderEpochs(this.#cluster, partitions, check.callSettings(settings));
+  }
+
+  /** All committed offsets of a group. */
+  async groupOffsets(id: string, settings?: CallSettings): Promise<GroupOffset[]> {
+    return groupOffsets(this.#cluster, checked('id', id, text), check.callSettings(settings));
   }
 
   /** Commits offsets for a group without members. */
-  commitGroupOffsets(
+  async commitGroupOffsets(
     id: string,
-    offsets: readonly (TopicPartition & { readonly offset: number; readonly metadata?: string })[],
-    settings?: Settings,
-  ) {
-    return groups.commitGroupOffsets(this.#cluster, id, offsets, settings);
+    offsets: readonly NewGroupOffset[],
+    settings?: CallSettings,
+  ): Promise<Outcome<TopicPartition>[]> {
+    checked('id', id, text);
+    checked('offsets', offsets, check.newGroupOffsets);
+    const inner = offsets.map((each, index) => ({
+      ...each,
+      offset: toPosition(`offsets[${index}].offset`, each.offset),
+    }));
+    return commitGroupOffsets(this.#cluster, id, inner, check.callSettings(settings));
   }
 
-  deleteGroupOffsets(id: string, partitions: readonly TopicPartition[], settings?: Settings) {
-    return groups.deleteGroupOffsets(this.#cluster, id, partitions, settings);
+  /** Default: all ACLs. */
+  async describeAcls(filter?: AclFilter, settings?: CallSettings): Promise<Acl[]> {
+    checked('filter', filter, optional(check.aclFilter));
+    return describeAcls(this.#cluster, filter ?? {}, check.callSettings(settings));
   }
 
-  deleteGroups(ids: readonly string[], settings?: Settings) {
-    return groups.deleteGroups(this.#cluster, ids, settings);
+  async createAcls(acls: readonly Acl[], settings?: CallSettings): Promise<Outcome<Acl>[]> {
+    return createAcls(this.#cluster, checked('acls', acls, check.acls), check.callSettings(settings));
   }
 
-  describeAcls(filter?: acls.AclFilter, settings?: Settings) {
-    return acls.describeAcls(this.#cluster, filter, settings);
+  /** Deletes all ACLs that match one of the filters. An empty filter matches all. */
+  async deleteAcls(filters: readonly AclFilter[], settings?: CallSettings): Promise<Outcome<DeletedAcls>[]> {
+    return deleteAcls(this.#cluster, checked('filters', filters, check.aclFilters), check.callSettings(settings));
   }
 
-  createAcls(list: readonly acls.Acl[], settings?: Settings) {
-    return acls.createAcls(this.#cluster, list, settings);
+  /** The users that log in with SCRAM. One with passwords for both mechanisms occurs twice. */
+  async listUsers(settings?: CallSettings): Promise<User[]> {
+    return listUsers(this.#cluster, check.callSettings(settings));
   }
 
-  /** Deletes all ACLs that match one of the filters. */
-  deleteAcls(filters: readonly acls.AclFilter[], settings?: Settings) {
-    return acls.deleteAcls(this.#cluster, filters, settings);
+  /** Creates users that log in with SCRAM, or changes their passwords, which never leave the client. */
+  async createUsers(users: readonly NewUser[], settings?: CallSettings): Promise<Outcome<Required<UserCredential>>[]> {
+    return createUsers(this.#cluster, checked('users', users, check.newUsers), check.callSettings(settings));
   }
 
-  listUsers(settings?: Settings) {
-    return users.listUsers(this.#cluster, settings);
+  async deleteUsers(
+    users: readonly UserCredential[],
+    settings?: CallSettings,
+  ): Promise<Outcome<Required<UserCredential>>[]> {
+    return deleteUsers(this.#cluster, checked('users', users, check.users), check.callSettings(settings));
   }
 
-  /** Creates users that log in with SCRAM, or changes their passwords. */
-  createUsers(list: readonly users.NewUser[], settings?: Settings) {
-    return users.createUsers(this.#cluster, list, settings);
+  /** How far a group is behind in each partition. Accepts the id of the group or its description. */
+  async groupLag(group: string | DescribedGroup, settings?: CallSettings): Promise<PartitionLag[]> {
+    checked('group', group, check.group);
+    const described = typeof group === 'string' ? await this.describeGroup(group, settings) : group;
+    return groupLag(this.#cluster, described, check.callSettings(settings));
   }
+}
 
-  deleteUsers(list: readonly users.UserCredential[], settings?: Settings) {
-    return users.deleteUsers(this.#cluster, list, settings);
-  }
+function somePartitions(partitions: readonly TopicPartition[] | undefined): readonly TopicPartition[] | undefined {
+  return checked('partitions', partitions, optional(check.topicPartitions)) ?? undefined;
 }

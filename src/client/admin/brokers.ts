@@ -4,7 +4,7 @@ import { alterReplicaLogDirs as alterReplicaLogDirsApi } from '../../protocol/ap
 import { describeCluster as describeClusterApi } from '../../protocol/apis/describe-cluster.ts';
 import { describeLogDirs as describeLogDirsApi } from '../../protocol/apis/describe-log-dirs.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import type { BrokerVersions } from '../api-versions.ts';
+import type { VersionRange } from '../../protocol/versions.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { groupByTopic } from '../group-by-topic.ts';
@@ -41,16 +41,33 @@ async function describeByMetadata(cluster: Cluster): Promise<ClusterDescription>
   return { clusterId: clusterId ?? '', controllerId, brokers: known };
 }
 
+/** The API versions and features that a broker supports. */
+export interface BrokerVersions {
+  readonly broker: BrokerInfo;
+  readonly versions: {
+    /** By API key. */
+    readonly ranges: ReadonlyMap<number, VersionRange>;
+    /** Finalized features of the cluster. */
+    readonly features: readonly { readonly name: string; readonly level: number }[];
+    /** Feature levels that the broker supports. */
+    readonly supportedFeatures: readonly (VersionRange & { readonly name: string })[];
+  };
+}
+
 /** The API versions and features that each broker supports. */
-export async function describeVersions(
-  cluster: Cluster,
-  settings: CallSettings = {},
-): Promise<{ readonly broker: BrokerInfo; readonly versions: BrokerVersions }[]> {
+export async function describeVersions(cluster: Cluster, settings: CallSettings = {}): Promise<BrokerVersions[]> {
   await cluster.retrying(settings.signal, () => cluster.fetchMetadata([]));
   return Promise.all(
     cluster.brokers.map(async (broker) => {
       const connection = await cluster.retrying(settings.signal, () => cluster.connection(broker.id));
-      return { broker, versions: connection.versions };
+      const { ranges, features, supportedFeatures } = connection.versions;
+      // The caller must not be able to change what the connection uses.
+      const versions = {
+        ranges: new Map(ranges),
+        features: features.map((each) => ({ ...each })),
+        supportedFeatures: supportedFeatures.map((each) => ({ ...each })),
+      };
+      return { broker: { ...broker }, versions };
     }),
   );
 }

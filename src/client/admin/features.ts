@@ -50,8 +50,7 @@ export function updateFeatures(
   settings: ChangeSettings = {},
 ): Promise<void> {
   const validateOnly = settings.validateOnly ?? false;
-  return withController(cluster, settings, async () => {
-    const connection = await cluster.connection('controller');
+  return withController(cluster, settings, async (connection) => {
     const isFirstVersion = connection.versions.choose(updateFeaturesApi) === 0;
     if (isFirstVersion && validateOnly) {
       throw new SluiceError('UNSUPPORTED_VERSION', 'the broker does not support validateOnly for features', {

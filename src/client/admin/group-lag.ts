@@ -1,5 +1,5 @@
 /** Computes the lag of a group from its committed offsets and the ends of the logs. */
-import type { Offset, TopicPartition } from '../../base/units.ts';
+import type { TopicPartition } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
 import type { Cluster } from '../cluster.ts';
 import { listOffsets } from '../list-offsets.ts';
@@ -7,16 +7,15 @@ import type { GroupDescription, GroupMember } from './describe-groups.ts';
 import { compareTopicPartitions, groupOffsets, shareGroupOffsets } from './groups.ts';
 import type { CallSettings } from './topics.ts';
 
+/** How far a group is behind in one partition. */
 export interface PartitionLag extends TopicPartition {
   /** The committed offset; undefined if there is none. */
-  readonly current: Offset | undefined;
+  readonly current: bigint | undefined;
   /** End of the log; undefined if the topic does not exist any more. */
-  readonly end: Offset | undefined;
-  /** Number of offsets between the two; undefined if one of them is. */
+  readonly end: bigint | undefined;
+  /** Number of offsets from `current` to `end`; undefined if either is undefined. */
   readonly lag: number | undefined;
-  /**
-   * The member that reads the partition; undefined if there is none, or if several members of a share group read it.
-   */
+  /** The member that reads the partition; undefined if there is none, or if several members of a share group read it. */
   readonly member: GroupMember | undefined;
 }
 
@@ -46,18 +45,18 @@ export async function groupLag(
     .map(([name, { topic, partition }]) => {
       const current = committed.get(name)?.offset;
       const end = ends.get(name);
-      const lag = current === undefined || end === undefined ? undefined : Math.max(0, end - current);
+      const lag = current === undefined || end === undefined ? undefined : Math.max(0, Number(end - current));
       return { topic, partition, current, end, lag, member: readers.get(name) };
     })
     .sort(compareTopicPartitions);
 }
 
 /** The ends of the existing partitions. Committed offsets may remain after their topic was deleted. */
-export async function logEnds(
+async function logEnds(
   cluster: Cluster,
   topicPartitions: readonly TopicPartition[],
   settings: CallSettings,
-): Promise<Map<string, Offset>> {
+): Promise<Map<string, bigint>> {
   const topics = [...new Set(topicPartitions.map(({ topic }) => topic))];
   if (topics.length === 0) return new Map();
   const response = await cluster.retrying(settings.signal, () => cluster.fetchMetadata(topics));
@@ -68,5 +67,5 @@ export async function logEnds(
     existing.map(({ topic, partition }) => ({ topic, partition, at: 'latest' })),
     settings,
   );
-  return new Map(ends.map(({ topic, partition, offset }) => [partitionName(topic, partition), offset]));
+  return new Map(ends.map(({ topic, partition, offset }) => [partitionName(topic, partition), BigInt(offset)]));
 }

@@ -81,11 +81,16 @@ export function withCoordinator<T>(
 
 export interface GroupOffset extends TopicPartition {
   /** The next record to read. */
-  readonly offset: Offset;
+  readonly offset: bigint;
   /** -1 if the consumer did not commit one. */
   readonly leaderEpoch: LeaderEpoch;
   /** Text that the program committed with the offset. */
   readonly metadata: string;
+}
+
+export interface NewGroupOffset extends TopicPartition {
+  readonly offset: bigint;
+  readonly metadata?: string;
 }
 
 /** All committed offsets of a group, sorted. */
@@ -123,7 +128,7 @@ export async function allGroupOffsets(
     .flatMap(({ name: topic, partitions }) =>
       partitions.map(
         ({ partitionIndex: partition, committedOffset: offset, committedLeaderEpoch: leaderEpoch, metadata }) => {
-          return { topic, partition, offset: Number(offset), leaderEpoch, metadata: metadata ?? '' };
+          return { topic, partition, offset: BigInt(offset), leaderEpoch, metadata: metadata ?? '' };
         },
       ),
     )
@@ -135,7 +140,7 @@ export async function shareGroupOffsets(
   cluster: Cluster,
   groupId: string,
   settings: CallSettings = {},
-): Promise<(TopicPartition & { readonly offset: Offset })[]> {
+): Promise<(TopicPartition & { readonly offset: bigint })[]> {
   const group = await withCoordinator(cluster, groupId, settings, async (connection) => {
     const response = await connection.request(describeShareGroupOffsets, { groups: [{ groupId, topics: null }] });
     const described = response.groups[0];
@@ -145,7 +150,11 @@ export async function shareGroupOffsets(
   });
   return group.topics
     .flatMap(({ topicName: topic, partitions }) =>
-      partitions.map(({ partitionIndex: partition, startOffset: offset }) => ({ topic, partition, offset })),
+      partitions.map(({ partitionIndex: partition, startOffset }) => ({
+        topic,
+        partition,
+        offset: BigInt(startOffset),
+      })),
     )
     .filter(({ offset }) => offset >= 0)
     .sort(compareTopicPartitions);
@@ -169,14 +178,11 @@ export async function commitGroupOffsets(
     committedOffset: offset,
     committedMetadata: metadata ?? '',
   })).map((topic) => ({ ...topic, topicId: ZERO_UUID }));
-  const responses = await withCoordinator(cluster, groupId, settings, async (connection) => {
+  return withCoordinator(cluster, groupId, settings, async (connection) => {
     const body = { groupId, memberId: '', topics };
     const response = await connection.request(offsetCommitApi, body, { atMostVersion: MAX_VERSION_WITH_TOPIC_NAMES });
-    return errorsByPartition(groupId, response.topics);
+    return partitionOutcomes(groupId, response.topics);
   });
-  return responses.map(({ topic, partition, errorCode }) =>
-    toOutcome({ topic, partition }, `group ${groupId}, ${topic}-${partition}`, errorCode),
-  );
 }
 
 /** The outcome is GROUP_SUBSCRIBED_TO_TOPIC if a member subscribes to the topic. */
@@ -187,31 +193,24 @@ export async function deleteGroupOffsets(
   settings: CallSettings = {},
 ): Promise<Outcome<TopicPartition>[]> {
   const topics = groupByTopic(partitions, ({ partition }) => ({ partitionIndex: partition }));
-  const responses = await withCoordinator(cluster, groupId, settings, async (connection) => {
+  return withCoordinator(cluster, groupId, settings, async (connection) => {
     const response = await connection.request(offsetDeleteApi, { groupId, topics });
     if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, `group ${groupId}`);
-    return errorsByPartition(groupId, response.topics);
+    return partitionOutcomes(groupId, response.topics);
   });
-  return responses.map(({ topic, partition, errorCode }) =>
-    toOutcome({ topic, partition }, `group ${groupId}, ${topic}-${partition}`, errorCode),
-  );
-}
-
-interface PartitionError extends TopicPartition {
-  readonly errorCode: number;
 }
 
 /**
- * The error codes by partition. Throws if the code is retriable, because then the coordinator has not changed
+ * Throws if an error code is retriable, because then the coordinator has not changed
  * anything. As in Kafka's admin client, an unknown partition is a final result of that partition alone.
  */
-function errorsByPartition(
+function partitionOutcomes(
   groupId: string,
   topics: readonly {
     readonly name: string;
     readonly partitions: readonly { readonly partitionIndex: number; readonly errorCode: number }[];
   }[],
-): PartitionError[] {
+): Outcome<TopicPartition>[] {
   const results = topics.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partitionIndex: partition, errorCode }) => ({ topic, partition, errorCode })),
   );
@@ -219,7 +218,9 @@ function errorsByPartition(
     ({ errorCode }) => isRetriable(errorCode) && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   );
   if (retriable !== undefined) throw brokerError(retriable.errorCode, `group ${groupId}`);
-  return results;
+  return results.map(({ topic, partition, errorCode }) =>
+    toOutcome({ topic, partition }, `group ${groupId}, ${topic}-${partition}`, errorCode),
+  );
 }
 
 /** Deletes groups without members, with their committed offsets. */

@@ -53,7 +53,7 @@ test('searches for the highest timestamp if ListOffsets does not support it', ()
       })),
     }));
     const [found] = await admin.listOffsets([{ topic: 'orders', partition: 0, at: 'max-timestamp' }]);
-    assert.deepEqual([found?.offset, found?.timestamp], [1, 5000]);
+    assert.deepEqual([found?.offset, found?.timestamp], [1n, 5000]);
   }));
 
 test('features that can be disabled are listed, and downgraded with every version of the API', () =>
@@ -215,7 +215,7 @@ test('describes a share group with its start offsets, and refuses groups of an u
     const described = await admin.describeGroup('shared');
     assert.deepEqual([described.type, described.state, described.members.length], ['share', 'Stable', 2]);
     const lag = await admin.groupLag(described);
-    assert.deepEqual(lag, [{ topic: 'orders', partition: 0, current: 3, end: 10, lag: 7, member: undefined }]);
+    assert.deepEqual(lag, [{ topic: 'orders', partition: 0, current: 3n, end: 10n, lag: 7, member: undefined }]);
     await assert.rejects(admin.describeGroup('flow'), /it is a streams group/);
     await assert.rejects(admin.describeGroup('none'), { code: 'GROUP_ID_NOT_FOUND' });
   }));

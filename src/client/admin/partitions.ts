@@ -1,5 +1,5 @@
 /** Requests that only the leader of a partition can process. */
-import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
+import { type LeaderEpoch, type Offset, partitionName, type Timestamp, type TopicPartition } from '../../base/units.ts';
 import { deleteRecords as deleteRecordsApi } from '../../protocol/apis/delete-records.ts';
 import { describeProducers as describeProducersApi } from '../../protocol/apis/describe-producers.ts';
 import { offsetForLeaderEpoch as leaderEpochApi } from '../../protocol/apis/offset-for-leader-epoch.ts';
@@ -12,22 +12,19 @@ import { type Outcome, toOutcome } from './outcome.ts';
 import type { CallSettings } from './topics.ts';
 
 /** The result for one partition. */
-interface PartitionResult extends TopicPartition {
-  readonly errorCode: number;
-  readonly message?: string | null;
-}
+type PartitionResult<T> = T & { readonly errorCode: number; readonly errorMessage?: string | null };
 
 /**
- * Sends one request to each leader and returns the results in the order of `partitions`. Retries if a leader has
+ * Sends one request to each leader and returns the outcomes in the order of `partitions`. Retries if a leader has
  * changed.
  */
-async function requestFromLeaders<Q extends TopicPartition, A extends PartitionResult>(
+async function requestFromLeaders<Q extends TopicPartition, T extends TopicPartition>(
   cluster: Cluster,
   partitions: readonly Q[],
   settings: CallSettings,
-  request: (connection: BrokerConnection, partitions: readonly Q[]) => Promise<readonly A[]>,
-): Promise<A[]> {
-  const results = new Map<string, A>();
+  request: (connection: BrokerConnection, partitions: readonly Q[]) => Promise<readonly PartitionResult<T>[]>,
+): Promise<Outcome<T>[]> {
+  const results = new Map<string, PartitionResult<T>>();
   const keyOf = ({ topic, partition }: TopicPartition): string => partitionName(topic, partition);
   await cluster.retrying(settings.signal, async () => {
     const byLeader = new Map<number, Q[]>();
@@ -36,7 +33,7 @@ async function requestFromLeaders<Q extends TopicPartition, A extends PartitionR
       const { leader } = await cluster.leader(partition.topic, partition.partition, settings.signal);
       byLeader.set(leader, [...(byLeader.get(leader) ?? []), partition]);
     }
-    let retriable: A | undefined;
+    let retriable: PartitionResult<T> | undefined;
     for (const [leader, group] of byLeader) {
       for (const result of await request(await cluster.connection(leader), group)) {
         if (isRetriable(result.errorCode)) retriable = result;
@@ -45,30 +42,45 @@ async function requestFromLeaders<Q extends TopicPartition, A extends PartitionR
     }
     if (retriable === undefined) return;
     for (const { topic } of partitions) cluster.forgetTopic(topic);
-    throw brokerError(retriable.errorCode, keyOf(retriable), retriable.message);
+    throw brokerError(retriable.errorCode, keyOf(retriable), retriable.errorMessage);
   });
   return partitions.map((partition) => {
     const result = results.get(keyOf(partition));
     if (result === undefined)
       throw brokerError(ErrorCode.UNKNOWN_SERVER_ERROR, keyOf(partition), 'the response does not contain it');
-    return result;
+    const { errorCode, errorMessage, ...item } = result;
+    return toOutcome(item as unknown as T, keyOf(partition), errorCode, errorMessage);
   });
 }
 
-export interface DeleteRecordsBefore extends TopicPartition {
-  /** The first offset to keep; 'latest' deletes all records. */
-  readonly before: Offset | 'latest';
+/** Response to an `OffsetRequest`. */
+export interface OffsetResult extends TopicPartition {
+  /** -1n if no record matches. */
+  readonly offset: bigint;
+  /** Timestamp of the record; -1 if the request was for an end of the log, or if no record matches. */
+  readonly timestamp: Timestamp;
+  readonly leaderEpoch: LeaderEpoch;
+}
+
+export interface DeleteRecordsRequest extends TopicPartition {
+  /** The first offset to keep; `'latest'` deletes all records. */
+  readonly before: bigint | 'latest';
+}
+
+export interface DeletedRecords extends TopicPartition {
+  /** The new start of the log. */
+  readonly start: bigint;
 }
 
 const HIGH_WATERMARK = -1;
 
-/** Deletes the records before an offset. They cannot be restored. `start` is the new start of the log. */
+/** Deletes the records before an offset. They cannot be restored. */
 export async function deleteRecords(
   cluster: Cluster,
-  partitions: readonly DeleteRecordsBefore[],
+  partitions: readonly (TopicPartition & { readonly before: Offset | 'latest' })[],
   settings: CallSettings = {},
-): Promise<Outcome<TopicPartition & { readonly start: Offset }>[]> {
-  const responses = await requestFromLeaders(cluster, partitions, settings, async (connection, group) => {
+): Promise<Outcome<DeletedRecords>[]> {
+  return requestFromLeaders(cluster, partitions, settings, async (connection, group) => {
     const topics = groupByTopic(group, ({ partition, before }) => ({
       partitionIndex: partition,
       offset: before === 'latest' ? HIGH_WATERMARK : before,
@@ -76,28 +88,30 @@ export async function deleteRecords(
     const timeoutMs = cluster.options.connection.requestTimeoutMs;
     const response = await connection.request(deleteRecordsApi, { topics, timeoutMs });
     return response.topics.flatMap(({ name: topic, partitions: each }) =>
-      each.map(({ partitionIndex: partition, lowWatermark: start, errorCode }) => ({
+      each.map(({ partitionIndex: partition, lowWatermark, errorCode }) => ({
         topic,
         partition,
-        start,
+        start: BigInt(lowWatermark),
         errorCode,
       })),
     );
   });
-  return responses.map(({ topic, partition, start, errorCode }) =>
-    toOutcome({ topic, partition, start }, partitionName(topic, partition), errorCode),
-  );
 }
 
-export interface ActiveProducer {
+/** An idempotent or transactional producer, as the leader of a partition knows it. */
+export interface ProducerState {
   readonly producerId: number;
   readonly producerEpoch: number;
   /** -1 before the first batch. */
   readonly lastSequence: number;
-  readonly lastTimestamp: number;
+  readonly lastTimestamp: Timestamp;
   readonly coordinatorEpoch: number;
-  /** First offset of the open transaction; -1 without one. */
-  readonly transactionStart: Offset;
+  /** First offset of the open transaction; -1n without one. */
+  readonly transactionStart: bigint;
+}
+
+export interface PartitionProducers extends TopicPartition {
+  readonly producers: readonly ProducerState[];
 }
 
 /** The idempotent and transactional producers that the leader of each partition remembers. */
@@ -105,8 +119,8 @@ export async function describeProducers(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   settings: CallSettings = {},
-): Promise<Outcome<TopicPartition & { readonly producers: readonly ActiveProducer[] }>[]> {
-  const responses = await requestFromLeaders(cluster, partitions, settings, async (connection, group) => {
+): Promise<Outcome<PartitionProducers>[]> {
+  return requestFromLeaders(cluster, partitions, settings, async (connection, group) => {
     const topics = groupByTopic(group, ({ partition }) => partition);
     const response = await connection.request(describeProducersApi, {
       topics: topics.map(({ name, partitions: partitionIndexes }) => ({ name, partitionIndexes })),
@@ -116,24 +130,22 @@ export async function describeProducers(
         topic,
         partition: partition.partitionIndex,
         errorCode: partition.errorCode,
-        message: partition.errorMessage,
+        errorMessage: partition.errorMessage,
         producers: partition.activeProducers.map(({ currentTxnStartOffset, ...rest }) => ({
           ...rest,
-          transactionStart: currentTxnStartOffset,
+          transactionStart: BigInt(currentTxnStartOffset),
         })),
       })),
     );
   });
-  return responses.map(({ topic, partition, producers, errorCode, message }) =>
-    toOutcome({ topic, partition, producers }, partitionName(topic, partition), errorCode, message),
-  );
 }
 
-export interface EpochEnd extends TopicPartition {
+/** Where the records of a leader epoch end. */
+export interface EpochEndOffset extends TopicPartition {
   /** The last epoch up to the requested one that has records; -1 if there is none. */
   readonly leaderEpoch: LeaderEpoch;
-  /** The offset after the last record of that epoch; -1 if there is none. */
-  readonly endOffset: Offset;
+  /** The offset after the last record of that epoch; -1n if there is none. */
+  readonly endOffset: bigint;
 }
 
 export interface LeaderEpochRequest extends TopicPartition {
@@ -145,16 +157,21 @@ export async function offsetsForLeaderEpochs(
   cluster: Cluster,
   partitions: readonly LeaderEpochRequest[],
   settings: CallSettings = {},
-): Promise<Outcome<EpochEnd>[]> {
-  const responses = await requestFromLeaders(cluster, partitions, settings, async (connection, group) => {
+): Promise<Outcome<EpochEndOffset>[]> {
+  return requestFromLeaders(cluster, partitions, settings, async (connection, group) => {
     const topics = groupByTopic(group, ({ partition, leaderEpoch }) => ({ partition, leaderEpoch }));
     const response = await connection.request(leaderEpochApi, {
       replicaId: -1,
       topics: topics.map(({ name: topic, partitions: each }) => ({ topic, partitions: each })),
     });
-    return response.topics.flatMap(({ topic, partitions: each }) => each.map((result) => ({ topic, ...result })));
+    return response.topics.flatMap(({ topic, partitions: each }) =>
+      each.map(({ partition, leaderEpoch, endOffset, errorCode }) => ({
+        topic,
+        partition,
+        leaderEpoch,
+        endOffset: BigInt(endOffset),
+        errorCode,
+      })),
+    );
   });
-  return responses.map(({ topic, partition, leaderEpoch, endOffset, errorCode }) =>
-    toOutcome({ topic, partition, leaderEpoch, endOffset }, partitionName(topic, partition), errorCode),
-  );
 }

@@ -2,6 +2,7 @@
  * Retries topic changes that exceed the controller mutation quota (KIP-599). The broker applies the changes that the
  * quota allows. The others are requested again after the throttle time, during which the channel sends nothing.
  */
+import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { inRequestOrder, type Outcome } from './outcome.ts';
 import { type CallSettings, withController } from './with-controller.ts';
@@ -21,13 +22,13 @@ export async function changeWithinQuota<Change extends Named, Result extends { r
   cluster: Cluster,
   changes: readonly Change[],
   { signal, retryOnQuotaViolation = true }: CallSettings & QuotaSettings,
-  request: (changes: readonly Change[]) => Promise<readonly Outcome<Result>[]>,
+  request: (connection: BrokerConnection, changes: readonly Change[]) => Promise<readonly Outcome<Result>[]>,
 ): Promise<Outcome<Result>[]> {
   const settled: Outcome<Result>[] = [];
   let throttled: readonly Outcome<Result>[] = [];
   let left = changes;
-  const attempt = async (): Promise<void> => {
-    const outcomes = await request(left);
+  const attempt = async (connection: BrokerConnection): Promise<void> => {
+    const outcomes = await request(connection, left);
     throttled = outcomes.filter(isThrottled);
     settled.push(...outcomes.filter((outcome) => !isThrottled(outcome)));
     const names = new Set(throttled.map(({ name }) => name));

@@ -87,8 +87,7 @@ export function alterQuotas(
       ...remove.map((key) => ({ key, value: 0, remove: true })),
     ],
   }));
-  return withController(cluster, settings, async () => {
-    const connection = await cluster.connection('controller');
+  return withController(cluster, settings, async (connection) => {
     const validateOnly = settings.validateOnly ?? false;
     const response = await connection.request(alterClientQuotas, { entries, validateOnly });
     throwIfNotController(response.entries.map(({ errorCode }) => errorCode));

@@ -8,7 +8,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { groupByTopic } from '../group-by-topic.ts';
-import { type Outcome, throwIfNotController, toOutcome } from './outcome.ts';
+import { type Outcome, toOutcome } from './outcome.ts';
 import type { CallSettings } from './topics.ts';
 import { withController } from './with-controller.ts';
 
@@ -27,10 +27,8 @@ export function reassignPartitions(
     timeoutMs: cluster.options.connection.requestTimeoutMs,
     topics: groupByTopic(reassignments, ({ partition, replicas }) => ({ partitionIndex: partition, replicas })),
   };
-  return withController(cluster, settings, async () => {
-    const connection = await cluster.connection('controller');
+  return withController(cluster, settings, async (connection) => {
     const response = await connection.request(alterApi, body);
-    throwIfNotController([response.errorCode]);
     if (response.errorCode !== ErrorCode.NONE) {
       throw brokerError(response.errorCode, 'the reassignment', response.errorMessage);
     }
@@ -63,10 +61,8 @@ export function ongoingReassignments(
           partitionIndexes,
         }));
   const body = { timeoutMs: cluster.options.connection.requestTimeoutMs, topics };
-  return withController(cluster, settings, async () => {
-    const connection = await cluster.connection('controller');
+  return withController(cluster, settings, async (connection) => {
     const response = await connection.request(listApi, body);
-    throwIfNotController([response.errorCode]);
     if (response.errorCode !== ErrorCode.NONE) {
       throw brokerError(response.errorCode, 'the reassignments', response.errorMessage);
     }
@@ -106,10 +102,8 @@ export function electLeaders(
         }));
   const timeoutMs = cluster.options.connection.requestTimeoutMs;
   const body = { electionType: ELECTION_TYPES[kind], topicPartitions, timeoutMs };
-  return withController(cluster, settings, async () => {
-    const connection = await cluster.connection('controller');
+  return withController(cluster, settings, async (connection) => {
     const response = await connection.request(electApi, body);
-    throwIfNotController([response.errorCode]);
     if (response.errorCode !== ErrorCode.NONE) {
       const [brokerMessage] = response.replicaElectionResults.flatMap(({ partitionResult }) => partitionResult);
       throw brokerError(response.errorCode, 'the election', brokerMessage?.errorMessage);
@@ -131,8 +125,7 @@ export async function unregisterBroker(
   brokerId: BrokerId,
   settings: CallSettings = {},
 ): Promise<void> {
-  await withController(cluster, settings, async () => {
-    const connection = await cluster.connection('controller');
+  await withController(cluster, settings, async (connection) => {
     const { errorCode, errorMessage } = await connection.request(unregisterApi, { brokerId });
     if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, `broker ${brokerId}`, errorMessage);
   });

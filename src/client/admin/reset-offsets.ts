@@ -4,6 +4,7 @@ import { type Offset, partitionName, type Timestamp, type TopicPartition } from 
 import type { Cluster } from '../cluster.ts';
 import { listOffsets } from '../list-offsets.ts';
 import { describeGroup } from './describe-groups.ts';
+import type { GroupOffset } from './groups.ts';
 
 export type OffsetTarget =
   | { readonly to: 'earliest' | 'latest' | 'current' }
@@ -50,12 +51,11 @@ export async function checkResettable(cluster: Cluster, group: string): Promise<
 export async function planOffsetReset(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-  {
-    target,
-    committed,
-  }: { readonly target: OffsetTarget; readonly committed: readonly (TopicPartition & { readonly offset: Offset })[] },
+  { target, committed }: { readonly target: OffsetTarget; readonly committed: readonly GroupOffset[] },
 ): Promise<PlannedOffset[]> {
-  const currentOffsets = new Map(committed.map((each) => [partitionName(each.topic, each.partition), each.offset]));
+  const currentOffsets = new Map(
+    committed.map((each) => [partitionName(each.topic, each.partition), Number(each.offset)]),
+  );
   const offsetsAt = (at: 'earliest' | 'latest' | number) =>
     listOffsets(
       cluster,

@@ -50,8 +50,7 @@ export function createTopics(
   topics: readonly NewTopic[],
   settings: ChangeSettings & QuotaSettings = {},
 ): Promise<Outcome<CreatedTopic>[]> {
-  return changeWithinQuota(cluster, topics, settings, async (left) => {
-    const connection = await cluster.connection('controller');
+  return changeWithinQuota(cluster, topics, settings, async (connection, left) => {
     const response = await connection.request(createTopicsApi, {
       topics: left.map((topic) => ({
         name: topic.name,
@@ -82,8 +81,7 @@ export function deleteTopics(
   names: readonly string[],
   settings: CallSettings & QuotaSettings = {},
 ): Promise<Outcome<{ readonly name: string }>[]> {
-  return changeWithinQuota(cluster, names, settings, async (left) => {
-    const connection = await cluster.connection('controller');
+  return changeWithinQuota(cluster, names, settings, async (connection, left) => {
     const version = connection.versions.choose(deleteTopicsApi);
     const response = await connection.request(deleteTopicsApi, {
       // Versions before 6 have only names, later ones objects.
@@ -113,8 +111,7 @@ export function createPartitions(
   topics: readonly NewPartitions[],
   settings: ChangeSettings & QuotaSettings = {},
 ): Promise<Outcome<{ readonly name: string }>[]> {
-  return changeWithinQuota(cluster, topics, settings, async (left) => {
-    const connection = await cluster.connection('controller');
+  return changeWithinQuota(cluster, topics, settings, async (connection, left) => {
     const response = await connection.request(createPartitionsApi, {
       topics: left.map(({ name, count, assignments }) => ({
         name,

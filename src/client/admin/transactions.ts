@@ -9,7 +9,7 @@ import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { findCoordinator } from '../find-coordinator.ts';
 import { allOrThrow } from './outcome.ts';
-import { type ActiveProducer, describeProducers } from './partitions.ts';
+import { describeProducers, type ProducerState } from './partitions.ts';
 import type { CallSettings } from './topics.ts';
 
 export interface ListedTransaction {
@@ -90,7 +90,7 @@ export function describeTransaction(
 
 /** A transaction that is open in a partition. */
 export interface OpenTransaction extends TopicPartition {
-  readonly producer: ActiveProducer;
+  readonly producer: ProducerState;
 }
 
 /**
@@ -135,10 +135,10 @@ export async function abortTransaction(
   topicPartition: TopicPartition,
   start: Offset,
   settings: CallSettings = {},
-): Promise<ActiveProducer> {
+): Promise<ProducerState> {
   const { topic: name, partition } = topicPartition;
   const [described] = allOrThrow(await describeProducers(cluster, [topicPartition], settings));
-  const producer = described?.producers.find(({ transactionStart }) => transactionStart === start);
+  const producer = described?.producers.find(({ transactionStart }) => transactionStart === BigInt(start));
   if (producer === undefined) {
     throw brokerError(
       ErrorCode.INVALID_TXN_STATE,

@@ -1,3 +1,4 @@
+import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 
 export interface CallSettings {
@@ -6,9 +7,13 @@ export interface CallSettings {
 }
 
 /** Looks for the controller again before each retry, because it may have changed. */
-export function withController<T>(cluster: Cluster, { signal }: CallSettings, attempt: () => Promise<T>): Promise<T> {
+export function withController<T>(
+  cluster: Cluster,
+  { signal }: CallSettings,
+  attempt: (connection: BrokerConnection) => Promise<T>,
+): Promise<T> {
   return cluster.retrying(signal, async (failures) => {
     if (failures > 0) await cluster.fetchMetadata([]);
-    return attempt();
+    return attempt(await cluster.connection('controller'));
   });
 }

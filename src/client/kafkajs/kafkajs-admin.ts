@@ -1,13 +1,21 @@
-/** The admin of kafkajs. */
+/** The admin of kafkajs. It does not use `Admin`, because kafkajs accepts other arguments and has its own errors for them. */
 
 import { systemClock } from '../../base/clock.ts';
 import type { TopicPartition } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import { Admin } from '../admin/admin.ts';
-import { type ConfigEntry, RESOURCE_TYPES, type ResourceType } from '../admin/configs.ts';
-import { allGroupOffsets } from '../admin/groups.ts';
+import { describeCluster } from '../admin/brokers.ts';
+import {
+  alterConfigs,
+  type ConfigEntry,
+  describeConfigs,
+  RESOURCE_TYPES,
+  type ResourceType,
+} from '../admin/configs.ts';
+import { allGroupOffsets, commitGroupOffsets, deleteGroups, listGroups } from '../admin/groups.ts';
 import type { Outcome } from '../admin/outcome.ts';
-import { createPartitions, createTopics } from '../admin/topics.ts';
+import { deleteRecords } from '../admin/partitions.ts';
+import { ongoingReassignments, reassignPartitions } from '../admin/reassignments.ts';
+import { createPartitions, createTopics, deleteTopics, listTopics } from '../admin/topics.ts';
 import { listOf } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
@@ -128,10 +136,6 @@ export class KafkaJSAdmin implements AdminInterface {
     return this.#lazyCluster.current;
   }
 
-  get #admin(): Admin {
-    return new Admin(this.#lazyCluster.current);
-  }
-
   /** Resolves as `work` does, and rejects as kafkajs does after its last retry. */
   #settled<T>(work: Promise<T>): Promise<T> {
     return this.#lazyCluster.settled(work);
@@ -157,7 +161,7 @@ export class KafkaJSAdmin implements AdminInterface {
   }
 
   async listTopics(): Promise<string[]> {
-    return (await this.#settled(this.#admin.listTopics())).map(({ name }) => name);
+    return (await this.#settled(listTopics(this.#cluster))).map(({ name }) => name);
   }
 
   /** Resolves with false if one of the topics exists already. Rejects with a KafkaJSAggregateError if other errors occur. */
@@ -196,7 +200,7 @@ export class KafkaJSAdmin implements AdminInterface {
   async deleteTopics(options: TopicNames): Promise<void> {
     checkTopicNames(options?.topics);
     const { topics } = valid(options, topicNames);
-    await this.#retried(async () => allOrThrow(await this.#admin.deleteTopics(topics)));
+    await this.#retried(async () => allOrThrow(await deleteTopics(this.#cluster, topics)));
   }
 
   async createPartitions(options: CreatePartitionsOptions): Promise<boolean> {
@@ -216,7 +220,7 @@ export class KafkaJSAdmin implements AdminInterface {
     if (Array.isArray(options?.topics)) for (const topic of options.topics) checkTopic(topic);
     const topics = valid(options || undefined, someTopicNames)?.topics ?? [];
     if (topics.length === 0) {
-      const all = await this.#settled(this.#admin.listTopics());
+      const all = await this.#settled(listTopics(this.#cluster));
       return { topics: all.map((topic) => ({ name: topic.name, partitions: partitionMetadata(topic) })) };
     }
     for (const name of topics) this.#cluster.forgetTopic(name);
@@ -333,7 +337,7 @@ export class KafkaJSAdmin implements AdminInterface {
       const message = `The consumer group must have no running instances, current state: ${state}`;
       throw new KafkaJSNonRetriableError(message);
     }
-    allOrThrow(await this.#settled(this.#admin.commitGroupOffsets(groupId, offsets)));
+    allOrThrow(await this.#settled(commitGroupOffsets(this.#cluster, groupId, offsets)));
   }
 
   async resetOffsets(options: ResetOffsetsOptions): Promise<void> {
@@ -369,7 +373,7 @@ export class KafkaJSAdmin implements AdminInterface {
         before: String(offset) === LATEST ? ('latest' as const) : Number(offset),
       };
     });
-    const outcomes = await this.#retried(() => this.#admin.deleteRecords(list));
+    const outcomes = await this.#retried(() => deleteRecords(this.#cluster, list));
     const failed = outcomes.flatMap((each) => {
       if (each.ok) return [];
       const { offset } = partitions.find(({ partition }) => Number(partition) === each.partition)!;
@@ -387,7 +391,7 @@ export class KafkaJSAdmin implements AdminInterface {
     controller: number | null;
     clusterId: string;
   }> {
-    const { brokers, controllerId: controller, clusterId } = await this.#settled(this.#admin.describeCluster());
+    const { brokers, controllerId: controller, clusterId } = await this.#settled(describeCluster(this.#cluster));
     return {
       brokers: brokers.map(({ id: nodeId, host, port }) => ({ nodeId, host, port })),
       controller: controller < 0 ? null : controller,
@@ -403,7 +407,7 @@ export class KafkaJSAdmin implements AdminInterface {
       name,
       options: configNames?.length ? configNames : undefined,
     }));
-    const outcomes = await this.#settled(this.#admin.describeConfigs(list, { synonyms: Boolean(includeSynonyms) }));
+    const outcomes = await this.#settled(describeConfigs(this.#cluster, list, { synonyms: Boolean(includeSynonyms) }));
     const response = {
       resources: allOrThrow(outcomes).map(({ type, name, entries }) => ({
         errorCode: 0,
@@ -425,7 +429,7 @@ export class KafkaJSAdmin implements AdminInterface {
       name,
       set: Object.fromEntries(configEntries.map((each) => [each.name, each.value])),
     }));
-    allOrThrow(await this.#settled(this.#admin.alterConfigs(changes, { validateOnly: Boolean(validateOnly) })));
+    allOrThrow(await this.#settled(alterConfigs(this.#cluster, changes, { validateOnly: Boolean(validateOnly) })));
     return {
       resources: resources.map(({ type: resourceType, name: resourceName }) => {
         return { errorCode: 0, errorMessage: null, resourceType, resourceName };
@@ -434,7 +438,7 @@ export class KafkaJSAdmin implements AdminInterface {
   }
 
   async listGroups(): Promise<{ groups: { groupId: string; protocolType: string }[] }> {
-    const groups = await this.#settled(this.#admin.listGroups());
+    const groups = await this.#settled(listGroups(this.#cluster));
     return { groups: groups.map(({ id: groupId, protocolType }) => ({ groupId, protocolType })) };
   }
 
@@ -445,7 +449,7 @@ export class KafkaJSAdmin implements AdminInterface {
 
   async deleteGroups(ids: readonly string[]): Promise<DeleteGroupsResult[]> {
     checkGroups(ids);
-    const outcomes = await this.#settled(this.#admin.deleteGroups(valid(ids, groupIds)));
+    const outcomes = await this.#settled(deleteGroups(this.#cluster, valid(ids, groupIds)));
     const results = outcomes.map((each): DeleteGroupsResult => {
       if (each.ok) return { groupId: each.id, errorCode: 0 };
       const error = new KafkaJSProtocolError(protocolErrorDetails(each.error));
@@ -477,7 +481,7 @@ export class KafkaJSAdmin implements AdminInterface {
     const list = topics.flatMap(({ topic, partitionAssignment }) =>
       partitionAssignment.map(({ partition, replicas }) => ({ topic, partition, replicas })),
     );
-    const outcomes = await this.#settled(this.#admin.reassignPartitions(list));
+    const outcomes = await this.#settled(reassignPartitions(this.#cluster, list));
     const errors = outcomes.flatMap((each) =>
       each.ok
         ? []
@@ -490,7 +494,7 @@ export class KafkaJSAdmin implements AdminInterface {
     if (options?.topics) checkReassignedPartitions(options.topics);
     const { topics } = valid(options || undefined, listReassignmentsOptions) ?? {};
     const list = topics?.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })));
-    const ongoing = await this.#settled(this.#admin.ongoingReassignments(list));
+    const ongoing = await this.#settled(ongoingReassignments(this.#cluster, list));
     const names = [...new Set(ongoing.map(({ topic }) => topic))];
     return {
       // kafkajs returns `name` and `partition`, and its types say `topic` and `partitionIndex`.

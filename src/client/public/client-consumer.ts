@@ -14,6 +14,7 @@ import {
   listOf,
   optional,
   text,
+  toPosition,
   wholeNumber,
 } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
@@ -28,7 +29,6 @@ import { consumerMetrics } from '../telemetry/standard-metrics.ts';
 import { ConsumerTracing } from '../tracing/consumer-tracing.ts';
 import { OpenTelemetry } from '../tracing/open-telemetry.ts';
 import { HandlerRunner, type RecordHandler, type RunOptions, runOptions } from './handler-runner.ts';
-import { toPosition } from './offsets.ts';
 import { ReceivedBatch } from './received-batch.ts';
 import { type Deserializers, ReceivedRecord } from './received-record.ts';
 import { type Deserializer, deserializer } from './serializers.ts';

@@ -3,13 +3,13 @@
  * A connection is opened when it is first needed.
  */
 import { withTimeout } from '../../base/waiting.ts';
+import { Admin } from '../admin/admin.ts';
 import { anObject, atLeast, checked, fields, optional } from '../arguments.ts';
 import { Cluster } from '../cluster.ts';
 import { PROCESSING_TIMEOUT_MS } from '../consumer/consumer.ts';
 import type { ConsumerOptions } from '../consumer/consumer-options.ts';
 import type { ClusterOptions } from '../options.ts';
 import type { ProducerOptions } from '../producer/options.ts';
-import { ClientAdmin } from './client-admin.ts';
 import { ClientConsumer, type ClientConsumerOptions } from './client-consumer.ts';
 import { ClientProducer, type ClientProducerOptions } from './client-producer.ts';
 import { buffer, type Content, type Deserializer, type Serializer, unchanged } from './serializers.ts';
@@ -87,8 +87,8 @@ export class Client implements AsyncDisposable {
     return consumer;
   }
 
-  admin(): ClientAdmin {
-    return new ClientAdmin(this.#cluster);
+  admin(): Admin {
+    return new Admin(this.#cluster);
   }
 
   /**

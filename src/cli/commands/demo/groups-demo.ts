@@ -126,7 +126,7 @@ class GroupsDemo {
     this.#log(`the offsets of ${colours.bold(group)} are reset to the start of the topic`);
     await this.#pause(2);
     const ends = await this.#listOffsets('latest');
-    const total = ends.reduce((sum, { offset }, index) => sum + offset - starts[index]!.offset, 0);
+    const total = ends.reduce((sum, { offset }, index) => sum + Number(offset - starts[index]!.offset), 0);
     const received = new ReceivedLines();
     this.#received.set(group, received);
     const startedMs = systemClock.monotonicMs();

@@ -83,7 +83,7 @@ async function commitOffsets(
 ): Promise<void> {
   const outcomes = await admin.commitGroupOffsets(
     group,
-    changes.map(({ topic, partition, next }) => ({ topic, partition, offset: next })),
+    changes.map(({ topic, partition, next }) => ({ topic, partition, offset: BigInt(next) })),
   );
   const failed = new Set(outcomes.filter(({ ok }) => !ok).map((each) => partitionName(each.topic, each.partition)));
   const committed = changes.filter(({ topic, partition }) => !failed.has(partitionName(topic, partition)));

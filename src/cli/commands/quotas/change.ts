@@ -1,8 +1,8 @@
 /** `sluice quotas set` and `sluice quotas remove` */
 import { SluiceError } from '../../../base/errors.ts';
+import { Admin } from '../../../client/admin/admin.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
-import { alterQuotas, describeQuotas, type QuotaEntity } from '../../../client/admin/quotas.ts';
-import type { Cluster } from '../../../client/cluster.ts';
+import type { QuotaEntity } from '../../../client/admin/quotas.ts';
 import { QuotaName } from '../../../security/quotas/quota-names.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { byteCount, invalidArgument, keyAndValue } from '../../input/arguments.ts';
@@ -16,7 +16,8 @@ export async function setQuotas(assignments: readonly string[], options: EntityO
   const entity = requiredEntity(options);
   const quotas = new Map(assignments.map(parseQuota));
   await using cluster = await openCluster(options, 'sluice-quotas');
-  allOrThrow(await alterQuotas(cluster, [{ entity, set: Object.fromEntries(quotas) }]));
+  const admin = new Admin(cluster);
+  allOrThrow(await admin.alterQuotas([{ entity, set: Object.fromEntries(quotas) }]));
   const rows = [...quotas].map(([quota, value]) => ({ ...entityColumns(entity), quota, value }));
   printRows(rows, { json: options.json, columns: [...ENTITY_COLUMNS, 'quota', 'value'] });
 }
@@ -32,7 +33,8 @@ function parseQuota(text: string): readonly [name: string, value: number] {
 export async function removeQuotas(names: readonly string[], options: EntityOptions): Promise<void> {
   const entity = requiredEntity(options);
   await using cluster = await openCluster(options, 'sluice-quotas');
-  const existing = await quotaNamesOf(cluster, entity);
+  const admin = new Admin(cluster);
+  const existing = await quotaNamesOf(admin, entity);
   const removed = names.length === 0 ? existing : [...new Set(names)];
   const missing = removed.find((name) => !existing.includes(name));
   if (missing !== undefined || removed.length === 0) {
@@ -44,14 +46,14 @@ export async function removeQuotas(names: readonly string[], options: EntityOpti
       },
     );
   }
-  allOrThrow(await alterQuotas(cluster, [{ entity, remove: removed }]));
+  allOrThrow(await admin.alterQuotas([{ entity, remove: removed }]));
   const rows = removed.map((quota) => ({ ...entityColumns(entity), quota, removed: true }));
   printRows(rows, { json: options.json, columns: [...ENTITY_COLUMNS, 'quota', 'removed'] });
 }
 
 /** Matches the entity exactly, because a filter for a user also finds the quotas of (user, client id) pairs. */
-async function quotaNamesOf(cluster: Cluster, entity: QuotaEntity): Promise<readonly string[]> {
+async function quotaNamesOf(admin: Admin, entity: QuotaEntity): Promise<readonly string[]> {
   const size = Object.keys(entity).length;
-  const found = await describeQuotas(cluster, entity);
+  const found = await admin.describeQuotas(entity);
   return found.filter((each) => Object.keys(each.entity).length === size).flatMap(({ quotas }) => Object.keys(quotas));
 }

@@ -1,5 +1,6 @@
 /** `sluice quotas list` */
-import { describeQuotas, type QuotaEntity } from '../../../client/admin/quotas.ts';
+import { Admin } from '../../../client/admin/admin.ts';
+import type { QuotaEntity } from '../../../client/admin/quotas.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { printRows, type Row } from '../../output/output.ts';
 import { type EntityOptions, entityOf } from './entity.ts';
@@ -7,7 +8,7 @@ import { type EntityOptions, entityOf } from './entity.ts';
 export async function listQuotas(options: EntityOptions): Promise<void> {
   const filter = entityOf(options);
   await using cluster = await openCluster(options, 'sluice-quotas');
-  const found = await describeQuotas(cluster, filter);
+  const found = await new Admin(cluster).describeQuotas(filter);
   const rows = found.flatMap(({ entity, quotas }) =>
     Object.entries(quotas).map(([quota, value]) => ({ ...entityColumns(entity), quota, value })),
   );

@@ -1,5 +1,5 @@
 /** `sluice tokens create` */
-import { createDelegationToken } from '../../../client/admin/delegation-tokens.ts';
+import { Admin } from '../../../client/admin/admin.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { duration } from '../../input/times.ts';
@@ -20,7 +20,7 @@ export async function createToken(options: CreateTokenOptions): Promise<void> {
     renewers: renewer.map(userNamed),
   };
   await using cluster = await openCluster(options, 'sluice-tokens');
-  const created = await createDelegationToken(cluster, token);
+  const created = await new Admin(cluster).createDelegationToken(token);
   const [id, ...columns] = TOKEN_COLUMNS;
   printRows([{ ...tokenRow(created), hmac: created.hmac }], { json: options.json, columns: [id, 'hmac', ...columns] });
 }

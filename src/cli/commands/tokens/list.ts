@@ -1,5 +1,6 @@
 /** `sluice tokens list` */
-import { type DelegationToken, listDelegationTokens } from '../../../client/admin/delegation-tokens.ts';
+import { Admin } from '../../../client/admin/admin.ts';
+import type { DelegationToken } from '../../../client/admin/delegation-tokens.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { printRows, type Row } from '../../output/output.ts';
@@ -14,7 +15,7 @@ export const TOKEN_COLUMNS = ['id', 'owner', 'renewers', 'expires', 'maxTime'] a
 export async function listTokens(options: ListTokensOptions): Promise<void> {
   await using cluster = await openCluster(options, 'sluice-tokens');
   const owners = options.owner.length === 0 ? undefined : options.owner.map(userNamed);
-  const rows = (await listDelegationTokens(cluster, owners)).map(tokenRow);
+  const rows = (await new Admin(cluster).listDelegationTokens(owners)).map(tokenRow);
   printRows(rows, { json: options.json, columns: TOKEN_COLUMNS });
 }
 

@@ -4,7 +4,7 @@ import { SluiceError } from '../../../base/errors.ts';
 import { wholeNumberFromJson } from '../../../base/json-number.ts';
 import { partitionName } from '../../../base/units.ts';
 import { Admin } from '../../../client/admin/admin.ts';
-import type { DeleteRecordsBefore } from '../../../client/admin/partitions.ts';
+import type { DeleteRecordsRequest } from '../../../client/admin/partitions.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -48,18 +48,18 @@ async function resolveOffsets(
   cluster: Cluster,
   names: readonly string[],
   { spec, numbers }: { readonly spec: OffsetSpec; readonly numbers: readonly number[] },
-): Promise<DeleteRecordsBefore[]> {
+): Promise<DeleteRecordsRequest[]> {
   const partitions = await selectPartitions(cluster, names, { numbers, internal: true });
   const range = { from: spec, until: undefined };
   const options = { isolation: 'read_uncommitted', stopAtEnd: false } as const;
   const resolved = await resolveOffsetRange(new Admin(cluster), partitions, range, options);
-  return resolved.map(({ topic, partition, from }) => ({ topic, partition, before: from }));
+  return resolved.map(({ topic, partition, from }) => ({ topic, partition, before: BigInt(from) }));
 }
 
 /** In the file of kafka-delete-records, this offset stands for the end of the partition. */
 const END_OFFSET = -1;
 
-async function readOffsetFile(file: string): Promise<DeleteRecordsBefore[]> {
+async function readOffsetFile(file: string): Promise<DeleteRecordsRequest[]> {
   const { partitions } = ((await readJsonFile('--from-file', file)) ?? {}) as { readonly partitions?: unknown };
   if (!Array.isArray(partitions) || partitions.length === 0) throw invalidFile(file, 'it has no "partitions"');
   const names = new Set<string>();
@@ -73,7 +73,7 @@ async function readOffsetFile(file: string): Promise<DeleteRecordsBefore[]> {
     const name = partitionName(topic, number);
     if (names.has(name)) throw invalidFile(file, `it lists ${name} twice`);
     names.add(name);
-    return { topic, partition: number, before };
+    return { topic, partition: number, before: before === 'latest' ? before : BigInt(before) };
   });
 }
 

@@ -108,8 +108,8 @@ async function readPartitions(admin: Admin, topic: TopicDescription): Promise<De
       const [first, last] = await abortAfter(OFFSETS_TIMEOUT_MS, (signal) =>
         Promise.all([listOffsets('earliest', signal), listOffsets('latest', signal)]),
       );
-      for (const { partition, offset } of first) starts.set(partition, offset);
-      for (const { partition, offset } of last) ends.set(partition, offset);
+      for (const { partition, offset } of first) starts.set(partition, Number(offset));
+      for (const { partition, offset } of last) ends.set(partition, Number(offset));
     } catch (error) {
       printMessage(`cannot read the offsets of ${topic.name} from broker ${leader}: ${messageOf(error)}`);
     }

@@ -1,5 +1,5 @@
 /** `sluice transactions abort` */
-import { Admin } from '../../../client/admin/admin.ts';
+import * as transactions from '../../../client/admin/transactions.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { wholeNumber } from '../../input/arguments.ts';
@@ -17,7 +17,7 @@ export async function abortTransaction(
   const partition = wholeNumber('partition', partitionText);
   const startOffset = wholeNumber('--start-offset', options.startOffset);
   await using cluster = await openCluster(options, 'sluice-transactions');
-  const { producerId } = await new Admin(cluster).abortTransaction({ topic, partition }, startOffset);
+  const { producerId } = await transactions.abortTransaction(cluster, { topic, partition }, startOffset);
   const rows = [{ topic, partition, startOffset, producerId, aborted: true }];
   printRows(rows, { json: options.json, columns: ['topic', 'partition', 'startOffset', 'producerId', 'aborted'] });
 }

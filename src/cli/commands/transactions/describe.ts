@@ -1,6 +1,6 @@
 /** `sluice transactions describe` */
 import { partitionName } from '../../../base/units.ts';
-import { Admin } from '../../../client/admin/admin.ts';
+import * as transactions from '../../../client/admin/transactions.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { printRows, type Row, reportError } from '../../output/output.ts';
@@ -18,11 +18,10 @@ const COLUMNS = [
 
 export async function describeTransactions(ids: readonly string[], options: ClientOptions): Promise<void> {
   await using cluster = await openCluster(options, 'sluice-transactions');
-  const admin = new Admin(cluster);
   const rows: Row[] = [];
   for (const id of ids) {
     try {
-      const { partitions, startedAt, ...transaction } = await admin.describeTransaction(id);
+      const { partitions, startedAt, ...transaction } = await transactions.describeTransaction(cluster, id);
       const names = partitions.map(({ topic, partition }) => partitionName(topic, partition)).join(' ');
       rows.push({ ...transaction, startedAt: startedAt < 0 ? null : startedAt, partitions: names || null });
     } catch (error) {

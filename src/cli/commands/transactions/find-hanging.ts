@@ -1,6 +1,6 @@
 /** `sluice transactions find-hanging` */
 import { systemClock } from '../../../base/clock.ts';
-import { Admin } from '../../../client/admin/admin.ts';
+import * as transactions from '../../../client/admin/transactions.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { duration } from '../../input/times.ts';
@@ -22,7 +22,7 @@ export async function findHangingTransactions(options: FindHangingOptions): Prom
     options.topic.length === 0
       ? await selectPartitions(cluster, [], { numbers: [], internal: true })
       : await selectedPartitions(cluster, options.topic.map(parseTopicSelection));
-  const found = await new Admin(cluster).findHangingTransactions(partitions, since);
+  const found = await transactions.findHangingTransactions(cluster, partitions, since);
   const rows = found.map(({ topic, partition, producer }) => {
     const { transactionStart: startOffset, producerId, producerEpoch, lastTimestamp } = producer;
     return { topic, partition, startOffset, producerId, producerEpoch, lastTimestamp };

@@ -1,5 +1,5 @@
 /** `sluice transactions list` */
-import { Admin } from '../../../client/admin/admin.ts';
+import * as transactions from '../../../client/admin/transactions.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { invalidArgument } from '../../input/arguments.ts';
@@ -14,7 +14,7 @@ const STATES = ['Empty', 'Ongoing', 'PrepareCommit', 'PrepareAbort', 'CompleteCo
 export async function listTransactions(options: ListTransactionsOptions): Promise<void> {
   const states = options.state.map(stateName);
   await using cluster = await openCluster(options, 'sluice-transactions');
-  const rows = (await new Admin(cluster).listTransactions({ states })).map((transaction) => ({ ...transaction }));
+  const rows = (await transactions.listTransactions(cluster, { states })).map((transaction) => ({ ...transaction }));
   printRows(rows, { json: options.json, columns: ['transactionalId', 'coordinator', 'producerId', 'state'] });
 }
 

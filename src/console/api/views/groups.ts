@@ -107,7 +107,7 @@ async function lagSeconds(
   const behind = lags.filter(({ lag = 0 }) => lag > 0).slice(0, MAX_READ_TIMES);
   const times = await recordTimes(
     cluster,
-    behind.map(({ topic, partition, current }) => ({ topic, partition, offset: current! })),
+    behind.map(({ topic, partition, current }) => ({ topic, partition, offset: Number(current) })),
   );
   return lags.map((each) => {
     if (each.lag === undefined || each.lag === 0) return each.lag;
@@ -126,7 +126,7 @@ async function resetOffsets({ params, body, admin, cluster }: ApiRequest): Promi
   const committed = await admin.groupOffsets(group);
   const planned = await planOffsetReset(cluster, partitions, { target, committed });
   if (!isDryRun) {
-    const offsets = planned.map(({ topic, partition, next: offset }) => ({ topic, partition, offset }));
+    const offsets = planned.map(({ topic, partition, next }) => ({ topic, partition, offset: BigInt(next) }));
     allOrThrow(await admin.commitGroupOffsets(group, offsets));
   }
   return planned.map(({ topic, partition, current, next }) => {

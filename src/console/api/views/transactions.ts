@@ -1,4 +1,5 @@
 /** Transactions: list, details, abort. */
+import * as transactions from '../../../client/admin/transactions.ts';
 import type { Done, HangingTransaction, TransactionDetails, TransactionSummary } from '../api-types.ts';
 import { objectIn, textIn, wholeNumberIn } from '../request-body.ts';
 import { invalidRequest } from '../request-error.ts';
@@ -12,17 +13,17 @@ export const transactionRoutes: readonly Route[] = [
   { method: 'POST', path: '/api/hanging-transactions/abort', handle: abortHanging },
 ];
 
-async function listTransactions({ admin }: ApiRequest): Promise<TransactionSummary[]> {
-  return admin.listTransactions();
+async function listTransactions({ cluster }: ApiRequest): Promise<TransactionSummary[]> {
+  return transactions.listTransactions(cluster);
 }
 
-async function describeTransaction({ admin, params }: ApiRequest): Promise<TransactionDetails> {
-  const { startedAt, ...transaction } = await admin.describeTransaction(params['id']!);
+async function describeTransaction({ cluster, params }: ApiRequest): Promise<TransactionDetails> {
+  const { startedAt, ...transaction } = await transactions.describeTransaction(cluster, params['id']!);
   return { ...transaction, startedAt: startedAt < 0 ? null : startedAt };
 }
 
-async function abortTransaction({ admin, params }: ApiRequest): Promise<Done> {
-  await admin.terminateTransaction(params['id']!);
+async function abortTransaction({ cluster, params }: ApiRequest): Promise<Done> {
+  await transactions.terminateTransaction(cluster, params['id']!);
   return {};
 }
 
@@ -31,7 +32,7 @@ const MIN_AGE_MS = 15 * 60_000;
 /** A broker blocks other clients while it describes the producers of one request. */
 const MAX_PARTITIONS_PER_REQUEST = 1000;
 
-async function findHanging({ admin, clock, signal }: ApiRequest): Promise<HangingTransaction[]> {
+async function findHanging({ admin, cluster, clock, signal }: ApiRequest): Promise<HangingTransaction[]> {
   const topics = await admin.listTopics({ signal });
   const partitions = topics.flatMap(({ name: topic, partitions: list }) =>
     list.filter(({ leader }) => leader >= 0).map(({ partition }) => ({ topic, partition })),
@@ -40,7 +41,9 @@ async function findHanging({ admin, clock, signal }: ApiRequest): Promise<Hangin
   const found: HangingTransaction[] = [];
   for (let from = 0; from < partitions.length; from += MAX_PARTITIONS_PER_REQUEST) {
     const batch = partitions.slice(from, from + MAX_PARTITIONS_PER_REQUEST);
-    for (const { topic, partition, producer } of await admin.findHangingTransactions(batch, since, { signal })) {
+    for (const { topic, partition, producer } of await transactions.findHangingTransactions(cluster, batch, since, {
+      signal,
+    })) {
       const { transactionStart, producerId, producerEpoch, lastTimestamp: lastRecordAt } = producer;
       found.push({ topic, partition, startOffset: String(transactionStart), producerId, producerEpoch, lastRecordAt });
     }
@@ -48,11 +51,11 @@ async function findHanging({ admin, clock, signal }: ApiRequest): Promise<Hangin
   return found;
 }
 
-async function abortHanging({ admin, body }: ApiRequest): Promise<Done> {
+async function abortHanging({ cluster, body }: ApiRequest): Promise<Done> {
   const fields = objectIn(body);
   const startOffset = Number(textIn(fields, 'startOffset') || Number.NaN);
   if (!Number.isSafeInteger(startOffset) || startOffset < 0) throw invalidRequest('startOffset must be an offset');
   const partition = { topic: textIn(fields, 'topic'), partition: wholeNumberIn(fields, 'partition') };
-  await admin.abortTransaction(partition, startOffset);
+  await transactions.abortTransaction(cluster, partition, startOffset);
   return {};
 }

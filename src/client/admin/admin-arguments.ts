@@ -3,29 +3,12 @@ import type { TopicPartition } from '../../base/units.ts';
 import { PatternType, Permission, ResourceType } from '../../security/acl-types.ts';
 import { Operation } from '../../security/operations.ts';
 import { SCRAM_MECHANISMS } from '../../security/sasl/scram-keys.ts';
-import type { Acl, AclFilter } from '../admin/acls.ts';
-import type { LogDirectorySettings, ReplicaMove } from '../admin/brokers.ts';
-import {
-  type ConfigChange,
-  type ConfigsRequest,
-  type DescribeConfigsSettings,
-  RESOURCE_TYPES,
-} from '../admin/configs.ts';
-import type { NewDelegationToken } from '../admin/delegation-tokens.ts';
-import { FEATURE_CHANGES, type FeatureUpdate } from '../admin/features.ts';
-import type { DescribedGroup } from '../admin/group-lag.ts';
-import type { ListGroupsSettings } from '../admin/groups.ts';
-import type { LeaderEpochRequest } from '../admin/partitions.ts';
-import type { QuotaSettings } from '../admin/quota-retries.ts';
-import type { QuotaChange, QuotaEntity } from '../admin/quotas.ts';
-import type { Reassignment } from '../admin/reassignments.ts';
-import type { NewUser, UserCredential } from '../admin/scram-users.ts';
-import type { CallSettings, ChangeSettings, NewPartitions, NewTopic } from '../admin/topics.ts';
 import {
   abortSignal,
   anything,
   atLeast,
   type Check,
+  checked,
   either,
   fields,
   flag,
@@ -39,7 +22,19 @@ import {
 } from '../arguments.ts';
 import { ISOLATION_LEVELS, type ListOffsetsSettings } from '../list-offsets.ts';
 import type { OffsetRequest } from '../offset-request.ts';
-import type { DeleteRecordsRequest, NewGroupOffset } from './admin-results.ts';
+import type { Acl, AclFilter } from './acls.ts';
+import type { LogDirectorySettings, ReplicaMove } from './brokers.ts';
+import { type ConfigChange, type ConfigsRequest, type DescribeConfigsSettings, RESOURCE_TYPES } from './configs.ts';
+import type { NewDelegationToken } from './delegation-tokens.ts';
+import { FEATURE_CHANGES, type FeatureUpdate } from './features.ts';
+import type { DescribedGroup } from './group-lag.ts';
+import type { ListGroupsSettings, NewGroupOffset } from './groups.ts';
+import type { DeleteRecordsRequest, LeaderEpochRequest } from './partitions.ts';
+import type { QuotaSettings } from './quota-retries.ts';
+import type { QuotaChange, QuotaEntity } from './quotas.ts';
+import type { Reassignment } from './reassignments.ts';
+import type { NewUser, UserCredential } from './scram-users.ts';
+import type { CallSettings, ChangeSettings, NewPartitions, NewTopic } from './topics.ts';
 
 const topicPartition = { topic: text, partition: wholeNumber(0) };
 const brokerId = wholeNumber(0);
@@ -49,13 +44,17 @@ const change = { signal: abortSignal, validateOnly: flag };
 export const names = listOf(text);
 export const topicPartitions = listOf(fields<TopicPartition>(topicPartition, {}));
 
-export const callSettings = optional(fields<CallSettings>({}, { signal: abortSignal }));
-export const changeSettings = optional(fields<ChangeSettings>({}, change));
+/** Returns a function that checks the last argument of a method, which can be left out. */
+function settings<T extends CallSettings>(checks: Parameters<typeof fields<T>>[1]): (value: T | undefined) => T {
+  const check = optional(fields<CallSettings>({}, checks as { signal: Check }));
+  return (value) => checked('settings', value, check) ?? ({} as T);
+}
+
+export const callSettings = settings<CallSettings>({ signal: abortSignal });
+export const changeSettings = settings<ChangeSettings>(change);
 const quota = { retryOnQuotaViolation: flag };
-export const topicChangeSettings = optional(fields<ChangeSettings & QuotaSettings>({}, { ...change, ...quota }));
-export const topicDeletionSettings = optional(
-  fields<CallSettings & QuotaSettings>({}, { signal: abortSignal, ...quota }),
-);
+export const topicChangeSettings = settings<ChangeSettings & QuotaSettings>({ ...change, ...quota });
+export const topicDeletionSettings = settings<CallSettings & QuotaSettings>({ signal: abortSignal, ...quota });
 
 export const newTopic = fields<NewTopic>(
   { name: text },
@@ -80,18 +79,21 @@ export const newDelegationToken = optional(
   fields<NewDelegationToken>({}, { owner: principal, renewers: principals, maxLifetimeMs: wholeNumber(0) }),
 );
 
-export const logDirectorySettings = optional(
-  fields<LogDirectorySettings>({}, { signal: abortSignal, brokers: brokerIds, topics: names }),
-);
-export const listGroupsSettings = optional(
-  fields<ListGroupsSettings>({}, { signal: abortSignal, states: names, types: names }),
-);
-export const describeConfigsSettings = optional(
-  fields<DescribeConfigsSettings>({}, { signal: abortSignal, synonyms: flag, documentation: flag }),
-);
-export const listOffsetsSettings = optional(
-  fields<ListOffsetsSettings>({}, { signal: abortSignal, isolation: oneOf(...Object.keys(ISOLATION_LEVELS)) }),
-);
+export const logDirectorySettings = settings<LogDirectorySettings>({
+  signal: abortSignal,
+  brokers: brokerIds,
+  topics: names,
+});
+export const listGroupsSettings = settings<ListGroupsSettings>({ signal: abortSignal, states: names, types: names });
+export const describeConfigsSettings = settings<DescribeConfigsSettings>({
+  signal: abortSignal,
+  synonyms: flag,
+  documentation: flag,
+});
+export const listOffsetsSettings = settings<ListOffsetsSettings>({
+  signal: abortSignal,
+  isolation: oneOf(...Object.keys(ISOLATION_LEVELS)),
+});
 
 const resource = { type: oneOf(...Object.keys(RESOURCE_TYPES)), name: text };
 export const configResources = listOf(fields<ConfigsRequest>(resource, { options: names }));
