@@ -2,63 +2,47 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, extname, join, relative } from 'node:path';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { dealOut, findTests, sharedEntry } from './run-tests.ts';
+import { codePath } from '../test/harness/system/paths.ts';
+import { dealOut, sharedEntry } from './run-tests.ts';
 
-const extension = extname(import.meta.filename);
+/** Runs the runner itself. The variable would make Node's test runner report to the runner of this test. */
+function runTests(...args: string[]) {
+  const { NODE_TEST_CONTEXT: _, ...env } = process.env;
+  return spawnSync(process.execPath, [codePath('scripts/run-tests.ts'), ...args], { encoding: 'utf8', env });
+}
 
-/** A project folder with compiled and source files; removed after the test. */
-function project(t: TestContext, compiled: readonly string[], sources: readonly string[]) {
-  const source = mkdtempSync(join(tmpdir(), 'sluice-run-tests-'));
-  t.after(() => rmSync(source, { recursive: true }));
-  const code = join(source, 'dist');
-  const paths = [
-    ...compiled.map((file) => join(code, file + extension)),
-    ...sources.map((file) => join(source, `${file}.ts`)),
-  ];
-  for (const path of paths) {
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, '');
+test('a name selects tests, and only those are printed', () => {
+  const { status, stdout } = runTests('scripts/test-selection.test.ts', '--name', 'in any mix$');
+  assert.equal(status, 0, stdout);
+  assert.match(stdout, /✔ suites, folders and files are selected in any mix/);
+  assert.doesNotMatch(stdout, /matches nothing/);
+});
+
+test('a name without a test and wrong arguments fail the run', () => {
+  for (const [args, message] of [
+    [['--name', 'no such title'], /no test in the selected files matches --name no such title/],
+    [['--name', '('], /Invalid regular expression/],
+    [['--name', 'a', '--name', 'b'], /takes one pattern/],
+    [['--nmae', 'a'], /Unknown option '--nmae'/],
+  ] as const) {
+    const { status, stderr } = runTests('scripts/test-selection.test.ts', ...args);
+    assert.equal(status, 2, stderr);
+    assert.match(stderr, message);
   }
-  return { code, source };
-}
-
-function findTestNames(suite: string, roots: { code: string; source: string }): string[] {
-  return findTests(suite, roots).map((file) => relative(roots.code, file).slice(0, -extension.length));
-}
-
-test('unit tests are found in all folders of the sources, other suites in their own folder', (t) => {
-  const files = ['src/a/x.test', 'src/a/b/y.test', 'scripts/z.test', 'test/golden/g.test', 'src/a/x'];
-  const roots = project(t, files, files);
-  assert.deepEqual(findTestNames('unit', roots), ['scripts/z.test', 'src/a/b/y.test', 'src/a/x.test']);
-  assert.deepEqual(findTestNames('golden', roots), ['test/golden/g.test']);
-});
-
-test('a compiled test without a source is ignored', (t) => {
-  const roots = project(t, ['src/a/old.test', 'src/a/new.test'], ['src/a/new.test']);
-  assert.deepEqual(findTestNames('unit', roots), ['src/a/new.test']);
-});
-
-test('a suite without test files has no tests', (t) => {
-  assert.deepEqual(findTestNames('integration', project(t, ['src/a.test'], ['src/a.test'])), []);
-});
-
-test('the simulation suite runs random tests of other suites, too', (t) => {
-  const files = ['src/random.test', 'src/plain.test', 'test/simulation/s.test'];
-  const roots = project(t, files, files);
-  writeFileSync(join(roots.code, `src/random.test${extension}`), "import '../base/random-tests.test-support.js';");
-  assert.deepEqual(findTestNames('simulation', roots), ['test/simulation/s.test', 'src/random.test']);
 });
 
 /** Runs two test files in one process: one without a fault, and `untidy.test` with the given body of its test. */
 function runShared(t: TestContext, body: string): { status: number | null; stderr: string; stdout: string } {
-  const roots = project(t, ['src/tidy.test', 'src/untidy.test'], []);
-  const files = ['tidy', 'untidy'].map((name) => join(roots.code, 'src', `${name}.test${extension}`));
+  const root = mkdtempSync(join(tmpdir(), 'sluice-run-tests-'));
+  t.after(() => rmSync(root, { recursive: true }));
+  mkdirSync(join(root, 'src'));
+  const files = ['tidy', 'untidy'].map((name) => join(root, 'src', `${name}.test.mjs`));
   writeFileSync(files[0]!, "import { test } from 'node:test'; test('tidy', () => {});");
   writeFileSync(files[1]!, `import { test } from 'node:test'; test('untidy', async () => { ${body} });`);
-  const entry = join(roots.code, 'entry.mjs');
-  writeFileSync(entry, sharedEntry(files, { root: roots.code, leftOpenMs: 100 }));
+  const entry = join(root, 'entry.mjs');
+  writeFileSync(entry, sharedEntry(files, { root, leftOpenMs: 100 }));
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   return spawnSync(process.execPath, [entry], { encoding: 'utf8', env });
 }

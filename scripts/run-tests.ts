@@ -1,29 +1,32 @@
 /**
- * Runs test suites from the compiled output.
- *
- * usage: run-tests SUITE...   unit (beside the sources), or a folder of test/: golden, integration, ecosystem/streams, ...
- *
- * Test files of the quick suites share a few processes. In the suites `cluster` and `ecosystem` each file has a sandbox of
- * its own, if the machine permits one. The output of such a file appears when the file has ended.
- *
- * Compiled files without a source are ignored. A suite without files is an error.
+ * Runs tests: the sources if this file runs from source, and otherwise the compiled files as they are. `npm test` calls it
+ * through scripts/test.js.
  */
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, extname, join, relative } from 'node:path';
+import { extname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+import { codePath, isSource, projectRoot } from '../test/harness/system/paths.ts';
 import { runCommand, runInSandbox } from '../test/harness/system/sandbox.ts';
 import type { SharedProcessOptions } from './shared-process.ts';
+import { SUITES, type Suite, selectTests, type TestFile, UsageError } from './test-selection.ts';
 
-/** Concurrent test files of other suites, for a small machine. */
-const CONCURRENCY = 2;
-/** Test files of this suite wait for foreign programs half of the time. */
-const COMPAT_CONCURRENCY = 3;
-/**
- * The processes that share the test files of the quick suites. All run at the same time, because quick tests wait for
- * timers and sockets half of the time.
- */
-const QUICK_PROCESSES = 4;
+const USAGE = `usage: npm test -- [SUITE | FOLDER | FILE]... [OPTION]...
+
+Suites: ${Object.keys(SUITES).join(', ')}. Default: the first four.
+
+  --name PATTERN   only the tests whose title matches this regular expression
+  --exclude PATH   leave out a suite, folder or file; may be repeated
+  --list           print the files instead of running them`;
+
+const OPTIONS = {
+  name: { type: 'string', multiple: true },
+  exclude: { type: 'string', multiple: true },
+  list: { type: 'boolean' },
+  help: { type: 'boolean' },
+} as const;
+
 /** The quick test files that take longer than five seconds, the slowest first. */
 const SLOW_FILES = [
   'integration/demo.',
@@ -42,25 +45,12 @@ const SLOW_FILES = [
   'integration/host-clock.',
   'zookeeper/unreadable-znodes.',
   'integration/cli.',
-
   'integration/first-process-ends.',
   'released/data.',
   'released/layouts.',
   'integration/transactions.',
   'replication-tests/replication.',
 ];
-/** Suites whose files start whole clusters, each file in its own sandbox. */
-const SANDBOXED_SUITES: ReadonlySet<string> = new Set(['cluster', 'ecosystem']);
-/** The suites of `npm test`, whose test files share a few processes. In other suites each file has its own. */
-const QUICK_SUITES: ReadonlySet<string> = new Set(['unit', 'golden', 'released', 'integration']);
-/** Random tests beside the sources import this module. They run in the suite `simulation` too, with many more seeds. */
-const RANDOM_TESTS = 'random-tests.test';
-
-const extension = extname(import.meta.filename);
-/** The compiled code, or the sources if they run as they are. */
-const codeRoot = dirname(import.meta.dirname);
-const sourceRoot =
-  extension === '.js' && existsSync(join(codeRoot, '..', 'package.json')) ? dirname(codeRoot) : codeRoot;
 
 /**
  * Garbage is collected less often and without helper threads, because the tests use all cores themselves.
@@ -72,42 +62,121 @@ const GARBAGE_COLLECTION = [
   '--initial-old-space-size=512',
   '--single-threaded-gc',
 ];
-const NODE_TEST = [process.execPath, ...GARBAGE_COLLECTION, '--test', '--test-reporter=spec'];
 
-interface Roots {
-  readonly code: string;
-  readonly source: string;
+interface Run {
+  /** Arguments for Node's test runner. */
+  readonly flags: readonly string[];
+  /** A temporary directory. */
+  readonly directory: string;
+  /** Aborted by SIGINT and SIGTERM. They end the files that run, so the others must not start. */
+  readonly signal: AbortSignal;
 }
 
-/** Test files of a suite that still have a source, in a fixed order. */
-export function findTests(suite: string, roots: Roots): string[] {
-  if (suite === 'unit') return findIn(['src', 'scripts'], roots);
-  const own = findIn([join('test', suite)], roots);
-  if (suite !== 'simulation') return own;
-  const quick = findIn(['src', join('test', 'integration')], roots);
-  return [...own, ...quick.filter((file) => readFileSync(file, 'utf8').includes(RANDOM_TESTS))];
+async function main(): Promise<number> {
+  const { values, positionals } = parseArguments();
+  if (values.help) {
+    console.log(USAGE);
+    return 0;
+  }
+  // npm runs scripts in the root of the repository, and passes the directory of its caller.
+  const cwd = process.env['INIT_CWD'] ?? process.cwd();
+  const files = selectTests({ include: positionals, exclude: values.exclude, root: projectRoot, cwd });
+  if (values.list) {
+    console.log(files.map(({ path }) => path).join('\n'));
+    return 0;
+  }
+  return runFiles(files, values.name?.[0]);
 }
 
-function findIn(folders: readonly string[], roots: Roots): string[] {
-  return folders
-    .map((folder) => join(roots.code, folder))
-    .filter((folder) => existsSync(folder))
-    .flatMap((folder) =>
-      readdirSync(folder, { recursive: true, encoding: 'utf8' })
-        .filter((file) => file.endsWith(`.test${extension}`))
-        .map((file) => join(folder, file)),
-    )
-    .filter((file) => roots.source === roots.code || existsSync(sourceOf(file, roots)))
-    .sort();
+function parseArguments() {
+  try {
+    const parsed = parseArgs({ options: OPTIONS, allowPositionals: true });
+    const [pattern = '', ...more] = parsed.values.name ?? [];
+    if (more.length > 0) throw new Error('--name takes one pattern: join several with |');
+    RegExp(pattern);
+    return parsed;
+  } catch (error) {
+    throw new UsageError(`${(error as Error).message}\n\n${USAGE}`);
+  }
 }
 
-function sourceOf(file: string, roots: Roots): string {
-  return join(roots.source, `${relative(roots.code, file).slice(0, -extension.length)}.ts`);
+/** Runs the groups of files one after the other, also after a failure. Returns the last exit code that is not 0. */
+async function runFiles(files: readonly TestFile[], pattern: string | undefined): Promise<number> {
+  const stop = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort());
+  const directory = mkdtempSync(join(tmpdir(), 'sluice-run-tests-'));
+  const matched = join(directory, 'matched');
+  process.env['SLUICE_TEST_MATCHED'] = matched;
+  const flags =
+    pattern === undefined
+      ? ['--test-reporter=spec']
+      : [`--test-reporter=${moduleUrl('name-reporter')}`, `--test-name-pattern=${pattern}`];
+  try {
+    let exitCode = 0;
+    for (const group of groupsOf(files)) {
+      if (stop.signal.aborted) return exitCode || 1;
+      const suites = [...new Set(group.map(({ suite }) => suite))];
+      console.log(`run-tests: ${suites.join(', ')}: ${group.length} ${isSource ? 'source' : 'compiled'} files`);
+      const paths = group.map(({ path }) => path);
+      exitCode = (await runGroup(paths, SUITES[suites[0]!], { flags, directory, signal: stop.signal })) || exitCode;
+    }
+    if (exitCode === 0 && pattern !== undefined && !existsSync(matched))
+      throw new UsageError(`no test in the selected files matches --name ${pattern}`);
+    return exitCode;
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+/** Suites that run in the same way form one group, so that no core idles between them. */
+function groupsOf(files: readonly TestFile[]): TestFile[][] {
+  const kindOf = ({ suite }: TestFile) => `${SUITES[suite].isolation} ${SUITES[suite].concurrency}`;
+  return [...new Set(files.map(kindOf))].map((kind) => files.filter((file) => kindOf(file) === kind));
+}
+
+async function runGroup(paths: readonly string[], { isolation, concurrency }: Suite, run: Run): Promise<number> {
+  const node = [process.execPath, ...GARBAGE_COLLECTION, '--enable-source-maps', '--test', ...run.flags];
+  const options = { cwd: projectRoot, env: environmentFor(isolation) };
+  const parallel = `--test-concurrency=${concurrency}`;
+  if (isolation === 'shared')
+    return runCommand([...node, parallel, ...writeEntries(paths, concurrency, run.directory)], options);
+  // A test that fails can leave a connection open, which would keep its process alive.
+  node.push('--test-force-exit');
+  if (isolation === 'process') return runCommand([...node, parallel, ...paths.map(codePath)], options);
+  const waiting = [...paths];
+  let exitCode = 0;
+  const runWaiting = async (): Promise<void> => {
+    for (let path = waiting.shift(); path !== undefined && !run.signal.aborted; path = waiting.shift()) {
+      console.log(`run-tests: ${path} starts`);
+      const result = await runInSandbox([...node, codePath(path)], { ...options, holdsOutput: paths.length > 1 });
+      if (result !== 0) exitCode = result;
+    }
+  };
+  await Promise.all(Array.from({ length: concurrency }, runWaiting));
+  return exitCode;
+}
+
+/** Random tests use many more seeds outside the quick suites. */
+function environmentFor(isolation: Suite['isolation']): NodeJS.ProcessEnv {
+  return isolation === 'shared' ? process.env : { ...process.env, SLUICE_TEST_DEPTH: 'thorough' };
+}
+
+/** Writes the modules that the shared processes run, and returns their paths. */
+function writeEntries(paths: readonly string[], processes: number, directory: string): string[] {
+  return dealOut(paths, processes).map((own, index) => {
+    const entry = join(directory, `process-${index + 1}.mjs`);
+    writeFileSync(entry, sharedEntry(own.map(codePath), { root: codePath('.') }));
+    return entry;
+  });
+}
+
+function moduleUrl(name: string): string {
+  return pathToFileURL(join(import.meta.dirname, `${name}${extname(import.meta.filename)}`)).href;
 }
 
 /** A module that runs several test files in one process. */
 export function sharedEntry(files: readonly string[], options: SharedProcessOptions): string {
-  const url = (name: string) => JSON.stringify(pathToFileURL(join(import.meta.dirname, `${name}${extension}`)).href);
+  const url = (name: string) => JSON.stringify(moduleUrl(name));
   return `import ${url('test-tracking')};
 const { describeFiles } = await import(${url('shared-process')});
 describeFiles(${JSON.stringify(files)}, ${JSON.stringify(options)});
@@ -138,69 +207,10 @@ export function dealOut(
   });
 }
 
-/** Writes the modules that the shared processes run, and returns their paths. */
-function writeEntries(files: readonly string[], directory: string): string[] {
-  return dealOut(files, QUICK_PROCESSES).map((own, index) => {
-    const entry = join(directory, `process-${index + 1}.mjs`);
-    writeFileSync(entry, sharedEntry(own, { root: codeRoot }));
-    return entry;
+if (process.argv[1] === import.meta.filename) {
+  process.exitCode = await main().catch((error: unknown) => {
+    if (!(error instanceof UsageError)) throw error;
+    console.error(`run-tests: ${error.message}`);
+    return 2;
   });
 }
-
-function runNode(entries: readonly string[], suites: readonly string[]): Promise<number> {
-  if (suites.some((suite) => SANDBOXED_SUITES.has(suite.split('/')[0]!))) return runInSandboxes(entries);
-  const isQuick = suites.every((suite) => QUICK_SUITES.has(suite));
-  const concurrency = isQuick ? QUICK_PROCESSES : suites.includes('compat') ? COMPAT_CONCURRENCY : CONCURRENCY;
-  // A test that fails can leave a connection open, which would keep its process alive.
-  const ending = isQuick ? [] : ['--test-force-exit'];
-  return runCommand([...NODE_TEST, ...ending, `--test-concurrency=${concurrency}`, ...entries], { cwd: sourceRoot });
-}
-
-/** Runs two files at a time, because their clusters mostly wait for timeouts. Returns the last exit code that is not 0. */
-async function runInSandboxes(files: readonly string[]): Promise<number> {
-  const waiting = [...files];
-  // A signal ends the files that run, so the others must not start.
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => void waiting.splice(0));
-  let exitCode = 0;
-  const runFiles = async (): Promise<void> => {
-    for (let file = waiting.shift(); file !== undefined; file = waiting.shift()) {
-      console.log(`run-tests: ${relative(codeRoot, file)} starts`);
-      const command = [...NODE_TEST, '--test-force-exit', file];
-      const result = await runInSandbox(command, { cwd: sourceRoot, holdsOutput: true });
-      if (result !== 0) exitCode = result;
-    }
-  };
-  await Promise.all(Array.from({ length: CONCURRENCY }, runFiles));
-  return exitCode;
-}
-
-async function main(): Promise<number> {
-  const suites = process.argv.slice(2);
-  if (suites.length === 0) {
-    console.error(
-      'usage: run-tests SUITE...   (unit, golden, integration, released, simulation, console, compat, cluster, ecosystem)',
-    );
-    return 2;
-  }
-  const directory = mkdtempSync(join(tmpdir(), 'sluice-run-tests-'));
-  try {
-    const entries: string[] = [];
-    const quickFiles: string[] = [];
-    for (const suite of suites) {
-      const found = findTests(suite, { code: codeRoot, source: sourceRoot });
-      if (found.length === 0) {
-        console.error(`run-tests: suite ${suite} has no test file below ${codeRoot}`);
-        return 1;
-      }
-      console.log(`run-tests: ${suite}, ${found.length} files`);
-      const isQuick = QUICK_SUITES.has(suite);
-      if (!isQuick) process.env['SLUICE_TEST_DEPTH'] = 'thorough';
-      (isQuick ? quickFiles : entries).push(...found);
-    }
-    return await runNode([...entries, ...writeEntries(quickFiles, directory)], suites);
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
-}
-
-if (process.argv[1] === import.meta.filename) process.exitCode = await main();

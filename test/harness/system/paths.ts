@@ -1,24 +1,22 @@
 /** Paths of the repository, the client programs and the cache for downloads. */
-import { existsSync, mkdirSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
-const MARKER = join('test', 'compat', 'clients', 'java', 'pom.xml');
-
-/** The repository's root. This file runs from source and from dist/, so it searches the parent directories. */
-export const projectRoot: string = findProjectRoot();
+/** Whether the tests run from the TypeScript sources, and not from dist/. */
+export const isSource: boolean = import.meta.filename.endsWith('.ts');
+const codeRoot = join(import.meta.dirname, '..', '..', '..');
+export const projectRoot: string = isSource ? codeRoot : join(codeRoot, '..');
 export const clientsDirectory: string = join(projectRoot, 'test', 'compat', 'clients');
 
-function findProjectRoot(): string {
-  const start = dirname(fileURLToPath(import.meta.url));
-  for (let directory = start; ; directory = dirname(directory)) {
-    if (existsSync(join(directory, MARKER))) return directory;
-    if (directory === dirname(directory)) break;
-  }
-  const workingDirectory = process.cwd();
-  if (existsSync(join(workingDirectory, MARKER))) return workingDirectory;
-  throw new Error(`no ${MARKER} above ${start} or in ${workingDirectory}: run the tests in the root of the repository`);
+/** The file that Node runs for a source file of the repository: that file itself, or its compiled form. */
+export function codePath(source: string): string {
+  return join(codeRoot, isSource ? source : source.replace(/\.ts$/, '.js'));
+}
+
+/** A path in dist/. `npm test` builds first if a selected test file imports this function. */
+export function builtPath(path: string): string {
+  return join(projectRoot, 'dist', path);
 }
 
 /** Directory for downloads and builds that later runs use again: `SLUICE_TEST_CACHE` or ~/.cache/sluice-test. */

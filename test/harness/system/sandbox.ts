@@ -47,6 +47,7 @@ export function sandboxPrefix(): readonly string[] | undefined {
 
 export interface CommandOptions {
   readonly cwd?: string;
+  readonly env?: NodeJS.ProcessEnv;
   /** Print the output in one piece when the command has ended, because several commands run at the same time. */
   readonly holdsOutput?: boolean;
 }
@@ -60,13 +61,13 @@ export function runInSandbox(command: readonly string[], options: CommandOptions
 /** Runs a command with this process's input and output, and forwards signals to it. Resolves to its exit code. */
 export function runCommand(
   command: readonly string[],
-  { cwd, holdsOutput = false }: CommandOptions = {},
+  { cwd, env, holdsOutput = false }: CommandOptions = {},
 ): Promise<number> {
   const [program, ...parameters] = command;
   // A file, because processes that the command leaves behind would keep a pipe open.
   const file = holdsOutput ? join(mkdtempSync(join(tmpdir(), 'sluice-output-')), 'output') : undefined;
   const output = file === undefined ? 'inherit' : openSync(file, 'w');
-  const child = spawn(program!, parameters, { stdio: ['inherit', output, output], cwd });
+  const child = spawn(program!, parameters, { stdio: ['inherit', output, output], cwd, env });
   const forward = (signal: NodeJS.Signals): void => {
     child.kill(signal);
   };

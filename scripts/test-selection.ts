@@ -1,0 +1,117 @@
+/** Turns suites, folders and files into a list of test files. It reads only the sources, so stale output is never run. */
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join, resolve, sep } from 'node:path';
+
+export interface Suite {
+  /** Files share a few processes, or each has its own, or each has its own sandbox for a whole cluster. */
+  readonly isolation: 'shared' | 'process' | 'sandbox';
+  /** The number of processes that run at the same time. */
+  readonly concurrency: number;
+  /** The suite tests the package as it ships: bundles, pages and declarations. */
+  readonly needsBuild: boolean;
+}
+
+/** Quick tests wait for timers and sockets half of the time, so more processes run than a small machine has cores. */
+const QUICK = { isolation: 'shared', concurrency: 4, needsBuild: false } as const;
+
+/** `unit` is the tests beside the sources. Every other suite is a folder of test/. */
+export const SUITES = {
+  unit: QUICK,
+  golden: QUICK,
+  integration: QUICK,
+  released: { ...QUICK, needsBuild: true },
+  simulation: { isolation: 'process', concurrency: 2, needsBuild: false },
+  console: { isolation: 'process', concurrency: 2, needsBuild: true },
+  // These files wait for foreign programs half of the time.
+  compat: { isolation: 'process', concurrency: 3, needsBuild: true },
+  cluster: { isolation: 'sandbox', concurrency: 2, needsBuild: true },
+  ecosystem: { isolation: 'sandbox', concurrency: 2, needsBuild: true },
+} as const satisfies Record<string, Suite>;
+
+export type SuiteName = keyof typeof SUITES;
+
+const DEFAULT_SUITES: readonly SuiteName[] = ['unit', 'golden', 'integration', 'released'];
+const TEST_FOLDERS = ['src', 'scripts', 'test'];
+/** Random tests import this module. They run in the suite `simulation` too, with many more seeds. */
+const RANDOM_TESTS = /\/random-tests\.test-support\.ts';$/m;
+/** A test in any suite that reads the output of the build imports this function. */
+const BUILT_PATH = /^import \{[^}]*\bbuiltPath\b/m;
+
+export interface TestFile {
+  /** The source file, relative to the repository, with forward slashes. */
+  readonly path: string;
+  readonly suite: SuiteName;
+}
+
+export interface Selection {
+  /** Suites, folders and files. Default: the suites that need nothing but Node. */
+  readonly include: readonly string[];
+  readonly exclude?: readonly string[];
+  /** The repository. */
+  readonly root: string;
+  /** Paths are relative to this folder, to the repository, or to its folder test/. */
+  readonly cwd?: string;
+}
+
+/** The arguments are wrong. */
+export class UsageError extends Error {}
+
+/** Each file appears once per suite. An argument that matches nothing is an error, so a typo cannot pass for a success. */
+export function selectTests({ include, exclude = [], root, cwd = root }: Selection): TestFile[] {
+  const all = TEST_FOLDERS.flatMap((folder) => testsIn(root, folder)).sort();
+  const find = (argument: string): TestFile[] => {
+    if (isSuite(argument)) return filesOfSuite(argument, all, root);
+    const target = [cwd, root, join(root, 'test')].map((base) => resolve(base, argument)).find(existsSync);
+    if (target === undefined) return [];
+    const prefix = statSync(target).isDirectory() ? join(target, sep) : undefined;
+    return all
+      .filter((path) => (prefix === undefined ? join(root, path) === target : join(root, path).startsWith(prefix)))
+      .map((path) => ({ path, suite: suiteOf(path) }));
+  };
+  const selected = new Map<string, TestFile>();
+  for (const argument of include.length === 0 ? DEFAULT_SUITES : include) {
+    const files = find(argument);
+    if (files.length === 0) throw new UsageError(`${argument} is no suite, test file or folder with test files`);
+    for (const file of files) selected.set(`${file.suite} ${file.path}`, file);
+  }
+  const excluded = exclude.flatMap((argument) => {
+    const paths = new Set(find(argument).map(({ path }) => path));
+    const matches = (file: TestFile) => (isSuite(argument) ? file.suite === argument : paths.has(file.path));
+    const files = [...selected.values()].filter(matches);
+    if (files.length === 0) throw new UsageError(`--exclude ${argument} matches none of the selected files`);
+    return files;
+  });
+  const remaining = [...selected.values()].filter((file) => !excluded.includes(file));
+  if (remaining.length === 0) throw new UsageError('all selected files are excluded');
+  return remaining;
+}
+
+export function needsBuild({ path, suite }: TestFile, root: string): boolean {
+  return SUITES[suite].needsBuild || BUILT_PATH.test(readFileSync(join(root, path), 'utf8'));
+}
+
+function isSuite(name: string): name is SuiteName {
+  return Object.hasOwn(SUITES, name);
+}
+
+function suiteOf(path: string): SuiteName {
+  const [top, folder = ''] = path.split('/');
+  return top === 'test' && isSuite(folder) ? folder : 'unit';
+}
+
+function filesOfSuite(suite: SuiteName, all: readonly string[], root: string): TestFile[] {
+  const own = all.filter((path) => suiteOf(path) === suite);
+  const isRandom = (path: string) =>
+    SUITES[suiteOf(path)].isolation === 'shared' && RANDOM_TESTS.test(readFileSync(join(root, path), 'utf8'));
+  return [...own, ...(suite === 'simulation' ? all.filter(isRandom) : [])].map((path) => ({ path, suite }));
+}
+
+/** Leaves out `node_modules` and the folder with the projects of foreign clients, which have tests for other runners. */
+function testsIn(root: string, folder: string): string[] {
+  if (!existsSync(join(root, folder)) || folder === 'test/compat/clients') return [];
+  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
+    if (entry.isDirectory()) return entry.name === 'node_modules' ? [] : testsIn(root, path);
+    return path.endsWith('.test.ts') ? [path] : [];
+  });
+}
