@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from './random-tests.test-support.ts';
-import { SimulatedClock } from './simulated-clock.ts';
+import { SimulatedClock } from './simulated-clock.test-support.ts';
 
 test('timers fire in the order of their due times, and with equal times in the order of creation', () => {
   fc.assert(

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { FileSystem } from './file-system.ts';
 import { seededRandom } from './random.ts';
-import { type CrashMode, SimulatedDisk, type SimulatedDiskOptions } from './simulated-disk.ts';
+import { type CrashMode, SimulatedDisk, type SimulatedDiskOptions } from './simulated-disk.test-support.ts';
 
 const SEEDS = 200;
 

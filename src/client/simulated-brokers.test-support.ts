@@ -5,7 +5,7 @@
 import type { SluiceErrorCode } from '../base/error-codes.ts';
 import { SluiceError } from '../base/errors.ts';
 import { seededRandom } from '../base/random.ts';
-import { SimulatedClock } from '../base/simulated-clock.ts';
+import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import type { Channel, ChannelOptions } from '../network/channel.ts';
 import { apiVersions } from '../protocol/apis/api-versions.ts';
 import { findCoordinator } from '../protocol/apis/find-coordinator.ts';

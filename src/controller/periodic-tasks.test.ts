@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { SluiceError } from '../base/errors.ts';
 import { type Logger, silentLogger } from '../base/logger.ts';
 import { seededRandom } from '../base/random.ts';
-import { SimulatedClock } from '../base/simulated-clock.ts';
+import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { loadBrokerConfig } from '../config/load-broker-config.ts';
 import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimulatedClock } from '../base/simulated-clock.ts';
+import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import { type ConnectionQuotaConfig, ConnectionQuotas, type ListenerQuotaConfig } from './connection-quotas.ts';
 
 /** Returns a function that connects to a broker with these limits, and the outcome of each connection. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type LookupFunction, Socket } from 'node:net';
 import { test } from 'node:test';
-import { SimulatedClock } from '../base/simulated-clock.ts';
+import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import { HostConnector } from './host-connector.ts';
 
 /** A host with these addresses, and the outcome of connecting to it. */

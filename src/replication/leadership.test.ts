@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import { silentLogger } from '../base/logger.ts';
-import { SimulatedClock } from '../base/simulated-clock.ts';
+import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { IsrOutcome, IsrProposal } from './isr-proposals.ts';
 import { Leadership } from './leadership.ts';

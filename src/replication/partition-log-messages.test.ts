@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LogFields, Logger } from '../base/logger.ts';
-import { SimulatedClock } from '../base/simulated-clock.ts';
+import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import { combinePartitionMessages } from './partition-log-messages.ts';
 
 function recordingLogger(): { readonly logger: Logger; readonly lines: string[] } {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { SimulatedClock } from '../base/simulated-clock.ts';
+import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import { isThrottled, ReplicationThrottle, throttledReplicas } from './throttle.ts';
 
 function createThrottle(limit: number | undefined) {

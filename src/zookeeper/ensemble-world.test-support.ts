@@ -1,7 +1,7 @@
 /** A ZooKeeper ensemble in memory on a simulated clock. Everything random comes from one seed. */
 import assert from 'node:assert/strict';
 import { type Random, seededRandom } from '../base/random.ts';
-import { SimulatedClock } from '../base/simulated-clock.ts';
+import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import { SimulatedEnsemble, type SimulatedEnsembleOptions } from './ensemble.test-support.ts';
 
 const STEP_MS = 2;

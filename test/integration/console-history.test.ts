@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { systemClock } from '../../src/base/clock.ts';
 import { disk } from '../../src/base/disk.ts';
 import { silentLogger } from '../../src/base/logger.ts';
-import { SimulatedClock } from '../../src/base/simulated-clock.ts';
+import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { Cluster } from '../../src/client/cluster.ts';

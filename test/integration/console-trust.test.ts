@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, it } from 'node:test';
 import { type ConnectionOptions, connect, createServer } from 'node:tls';
 import { disk } from '../../src/base/disk.ts';
-import { SimulatedClock } from '../../src/base/simulated-clock.ts';
+import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { readBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { brokerTrust } from '../../src/console/broker-trust.ts';

@@ -7,7 +7,7 @@ import { after, it, type TestContext } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { disk } from '../../src/base/disk.ts';
 import { silentLogger } from '../../src/base/logger.ts';
-import { SimulatedClock } from '../../src/base/simulated-clock.ts';
+import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { shownValue } from '../../src/config/hidden-values.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';

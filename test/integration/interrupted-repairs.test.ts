@@ -7,7 +7,7 @@ import { systemClock } from '../../src/base/clock.ts';
 import { makeDurableDirectory } from '../../src/base/durable-directory.ts';
 import type { FileSystem } from '../../src/base/file-system.ts';
 import { seededRandom } from '../../src/base/random.ts';
-import { SimulatedDisk } from '../../src/base/simulated-disk.ts';
+import { SimulatedDisk } from '../../src/base/simulated-disk.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { readMetadataLog } from '../../src/repair/read-metadata-log.ts';

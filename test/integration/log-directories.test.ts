@@ -10,7 +10,7 @@ import { after, test } from 'node:test';
 import type { SluiceError } from '../../src/base/errors.ts';
 import { seededRandom } from '../../src/base/random.ts';
 import { forEachSeed } from '../../src/base/random-tests.test-support.ts';
-import { SimulatedDisk } from '../../src/base/simulated-disk.ts';
+import { SimulatedDisk } from '../../src/base/simulated-disk.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { alterReplicaLogDirs } from '../../src/protocol/apis/alter-replica-log-dirs.ts';
 import { deleteRecords } from '../../src/protocol/apis/delete-records.ts';

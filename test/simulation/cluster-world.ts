@@ -3,7 +3,7 @@
  * runs one event after another. cluster-steps.ts defines the faults, and cluster-invariants.ts checks the invariants.
  */
 import { type Random, seededRandom } from '../../src/base/random.ts';
-import { SimulatedClock } from '../../src/base/simulated-clock.ts';
+import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { connect } from '../../src/network/channel.ts';

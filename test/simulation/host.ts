@@ -5,8 +5,8 @@
 import { SluiceError } from '../../src/base/errors.ts';
 import type { Logger } from '../../src/base/logger.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
-import type { SimulatedClock } from '../../src/base/simulated-clock.ts';
-import { type CrashMode, SimulatedDisk } from '../../src/base/simulated-disk.ts';
+import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
+import { type CrashMode, SimulatedDisk } from '../../src/base/simulated-disk.test-support.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import type { BrokerConfig } from '../../src/config/broker-config.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';

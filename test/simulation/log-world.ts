@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { silentLogger } from '../../src/base/logger.ts';
 import { seededRandom } from '../../src/base/random.ts';
-import { SimulatedClock } from '../../src/base/simulated-clock.ts';
-import { type CrashMode, SimulatedDisk } from '../../src/base/simulated-disk.ts';
+import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
+import { type CrashMode, SimulatedDisk } from '../../src/base/simulated-disk.test-support.ts';
 import * as batch from '../../src/records/batch.ts';
 import { crc32c } from '../../src/records/crc32c.ts';
 import { LogManager } from '../../src/storage/directories/log-manager.ts';

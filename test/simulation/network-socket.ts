@@ -4,7 +4,7 @@
  * the program.
  */
 import type { Random } from '../../src/base/random.ts';
-import type { SimulatedClock } from '../../src/base/simulated-clock.ts';
+import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import type { SocketListener, TransportSocket } from '../../src/network/transport.ts';
 
 /** A process that uses the network. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
-import { SimulatedClock } from '../../src/base/simulated-clock.ts';
+import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import type { SocketListener, TransportSocket } from '../../src/network/transport.ts';
 import { SimulatedNetwork } from './network.ts';
 import { SimulatedProcess } from './process.ts';

@@ -6,7 +6,7 @@
  * own timeouts.
  */
 import type { Random } from '../../src/base/random.ts';
-import type { SimulatedClock } from '../../src/base/simulated-clock.ts';
+import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import type { ServerListener, Transport, TransportServer } from '../../src/network/transport.ts';
 import { type NetworkProcess, SimulatedSocket, type SocketNetwork, systemError } from './network-socket.ts';
 

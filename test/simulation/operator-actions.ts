@@ -3,7 +3,7 @@
  * outcome can be judged. It returns false if the layout does not allow it.
  */
 import type { Random } from '../../src/base/random.ts';
-import { SimulatedDirectory } from '../../src/base/simulated-directory.ts';
+import { SimulatedDirectory } from '../../src/base/simulated-directory.test-support.ts';
 import { METADATA_TOPIC } from '../../src/metadata/quorums/metadata-log.ts';
 import { MigratingQuorum } from '../../src/metadata/quorums/migrating-quorum.ts';
 import { latestKraftVersion, latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';

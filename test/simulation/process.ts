@@ -3,7 +3,7 @@
  * (SIGSTOP) gets its events when it resumes, a killed one never.
  */
 import type { Clock, Timer } from '../../src/base/clock.ts';
-import type { SimulatedClock } from '../../src/base/simulated-clock.ts';
+import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import type { NetworkProcess } from './network-socket.ts';
 
 export class SimulatedProcess implements NetworkProcess {

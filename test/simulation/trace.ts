@@ -3,7 +3,7 @@
  */
 
 import type { LogFields, Logger } from '../../src/base/logger.ts';
-import type { SimulatedClock } from '../../src/base/simulated-clock.ts';
+import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import { crc32c } from '../../src/records/crc32c.ts';
 
 export interface TraceOptions {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LogFields } from '../../base/logger.ts';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { AuditLog } from './audit-log.ts';
 
 const actor = (user: string) => ({ user, host: '192.0.2.1', listener: 'SSL' });

@@ -6,7 +6,7 @@ import type { TlsOptions } from 'node:tls';
 import { hasOpenssl, TestAuthority } from '../../../test/harness/security/certificates.ts';
 import { disk } from '../../base/disk.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
 import { loadBrokerConfig } from '../../config/load-broker-config.ts';
 import type { Listener } from '../../network/listener.ts';

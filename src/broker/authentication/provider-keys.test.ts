@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { disk } from '../../base/disk.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { ProviderKeys } from './provider-keys.ts';
 
 test('the keys of an identity provider are read again, and stay valid while it does not answer', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../base/random.ts';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { loadBrokerConfig } from '../../config/load-broker-config.ts';
 import type { MetadataImage } from '../../metadata/image.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { emptyImage } from '../../metadata/image.ts';
 import { applyRecords } from '../../metadata/image-builder.ts';
 import type { RoleListener } from '../../metadata/quorum.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SluiceError } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
 import type { Nodes } from '../../network/nodes/node-client.ts';
 import { NodeClient } from '../../network/nodes/node-client.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { silentLogger } from '../../base/logger.ts';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { ControllerMonitor } from './controller-monitor.ts';
 
 it('the controller is lost when it is silent for too long, but not if there was no controller meanwhile', () => {

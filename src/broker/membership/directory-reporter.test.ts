@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../base/logger.ts';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { emptyImage, type MetadataImage, UNASSIGNED_DIRECTORY } from '../../metadata/image.ts';
 import { applyRecords } from '../../metadata/image-builder.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { loadBrokerConfig } from '../../config/load-broker-config.ts';
 import { emptyImage, type MetadataImage } from '../../metadata/image.ts';
 import { applyRecords } from '../../metadata/image-builder.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../base/logger.ts';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { createTopics } from '../../protocol/apis/create-topics.ts';
 import { joinParts } from '../../protocol/codec.ts';
 import { encodeRequestFrame } from '../../protocol/frames.ts';

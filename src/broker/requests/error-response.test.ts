@@ -5,7 +5,7 @@ import { randomValue } from '../../../test/harness/protocol/schema-values.ts';
 import { type LogFields, type Logger, silentLogger } from '../../base/logger.ts';
 import { seededRandom } from '../../base/random.ts';
 import { atDepth } from '../../base/random-tests.test-support.ts';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import type { Reply } from '../../network/reply-queue.ts';
 import { defaultOf } from '../../protocol/codec/interpret.ts';
 import { decodeWhole, encodeToBuffer, joinParts } from '../../protocol/codec.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { ServingGate } from './serving-gate.ts';
 
 it('requests wait up to two seconds for the start of the broker', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { brokerError } from '../../client/errors.ts';
 import { publish, publishAcknowledged } from '../../client/producer/producer-events.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';

@@ -6,7 +6,7 @@ import { disk } from '../../base/disk.ts';
 import type { FileSystem } from '../../base/file-system.ts';
 import { type Logger, silentLogger } from '../../base/logger.ts';
 import { fc } from '../../base/random-tests.test-support.ts';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
 import { parsePartitionDirectory } from '../../storage/log/log-files.ts';
 import { chartPoints } from './chart-points.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { CLUSTER, type Sample, topicSeries } from './frames.ts';
 import { SharedSampler } from './shared-sampler.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import { CommitQueue } from './commit-queue.ts';
 

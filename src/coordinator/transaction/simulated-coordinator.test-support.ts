@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { silentLogger } from '../../base/logger.ts';
 import { seededRandom } from '../../base/random.ts';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
+import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../controller/topic-names.ts';
 import { emptyImage, type MetadataImage } from '../../metadata/image.ts';

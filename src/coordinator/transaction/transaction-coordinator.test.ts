@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import { compactOnce } from '../../storage/cleaner/compaction.test-support.ts';
 import {

@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, describe, it } from 'node:test';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { parseToken } from '../../security/oauth/json-web-token.ts';
 import { type HttpRequest, type HttpResponse, sendHttpRequest } from './http-request.ts';
 import { tokenSourceOf } from './token-settings.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, seededRandom } from '../../base/random.ts';
 import { forEachSeed } from '../../base/random-tests.test-support.ts';
-import { type CrashMode, SimulatedDisk } from '../../base/simulated-disk.ts';
+import { type CrashMode, SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { ManualClock, testDependencies } from '../log/log.test-support.ts';
 import type { ActiveProducer, Log } from '../log/log.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimulatedClock } from '../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { Pacing } from './pacing.ts';
 
 /** Returns how long work pauses after `workedMs`. */

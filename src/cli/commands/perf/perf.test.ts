@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { SimulatedClock } from '../../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../../base/simulated-clock.test-support.ts';
 import { CONSUMER_HEADING, consumerLine, latencyLines, producerIntervalLine, producerLine } from './kafka-report.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
 import { Pace } from './pace.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { SimulatedClock } from '../../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../../base/simulated-clock.test-support.ts';
 import type { ClusterSnapshot, TopicState } from './cluster-snapshot.ts';
 import { Snapshots } from './snapshots.ts';
 

@@ -2,7 +2,7 @@
 
 import { silentLogger } from '../../../base/logger.ts';
 import { type Random, seededRandom } from '../../../base/random.ts';
-import { SimulatedClock } from '../../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../../base/simulated-clock.test-support.ts';
 import { newUuid } from '../../../base/uuid.ts';
 import { loadBrokerConfig } from '../../../config/load-broker-config.ts';
 import { emptyImage, type MetadataImage } from '../../../metadata/image.ts';

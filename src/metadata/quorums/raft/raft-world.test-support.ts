@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import type { Clock } from '../../../base/clock.ts';
 import { silentLogger } from '../../../base/logger.ts';
 import { type Random, seededRandom } from '../../../base/random.ts';
-import { SimulatedClock } from '../../../base/simulated-clock.ts';
+import { SimulatedClock } from '../../../base/simulated-clock.test-support.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import { newUuid, ZERO_UUID } from '../../../base/uuid.ts';
 import { buildBatch } from '../../../records/builder.ts';

@@ -5,7 +5,7 @@
  * common file system reorders changes within one directory; `unordered` keeps any changes.
  */
 import type { Random } from './random.ts';
-import type { CrashMode, SimulatedFile } from './simulated-file.ts';
+import type { CrashMode, SimulatedFile } from './simulated-file.test-support.ts';
 
 export type SimulatedNode = SimulatedFile | SimulatedDirectory;
 

@@ -1,7 +1,7 @@
 /**
  * One file of a simulated disk. It holds the content that processes see (the page cache), the content that is durable,
  * and the changes between the two in order. `survivor` decides which of these changes survive a power loss. Names belong
- * to simulated-directory.ts.
+ * to simulated-directory.test-support.ts.
  */
 import { PagedBytes } from './paged-bytes.ts';
 import type { Random } from './random.ts';

@@ -7,10 +7,15 @@
 import { SluiceError } from './errors.ts';
 import type { DirectoryLock, FileEntry, FileHandle, FileSystem, Volume } from './file-system.ts';
 import type { Random } from './random.ts';
-import { type NameChange, NameJournal, SimulatedDirectory, type SimulatedNode } from './simulated-directory.ts';
-import { type CrashMode, SimulatedFile } from './simulated-file.ts';
+import {
+  type NameChange,
+  NameJournal,
+  SimulatedDirectory,
+  type SimulatedNode,
+} from './simulated-directory.test-support.ts';
+import { type CrashMode, SimulatedFile } from './simulated-file.test-support.ts';
 
-export type { CrashMode } from './simulated-file.ts';
+export type { CrashMode } from './simulated-file.test-support.ts';
 
 export type DiskOperation = 'read' | 'write' | 'truncate' | 'sync' | 'create' | 'rename' | 'remove' | 'list';
 
