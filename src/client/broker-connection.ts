@@ -1,5 +1,4 @@
 /** A connection to a broker, with the API versions that both sides support. */
-
 import { SluiceError } from '../base/errors.ts';
 import { onAbort } from '../base/waiting.ts';
 import type { Channel } from '../network/channel.ts';

@@ -7,7 +7,6 @@ import { brokerError } from './errors.ts';
 /** What a coordinator is responsible for, with the key type in requests. */
 const KEY_TYPES = { group: 0, 'transactional id': 1 } as const;
 export type CoordinatedKind = keyof typeof KEY_TYPES;
-const MIN_VERSION_WITH_KEY_LIST = 4;
 
 /** The broker that coordinates a group or a transactional id. Rejects with the error that a broker returned. Does not retry. */
 export async function findCoordinator(
@@ -16,7 +15,7 @@ export async function findCoordinator(
   kind: CoordinatedKind = 'group',
 ): Promise<BrokerId> {
   const connection = await cluster.connection('any');
-  const takesList = connection.versions.choose(findCoordinatorApi) >= MIN_VERSION_WITH_KEY_LIST;
+  const takesList = connection.versions.choose(findCoordinatorApi) >= findCoordinatorApi.since.keyList;
   const body = takesList ? { key: '', coordinatorKeys: [key] } : { key, coordinatorKeys: [] };
   const response = await connection.request(findCoordinatorApi, { ...body, keyType: KEY_TYPES[kind] });
   const found = takesList ? response.coordinators[0] : response;

@@ -12,11 +12,6 @@ import type { FoundOffset, OffsetRequest } from './offset-request.ts';
 export const ISOLATION_LEVELS = { read_uncommitted: 0, read_committed: 1 } as const;
 export type Isolation = keyof typeof ISOLATION_LEVELS;
 
-/**
- * The first version (Kafka 3.0) that can search for the highest timestamp. Earlier ones, and Redpanda, treat the
- * special value as a time before all records.
- */
-const MIN_VERSION_WITH_MAX_TIMESTAMP = 7;
 const SPECIAL_TIMESTAMPS = { latest: -1, earliest: -2, 'max-timestamp': -3 } as const;
 
 export interface ListOffsetsSettings {
@@ -78,7 +73,7 @@ async function requestFromLeader(
   results: Map<OffsetRequest, FoundOffset>,
 ): Promise<void> {
   const connection = await cluster.connection(leader);
-  const canFindHighest = connection.versions.choose(api) >= MIN_VERSION_WITH_MAX_TIMESTAMP;
+  const canFindHighest = connection.versions.choose(api) >= api.since.maxTimestamp;
   const searched = canFindHighest ? [] : requests.filter(({ at }) => at === 'max-timestamp');
   const sent = requests.filter((request) => !searched.includes(request));
   if (searched.length > 0) {

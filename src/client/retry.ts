@@ -1,5 +1,4 @@
 /** Retries with exponential backoff and a time limit. */
-
 import type { Clock, Timer } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
 import { type Backoff, backoffMs, type StopSignals, sleep } from '../base/waiting.ts';

@@ -8,7 +8,11 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts';
 import { differsInRecords, minLevelOf, requirementOf } from '../metadata/metadata-version.ts';
 import { METADATA_VERSION_FEATURE, type MetadataRecord, newRecord } from '../metadata/records.ts';
-import type { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../protocol/apis/update-features.ts';
+import {
+  type UpdateFeaturesRequest,
+  type UpdateFeaturesResponse,
+  updateFeatures as updateFeaturesApi,
+} from '../protocol/apis/update-features.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { ApiError } from './api-error.ts';
 import { minInSyncRecords } from './eligible-leaders.ts';
@@ -19,7 +23,6 @@ import { OWN_FEATURES } from './registration.ts';
 /** Values of `upgradeType`. They say whether a level may be lower than the current one. */
 const UPGRADE = 1;
 const UNSAFE_DOWNGRADE = 3;
-const LAST_VERSION_WITH_RESULTS = 1;
 
 type Update = UpdateFeaturesRequest['featureUpdates'][number];
 
@@ -45,7 +48,7 @@ export function updateFeatures(
     if (update.feature === ELR_FEATURE && update.maxVersionLevel > 0) pushAll(records, minInSyncRecords(image, config));
     records.push(newRecord('featureLevel', { name: update.feature, featureLevel: update.maxVersionLevel }));
   }
-  const results = apiVersion > LAST_VERSION_WITH_RESULTS ? [] : [...updates.keys()].map(accepted);
+  const results = apiVersion >= updateFeaturesApi.since.noResults ? [] : [...updates.keys()].map(accepted);
   return {
     records: validateOnly ? [] : records,
     result: { errorCode: ErrorCode.NONE, errorMessage: null, results },

@@ -235,14 +235,20 @@ export interface Api<Req extends Fields = Fields, Res extends Fields = Fields> {
   readonly advertised: VersionRange;
 }
 
-export function api<Req extends Fields, Res extends Fields>(declaration: {
+/** `fetch.since.topicIds` is the first version with topic ids, and `fetch.before.topicIds` the last one without. */
+type Changes<Change extends string> = Readonly<Record<'since' | 'before', Readonly<Record<Change, number>>>>;
+
+export function api<Req extends Fields, Res extends Fields, Change extends string = never>(declaration: {
   readonly key: number;
   readonly name: string;
   readonly request: MessageSchema<Req>;
   readonly response: MessageSchema<Res>;
   readonly advertised?: string;
-}): Api<Req, Res> {
-  const { key, name, request, advertised } = declaration;
+  readonly since?: Record<Change, number>;
+}): Api<Req, Res> & Changes<Change> {
+  const { key, name, request, advertised, since = {} as Record<Change, number> } = declaration;
+  const before = { ...since };
+  for (const change in before) before[change] -= 1;
   const response = { ...declaration.response, isResponse: true };
   return {
     key,
@@ -250,6 +256,8 @@ export function api<Req extends Fields, Res extends Fields>(declaration: {
     request,
     response,
     advertised: advertised === undefined ? request.versions : parseVersions(advertised),
+    since,
+    before,
   };
 }
 

@@ -5,6 +5,7 @@
  * numbers, because they depend on earlier batches.
  */
 import type { LeaderEpoch, Offset, Timestamp } from '../base/units.ts';
+import { produce } from '../protocol/apis/produce.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import * as batch from './batch.ts';
 import { BROKEN, matchesChecksum, PARTIAL, wholeBatchBytes } from './bounds.ts';
@@ -48,7 +49,6 @@ export interface InvalidBatches extends BatchError {
 
 export type ValidationResult = ValidBatches | InvalidBatches;
 
-const ZSTD_MIN_PRODUCE_VERSION = 7;
 /** Attribute bits that clients may use. Append time and control have error messages of their own. */
 const CLIENT_ATTRIBUTE_BITS = 0x3f;
 
@@ -137,7 +137,7 @@ function validateBatch(
     return batchError(ErrorCode.INVALID_RECORD, 'record batches must have format version 2');
   }
   const codec = batch.codecOf(batch.attributes(bytes, at));
-  if (codec === CODECS.zstd && (rules.produceVersion ?? Infinity) < ZSTD_MIN_PRODUCE_VERSION) {
+  if (codec === CODECS.zstd && (rules.produceVersion ?? Infinity) < produce.since.zstd) {
     return batchError(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, 'zstd requires produce requests of version 7 or later');
   }
   if (fromClient && (index > 0 || at + size !== bytes.length)) {

@@ -22,9 +22,6 @@ export interface GroupOverview extends ListedGroup {
 
 /** A broker blocks other clients while it describes the groups of one request. */
 const MAX_GROUPS_PER_REQUEST = 200;
-const MIN_VERSION_WITH_GROUP_LIST = 8;
-/** Later versions identify topics only by id. */
-const MAX_VERSION_WITH_TOPIC_NAMES = 9;
 
 /** Sorted by id. Leaves out the groups of brokers that do not respond. Rejects if no broker responds. */
 export function allGroups(cluster: Cluster): Promise<GroupOverview[]> {
@@ -118,9 +115,8 @@ async function describeShare(
 }
 
 async function readOffsets(connection: BrokerConnection, ids: readonly string[], offsets: Offsets): Promise<void> {
-  const settings = { atMostVersion: MAX_VERSION_WITH_TOPIC_NAMES };
-  const takesList =
-    connection.versions.choose(offsetFetch, MAX_VERSION_WITH_TOPIC_NAMES) >= MIN_VERSION_WITH_GROUP_LIST;
+  const settings = { atMostVersion: offsetFetch.before.topicIds };
+  const takesList = connection.versions.choose(offsetFetch, offsetFetch.before.topicIds) >= offsetFetch.since.groupList;
   const bodies = takesList
     ? [{ groupId: '', topics: [], groups: ids.map((groupId) => ({ groupId, topics: null })) }]
     : ids.map((groupId) => ({ groupId, topics: null, groups: [] }));

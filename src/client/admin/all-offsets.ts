@@ -20,8 +20,6 @@ export type OffsetsByTopic = ReadonlyMap<string, readonly (PartitionOffset | und
 
 /** Values of the protocol. */
 const TIMESTAMPS: Readonly<Record<OffsetPlace, number>> = { latest: -1, earliest: -2, newest: -3 };
-/** Earlier versions cannot search for the highest timestamp. */
-const MIN_VERSION_WITH_NEWEST = 7;
 /** A broker blocks other clients while it looks up the partitions of one request. */
 const MAX_PARTITIONS_PER_REQUEST = 1000;
 
@@ -43,7 +41,7 @@ export async function allOffsets(
     [...batchesByLeader(topics, TIMESTAMPS[place])]
       .map(async ([leader, batches]) => {
         const connection = await cluster.connection(leader);
-        if (place === 'newest' && connection.versions.choose(api) < MIN_VERSION_WITH_NEWEST) return;
+        if (place === 'newest' && connection.versions.choose(api) < api.since.maxTimestamp) return;
         for (const batch of batches) {
           const { requestTimeoutMs: timeoutMs } = cluster.options.connection;
           const request = { replicaId: -1, isolationLevel: 0, topics: batch, timeoutMs };

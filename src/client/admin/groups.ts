@@ -16,12 +16,6 @@ import { groupByTopic } from '../group-by-topic.ts';
 import { type Outcome, toOutcome } from './outcome.ts';
 import type { CallSettings } from './topics.ts';
 
-const MIN_VERSION_WITH_GROUP_LIST = 8;
-/** Before this version of ListGroups (Kafka 3.8) there are only classic groups. */
-const MIN_VERSION_WITH_GROUP_TYPES = 5;
-/** Later versions identify topics only by id, but committed offsets may remain after their topic was deleted. */
-const MAX_VERSION_WITH_TOPIC_NAMES = 9;
-
 export interface ListedGroup {
   readonly id: string;
   /** `classic`, `consumer`, `share` or `streams`. */
@@ -47,7 +41,7 @@ export async function listGroups(cluster: Cluster, settings: ListGroupsSettings 
     cluster.brokers.map(({ id }) =>
       cluster.retrying(settings.signal, async () => {
         const connection = await cluster.connection(id);
-        const knowsTypes = connection.versions.choose(listGroupsApi) >= MIN_VERSION_WITH_GROUP_TYPES;
+        const knowsTypes = connection.versions.choose(listGroupsApi) >= listGroupsApi.since.groupTypes;
         const filters = { statesFilter: states, typesFilter: knowsTypes ? types : [] };
         const response = await connection.request(listGroupsApi, filters);
         if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, `the groups of broker ${id}`);
@@ -109,12 +103,13 @@ export async function allGroupOffsets(
   settings: CallSettings = {},
 ): Promise<GroupOffset[]> {
   const topics = await withCoordinator(cluster, groupId, settings, async (connection) => {
+    // Committed offsets may remain after their topic was deleted, so the request names the topics.
     const takesList =
-      connection.versions.choose(offsetFetchApi, MAX_VERSION_WITH_TOPIC_NAMES) >= MIN_VERSION_WITH_GROUP_LIST;
+      connection.versions.choose(offsetFetchApi, offsetFetchApi.before.topicIds) >= offsetFetchApi.since.groupList;
     const body = takesList
       ? { groupId: '', topics: [], groups: [{ groupId, topics: null }] }
       : { groupId, topics: null, groups: [] };
-    const response = await connection.request(offsetFetchApi, body, { atMostVersion: MAX_VERSION_WITH_TOPIC_NAMES });
+    const response = await connection.request(offsetFetchApi, body, { atMostVersion: offsetFetchApi.before.topicIds });
     const group = takesList ? response.groups[0] : response;
     const code = group?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
     if (group === undefined || code !== ErrorCode.NONE) throw brokerError(code, `group ${groupId}`);
@@ -180,7 +175,9 @@ export async function commitGroupOffsets(
   })).map((topic) => ({ ...topic, topicId: ZERO_UUID }));
   return withCoordinator(cluster, groupId, settings, async (connection) => {
     const body = { groupId, memberId: '', topics };
-    const response = await connection.request(offsetCommitApi, body, { atMostVersion: MAX_VERSION_WITH_TOPIC_NAMES });
+    const response = await connection.request(offsetCommitApi, body, {
+      atMostVersion: offsetCommitApi.before.topicIds,
+    });
     return partitionOutcomes(groupId, response.topics);
   });
 }

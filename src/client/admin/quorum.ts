@@ -1,5 +1,4 @@
 /** The controllers of a cluster without ZooKeeper: which one leads, and how far the others are. */
-
 import { messageOf } from '../../base/errors.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
 import { sleep } from '../../base/waiting.ts';

@@ -4,7 +4,6 @@ import { fetch } from '../../protocol/apis/fetch.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { MAGIC_V2, magic } from '../../records/batch.ts';
 import type { Cluster } from '../cluster.ts';
-import { LAST_VERSION_WITH_NAMES } from '../consumer/fetch-request.ts';
 import { brokerError } from '../errors.ts';
 import { ISOLATION_LEVELS, listOffsets } from '../list-offsets.ts';
 
@@ -59,7 +58,7 @@ async function formatAt(
     topics: [{ topic, partitions: [wanted] }],
     forgottenTopicsData: [],
   };
-  const { errorCode, responses } = await connection.request(fetch, body, { atMostVersion: LAST_VERSION_WITH_NAMES });
+  const { errorCode, responses } = await connection.request(fetch, body, { atMostVersion: fetch.before.topicIds });
   const found = responses[0]?.partitions[0];
   const code = errorCode === ErrorCode.NONE ? (found?.errorCode ?? errorCode) : errorCode;
   if (code !== ErrorCode.NONE) throw brokerError(code, partitionName(topic, partition));

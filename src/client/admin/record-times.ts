@@ -10,9 +10,6 @@ export interface RecordPosition extends TopicPartition {
   readonly offset: Offset;
 }
 
-/** Later versions identify topics only by id. */
-const MAX_VERSION_WITH_TOPIC_NAMES = 12;
-
 /**
  * The time of the batch that contains each offset, or of the next one after it. Undefined if there is none, or if the leader does
  * not respond. Each position costs the transfer of one batch, so give only a few at a time.
@@ -52,7 +49,7 @@ async function timeAt(connection: BrokerConnection, position: RecordPosition): P
       topics: [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 1 }] }],
       forgottenTopicsData: [],
     },
-    { atMostVersion: MAX_VERSION_WITH_TOPIC_NAMES },
+    { atMostVersion: fetch.before.topicIds },
   );
   const found = response.responses[0]?.partitions[0];
   const records = found?.errorCode === ErrorCode.NONE ? found.records : null;

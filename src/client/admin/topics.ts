@@ -85,7 +85,7 @@ export function deleteTopics(
     const version = connection.versions.choose(deleteTopicsApi);
     const response = await connection.request(deleteTopicsApi, {
       // Versions before 6 have only names, later ones objects.
-      topics: version >= 6 ? left.map((name) => ({ name, topicId: ZERO_UUID })) : [],
+      topics: version >= deleteTopicsApi.since.topicList ? left.map((name) => ({ name, topicId: ZERO_UUID })) : [],
       topicNames: left,
       timeoutMs: cluster.options.connection.requestTimeoutMs,
     });

@@ -2,7 +2,6 @@
  * Applies changes to the assignment, one after the other: stops delivery, waits for the program, commits its offsets
  * and calls the rebalance callbacks. The group membership, or the program itself, decides about the assignment.
  */
-
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';

@@ -5,7 +5,6 @@
  * A record counts as processed when the program asks for the next one, and only processed records are committed
  * automatically. While the program processes a record, heartbeats continue and a rebalance waits for it.
  */
-
 import type { Timer } from '../../base/clock.ts';
 import type { SluiceErrorCode } from '../../base/error-codes.ts';
 import { SluiceError } from '../../base/errors.ts';

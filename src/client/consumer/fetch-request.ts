@@ -1,6 +1,6 @@
 /** Builds fetch requests from the fields of a fetch session, and finds the partitions in a response. */
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import type { fetch } from '../../protocol/apis/fetch.ts';
+import { fetch } from '../../protocol/apis/fetch.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { RequestBody, ResponseBody } from '../api-types.ts';
 import { ISOLATION_LEVELS } from '../list-offsets.ts';
@@ -21,9 +21,6 @@ export interface FetchTarget {
   readonly topic: TopicInfo;
 }
 
-/** Version 13 replaced topic names by ids, so topics without a known id need an earlier version. */
-export const LAST_VERSION_WITH_NAMES = 12;
-
 export function fetchBody(session: SessionFields, options: FetchOptions): FetchBody {
   // Without object spread: V8 would need microseconds to add the other fields to a copy.
   return {
@@ -40,7 +37,7 @@ export function fetchBody(session: SessionFields, options: FetchOptions): FetchB
 }
 
 export function maxFetchVersion(targets: readonly FetchTarget[]): number {
-  return targets.some(({ topic }) => topic.id === ZERO_UUID) ? LAST_VERSION_WITH_NAMES : Infinity;
+  return targets.some(({ topic }) => topic.id === ZERO_UUID) ? fetch.before.topicIds : Infinity;
 }
 
 /**

@@ -4,7 +4,6 @@
  * producers write before the consumer notices the partition. If the id of a topic has changed, the topic was
  * deleted and created again.
  */
-
 import { SluiceError } from '../../base/errors.ts';
 import type { TopicPartition } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';

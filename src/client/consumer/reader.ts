@@ -2,7 +2,6 @@
  * Reads partitions without a group and without commits. Iterate once, either over records or over batches, which is
  * faster.
  */
-
 import { SluiceError } from '../../base/errors.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';
 import { onAbort } from '../../base/waiting.ts';

@@ -2,7 +2,6 @@
  * The consumer of kafkajs. This file keeps subscriptions, seeks and pauses; `batch-runner.ts` runs the handlers. Unlike kafkajs,
  * it sends heartbeats while a handler runs.
  */
-
 import type { Timer } from '../../base/clock.ts';
 import { systemClock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';

@@ -9,9 +9,6 @@ import { brokerError } from '../errors.ts';
 import { findCoordinator } from '../find-coordinator.ts';
 import type { ConsumerGroupState, GroupDescription } from './kafkajs-types.ts';
 
-/** Later versions return an error for a group that does not exist, and not the state `Dead`. */
-const LAST_VERSION_WITH_DEAD_GROUPS = 5;
-
 export async function groupDescription(cluster: Cluster, groupId: string): Promise<GroupDescription> {
   const classic = await cluster.retrying(undefined, () => describeClassicGroup(cluster, groupId));
   if (classic.state !== 'Dead') return classic;
@@ -20,7 +17,7 @@ export async function groupDescription(cluster: Cluster, groupId: string): Promi
 
 async function describeClassicGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
   const connection = await cluster.connection(await findCoordinator(cluster, groupId, 'group'));
-  const options = { atMostVersion: LAST_VERSION_WITH_DEAD_GROUPS };
+  const options = { atMostVersion: describeGroups.before.groupNotFound };
   const { groups } = await connection.request(describeGroups, { groups: [groupId] }, options);
   const { errorCode, groupState, protocolType, protocolData, members } = groups[0]!;
   if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, `group ${groupId}`);

@@ -1,6 +1,6 @@
 /** Produce requests, and the interpretation of their responses. */
 import { ZERO_UUID } from '../../base/uuid.ts';
-import type { produce } from '../../protocol/apis/produce.ts';
+import { produce } from '../../protocol/apis/produce.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { RequestBody, ResponseBody } from '../api-types.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
@@ -19,9 +19,6 @@ export interface ProduceEntry {
   readonly batch: PendingBatch;
   readonly bytes: Buffer;
 }
-
-/** Version 13 identifies topics by id. Topics without a known id need an earlier version. */
-const LAST_VERSION_WITH_NAMES = 12;
 
 export function produceBody(entries: readonly ProduceEntry[], options: ResolvedProducerOptions): ProduceBody {
   const topics = new Map<
@@ -45,7 +42,7 @@ export function produceBody(entries: readonly ProduceEntry[], options: ResolvedP
 }
 
 export function maxProduceVersion(entries: readonly ProduceEntry[]): number {
-  return entries.some(({ topic }) => topic.id === ZERO_UUID) ? LAST_VERSION_WITH_NAMES : Infinity;
+  return entries.some(({ topic }) => topic.id === ZERO_UUID) ? produce.before.topicIds : Infinity;
 }
 
 /** The response for one entry; undefined if the broker left it out. */

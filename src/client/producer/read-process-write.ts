@@ -1,5 +1,4 @@
 /** The loop that processes the records of a consumer exactly once: each batch in a transaction, together with its offsets. */
-
 import { SluiceError } from '../../base/errors.ts';
 import { backoffMs, sleep } from '../../base/waiting.ts';
 import type { Cluster } from '../cluster.ts';

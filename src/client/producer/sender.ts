@@ -6,7 +6,6 @@
  * a batch fails permanently, its sequence numbers are missing on the broker. The producer then retries the batches that may have
  * been written until the broker has said whether they were, and continues with the next epoch of its producer id (KIP-360).
  */
-
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/units.ts';

@@ -11,6 +11,7 @@ import { addOffsetsToTxn } from '../../protocol/apis/add-offsets-to-txn.ts';
 import { addPartitionsToTxn } from '../../protocol/apis/add-partitions-to-txn.ts';
 import { endTxn } from '../../protocol/apis/end-txn.ts';
 import { initProducerId } from '../../protocol/apis/init-producer-id.ts';
+import { produce } from '../../protocol/apis/produce.ts';
 import { txnOffsetCommit } from '../../protocol/apis/txn-offset-commit.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../../protocol/schema.ts';
@@ -34,11 +35,6 @@ export interface ConsumedOffsets {
 
 const FEATURE = 'transaction.version';
 const EPOCH_BUMP_LEVEL = 2;
-/** The last versions for clusters in which transactions have no epoch of their own. */
-const LAST_OLD_VERSION = { produce: 11, endTxn: 4, txnOffsetCommit: 4, addPartitionsToTxn: 3 };
-/** Later versions identify topics only by id. */
-const LAST_VERSION_WITH_NAMES = 5;
-const MIN_VERSION_WITH_PRODUCER_ID = 3;
 
 const FENCED: ReadonlySet<number> = new Set([
   ErrorCode.PRODUCER_FENCED,
@@ -77,7 +73,7 @@ export class TransactionSession {
     const response = await this.#request(initProducerId, (connection) => {
       const level = connection.versions.features.find(({ name }) => name === FEATURE)?.level ?? 0;
       this.#usesEpochBump = level >= EPOCH_BUMP_LEVEL;
-      const sendsProducerId = connection.versions.choose(initProducerId) >= MIN_VERSION_WITH_PRODUCER_ID;
+      const sendsProducerId = connection.versions.choose(initProducerId) >= initProducerId.since.producerId;
       return {
         transactionalId: this.transactionalId,
         transactionTimeoutMs: this.#timeoutMs,
@@ -92,7 +88,7 @@ export class TransactionSession {
     this.#added.clear();
     return {
       identity: this.#identity!,
-      atMostProduceVersion: this.#usesEpochBump ? Infinity : LAST_OLD_VERSION.produce,
+      atMostProduceVersion: this.#usesEpochBump ? Infinity : produce.before.addsPartitions,
       includes: (queue, onAdded) => this.#includes(queue, onAdded),
     };
   }
@@ -135,7 +131,7 @@ export class TransactionSession {
       v3AndBelowProducerEpoch: epoch,
       v3AndBelowTopics: topics,
     };
-    const options = { atMostVersion: LAST_OLD_VERSION.addPartitionsToTxn };
+    const options = { atMostVersion: addPartitionsToTxn.before.transactionList };
     await this.#request(addPartitionsToTxn, body, options, ({ resultsByTopicV3AndBelow: results }) =>
       firstError(results.flatMap((topic) => topic.resultsByPartition.map((each) => each.partitionErrorCode))),
     );
@@ -159,7 +155,7 @@ export class TransactionSession {
       })),
       ...producer,
     };
-    const atMostVersion = this.#usesEpochBump ? LAST_VERSION_WITH_NAMES : LAST_OLD_VERSION.txnOffsetCommit;
+    const atMostVersion = this.#usesEpochBump ? txnOffsetCommit.before.topicIds : txnOffsetCommit.before.addsPartitions;
     await this.#cluster.retrying(undefined, async () => {
       const response = await group.request('offsets', txnOffsetCommit, body, { atMostVersion });
       const code = firstError(response.topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)));
@@ -172,7 +168,7 @@ export class TransactionSession {
   async end(committed: boolean): Promise<void> {
     const { id: producerId, epoch: producerEpoch } = this.#identity!;
     const body = { transactionalId: this.transactionalId, producerId, producerEpoch, committed };
-    const options = { atMostVersion: this.#usesEpochBump ? Infinity : LAST_OLD_VERSION.endTxn };
+    const options = { atMostVersion: this.#usesEpochBump ? Infinity : endTxn.before.epochBump };
     const response = await this.#request(endTxn, body, options);
     if (response.producerId >= 0) this.#identity = { id: response.producerId, epoch: response.producerEpoch };
   }

@@ -6,7 +6,6 @@
  * `kafkajs/batch-runner.ts` is the loop for programs of kafkajs. Here the consumer tracks and commits the processed records;
  * there the handler gets whole batches and decides itself which offsets are processed.
  */
-
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { backoffMs, sleep } from '../../base/waiting.ts';
 import { callback as aFunction, fields, text, wholeNumber } from '../arguments.ts';

@@ -2,7 +2,6 @@
  * Sends the metrics of one producer or consumer to a broker that asks for them (KIP-714). It must not affect the program:
  * it uses only connections that are open already, its timer does not keep the process alive, and it reports no error.
  */
-
 import type { Timer } from '../../base/clock.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';

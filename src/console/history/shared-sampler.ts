@@ -3,7 +3,6 @@
  * has, and each broker keeps the whole history. The available broker with the lowest id takes the samples. If it has no console, the
  * next one does.
  */
-
 import type { Clock } from '../../base/clock.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { sleep } from '../../base/waiting.ts';

@@ -1,6 +1,6 @@
 /** ListGroups, DescribeGroups (classic groups only) and DeleteGroups. */
 import type { DeleteGroupsResponse } from '../../protocol/apis/delete-groups.ts';
-import type { DescribeGroupsResponse } from '../../protocol/apis/describe-groups.ts';
+import { type DescribeGroupsResponse, describeGroups } from '../../protocol/apis/describe-groups.ts';
 import type { ListGroupsResponse } from '../../protocol/apis/list-groups.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { ClassicGroup } from './classic/classic-group.ts';
@@ -15,8 +15,6 @@ export type DescribedGroup = DescribeGroupsResponse['groups'][number];
 export type DeletedGroup = DeleteGroupsResponse['results'][number];
 
 const NO_METADATA = Buffer.alloc(0);
-/** From this version of DescribeGroups on, an unknown group is an error. Before, it is described as dead. */
-const GROUP_ID_NOT_FOUND_MIN_VERSION = 6;
 
 /** Filters ignore case. An empty filter matches every group. */
 export function listGroups(
@@ -48,7 +46,7 @@ export function describeClassicGroup(
     protocolData: '',
     members: [],
   };
-  if (apiVersion < GROUP_ID_NOT_FOUND_MIN_VERSION) return { ...dead, errorCode: ErrorCode.NONE };
+  if (apiVersion < describeGroups.since.groupNotFound) return { ...dead, errorCode: ErrorCode.NONE };
   const problem = groups.get(groupId) === undefined ? 'not found' : 'is not a classic group';
   return { ...dead, errorCode: ErrorCode.GROUP_ID_NOT_FOUND, errorMessage: `Group ${groupId} ${problem}.` };
 }

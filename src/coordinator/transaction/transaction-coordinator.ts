@@ -5,7 +5,6 @@
  * committed. Then every partition of the transaction gets a marker, and the second record completes the transaction. After
  * a crash, the next coordinator finds the decision in the log and writes the markers again, which is harmless.
  */
-
 import type { Clock, Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';

@@ -2,7 +2,6 @@
  * Writes the metadata image as a snapshot when the log has grown or enough time has passed. Then deletes older snapshots
  * and the log before them.
  */
-
 import { join } from 'node:path';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';

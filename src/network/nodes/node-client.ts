@@ -2,7 +2,6 @@
  * Sends all requests of this node to other nodes. It keeps connections by address and lane, opens them on first use, and sends
  * each request in the highest version that the peer serves. It does not retry.
  */
-
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { withTimeout } from '../../base/waiting.ts';

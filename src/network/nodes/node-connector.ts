@@ -1,5 +1,4 @@
 /** Opens connections to other nodes: TCP, TLS, login and ApiVersions within one time limit. Remembers what went wrong. */
-
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';

@@ -1,5 +1,4 @@
 /** Gets tokens from the token endpoint of an identity provider, with the client credentials grant (RFC 6749). */
-
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { sleep } from '../../base/waiting.ts';

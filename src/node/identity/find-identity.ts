@@ -1,5 +1,4 @@
 /** Asks the other controllers until their answers decide who this node is. */
-
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { SluiceError } from '../../base/errors.ts';

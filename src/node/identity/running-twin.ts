@@ -8,8 +8,6 @@ import type { Address } from '../../network/nodes/node-connector.ts';
 import { apiVersions } from '../../protocol/apis/api-versions.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 
-/** From this version on, a node rejects ApiVersions if it is not the expected one (KIP-1242). */
-const MIN_EXPECTED_NODE_VERSION = 5;
 /** The address of a node that does not run refuses connections at once, unless a firewall drops them. */
 const OPTIONS = { timeoutMs: 1000 };
 
@@ -26,7 +24,7 @@ export async function refuseRunningTwin(
     let connection: NodeConnection | undefined;
     let isChecked = false;
     const body = (version: number) => {
-      isChecked = version >= MIN_EXPECTED_NODE_VERSION;
+      isChecked = version >= apiVersions.since.expectedNode;
       return { ...NODE_SOFTWARE, ...node };
     };
     try {

@@ -12,7 +12,12 @@ const response = message('AddOffsetsToTxnResponse', '0-4', '3+', {
   errorCode: int16('0+'),
 });
 
-export const addOffsetsToTxn = api({ key: 25, name: 'AddOffsetsToTxn', request, response });
+const since = {
+  /** Older clients do not know PRODUCER_FENCED. */
+  producerFenced: 2,
+};
+
+export const addOffsetsToTxn = api({ key: 25, name: 'AddOffsetsToTxn', request, response, since });
 
 export type AddOffsetsToTxnRequest = Decoded<typeof request>;
 export type AddOffsetsToTxnResponse = Encodable<typeof response>;

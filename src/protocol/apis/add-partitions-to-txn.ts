@@ -37,7 +37,14 @@ const response = message('AddPartitionsToTxnResponse', '0-5', '3+', {
   resultsByTopicV3AndBelow: array('0-3', topicResult),
 });
 
-export const addPartitionsToTxn = api({ key: 24, name: 'AddPartitionsToTxn', request, response });
+const since = {
+  /** Older clients do not know PRODUCER_FENCED. */
+  producerFenced: 2,
+  /** These versions are for brokers. */
+  transactionList: 4,
+};
+
+export const addPartitionsToTxn = api({ key: 24, name: 'AddPartitionsToTxn', request, response, since });
 
 export type AddPartitionsToTxnRequest = Decoded<typeof request>;
 export type AddPartitionsToTxnResponse = Encodable<typeof response>;

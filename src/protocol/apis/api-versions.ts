@@ -37,7 +37,15 @@ const response = message('ApiVersionsResponse', '0-5', '3+', {
   zkMigrationReady: bool('3+', { tag: 3, default: false, ignorable: true }),
 });
 
-export const apiVersions = api({ key: 18, name: 'ApiVersions', request, response });
+const since = {
+  softwareName: 3,
+  /** Older clients fail if the minimum level of a feature is 0. */
+  featureLevel0: 4,
+  /** A node rejects the request if it is not the expected one (KIP-1242). */
+  expectedNode: 5,
+};
+
+export const apiVersions = api({ key: 18, name: 'ApiVersions', request, response, since });
 
 export type ApiVersionsRequest = Decoded<typeof request>;
 export type ApiVersionsResponse = Encodable<typeof response>;

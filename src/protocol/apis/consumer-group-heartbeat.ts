@@ -39,7 +39,12 @@ const response = message('ConsumerGroupHeartbeatResponse', '0-1', '0+', {
   ),
 });
 
-export const consumerGroupHeartbeat = api({ key: 68, name: 'ConsumerGroupHeartbeat', request, response });
+const since = {
+  /** Members create their own ids (KIP-1082). */
+  ownMemberIds: 1,
+};
+
+export const consumerGroupHeartbeat = api({ key: 68, name: 'ConsumerGroupHeartbeat', request, response, since });
 
 export type ConsumerGroupHeartbeatRequest = Decoded<typeof request>;
 export type ConsumerGroupHeartbeatResponse = Encodable<typeof response>;

@@ -24,7 +24,9 @@ const response = message('CreateDelegationTokenResponse', '1-3', '2+', {
   throttleTimeMs: int32('0+'),
 });
 
-export const createDelegationToken = api({ key: 38, name: 'CreateDelegationToken', request, response });
+const since = { requester: 3 };
+
+export const createDelegationToken = api({ key: 38, name: 'CreateDelegationToken', request, response, since });
 
 export type CreateDelegationTokenRequest = Decoded<typeof request>;
 export type CreateDelegationTokenResponse = Encodable<typeof response>;

@@ -25,7 +25,12 @@ const response = message('CreatePartitionsResponse', '0-3', '2+', {
   }),
 });
 
-export const createPartitions = api({ key: 37, name: 'CreatePartitions', request, response });
+const since = {
+  /** Older clients do not know THROTTLING_QUOTA_EXCEEDED. */
+  quotaError: 3,
+};
+
+export const createPartitions = api({ key: 37, name: 'CreatePartitions', request, response, since });
 
 export type CreatePartitionsRequest = Decoded<typeof request>;
 export type CreatePartitionsResponse = Encodable<typeof response>;

@@ -54,7 +54,12 @@ const response = message('CreateTopicsResponse', '2-7', '5+', {
   }),
 });
 
-export const createTopics = api({ key: 19, name: 'CreateTopics', request, response });
+const since = {
+  /** Older clients do not know THROTTLING_QUOTA_EXCEEDED. */
+  quotaError: 6,
+};
+
+export const createTopics = api({ key: 19, name: 'CreateTopics', request, response, since });
 
 export type CreateTopicsRequest = Decoded<typeof request>;
 export type CreateTopicsResponse = Encodable<typeof response>;

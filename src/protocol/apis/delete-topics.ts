@@ -19,7 +19,13 @@ const response = message('DeleteTopicsResponse', '1-6', '4+', {
   }),
 });
 
-export const deleteTopics = api({ key: 20, name: 'DeleteTopics', request, response });
+const since = {
+  /** Older clients do not know THROTTLING_QUOTA_EXCEEDED. */
+  quotaError: 5,
+  topicList: 6,
+};
+
+export const deleteTopics = api({ key: 20, name: 'DeleteTopics', request, response, since });
 
 export type DeleteTopicsRequest = Decoded<typeof request>;
 export type DeleteTopicsResponse = Encodable<typeof response>;

@@ -31,7 +31,9 @@ const response = message('DescribeDelegationTokenResponse', '1-3', '2+', {
   throttleTimeMs: int32('0+'),
 });
 
-export const describeDelegationToken = api({ key: 41, name: 'DescribeDelegationToken', request, response });
+const since = { requester: 3 };
+
+export const describeDelegationToken = api({ key: 41, name: 'DescribeDelegationToken', request, response, since });
 
 export type DescribeDelegationTokenRequest = Decoded<typeof request>;
 export type DescribeDelegationTokenResponse = Encodable<typeof response>;

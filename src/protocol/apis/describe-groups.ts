@@ -28,7 +28,12 @@ const response = message('DescribeGroupsResponse', '0-6', '5+', {
   }),
 });
 
-export const describeGroups = api({ key: 15, name: 'DescribeGroups', request, response });
+const since = {
+  /** An unknown group is an error. Before, it is described as dead. */
+  groupNotFound: 6,
+};
+
+export const describeGroups = api({ key: 15, name: 'DescribeGroups', request, response, since });
 
 export type DescribeGroupsRequest = Decoded<typeof request>;
 export type DescribeGroupsResponse = Encodable<typeof response>;

@@ -59,7 +59,9 @@ const response = message('DescribeQuorumResponse', '0-2', '0+', {
   }),
 });
 
-export const describeQuorum = api({ key: 55, name: 'DescribeQuorum', request, response });
+const since = { nodes: 2 };
+
+export const describeQuorum = api({ key: 55, name: 'DescribeQuorum', request, response, since });
 
 export type DescribeQuorumRequest = Decoded<typeof request>;
 export type DescribeQuorumResponse = Encodable<typeof response>;

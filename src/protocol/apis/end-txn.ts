@@ -14,7 +14,14 @@ const response = message('EndTxnResponse', '0-5', '3+', {
   producerEpoch: int16('5+', { default: -1, ignorable: true }),
 });
 
-export const endTxn = api({ key: 26, name: 'EndTxn', request, response });
+const since = {
+  /** Older clients do not know PRODUCER_FENCED. */
+  producerFenced: 2,
+  /** Each transaction has its own epoch (KIP-890). */
+  epochBump: 5,
+};
+
+export const endTxn = api({ key: 26, name: 'EndTxn', request, response, since });
 
 export type EndTxnRequest = Decoded<typeof request>;
 export type EndTxnResponse = Encodable<typeof response>;

@@ -115,7 +115,16 @@ const response = message('FetchResponse', '4-18', '12+', {
   ),
 });
 
-export const fetch = api({ key: 1, name: 'Fetch', request, response });
+const since = {
+  /** Older clients do not retry after KAFKA_STORAGE_ERROR. */
+  storageError: 6,
+  /** Clients send their rack and can read from followers (KIP-392). */
+  followerReads: 11,
+  topicIds: 13,
+  leaderHints: 16,
+};
+
+export const fetch = api({ key: 1, name: 'Fetch', request, response, since });
 
 export type FetchRequest = Decoded<typeof request>;
 export type FetchResponse = Encodable<typeof response>;

@@ -23,7 +23,9 @@ const response = message('FindCoordinatorResponse', '0-6', '3+', {
   }),
 });
 
-export const findCoordinator = api({ key: 10, name: 'FindCoordinator', request, response });
+const since = { keyList: 4 };
+
+export const findCoordinator = api({ key: 10, name: 'FindCoordinator', request, response, since });
 
 export type FindCoordinatorRequest = Decoded<typeof request>;
 export type FindCoordinatorResponse = Encodable<typeof response>;

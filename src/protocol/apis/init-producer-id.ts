@@ -18,7 +18,13 @@ const response = message('InitProducerIdResponse', '0-5', '2+', {
   ongoingTxnProducerEpoch: int16('6+', { default: -1 }),
 });
 
-export const initProducerId = api({ key: 22, name: 'InitProducerId', request, response });
+const since = {
+  producerId: 3,
+  /** Older clients do not know PRODUCER_FENCED. */
+  producerFenced: 4,
+};
+
+export const initProducerId = api({ key: 22, name: 'InitProducerId', request, response, since });
 
 export type InitProducerIdRequest = Decoded<typeof request>;
 export type InitProducerIdResponse = Encodable<typeof response>;

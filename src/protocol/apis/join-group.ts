@@ -30,7 +30,15 @@ const response = message('JoinGroupResponse', '0-9', '6+', {
   }),
 });
 
-export const joinGroup = api({ key: 11, name: 'JoinGroup', request, response });
+const since = {
+  /** A client gets a member id first and then joins with it (KIP-394). */
+  memberIdRequired: 4,
+  nullProtocol: 7,
+  /** The response can tell a leader to skip the assignment (KIP-814). */
+  skipAssignment: 9,
+};
+
+export const joinGroup = api({ key: 11, name: 'JoinGroup', request, response, since });
 
 export type JoinGroupRequest = Decoded<typeof request>;
 export type JoinGroupResponse = Encodable<typeof response>;

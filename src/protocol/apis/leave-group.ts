@@ -20,7 +20,9 @@ const response = message('LeaveGroupResponse', '0-5', '4+', {
   }),
 });
 
-export const leaveGroup = api({ key: 13, name: 'LeaveGroup', request, response });
+const since = { memberList: 3 };
+
+export const leaveGroup = api({ key: 13, name: 'LeaveGroup', request, response, since });
 
 export type LeaveGroupRequest = Decoded<typeof request>;
 export type LeaveGroupResponse = Encodable<typeof response>;

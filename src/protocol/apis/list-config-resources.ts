@@ -44,7 +44,9 @@ const response = message('ListConfigResourcesResponse', '0-1', '0+', {
   ),
 });
 
-export const listConfigResources = api({ key: 74, name: 'ListConfigResources', request, response });
+const since = { anyType: 1 };
+
+export const listConfigResources = api({ key: 74, name: 'ListConfigResources', request, response, since });
 
 export type ListConfigResourcesRequest = Decoded<typeof request>;
 export type ListConfigResourcesResponse = Encodable<typeof response>;

@@ -16,7 +16,12 @@ const response = message('ListGroupsResponse', '0-5', '3+', {
   }),
 });
 
-export const listGroups = api({ key: 16, name: 'ListGroups', request, response });
+const since = {
+  /** Before (Kafka 3.8) there are only classic groups. */
+  groupTypes: 5,
+};
+
+export const listGroups = api({ key: 16, name: 'ListGroups', request, response, since });
 
 export type ListGroupsRequest = Decoded<typeof request>;
 export type ListGroupsResponse = Encodable<typeof response>;

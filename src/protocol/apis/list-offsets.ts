@@ -40,7 +40,19 @@ const response = message('ListOffsetsResponse', '1-11', '6+', {
   }),
 });
 
-export const listOffsets = api({ key: 2, name: 'ListOffsets', request, response });
+const since = {
+  leaderEpoch: 4,
+  /** Older clients do not know this error. */
+  offsetNotAvailable: 5,
+  /** Earlier versions, and Redpanda, take this special timestamp for a time before all records (KIP-734). */
+  maxTimestamp: 7,
+  /** The special timestamps of tiered storage (KIP-405, KIP-1005, KIP-1023). */
+  earliestLocal: 8,
+  latestTiered: 9,
+  earliestPendingUpload: 11,
+};
+
+export const listOffsets = api({ key: 2, name: 'ListOffsets', request, response, since });
 
 export type ListOffsetsRequest = Decoded<typeof request>;
 export type ListOffsetsResponse = Encodable<typeof response>;

@@ -44,7 +44,13 @@ const response = message('MetadataResponse', '0-13', '9+', {
   errorCode: int16('13+', { ignorable: true }),
 });
 
-export const metadata = api({ key: 3, name: 'Metadata', request, response });
+const since = {
+  /** Null means all topics. In version 0, an empty list does. */
+  nullTopics: 1,
+  topicIds: 12,
+};
+
+export const metadata = api({ key: 3, name: 'Metadata', request, response, since });
 
 export type MetadataRequest = Decoded<typeof request>;
 export type MetadataResponse = Encodable<typeof response>;

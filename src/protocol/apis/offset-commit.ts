@@ -42,7 +42,14 @@ const response = message('OffsetCommitResponse', '2-10', '8+', {
   }),
 });
 
-export const offsetCommit = api({ key: 8, name: 'OffsetCommit', request, response });
+const since = {
+  memberEpoch: 9,
+  /** An unknown group is GROUP_ID_NOT_FOUND instead of ILLEGAL_GENERATION. */
+  groupNotFound: 9,
+  topicIds: 10,
+};
+
+export const offsetCommit = api({ key: 8, name: 'OffsetCommit', request, response, since });
 
 export type OffsetCommitRequest = Decoded<typeof request>;
 export type OffsetCommitResponse = Encodable<typeof response>;

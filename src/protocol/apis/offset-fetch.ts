@@ -69,7 +69,15 @@ const response = message('OffsetFetchResponse', '1-10', '6+', {
   }),
 });
 
-export const offsetFetch = api({ key: 9, name: 'OffsetFetch', request, response });
+const since = {
+  /** In version 1, every partition contains the error of the group. */
+  groupError: 2,
+  requireStable: 7,
+  groupList: 8,
+  topicIds: 10,
+};
+
+export const offsetFetch = api({ key: 9, name: 'OffsetFetch', request, response, since });
 
 export type OffsetFetchRequest = Decoded<typeof request>;
 export type OffsetFetchResponse = Encodable<typeof response>;

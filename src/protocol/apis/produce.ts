@@ -69,7 +69,16 @@ const response = message('ProduceResponse', '3-13', '9+', {
   ),
 });
 
-export const produce = api({ key: 0, name: 'Produce', request, response, advertised: '0-13' });
+const since = {
+  zstd: 7,
+  /** Older clients do not know TRANSACTION_ABORTABLE. */
+  abortable: 11,
+  /** A write adds its partition to the transaction (KIP-890). */
+  addsPartitions: 12,
+  topicIds: 13,
+};
+
+export const produce = api({ key: 0, name: 'Produce', request, response, advertised: '0-13', since });
 
 export type ProduceRequest = Decoded<typeof request>;
 export type ProduceResponse = Encodable<typeof response>;

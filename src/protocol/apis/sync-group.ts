@@ -21,7 +21,12 @@ const response = message('SyncGroupResponse', '0-5', '4+', {
   assignment: bytes('0+'),
 });
 
-export const syncGroup = api({ key: 14, name: 'SyncGroup', request, response });
+const since = {
+  /** The request must contain the protocol (KIP-559). */
+  protocol: 5,
+};
+
+export const syncGroup = api({ key: 14, name: 'SyncGroup', request, response, since });
 
 export type SyncGroupRequest = Decoded<typeof request>;
 export type SyncGroupResponse = Encodable<typeof response>;

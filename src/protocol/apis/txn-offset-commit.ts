@@ -44,7 +44,18 @@ const response = message('TxnOffsetCommitResponse', '0-6', '3+', {
   }),
 });
 
-export const txnOffsetCommit = api({ key: 28, name: 'TxnOffsetCommit', request, response });
+const since = {
+  loadingError: 2,
+  /** Older clients do not know TRANSACTION_ABORTABLE. */
+  abortable: 4,
+  /** A commit adds its partition to the transaction (KIP-890). */
+  addsPartitions: 5,
+  topicIds: 6,
+  /** GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH replace ILLEGAL_GENERATION. */
+  groupErrors: 6,
+};
+
+export const txnOffsetCommit = api({ key: 28, name: 'TxnOffsetCommit', request, response, since });
 
 export type TxnOffsetCommitRequest = Decoded<typeof request>;
 export type TxnOffsetCommitResponse = Encodable<typeof response>;

@@ -26,7 +26,12 @@ const response = message('UpdateFeaturesResponse', '0-2', '0+', {
   ),
 });
 
-export const updateFeatures = api({ key: 57, name: 'UpdateFeatures', request, response });
+const since = {
+  /** The response has no result for each feature. */
+  noResults: 2,
+};
+
+export const updateFeatures = api({ key: 57, name: 'UpdateFeatures', request, response, since });
 
 export type UpdateFeaturesRequest = Decoded<typeof request>;
 export type UpdateFeaturesResponse = Encodable<typeof response>;

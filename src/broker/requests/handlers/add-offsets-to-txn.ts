@@ -9,7 +9,6 @@ import { handler } from '../handler.ts';
 import { errorForVersion } from '../producer-errors.ts';
 import { onGroup, onTransactionalId } from '../rights.ts';
 
-const MIN_FENCED_VERSION = 2;
 /** Producers with a later version of the transaction protocol do not send this request. */
 const CLIENT_VERSION = 0;
 
@@ -24,6 +23,6 @@ export const handleAddOffsetsToTxn = ({ transactions, groups, internalTopics }: 
       const partitions = new Map([[OFFSETS_TOPIC, new Set([groups.partitionFor(groupId)])]]);
       const producer = { producerId, producerEpoch };
       const errorCode = await transactions.addPartitions(transactionalId, producer, partitions, CLIENT_VERSION);
-      return { errorCode: errorForVersion(errorCode, header.apiVersion, MIN_FENCED_VERSION) };
+      return { errorCode: errorForVersion(errorCode, header.apiVersion, addOffsetsToTxn.since.producerFenced) };
     },
   );

@@ -17,9 +17,6 @@ import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { errorForVersion } from '../producer-errors.ts';
 
-const MIN_BATCH_VERSION = 4;
-const MIN_FENCED_VERSION = 2;
-
 interface TopicPartitions {
   readonly name: string;
   readonly partitions: readonly number[];
@@ -39,7 +36,7 @@ export const handleAddPartitionsToTxn = (services: BrokerServices) =>
     addPartitionsToTxn,
     'checked by the handler',
     async (request, { header, access }): Promise<AddPartitionsToTxnResponse> => {
-      if (header.apiVersion >= MIN_BATCH_VERSION) {
+      if (header.apiVersion >= addPartitionsToTxn.since.transactionList) {
         if (!access.allows(Operation.clusterAction, ResourceType.cluster, CLUSTER_NAME)) {
           const errorCode = ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
           return { errorCode, resultsByTransaction: [], resultsByTopicV3AndBelow: [] };
@@ -62,7 +59,11 @@ export const handleAddPartitionsToTxn = (services: BrokerServices) =>
       });
       for (const { resultsByPartition } of results) {
         for (const result of resultsByPartition) {
-          result.partitionErrorCode = errorForVersion(result.partitionErrorCode, header.apiVersion, MIN_FENCED_VERSION);
+          result.partitionErrorCode = errorForVersion(
+            result.partitionErrorCode,
+            header.apiVersion,
+            addPartitionsToTxn.since.producerFenced,
+          );
         }
       }
       return { resultsByTransaction: [], resultsByTopicV3AndBelow: results };

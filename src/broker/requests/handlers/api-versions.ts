@@ -9,13 +9,10 @@ import { CLIENT_SOFTWARE } from '../../client-metrics/client-metrics.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 
-const MIN_SOFTWARE_NAME_VERSION = 3;
 /** Valid client software names and versions (KIP-511). */
 const SOFTWARE_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 /** The client does not expect a certain broker. */
 const ANY_NODE = -1;
-/** Older clients fail if the minimum level of a feature is 0. */
-const MIN_LEVEL_0_VERSION = 4;
 
 /** The broker handles this request even before it serves clients, because other brokers use it to check that it is alive. */
 export const handleApiVersions = (
@@ -51,7 +48,7 @@ export const handleApiVersions = (
 function isValid(request: ApiVersionsRequest, apiVersion: number): boolean {
   const { clientSoftwareName, clientSoftwareVersion, clusterId, nodeId } = request;
   if ((clusterId === null) !== (nodeId === ANY_NODE)) return false;
-  if (apiVersion < MIN_SOFTWARE_NAME_VERSION) return true;
+  if (apiVersion < apiVersions.since.softwareName) return true;
   return SOFTWARE_PATTERN.test(clientSoftwareName) && SOFTWARE_PATTERN.test(clientSoftwareVersion);
 }
 
@@ -78,7 +75,7 @@ function featuresFor({ quorum }: BrokerServices, apiVersion: number): ApiVersion
       minVersion,
       maxVersion,
     }));
-  return features.filter(({ minVersion }) => minVersion > 0 || apiVersion >= MIN_LEVEL_0_VERSION);
+  return features.filter(({ minVersion }) => minVersion > 0 || apiVersion >= apiVersions.since.featureLevel0);
 }
 
 function errorResponse(errorCode: ErrorCode): ApiVersionsResponse {

@@ -7,14 +7,12 @@ import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onTopics } from '../rights.ts';
 
-const MIN_QUOTA_ERROR_VERSION = 3;
-
 export const handleCreatePartitions = (services: BrokerServices) =>
   handler(
     createPartitions,
     [onTopics(Operation.alter, 'topics')],
     (request, context) =>
-      withMutationQuota(context, MIN_QUOTA_ERROR_VERSION, (quota) =>
+      withMutationQuota(context, createPartitions.since.quotaError, (quota) =>
         services.controller.createPartitions(request, quota),
       ),
     { forController: true },

@@ -9,15 +9,13 @@ import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onTopics } from '../rights.ts';
 
-const MIN_QUOTA_ERROR_VERSION = 6;
-
 export const handleCreateTopics = (services: BrokerServices) =>
   handler(
     createTopics,
     [onTopics(Operation.create, 'topics', 'name', { orOnCluster: Operation.create })],
     async (request, context): Promise<CreateTopicsResponse> => {
       const { access } = context;
-      const response = await withMutationQuota(context, MIN_QUOTA_ERROR_VERSION, (quota) =>
+      const response = await withMutationQuota(context, createTopics.since.quotaError, (quota) =>
         services.controller.createTopics(request, quota),
       );
       const topics = response.topics.map((topic) =>

@@ -25,8 +25,6 @@ import { handler, type RequestContext } from '../handler.ts';
 const CHECKED = 'checked by the handler';
 const FOR_CONTROLLER = { forController: true } as const;
 const NOT_ALLOWED = { errorCode: ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, expiryTimestampMs: -1 };
-/** Older responses do not name who has requested a token. */
-const REQUESTER_VERSION = 3;
 
 function mayUseTokens({ tokenAuthenticated, ...principal }: Principal): boolean {
   return !tokenAuthenticated && formatPrincipal(principal) !== formatPrincipal(ANONYMOUS);
@@ -45,7 +43,7 @@ export const handleCreateDelegationToken = ({ controller }: BrokerServices) =>
         problem === undefined
           ? await controller.createDelegationToken(request, { owner, requester })
           : tokenNotCreated(problem, { owner, requester }, -1);
-      return header.apiVersion >= REQUESTER_VERSION ? response : { ...response, ...NO_REQUESTER };
+      return header.apiVersion >= createDelegationToken.since.requester ? response : { ...response, ...NO_REQUESTER };
     },
     FOR_CONTROLLER,
   );
@@ -123,7 +121,8 @@ function mayDescribe(token: DelegationToken, { access, connection }: RequestCont
 
 function describedToken(token: DelegationToken, { header }: RequestContext) {
   const { tokenId, issueTimestamp, maxTimestamp, expirationTimestamp: expiryTimestamp } = token;
-  const requester = header.apiVersion >= REQUESTER_VERSION ? fieldsOf(token.requester) : undefined;
+  const requester =
+    header.apiVersion >= describeDelegationToken.since.requester ? fieldsOf(token.requester) : undefined;
   return {
     ...fieldsOf(token.owner),
     tokenRequesterPrincipalType: requester?.principalType ?? '',

@@ -17,14 +17,12 @@ import { handler } from '../handler.ts';
 type TopicState = DeleteTopicsRequest['topics'][number];
 type TopicResult = DeleteTopicsResponse['responses'][number];
 
-const MIN_QUOTA_ERROR_VERSION = 5;
-
 export const handleDeleteTopics = ({ controller, topics: topicLookup }: BrokerServices) =>
   handler(
     deleteTopics,
     'checked by the handler',
     (request, context) =>
-      withMutationQuota(context, MIN_QUOTA_ERROR_VERSION, async (quota): Promise<DeleteTopicsResponse> => {
+      withMutationQuota(context, deleteTopics.since.quotaError, async (quota): Promise<DeleteTopicsResponse> => {
         const { access } = context;
         if (access.has(Operation.delete, ResourceType.cluster, CLUSTER_NAME))
           return controller.deleteTopics(request, quota);

@@ -14,15 +14,13 @@ import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onCluster } from '../rights.ts';
 
-const MIN_NODES_VERSION = 2;
-
 export const handleDescribeQuorum = (services: BrokerServices) =>
   handler(
     describeQuorum,
     [onCluster(Operation.describe)],
     (request, { header }) => {
       const response = describe(services, request);
-      return header.apiVersion < MIN_NODES_VERSION ? withoutAddresses(response) : response;
+      return header.apiVersion < describeQuorum.since.nodes ? withoutAddresses(response) : response;
     },
     {
       forController: true,

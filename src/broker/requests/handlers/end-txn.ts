@@ -9,9 +9,6 @@ import { handler } from '../handler.ts';
 import { errorForVersion } from '../producer-errors.ts';
 import { onTransactionalId } from '../rights.ts';
 
-const MIN_FENCED_VERSION = 2;
-const MIN_EPOCH_BUMP_VERSION = 5;
-
 export const handleEndTxn = ({ transactions }: BrokerServices) =>
   handler(
     endTxn,
@@ -19,9 +16,9 @@ export const handleEndTxn = ({ transactions }: BrokerServices) =>
     async (request, { header: { apiVersion } }): Promise<EndTxnResponse> => {
       const { transactionalId, producerId, producerEpoch, committed } = request;
       if (transactionalId === '') return { errorCode: ErrorCode.INVALID_REQUEST };
-      const clientVersion = apiVersion >= MIN_EPOCH_BUMP_VERSION ? EPOCH_BUMP_VERSION : 0;
+      const clientVersion = apiVersion >= endTxn.since.epochBump ? EPOCH_BUMP_VERSION : 0;
       const producer = { producerId, producerEpoch };
       const result = await transactions.endTransaction(transactionalId, producer, { committed, clientVersion });
-      return { ...result, errorCode: errorForVersion(result.errorCode, apiVersion, MIN_FENCED_VERSION) };
+      return { ...result, errorCode: errorForVersion(result.errorCode, apiVersion, endTxn.since.producerFenced) };
     },
   );

@@ -19,12 +19,6 @@ import { fetchMetadata, isMetadataFetch } from './fetch-metadata.ts';
 type TopicResponse = FetchResponse['responses'][number];
 type PartitionResponse = TopicResponse['partitions'][number];
 
-const MIN_TOPIC_ID_VERSION = 13;
-/** Older clients do not retry after KAFKA_STORAGE_ERROR. */
-const MIN_STORAGE_ERROR_VERSION = 6;
-/** From this version on, clients send their rack and can read from followers (KIP-392). */
-const MIN_FOLLOWER_READ_VERSION = 11;
-const MIN_LEADER_HINTS_VERSION = 16;
 const READ_COMMITTED = 1;
 
 export const handleFetch = (services: BrokerServices) =>
@@ -48,7 +42,7 @@ async function handleRequest(
   if (!roles.broker) return { errorCode: ErrorCode.INVALID_REQUEST, sessionId: 0, responses: [] };
   if (!services.servingGate.isOpen && !(await services.servingGate.pass())) return CLOSE;
   const { clock } = services;
-  const usesTopicIds = context.header.apiVersion >= MIN_TOPIC_ID_VERSION;
+  const usesTopicIds = context.header.apiVersion >= fetch.since.topicIds;
   const params = paramsOf(request, context, services);
   const { access } = context;
   const isFollower = params.follower !== undefined;
@@ -149,7 +143,7 @@ function paramsOf(request: FetchRequest, context: RequestContext, services: Brok
     maxWaitMs: request.maxWaitMs,
     isolation: request.isolationLevel === READ_COMMITTED ? 'read_committed' : 'read_uncommitted',
     follower,
-    allowsFollowers: context.header.apiVersion >= MIN_FOLLOWER_READ_VERSION,
+    allowsFollowers: context.header.apiVersion >= fetch.since.followerReads,
     selectReplica: follower === undefined ? replicaSelectorFor(request, context, services) : undefined,
   };
 }
@@ -201,14 +195,14 @@ function responsesOf(
   { quorum, topics }: BrokerServices,
 ): Pick<FetchResponse, 'responses' | 'nodeEndpoints'> {
   const hints =
-    apiVersion < MIN_LEADER_HINTS_VERSION ? undefined : new LeaderHints(quorum.image(), connection.listenerName);
+    apiVersion < fetch.since.leaderHints ? undefined : new LeaderHints(quorum.image(), connection.listenerName);
   const responses: (TopicResponse & { readonly partitions: PartitionResponse[] })[] = [];
   const byTopic = new Map<string, PartitionResponse[]>();
   for (let index = 0; index < fetches.length; index++) {
     if (included[index] !== true) continue;
     const { topic, topicId, partition } = fetches[index]!;
     const result = results[index]!;
-    const key = apiVersion >= MIN_TOPIC_ID_VERSION ? topicId : topic;
+    const key = apiVersion >= fetch.since.topicIds ? topicId : topic;
     let partitions = byTopic.get(key);
     if (partitions === undefined) {
       partitions = [];
@@ -231,7 +225,7 @@ function partitionResponse(
   currentLeader: PartitionResponse['currentLeader'],
   version: number,
 ): PartitionResponse {
-  const isUnknownError = result.errorCode === ErrorCode.KAFKA_STORAGE_ERROR && version < MIN_STORAGE_ERROR_VERSION;
+  const isUnknownError = result.errorCode === ErrorCode.KAFKA_STORAGE_ERROR && version < fetch.since.storageError;
   return {
     partitionIndex,
     errorCode: isUnknownError ? ErrorCode.NOT_LEADER_OR_FOLLOWER : result.errorCode,

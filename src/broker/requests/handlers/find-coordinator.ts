@@ -12,9 +12,6 @@ type Coordinator = Pick<BrokerAddress, 'id' | 'host' | 'port'> & {
   readonly errorMessage: string;
 };
 
-/** From this version on, a request contains a list of keys. */
-const MIN_KEY_LIST_VERSION = 4;
-
 export const handleFindCoordinator = (services: BrokerServices) =>
   handler(findCoordinator, 'checked by the handler', async (request, context): Promise<FindCoordinatorResponse> => {
     const version = context.header.apiVersion;
@@ -26,7 +23,7 @@ export const handleFindCoordinator = (services: BrokerServices) =>
         ? findLeader(services, entry, key, context.connection.listenerName)
         : noCoordinator(deniedError(entry.resourceType));
     };
-    if (version >= MIN_KEY_LIST_VERSION) {
+    if (version >= findCoordinator.since.keyList) {
       return {
         errorCode: ErrorCode.NONE,
         nodeId: 0,

@@ -10,8 +10,6 @@ import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { errorForVersion } from '../producer-errors.ts';
 
-const MIN_FENCED_VERSION = 4;
-
 export const handleInitProducerId = (services: BrokerServices) =>
   handler(
     initProducerId,
@@ -26,7 +24,10 @@ export const handleInitProducerId = (services: BrokerServices) =>
       if (transactionalId !== null) {
         const expected = producerId === -1 ? undefined : { producerId, producerEpoch };
         const result = await services.transactions.initProducer(transactionalId, { timeoutMs, expected });
-        return { ...result, errorCode: errorForVersion(result.errorCode, apiVersion, MIN_FENCED_VERSION) };
+        return {
+          ...result,
+          errorCode: errorForVersion(result.errorCode, apiVersion, initProducerId.since.producerFenced),
+        };
       }
       // An idempotent producer always gets a new id. Only transactional producers keep their id with a new epoch.
       const next = await services.producerIds.next().catch((error: unknown) => {

@@ -7,11 +7,9 @@ import { groupClientOf } from '../group-client.ts';
 import { handler } from '../handler.ts';
 import { onGroup } from '../rights.ts';
 
-const MIN_NULL_PROTOCOL_VERSION = 7;
-
 export const handleJoinGroup = (services: BrokerServices) =>
   handler(joinGroup, [onGroup(Operation.read)], async (request, context): Promise<JoinGroupResponse> => {
     const response = await services.groups.joinGroup(request, groupClientOf(context));
-    const mustReplaceNull = response.protocolName === null && context.header.apiVersion < MIN_NULL_PROTOCOL_VERSION;
+    const mustReplaceNull = response.protocolName === null && context.header.apiVersion < joinGroup.since.nullProtocol;
     return mustReplaceNull ? { ...response, protocolName: '' } : response;
   });

@@ -7,12 +7,10 @@ import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onGroup } from '../rights.ts';
 
-const MIN_MEMBER_LIST_VERSION = 3;
-
 export const handleLeaveGroup = (services: BrokerServices) =>
   handler(leaveGroup, [onGroup(Operation.read)], async (request, context): Promise<LeaveGroupResponse> => {
     const { groupId, memberId, members } = request;
-    if (context.header.apiVersion >= MIN_MEMBER_LIST_VERSION) return services.groups.leaveGroup(groupId, members);
+    if (context.header.apiVersion >= leaveGroup.since.memberList) return services.groups.leaveGroup(groupId, members);
     const response = await services.groups.leaveGroup(groupId, [{ memberId, groupInstanceId: null }]);
     // Older versions have one top-level error, which is that of the member.
     const errorCode = response.errorCode === ErrorCode.NONE ? response.members[0]?.errorCode : response.errorCode;

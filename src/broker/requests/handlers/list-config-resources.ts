@@ -13,8 +13,6 @@ import { onCluster } from '../rights.ts';
 const BROKER_LOGGER = 8;
 const ANY_TYPE = [...Object.values(RESOURCE_TYPE), BROKER_LOGGER];
 
-const MIN_ANY_TYPE_VERSION = 1;
-
 export const handleListConfigResources = (services: BrokerServices) =>
   handler(
     listConfigResources,
@@ -24,7 +22,7 @@ export const handleListConfigResources = (services: BrokerServices) =>
         return { configResources: [], clients: clientsWith(request.clientMetrics, services) };
       }
       const supported: readonly number[] =
-        context.header.apiVersion >= MIN_ANY_TYPE_VERSION ? ANY_TYPE : [RESOURCE_TYPE.CLIENT_METRICS];
+        context.header.apiVersion >= listConfigResources.since.anyType ? ANY_TYPE : [RESOURCE_TYPE.CLIENT_METRICS];
       const requested = request.resourceTypes.length === 0 ? supported : [...new Set(request.resourceTypes)];
       if (requested.some((type) => !supported.includes(type))) {
         return { errorCode: ErrorCode.UNSUPPORTED_VERSION, configResources: [] };

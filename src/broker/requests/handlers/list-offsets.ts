@@ -16,18 +16,14 @@ type PartitionResponse = ListOffsetsResponse['topics'][number]['partitions'][num
 
 const READ_COMMITTED = 1;
 const CONSUMER = -1;
-const MIN_LEADER_EPOCH_VERSION = 4;
-/** Older clients do not know this error. */
-const MIN_OFFSET_NOT_AVAILABLE_VERSION = 5;
 /** The replica id of Kafka's debugging tools, which may read from any replica. */
 const DEBUGGING_REPLICA = -2;
 
-/** The first version of each special timestamp (KIP-734, KIP-405, KIP-1005, KIP-1023). */
 const MIN_TIMESTAMP_VERSIONS: ReadonlyMap<number, number> = new Map([
-  [ListOffsetsTimestamp.maxTimestamp, 7],
-  [ListOffsetsTimestamp.earliestLocal, 8],
-  [ListOffsetsTimestamp.latestTiered, 9],
-  [ListOffsetsTimestamp.earliestPendingUpload, 11],
+  [ListOffsetsTimestamp.maxTimestamp, listOffsets.since.maxTimestamp],
+  [ListOffsetsTimestamp.earliestLocal, listOffsets.since.earliestLocal],
+  [ListOffsetsTimestamp.latestTiered, listOffsets.since.latestTiered],
+  [ListOffsetsTimestamp.earliestPendingUpload, listOffsets.since.earliestPendingUpload],
 ]);
 
 export const handleListOffsets = (services: BrokerServices) =>
@@ -97,12 +93,12 @@ async function lookUpOffset(
     throw error;
   });
   if (typeof outcome === 'number') {
-    const isKnown = outcome !== ErrorCode.OFFSET_NOT_AVAILABLE || query.version >= MIN_OFFSET_NOT_AVAILABLE_VERSION;
+    const isKnown = outcome !== ErrorCode.OFFSET_NOT_AVAILABLE || query.version >= listOffsets.since.offsetNotAvailable;
     return errorResponse(partition, isKnown ? outcome : ErrorCode.LEADER_NOT_AVAILABLE);
   }
   const { offset, timestamp, leaderEpoch } = outcome;
   const response = { partitionIndex: partition.partitionIndex, errorCode: ErrorCode.NONE, offset, timestamp };
-  return query.version < MIN_LEADER_EPOCH_VERSION ? response : { ...response, leaderEpoch };
+  return query.version < listOffsets.since.leaderEpoch ? response : { ...response, leaderEpoch };
 }
 
 function errorResponse(partition: PartitionRequest, errorCode: Code): PartitionResponse {

@@ -15,9 +15,6 @@ import { handler, type RequestContext } from '../handler.ts';
 
 type TopicResponse = MetadataResponse['topics'][number];
 
-const MIN_TOPIC_ID_VERSION = 12;
-/** In version 0, an empty list means all topics. From version 1 on, null does. */
-const MIN_NULL_VERSION = 1;
 const NOT_REQUESTED = -(2 ** 31);
 
 export const handleMetadata = (services: BrokerServices) =>
@@ -44,7 +41,7 @@ export const handleMetadata = (services: BrokerServices) =>
 /** A request must not contain a topic without a name and id, or an id before version 12. */
 function isValid({ topics }: MetadataRequest, version: number): boolean {
   if (topics === null) return true;
-  if (version < MIN_TOPIC_ID_VERSION)
+  if (version < metadata.since.topicIds)
     return topics.every(({ name, topicId }) => name !== null && topicId === ZERO_UUID);
   // If one topic has an id, the broker ignores topics without one.
   const usesIds = topics.some(({ topicId }) => topicId !== ZERO_UUID);
@@ -69,7 +66,7 @@ async function topicsOf(
   const { topics } = request;
   const { access } = context;
   const canDescribe = (name: string): boolean => access.allows(Operation.describe, ResourceType.topic, name);
-  if (topics === null || (topics.length === 0 && context.header.apiVersion < MIN_NULL_VERSION)) {
+  if (topics === null || (topics.length === 0 && context.header.apiVersion < metadata.since.nullTopics)) {
     return [...services.quorum.image().topics.byName.values()]
       .filter(({ name }) => access.has(Operation.describe, ResourceType.topic, name))
       .map((topic) => topicResponse(topic, services));

@@ -7,14 +7,12 @@ import { commitExistingTopics } from '../commit-existing-topics.ts';
 import { handler } from '../handler.ts';
 import { onGroup, onTopics } from '../rights.ts';
 
-const MIN_TOPIC_ID_VERSION = 10;
-
 export const handleOffsetCommit = ({ quorum, groups }: BrokerServices) =>
   handler(
     offsetCommit,
     [onGroup(Operation.read), onTopics(Operation.read, 'topics')],
     (request, { header: { apiVersion } }): Promise<OffsetCommitResponse> => {
-      const usesTopicIds = apiVersion >= MIN_TOPIC_ID_VERSION;
+      const usesTopicIds = apiVersion >= offsetCommit.since.topicIds;
       return commitExistingTopics(quorum.image(), { topics: request.topics, usesTopicIds }, (topics) =>
         groups.commitOffsets({ ...request, topics }, apiVersion),
       );

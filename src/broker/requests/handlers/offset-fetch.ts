@@ -14,11 +14,6 @@ import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { RepeatLimit } from '../repeat-limit.ts';
 
-const MIN_GROUP_LIST_VERSION = 8;
-const MIN_TOPIC_ID_VERSION = 10;
-/** In version 1, every partition contains the error of the group. */
-const MIN_TOP_LEVEL_ERROR_VERSION = 2;
-
 export const handleOffsetFetch = (services: BrokerServices) =>
   handler(offsetFetch, 'checked by the handler', async (request, context): Promise<OffsetFetchResponse> => {
     const version = context.header.apiVersion;
@@ -29,13 +24,13 @@ export const handleOffsetFetch = (services: BrokerServices) =>
           return { groupId, errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, topics: [] };
         }
         const fetched =
-          version >= MIN_TOPIC_ID_VERSION
+          version >= offsetFetch.since.topicIds
             ? await fetchByTopicId(services, group, request.requireStable)
             : await services.groups.fetchOffsets(group, request);
         return withoutDeniedTopics(fetched, group, context.access);
       }),
     );
-    return version >= MIN_GROUP_LIST_VERSION ? { topics: [], groups } : singleGroup(request, groups[0]!, version);
+    return version >= offsetFetch.since.groupList ? { topics: [], groups } : singleGroup(request, groups[0]!, version);
   });
 
 /** Removes the offsets of topics that the client may not describe. If it has named them, they have an error instead. */
@@ -53,7 +48,7 @@ function withoutDeniedTopics(fetched: FetchedGroup, { topics }: FetchGroup, acce
 }
 
 function groupsOf(request: OffsetFetchRequest, version: number): readonly FetchGroup[] {
-  if (version >= MIN_GROUP_LIST_VERSION) return request.groups;
+  if (version >= offsetFetch.since.groupList) return request.groups;
   const topics = request.topics?.map((topic) => ({ ...topic, topicId: ZERO_UUID })) ?? null;
   return [{ groupId: request.groupId, memberId: null, memberEpoch: -1, topics }];
 }
@@ -74,7 +69,7 @@ function limitRepeats(groups: readonly FetchGroup[]): FetchGroup[] {
 
 function singleGroup({ topics }: OffsetFetchRequest, group: FetchedGroup, version: number): OffsetFetchResponse {
   const errorCode = group.errorCode ?? ErrorCode.NONE;
-  if (errorCode === ErrorCode.NONE || version >= MIN_TOP_LEVEL_ERROR_VERSION) {
+  if (errorCode === ErrorCode.NONE || version >= offsetFetch.since.groupError) {
     return {
       topics: group.topics.map(({ name, partitions }) => ({ name: name ?? '', partitions })),
       errorCode,

@@ -39,16 +39,12 @@ interface PendingAppend {
   readonly response: PartitionResponse;
 }
 
-const MIN_TOPIC_ID_VERSION = 13;
 /** Kafka's admin client id, which may write to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client';
 const ALL_REPLICAS = -1;
 
 /** Resolves when the last transactional request of a connection that waited for its verification has appended its records. */
 const VERIFYING = sessionKey<Promise<void>>('transactional produce');
-/** From these versions on, clients know TRANSACTION_ABORTABLE, and add partitions to transactions by writing to them. */
-const MIN_ABORTABLE_VERSION = 11;
-const MIN_ADD_PARTITIONS_VERSION = 12;
 
 export const handleProduce = (services: BrokerServices) => {
   const handle = (request: ProduceRequest, context: RequestContext): ProduceOutcome | Promise<ProduceOutcome> =>
@@ -121,8 +117,8 @@ function verifyTransaction(
     }
   }
   const verifications = services.transactionVerifier.verify(request.transactionalId!, writes, {
-    addsPartitions: apiVersion >= MIN_ADD_PARTITIONS_VERSION,
-    knowsAbortable: apiVersion >= MIN_ABORTABLE_VERSION,
+    addsPartitions: apiVersion >= produce.since.addsPartitions,
+    knowsAbortable: apiVersion >= produce.since.abortable,
   });
   const byName = (all: readonly Verification[]): Verifications => new Map(names.map((name, at) => [name, all[at]]));
   return verifications instanceof Promise ? verifications.then(byName) : byName(verifications);
@@ -144,7 +140,7 @@ function findPartition(
   index: number,
   apiVersion: number,
 ): { readonly name: string; readonly found: Partition | Code } {
-  if (apiVersion < MIN_TOPIC_ID_VERSION) return { name: topic.name, found: replicas.find(topic.name, index) };
+  if (apiVersion < produce.since.topicIds) return { name: topic.name, found: replicas.find(topic.name, index) };
   return { name: topics.topicName(topic.topicId) ?? '', found: replicas.findById(topic.topicId, index) };
 }
 
@@ -160,7 +156,7 @@ function appendAll(
   const requestError = checkRequest(request);
   let failure: Code = ErrorCode.NONE;
   const responses = request.topicData.map((topic): PendingTopicResponse => {
-    const usesTopicIds = version >= MIN_TOPIC_ID_VERSION;
+    const usesTopicIds = version >= produce.since.topicIds;
     const name = usesTopicIds ? (services.topics.topicName(topic.topicId) ?? '') : topic.name;
     const partitionResponses = topic.partitionData.map(({ index, records }): PartitionResponse => {
       const found = usesTopicIds

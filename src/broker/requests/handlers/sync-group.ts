@@ -7,13 +7,10 @@ import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onGroup } from '../rights.ts';
 
-/** From this version on, the request must contain the protocol (KIP-559). */
-const MIN_PROTOCOL_VERSION = 5;
-
 export const handleSyncGroup = (services: BrokerServices) =>
   handler(syncGroup, [onGroup(Operation.read)], async (request, context): Promise<SyncGroupResponse> => {
     const hasNoProtocol = request.protocolType === null || request.protocolName === null;
-    if (hasNoProtocol && context.header.apiVersion >= MIN_PROTOCOL_VERSION) {
+    if (hasNoProtocol && context.header.apiVersion >= syncGroup.since.protocol) {
       return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL, assignment: Buffer.alloc(0) };
     }
     return services.groups.syncGroup(request);

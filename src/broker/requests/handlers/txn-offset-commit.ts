@@ -13,10 +13,6 @@ import { commitExistingTopics } from '../commit-existing-topics.ts';
 import { handler } from '../handler.ts';
 import { onGroup, onTopics, onTransactionalId } from '../rights.ts';
 
-const MIN_LOADING_VERSION = 2;
-const MIN_ABORTABLE_VERSION = 4;
-const MIN_ADD_PARTITIONS_VERSION = 5;
-const MIN_TOPIC_ID_VERSION = 6;
 /** Offsets of a transaction have no retention time of their own. */
 const NO_RETENTION = -1;
 
@@ -34,7 +30,7 @@ export const handleTxnOffsetCommit = (services: BrokerServices) =>
           partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
         })),
       });
-      const usesTopicIds = apiVersion >= MIN_TOPIC_ID_VERSION;
+      const usesTopicIds = apiVersion >= txnOffsetCommit.since.topicIds;
       const response = await commitExistingTopics(
         quorum.image(),
         { topics: request.topics, usesTopicIds },
@@ -45,8 +41,8 @@ export const handleTxnOffsetCommit = (services: BrokerServices) =>
           const { log } = found;
           const write = { topic: OFFSETS_TOPIC, partition, log, producerId, producerEpoch, baseSequence: NO_SEQUENCE };
           const [verification] = await transactionVerifier.verify(transactionalId, [write], {
-            addsPartitions: apiVersion >= MIN_ADD_PARTITIONS_VERSION,
-            knowsAbortable: apiVersion >= MIN_ABORTABLE_VERSION,
+            addsPartitions: apiVersion >= txnOffsetCommit.since.addsPartitions,
+            knowsAbortable: apiVersion >= txnOffsetCommit.since.abortable,
           });
           if (verification !== undefined && 'errorCode' in verification) {
             return failAll(topics, coordinatorError(verification.errorCode));
@@ -56,7 +52,7 @@ export const handleTxnOffsetCommit = (services: BrokerServices) =>
           return groups.commitTransactionalOffsets(commit, apiVersion, transaction);
         },
       );
-      return apiVersion >= MIN_LOADING_VERSION ? response : withoutLoadingError(response);
+      return apiVersion >= txnOffsetCommit.since.loadingError ? response : withoutLoadingError(response);
     },
   );
 

@@ -1,5 +1,4 @@
 /** `sluice cluster move-log-dirs` */
-
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { type BrokerId, partitionName } from '../../../base/units.ts';

@@ -1,5 +1,4 @@
 /** The producer and the consumers of the demo, each with its own connections. */
-
 import { readChunks, readLines } from '../../../base/byte-source.ts';
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';

@@ -2,7 +2,6 @@
  * The second part of the demo. A producer sends lines, the group `workers` shares them, and two other groups each get all of
  * them. Workers are added and killed, and the offsets of a group are reset.
  */
-
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { sleep } from '../../../base/waiting.ts';

@@ -1,5 +1,4 @@
 /** `sluice groups describe` */
-
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { sleep } from '../../../base/waiting.ts';

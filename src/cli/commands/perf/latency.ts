@@ -1,5 +1,4 @@
 /** `sluice perf latency` */
-
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { systemRandom } from '../../../base/random.ts';

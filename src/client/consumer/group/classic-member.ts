@@ -5,7 +5,6 @@
  * One task runs from rebalance to rebalance. Heartbeats have their own timer and connection, so that they continue
  * while the task waits. The member decides when the assignment changes; its host, the consumer, applies the change.
  */
-
 import type { Timer } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { TopicPartition } from '../../../base/units.ts';
@@ -459,7 +458,7 @@ export class ClassicMember implements GroupMembership {
         'heartbeat',
         leaveGroup,
         (connection) => {
-          const takesList = connection.versions.choose(leaveGroup) >= MIN_VERSION_WITH_MEMBER_LIST;
+          const takesList = connection.versions.choose(leaveGroup) >= leaveGroup.since.memberList;
           return takesList ? { groupId, memberId: '', members } : { groupId, memberId, members: [] };
         },
         { timeoutMs: LEAVE_TIMEOUT_MS },
@@ -467,8 +466,6 @@ export class ClassicMember implements GroupMembership {
       .catch(() => undefined);
   }
 }
-
-const MIN_VERSION_WITH_MEMBER_LIST = 3;
 
 function unexpected(cause: unknown): SluiceError {
   return new SluiceError('UNEXPECTED', 'the group membership failed unexpectedly', { cause, remedy: 'See the cause.' });

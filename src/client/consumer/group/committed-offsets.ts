@@ -9,10 +9,6 @@ import { brokerError } from '../../errors.ts';
 import { groupByTopic } from '../../group-by-topic.ts';
 import type { MemberIdentity } from './membership.ts';
 
-/** Later versions identify topics only by id. */
-const MAX_VERSION_WITH_TOPIC_NAMES = 9;
-const MIN_VERSION_WITH_GROUP_LIST = 8;
-
 /** An offset to commit, or a committed one, as programs see it. */
 export interface CommitPoint extends TopicPartition {
   /** The next record to read. */
@@ -49,7 +45,7 @@ export async function commitOffsets(
   })).map((topic) => ({ ...topic, topicId: ZERO_UUID }));
   const { key: groupId } = link;
   const body = { groupId, memberId, generationIdOrMemberEpoch: epoch, groupInstanceId: instanceId, topics };
-  const response = await link.request('offsets', offsetCommit, body, { atMostVersion: MAX_VERSION_WITH_TOPIC_NAMES });
+  const response = await link.request('offsets', offsetCommit, body, { atMostVersion: offsetCommit.before.topicIds });
   const codes = response.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode));
   // A partition that the response leaves out may not be committed.
   const requested = new Set(offsets.map(({ topic, partition }) => partitionName(topic, partition)));
@@ -81,15 +77,16 @@ export async function fetchCommitted(
     'offsets',
     offsetFetch,
     (connection) =>
-      connection.versions.choose(offsetFetch, MAX_VERSION_WITH_TOPIC_NAMES) >= MIN_VERSION_WITH_GROUP_LIST
+      connection.versions.choose(offsetFetch, offsetFetch.before.topicIds) >= offsetFetch.since.groupList
         ? { groupId: '', topics: [], groups: [{ groupId, ...identity, topics }], requireStable: true }
         : {
             groupId,
             topics,
             groups: [],
-            requireStable: connection.versions.choose(offsetFetch, MAX_VERSION_WITH_TOPIC_NAMES) >= 7,
+            requireStable:
+              connection.versions.choose(offsetFetch, offsetFetch.before.topicIds) >= offsetFetch.since.requireStable,
           },
-    { atMostVersion: MAX_VERSION_WITH_TOPIC_NAMES },
+    { atMostVersion: offsetFetch.before.topicIds },
   );
   const group = response.groups[0] ?? response;
   const found = group.topics.flatMap((topic) => topic.partitions.map((each) => ({ topic: topic.name, ...each })));

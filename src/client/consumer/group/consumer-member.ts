@@ -6,7 +6,6 @@
  * Only one heartbeat is in flight at a time. Heartbeats have their own timer and connection, so that they continue
  * while a change of the assignment waits for the program.
  */
-
 import type { Timer } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { TopicPartition } from '../../../base/units.ts';

@@ -2,7 +2,6 @@
  * Reads ranges of offsets of one topic in large requests. The console often runs in the process of a broker, so reading pauses
  * for other clients after every MiB, and little is buffered.
  */
-
 import type { Clock } from '../../../base/clock.ts';
 import type { Offset } from '../../../base/units.ts';
 import { onAbort } from '../../../base/waiting.ts';

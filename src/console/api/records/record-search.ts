@@ -7,7 +7,6 @@
  * - A live view looks for new records twice a second. Without a filter it begins with the newest page, and reads only the last
  *   records, however many were written. With a filter it returns only new records.
  */
-
 import type { Clock } from '../../../base/clock.ts';
 import type { SluiceError } from '../../../base/errors.ts';
 import type { Offset } from '../../../base/units.ts';

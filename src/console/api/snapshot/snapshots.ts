@@ -2,7 +2,6 @@
  * Keeps a snapshot of the cluster and refreshes it in the background while the console is in use. So lists of thousands of
  * topics respond at once, and an unused console costs nothing.
  */
-
 import type { Clock, Timer } from '../../../base/clock.ts';
 import { Sleeper } from '../../../base/waiting.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';

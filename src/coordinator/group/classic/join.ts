@@ -1,6 +1,10 @@
 /** JoinGroup requests for classic groups: new, existing and static members. */
 import type { Random } from '../../../base/random.ts';
-import type { JoinGroupRequest, JoinGroupResponse } from '../../../protocol/apis/join-group.ts';
+import {
+  type JoinGroupRequest,
+  type JoinGroupResponse,
+  joinGroup as joinGroupApi,
+} from '../../../protocol/apis/join-group.ts';
 import { subscribedTopicsIn } from '../../../protocol/consumer-protocol.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { Group } from '../group.ts';
@@ -22,11 +26,6 @@ import {
   startSession,
 } from './rebalance.ts';
 import { REJOIN_ACTIONS } from './states.ts';
-
-/** From this version on a client gets a member id first and then joins with it (KIP-394). */
-const MEMBER_ID_REQUIRED_MIN_VERSION = 4;
-/** From this version on the response can tell a leader to skip the assignment (KIP-814). */
-const SKIP_ASSIGNMENT_MIN_VERSION = 9;
 
 /** A JoinGroup request and what its handling needs. */
 interface JoinContext {
@@ -182,7 +181,7 @@ function hasRoom({ context, group, memberId }: JoinContext): boolean {
 function joinNew(join: JoinContext): GroupResult<void> {
   const { context, group, client } = join;
   const memberId = newMemberId(client.clientId, context.random);
-  if (client.apiVersion < MEMBER_ID_REQUIRED_MIN_VERSION) return addMember(join, memberId);
+  if (client.apiVersion < joinGroupApi.since.memberIdRequired) return addMember(join, memberId);
   group.pendingJoinMembers.add(memberId);
   startSession(context, group.groupId, memberId, join.sessionTimeoutMs);
   join.respond(joinErrorResponse(ErrorCode.MEMBER_ID_REQUIRED, memberId));
@@ -314,7 +313,7 @@ function writeReplacedMember(join: JoinContext, member: ClassicMember, old: Clas
       return;
     }
     const answer = joinResponse(group, memberId);
-    if (client.apiVersion >= SKIP_ASSIGNMENT_MIN_VERSION) {
+    if (client.apiVersion >= joinGroupApi.since.skipAssignment) {
       group.completeJoinRequests(member, { ...answer, skipAssignment: group.isLeader(memberId) });
     } else {
       // Before KIP-814 a leader always assigns, so the response does not say that this member is the leader.

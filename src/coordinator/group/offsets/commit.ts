@@ -1,6 +1,11 @@
 /** OffsetCommit, TxnOffsetCommit and OffsetDelete: checks whether the client may change the offsets, and creates the records. */
-import type { OffsetCommitRequest, OffsetCommitResponse } from '../../../protocol/apis/offset-commit.ts';
+import {
+  type OffsetCommitRequest,
+  type OffsetCommitResponse,
+  offsetCommit,
+} from '../../../protocol/apis/offset-commit.ts';
 import type { OffsetDeleteRequest, OffsetDeleteResponse } from '../../../protocol/apis/offset-delete.ts';
+import { txnOffsetCommit } from '../../../protocol/apis/txn-offset-commit.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
 import type { CommitDecision } from '../group.ts';
 import { type GroupRecord, type GroupResult, groupRecord, groupTombstone } from '../records.ts';
@@ -16,10 +21,6 @@ export interface CommitMethod {
   readonly apiVersion: number;
 }
 
-/** From these versions on, an unknown group is GROUP_ID_NOT_FOUND instead of ILLEGAL_GENERATION. */
-const GROUP_ID_NOT_FOUND_MIN_VERSION = { offsetCommit: 9, txnOffsetCommit: 6 };
-/** Earlier versions of TxnOffsetCommit have ILLEGAL_GENERATION instead of STALE_MEMBER_EPOCH. */
-const STALE_MEMBER_EPOCH_MIN_VERSION = 6;
 /** The last record version with an expiry time. It is used for old clients, which set a retention time per commit. */
 const EXPIRE_TIMESTAMP_VERSION = 1;
 
@@ -67,7 +68,7 @@ function rejectCommit(request: OffsetCommitRequest, errorCode: Code): GroupResul
 }
 
 function errorFor({ transactional, apiVersion }: CommitMethod, errorCode: Code): Code {
-  const lacksStaleEpochError = transactional && apiVersion < STALE_MEMBER_EPOCH_MIN_VERSION;
+  const lacksStaleEpochError = transactional && apiVersion < txnOffsetCommit.since.groupErrors;
   return lacksStaleEpochError && errorCode === ErrorCode.STALE_MEMBER_EPOCH ? ErrorCode.ILLEGAL_GENERATION : errorCode;
 }
 
@@ -82,7 +83,7 @@ function checkCommit(
     // A client that assigns its partitions itself may commit to a group id without members. The record creates the
     // group.
     if (generationOrEpoch < 0) return { errorCode: ErrorCode.NONE };
-    const minVersion = GROUP_ID_NOT_FOUND_MIN_VERSION[transactional ? 'txnOffsetCommit' : 'offsetCommit'];
+    const minVersion = transactional ? txnOffsetCommit.since.groupErrors : offsetCommit.since.groupNotFound;
     const isNotFound = apiVersion >= minVersion;
     return { errorCode: isNotFound ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION };
   }

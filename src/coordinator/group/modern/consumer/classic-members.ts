@@ -5,7 +5,7 @@
  */
 import { newUuid } from '../../../../base/uuid.ts';
 import type { HeartbeatRequest } from '../../../../protocol/apis/heartbeat.ts';
-import type { JoinGroupRequest, JoinGroupResponse } from '../../../../protocol/apis/join-group.ts';
+import { type JoinGroupRequest, type JoinGroupResponse, joinGroup } from '../../../../protocol/apis/join-group.ts';
 import type { LeaveGroupResponse } from '../../../../protocol/apis/leave-group.ts';
 import type { SyncGroupRequest, SyncGroupResponse } from '../../../../protocol/apis/sync-group.ts';
 import { readSubscription } from '../../../../protocol/consumer-protocol.ts';
@@ -30,9 +30,6 @@ import { type TopicPartitionList, withoutEpochs } from './partitions.ts';
 import { canDowngrade, downgrade, encodeAssignment } from './protocol-change.ts';
 import { cancelSyncTimer } from './timer-keys.ts';
 
-/** From this version on a client gets a member id first and then joins with it (KIP-394). */
-const MEMBER_ID_REQUIRED_MIN_VERSION = 4;
-
 export interface GroupContexts {
   readonly context: ConsumerGroupContext;
   readonly classic: ClassicContext;
@@ -52,7 +49,7 @@ export function joinClassicMember(
   const subscription = readSubscription(request.protocols[0]?.metadata ?? Buffer.alloc(0));
   const error = checkJoin(context, group, request);
   if (error !== undefined) return errorResult(error);
-  if (isNew && request.groupInstanceId === null && client.apiVersion >= MEMBER_ID_REQUIRED_MIN_VERSION) {
+  if (isNew && request.groupInstanceId === null && client.apiVersion >= joinGroup.since.memberIdRequired) {
     return { records: [], reply: joinErrorResponse(ErrorCode.MEMBER_ID_REQUIRED, memberId) };
   }
   if (subscription === undefined) {

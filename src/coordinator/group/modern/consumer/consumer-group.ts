@@ -4,6 +4,7 @@
  */
 import type { Timestamp } from '../../../../base/units.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
+import { offsetCommit } from '../../../../protocol/apis/offset-commit.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../../protocol/error-codes.ts';
 import { CONSUMER_PROTOCOL_TYPE } from '../../../../protocol/state/consumer-protocol.ts';
 import { NO_PARTITIONS, type TopicPartitions } from '../../assignors/assignor.ts';
@@ -16,8 +17,6 @@ import { groupTombstones } from './records.ts';
 const FIRST_EPOCH = 1;
 /** Epoch of a deleted target assignment. */
 export const NO_EPOCH = -1;
-/** OffsetCommit has a member epoch from this version on. */
-const MEMBER_EPOCH_MIN_VERSION = 9;
 
 export class ConsumerGroup implements Group {
   readonly type = 'consumer';
@@ -214,7 +213,7 @@ export class ConsumerGroup implements Group {
     }
     const member = this.#members.get(memberId);
     if (member === undefined) return { errorCode: ErrorCode.UNKNOWN_MEMBER_ID };
-    if (!transactional && member.classic === null && apiVersion < MEMBER_EPOCH_MIN_VERSION) {
+    if (!transactional && member.classic === null && apiVersion < offsetCommit.since.memberEpoch) {
       return { errorCode: ErrorCode.UNSUPPORTED_VERSION };
     }
     if (epoch === member.memberEpoch) return { errorCode: ErrorCode.NONE };

@@ -1,12 +1,12 @@
 /** Validates the fields of a ConsumerGroupHeartbeat request independently of the group. */
-import type { ConsumerGroupHeartbeatRequest } from '../../../../protocol/apis/consumer-group-heartbeat.ts';
+import {
+  type ConsumerGroupHeartbeatRequest,
+  consumerGroupHeartbeat,
+} from '../../../../protocol/apis/consumer-group-heartbeat.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
 import type { Assignor } from '../../assignors/assignor.ts';
 import { type RequestError, requestError } from '../request-error.ts';
 import { JOINING_EPOCH, LEAVING_EPOCH, STATIC_LEAVING_EPOCH } from './member.ts';
-
-/** From this version on members create their own ids (KIP-1082). */
-const MEMBER_ID_REQUIRED_MIN_VERSION = 1;
 
 export function checkHeartbeat(
   request: ConsumerGroupHeartbeatRequest,
@@ -26,7 +26,8 @@ export function checkHeartbeat(
 
 function findProblem(request: ConsumerGroupHeartbeatRequest, version: number): string | undefined {
   const { memberEpoch } = request;
-  const needsId = version >= MEMBER_ID_REQUIRED_MIN_VERSION || memberEpoch > 0 || memberEpoch === LEAVING_EPOCH;
+  const needsId =
+    version >= consumerGroupHeartbeat.since.ownMemberIds || memberEpoch > 0 || memberEpoch === LEAVING_EPOCH;
   if (needsId && isBlank(request.memberId)) return 'MemberId must not be empty.';
   if (isBlank(request.groupId)) return 'GroupId must not be empty.';
   if (isBlank(request.instanceId)) return 'InstanceId must not be empty.';
