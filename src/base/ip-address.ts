@@ -1,4 +1,4 @@
-/** Converts IP addresses between bytes and the text forms of Node and Java. */
+/** IP addresses: their bytes, their text forms in Node and Java, and who can reach them. */
 import { isIP, SocketAddress } from 'node:net';
 
 /** Returns 4 or 16 bytes, or none if the text is not an address. */
@@ -35,6 +35,17 @@ const MAPPED_IPV4 = Buffer.from('00000000000000000000ffff', 'hex');
 export function plainAddressBytes(address: string): Buffer {
   const bytes = addressBytes(address);
   return MAPPED_IPV4.equals(bytes.subarray(0, MAPPED_IPV4.length)) ? bytes.subarray(MAPPED_IPV4.length) : bytes;
+}
+
+const IPV6_LOOPBACK = addressBytes('::1');
+
+/**
+ * Whether only programs on the same machine reach this host: `localhost`, or a loopback address in any spelling. Other names
+ * are not resolved, because whoever owns a name decides its address.
+ */
+export function isLoopback(host: string): boolean {
+  const bytes = plainAddressBytes(host.replace(/^\[(.*)\]$/, '$1'));
+  return bytes.length === 4 ? bytes[0] === 127 : bytes.equals(IPV6_LOOPBACK) || host.toLowerCase() === 'localhost';
 }
 
 /** An address as Java's InetAddress.getHostAddress writes it: `::1` is `0:0:0:0:0:0:0:1`. Other text stays as it is. */

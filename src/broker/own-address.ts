@@ -1,6 +1,8 @@
 /** Whether a host name or address belongs to this machine. */
+
 import { lookup } from 'node:dns/promises';
 import { hostname, networkInterfaces } from 'node:os';
+import { isLoopback } from '../base/ip-address.ts';
 import { isWildcard } from '../config/listeners.ts';
 
 /** Resolves a host name to its addresses. Rejects if there are none. */
@@ -16,10 +18,6 @@ export async function isOwnHost(host: string, resolve: ResolveHost = resolveHost
   const own = new Set(Object.values(networkInterfaces()).flatMap((each) => (each ?? []).map(({ address }) => address)));
   const addresses = await resolve(host).catch(() => []);
   return addresses.some((address) => own.has(address) || isLoopback(address));
-}
-
-function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || /^127\.\d+\.\d+\.\d+$/.test(host);
 }
 
 function firstLabel(host: string): string {

@@ -2,6 +2,7 @@
  * Parses listeners: the addresses that a broker listens on, their names and protocols, and the addresses that clients
  * get. Does not open sockets or resolve host names.
  */
+import { isLoopback } from '../base/ip-address.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { splitList } from './option.ts';
 
@@ -180,11 +181,6 @@ export function missingClientAuthOptions(config: BrokerConfig): string[] {
 
 function ownClientAuth(listener: string): string {
   return `listener.name.${listener.toLowerCase()}.ssl.client.auth`;
-}
-
-/** Whether only programs on the same machine reach this host. */
-export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host.startsWith('127.') || host === '::1';
 }
 
 export function isWildcard(host: string): boolean {

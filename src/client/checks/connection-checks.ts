@@ -1,8 +1,10 @@
 /** Checks that a client can connect: first to the addresses that the user gives, then to those that the brokers advertise. */
+
 import { systemClock } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
+import { isLoopback } from '../../base/ip-address.ts';
 import type { BrokerId } from '../../base/units.ts';
-import { isLoopback as isOwnAddress, isWildcard } from '../../config/listeners.ts';
+import { isWildcard } from '../../config/listeners.ts';
 import { metadata } from '../../protocol/apis/metadata.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { brokerClockIn } from '../../security/oauth/token-times.ts';
@@ -116,7 +118,7 @@ function checkAdvertisedListener(
   const check = 'advertised-listener';
   const option = `advertised.listeners of broker ${id} (or listeners, if that is not set)`;
   // The broker advertises a loopback or wildcard address, but none of the bootstrap servers is local.
-  const isLocalOnly = isLoopback(host) && !context.bootstrapServers.some((each) => isLoopback(each.host));
+  const isLocalOnly = isOwnMachine(host) && !context.bootstrapServers.some((each) => isOwnMachine(each.host));
   const refusal = result.ok ? undefined : refusalIn(result.error);
   if (refusal !== undefined) findings.error('authentication', refusal.message, refusal.remedy, id);
   else if (!result.ok) {
@@ -139,8 +141,9 @@ function checkAdvertisedListener(
   } else findings.ok(check, `broker ${id} responds at ${address} in ${result.latencyMs.toFixed(1)} ms`, id);
 }
 
-function isLoopback(host: string): boolean {
-  return isOwnAddress(host) || isWildcard(host);
+/** A client that connects to a wildcard address reaches its own machine. */
+function isOwnMachine(host: string): boolean {
+  return isLoopback(host) || isWildcard(host);
 }
 
 const FAILURES: Readonly<Record<string, string>> = {
@@ -193,7 +196,7 @@ function remedyFor(error: unknown, { host, port }: Endpoint): string {
     case 'EAI_AGAIN':
       return `Check the spelling of ${host} and the DNS configuration of this machine.`;
     case 'ECONNREFUSED':
-      return isLoopback(host)
+      return isOwnMachine(host)
         ? `Start a broker (sluice start --port ${port}), or give another address with --brokers.`
         : `Check that a broker runs on ${host}, and that it does not listen on localhost only.`;
     case undefined:

@@ -1,8 +1,10 @@
 /** The nodes of a new secured cluster: their addresses and their configurations. */
+
 import { isIP } from 'node:net';
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { isLoopback, isWildcard } from '../../../config/listeners.ts';
+import { isLoopback } from '../../../base/ip-address.ts';
+import { isWildcard } from '../../../config/listeners.ts';
 import { invalidArgument } from '../../input/arguments.ts';
 import { AUTHORITY, BROKER } from '../certificates/create.ts';
 
@@ -41,10 +43,10 @@ export function planNodes(
 ): NewNode[] {
   if (given.length > MAX_NODES) throw new SluiceError('INVALID_ARGUMENT', `give at most ${MAX_NODES} hosts`);
   const hosts = given.length === 0 ? ['localhost'] : given.map(hostOf);
-  const local = hosts.find(isOwnMachine);
-  if (local !== undefined && !hosts.every(isOwnMachine))
+  const local = hosts.find(isLoopback);
+  if (local !== undefined && !hosts.every(isLoopback))
     throw invalidArgument('--host', local, 'give an address that the other nodes can reach');
-  const machines = hosts.map((host) => (isOwnMachine(host) ? 'localhost' : host));
+  const machines = hosts.map((host) => (isLoopback(host) ? 'localhost' : host));
   // Two controllers would survive no failure, and each of them could stop the cluster.
   const controllers = hosts.length < CONTROLLERS ? 1 : CONTROLLERS;
   const positions = machines.map(
@@ -79,15 +81,11 @@ function hostOf(text: string): string {
   return shortest;
 }
 
-function isOwnMachine(host: string): boolean {
-  return isLoopback(host) && (host === 'localhost' || isIP(host) !== 0);
-}
-
 /** The content of `server.properties`. Its paths are relative to the folder of the node. */
 export function nodeProperties(node: NewNode, nodes: readonly NewNode[], shared: SharedSettings): string {
   const { id, host, ports, isController } = node;
   // A machine may have another address than the one that others use, and may resolve its own name to a loopback address.
-  const bound = isOwnMachine(host) ? host : '';
+  const bound = isLoopback(host) ? host : '';
   const names = isController ? (['CLIENT', 'CONTROLLER', 'INTERNAL'] as const) : (['CLIENT', 'INTERNAL'] as const);
   const listeners = (at: string): string =>
     names.map((name) => `${name}://${formatEndpoint({ host: at, port: ports[name] })}`).join(',');
