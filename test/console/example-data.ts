@@ -65,14 +65,3 @@ export async function openExampleHistory(): Promise<{ readonly history: History;
     },
   };
 }
-
-/** Clicks arrive until the returned function is called, so that screenshots show a cluster at work. */
-export function startClicks(client: Client): () => Promise<void> {
-  const producer = client.producer();
-  const click = { topic: 'clicks', value: JSON.stringify({ page: '/lamps', ms: 12 }) };
-  const timer = setInterval(() => void producer.sendAll(Array(17).fill(click)).catch(() => undefined), 200);
-  return async () => {
-    clearInterval(timer);
-    await producer.close();
-  };
-}

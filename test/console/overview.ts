@@ -1,8 +1,7 @@
 /** The first page: health, problems and brokers. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { type Context, SCREENSHOTS } from '../harness/console/browser.ts';
-import { startClicks } from './example-data.ts';
+import type { Context } from '../harness/console/browser.ts';
 
 export function testOverview(context: Context): void {
   it('shows the brokers, problems with their remedies, and charts', async () => {
@@ -12,17 +11,7 @@ export function testOverview(context: Context): void {
     await page.page.getByRole('table', { name: 'Brokers' }).getByText(served.broker.bootstrapServers).waitFor();
     await page.page.getByRole('table', { name: 'Controllers' }).getByText('Active').waitFor();
     await page.page.getByRole('img', { name: /^Records written since .* now \d/ }).waitFor();
-    if (SCREENSHOTS === undefined) return;
-    const stop = startClicks(served.client);
-    // A busy console refreshes its page only once a minute.
-    const rate = page.page.locator('.figures').getByText(/^[1-9]\d*\/s$/);
-    for (let attempt = 0; attempt < 30 && (await rate.count()) === 0; attempt++) {
-      await page.page.waitForTimeout(1000);
-      await page.open(served, '/');
-      await page.page.getByRole('img', { name: /^Lag/ }).waitFor();
-    }
     await page.photograph('overview');
-    await stop();
   });
 
   it('finds a topic from every page, with the keyboard only', async () => {
