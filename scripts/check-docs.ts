@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { projectRoot } from '../test/harness/protocol/declared-schemas.ts';
+import { anchorOf } from './generated-page.ts';
 
 const SKIPPED_FOLDERS: ReadonlySet<string> = new Set(['node_modules', 'dist', '.git']);
 const LINK = /\]\(([^)\s]+)\)/g;
@@ -38,15 +39,7 @@ function prose(text: string): string {
 /** The anchors that GitHub gives to the headings of a page. */
 function anchorsOf(text: string): ReadonlySet<string> {
   const headings = prose(text).matchAll(/^#{1,6} +(.+)$/gm);
-  return new Set(
-    Array.from(headings, ([, title]) =>
-      title!
-        .trim()
-        .toLowerCase()
-        .replaceAll(/[^\p{L}\p{N}\s_-]/gu, '')
-        .replaceAll(' ', '-'),
-    ),
-  );
+  return new Set(Array.from(headings, ([, title]) => anchorOf(title!)));
 }
 
 function checkLinks(page: string, text: string, found: CheckResult): void {

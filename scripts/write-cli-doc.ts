@@ -1,28 +1,15 @@
-/**
- * Generates docs/cli.md from the declared commands, options and JSON output. With --check, it writes nothing and fails if the
- * page is not up to date.
- */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+/** Generates docs/cli.md from the declared commands, options and JSON output. */
 import type { Argument, Command, Option } from 'commander';
 import { ExitCode } from '../src/cli/exit-codes.ts';
 import { INPUT_TOKENS } from '../src/cli/input/record-parser.ts';
-import { Alternatives, JSON_OUTPUT, type Shape } from '../src/cli/output/json-output.ts';
+import { JSON_OUTPUT } from '../src/cli/output/json-output.ts';
 import { TOKENS, writtenAs } from '../src/cli/output/record-format.ts';
 import { commandsOf, createProgram, pathOf } from '../src/cli/program.ts';
+import { anchorOf, writeGenerated } from './generated-page.ts';
+import { NAMED_TYPES, TypeWriter } from './json-types.ts';
 
 const CONNECTION_OPTIONS = ['--brokers', '--profile', '--command-config', '--timeout'];
 const RUNS_BROKERS = ['start', 'demo'];
-
-const MAX_TYPE_LENGTH = 100;
-
-const TYPES: Readonly<Record<string, string>> = {
-  scalar: 'string | number | null',
-  'string?': 'string | null',
-  'number?': 'number | null',
-  text: 'string | null | { base64: string }',
-};
 
 const HEAD = `# Command line
 
@@ -39,8 +26,9 @@ source <(sluice completion bash)                            # also for zsh and f
 
 Most commands have the form \`sluice NOUN VERB\`, such as \`sluice topics create\`. \`produce\` and \`consume\` have no noun. Every
 command has a \`--help\`.
+`;
 
-## Connecting to a cluster
+const RULES = `## Connecting to a cluster
 
 Commands work with any Kafka cluster. They take the addresses of the brokers from the first of these that is set:
 
@@ -86,7 +74,8 @@ Commands print data to standard output, and messages, progress and errors to sta
 only on a terminal; \`NO_COLOR\` disables colours. For options that name a file, \`-\` is standard input or standard output.
 
 With \`--json\`, a command prints either one JSON value or one object per line, whose type follows each command on
-this page. Later versions can add fields, but do not remove any. Errors are objects on standard error, one per line:
+this page. Objects that occur in several places are in [JSON types](#json-types). Later versions can add fields, but do not
+remove any. Errors are objects on standard error, one per line:
 
 \`\`\`json
 {"error": {"code": "UNKNOWN_TOPIC_OR_PARTITION", "message": "...", "retriable": false, "remedy": "..."}}
@@ -154,7 +143,30 @@ const COMING_FROM = `## Coming from other tools
 function page(): string {
   const program = createProgram('0');
   const commands = commandsOf(program).filter((command) => command.commands.length === 0);
-  return [HEAD, tokens(), COMING_FROM, '## Commands\n', ...commands.map(section)].join('\n');
+  const types = new TypeWriter();
+  const body = [
+    RULES,
+    tokens(),
+    COMING_FROM,
+    '## Commands\n',
+    ...commands.map((command) => section(command, types)),
+    '## JSON types\n',
+    ...Object.keys(NAMED_TYPES).map((name) => `### ${name}\n\n${codeBlock('ts', types.declaration(name))}`),
+  ].join('\n');
+  return [HEAD, contents(body, commands), body].join('\n');
+}
+
+/** The sections of the page, and a row of commands for each noun. */
+function contents(body: string, commands: readonly Command[]): string {
+  const link = (text: string, heading = text): string => `[${text}](#${anchorOf(heading)})`;
+  const sections = Array.from(body.matchAll(/^## (.+)$/gm), ([, title]) => link(title!));
+  const links = new Map<string, string[]>();
+  for (const command of commands) {
+    const prefix = pathOf(command.parent!);
+    links.set(prefix, [...(links.get(prefix) ?? []), link(command.name(), pathOf(command))]);
+  }
+  const rows = [...links].map(([prefix, each]) => `| \`${prefix}\` | ${each.join(', ')} |\n`);
+  return `## Contents\n\n${sections.join(' · ')}\n\n| begins with | commands |\n|---|---|\n${rows.join('')}`;
 }
 
 function tokens(): string {
@@ -191,7 +203,7 @@ Filters such as \`--grep\` apply to the decoded text.
 `;
 }
 
-function section(command: Command): string {
+function section(command: Command, types: TypeWriter): string {
   const connects = command.options.some(({ long }) => long === '--profile');
   // `start --brokers` is a number of brokers, not a connection option.
   const isCommon = (long = ''): boolean => connects && CONNECTION_OPTIONS.includes(long);
@@ -202,18 +214,33 @@ function section(command: Command): string {
   ];
   const usage = `${pathOf(command)} ${command.usage()}`.trim();
   const path = pathOf(command).replace('sluice ', '');
-  const outputs = Object.entries(JSON_OUTPUT).filter(([name]) => name === path || name.startsWith(`${path} --`));
   return [
     `### ${pathOf(command)}\n`,
     `${sentence(command.description())}${connects || RUNS_BROKERS.includes(path) ? '' : ' It does not connect to a cluster.'}\n`,
     codeBlock('', usage),
     ...(rows.length === 0 ? [] : [`| option | meaning |\n|---|---|\n${rows.join('\n')}\n`]),
-    ...outputs.map(([name, { kind, shape }]) => {
-      const flags = name.slice(path.length).trim();
-      const which = flags === '' ? '`--json`' : `\`${flags} --json\``;
-      return `${which} prints ${kind === 'value' ? 'one value' : 'one object per line'}:\n\n${codeBlock('ts', typeText(shape))}`;
-    }),
+    ...outputs(path, types),
   ].join('\n');
+}
+
+/** A paragraph for each kind of output of a command. Options with the same output share one. */
+function outputs(path: string, types: TypeWriter): string[] {
+  const names = new Map<string, string[]>();
+  for (const [name, output] of Object.entries(JSON_OUTPUT)) {
+    if (name !== path && !name.startsWith(`${path} --`)) continue;
+    const key = JSON.stringify(output);
+    names.set(key, [...(names.get(key) ?? []), name]);
+  }
+  return [...names.values()].map((same) => {
+    const { kind, shape } = JSON_OUTPUT[same[0]!]!;
+    const flags = same.map((name) => `\`${`${name} --json`.slice(path.length + 1)}\``);
+    const prints = `${flags.join(' or ')} prints ${kind === 'value' ? 'one value' : 'one object per line'}`;
+    const text = types.type(shape);
+    const named = Object.keys(NAMED_TYPES).filter((name) => new RegExp(`\\b${name}\\b`).test(text));
+    if (/^\w+(\[])?$/.test(text) && named.length === 1) return `${prints}: [\`${text}\`](#${anchorOf(named[0]!)}).\n`;
+    const links = named.map((name) => `[\`${name}\`](#${anchorOf(name)})`).join(' and ');
+    return `${prints}${links === '' ? '' : `, with ${links}`}:\n\n${codeBlock('ts', text)}`;
+  });
 }
 
 function argumentRow(argument: Argument): string {
@@ -233,28 +260,6 @@ function codeBlock(language: string, text: string): string {
   return `\`\`\`${language}\n${text}\n\`\`\`\n`;
 }
 
-/** The shape as a type in TypeScript. Objects that do not fit on a line have one field per line. */
-function typeText(shape: Shape, indent = ''): string {
-  if (typeof shape === 'string') return TYPES[shape] ?? shape;
-  if (Array.isArray(shape)) {
-    const [element] = shape as readonly [Shape];
-    const text = typeText(element, indent);
-    return typeof element === 'string' && text.includes(' | ') ? `(${text})[]` : `${text}[]`;
-  }
-  if (shape instanceof Alternatives) {
-    const each = Object.entries(shape.byType).map(([type, fields]) =>
-      typeText({ type: `'${type}'` as Shape, ...fields }, `${indent}  `),
-    );
-    return each.map((text) => `${indent}| ${text}`).join('\n');
-  }
-  const fields = Object.entries(shape);
-  const line = `{ ${fields.map(([name, each]) => `${name}: ${typeText(each)}`).join('; ')} }`;
-  if (!line.includes('\n') && indent.length + line.length <= MAX_TYPE_LENGTH) return line;
-  const inner = `${indent}  `;
-  const lines = fields.map(([name, each]) => `${inner}${name}: ${typeText(each, inner)};\n`);
-  return `{\n${lines.join('')}${indent}}`;
-}
-
 function sentence(text: string): string {
   return `${text[0]!.toUpperCase()}${text.slice(1)}.`;
 }
@@ -263,18 +268,4 @@ function cell(text: string): string {
   return text.replaceAll('|', '\\|');
 }
 
-function main(): number {
-  const root = fileURLToPath(new URL('.', import.meta.url)).replace(/(dist[\\/])?scripts[\\/]$/, '');
-  const path = join(root, 'docs', 'cli.md');
-  const text = page();
-  if (process.argv.includes('--check')) {
-    const current = existsSync(path) ? readFileSync(path, 'utf8') : '';
-    if (current === text) return 0;
-    console.error('write-cli-doc: docs/cli.md is not up to date: run `node dist/scripts/write-cli-doc.js`');
-    return 1;
-  }
-  writeFileSync(path, text);
-  return 0;
-}
-
-process.exitCode = main();
+writeGenerated('docs/cli.md', page());

@@ -1,10 +1,6 @@
-/**
- * Generates docs/configuration.md from the options in src/config. With --check, it writes nothing and fails if the page
- * is not up to date.
- */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+/** Generates docs/configuration.md from the options in src/config. */
+import { DEFAULT_DATA_DIRECTORY } from '../src/cli/commands/start/configuration.ts';
+import { openListener } from '../src/cli/commands/start/listener-flags.ts';
 import { brokerOptions, IGNORED_FAMILIES } from '../src/config/broker-options.ts';
 import { describeAllowed, type Option } from '../src/config/option.ts';
 import { coordinationOptions } from '../src/config/options/coordination.ts';
@@ -18,6 +14,7 @@ import { serverOptions } from '../src/config/options/server.ts';
 import { tlsOptions } from '../src/config/options/tls.ts';
 import { zooKeeperTlsOptions } from '../src/config/options/zookeeper-tls.ts';
 import { topicOptions, topicSynonyms } from '../src/config/topic-options.ts';
+import { table, writeGenerated } from './generated-page.ts';
 
 const SECTIONS: readonly (readonly [string, Readonly<Record<string, Option>>])[] = [
   ['The node, its metadata and its limits', serverOptions],
@@ -32,12 +29,18 @@ const SECTIONS: readonly (readonly [string, Readonly<Record<string, Option>>])[]
   ['Groups and transactions', coordinationOptions],
 ];
 
+/** The options declare Kafka's defaults, but `sluice start` replaces these, so the tables show what it uses. */
+const START_DEFAULTS: Readonly<Record<string, string | null>> = {
+  listeners: openListener({}),
+  'log.dirs': `./${DEFAULT_DATA_DIRECTORY}`,
+  'log.dir': null,
+};
+
 const HEAD = `# Configuration
 
 A broker starts without any configuration. Options have Kafka's names, units and, with
 [a few exceptions](compatibility.md#differences-from-apache-kafka), its defaults, so \`server.properties\` of a Kafka broker works.
-Options that begin with \`sluice.\` exist only here. \`sluice start\` has defaults of its own for \`listeners\`
-(\`PLAINTEXT://localhost:9092\`) and \`log.dirs\` (\`./sluice-data\`).
+Options that begin with \`sluice.\` exist only here.
 
 \`\`\`sh
 sluice start --config server.properties --set log.retention.hours=24
@@ -56,6 +59,10 @@ The first of these that has a value applies:
    dash.
 5. the file
 6. the default
+
+The tables show the defaults of \`sluice start\`. Unlike in Kafka, the default of \`listeners\` is open only to this machine,
+because a new broker has no authentication. The data is in \`./sluice-data\`, which survives a reboot, unless \`log.dirs\` or \`log.dir\`
+is set. A broker from \`startBroker()\` takes a free port and a temporary directory instead.
 
 The broker does not start with an unknown name, an invalid value or an option that it [cannot
 follow](#options-that-are-refused). Options that [have no effect](#appendix-options-without-effect) are accepted and listed in
@@ -84,15 +91,12 @@ function cell(text: string): string {
   return text === '' ? '(empty)' : text.replaceAll('|', '\\|');
 }
 
-function table(heads: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [heads, heads.map(() => '---'), ...rows].map((row) => `| ${row.join(' | ')} |\n`).join('');
-}
-
 function brokerTable(options: Options): string {
   const rows = Object.entries(options)
     .filter(([, { effect }]) => effect.kind === 'honoured')
     .map(([name, option]) => {
-      const value = option.default === null ? '' : `\`${cell(option.default)}\``;
+      const used = name in START_DEFAULTS ? START_DEFAULTS[name] : option.default;
+      const value = typeof used === 'string' ? `\`${cell(used)}\`` : '';
       const shown = `\`${name}\`${option.perListener ? ' *' : ''}`;
       return [shown, cell(option.doc), value, cell(describeAllowed(option)), CHANGE[option.mode]];
     });
@@ -151,18 +155,6 @@ function page(): string {
   ].join('\n');
 }
 
-function main(): void {
-  const declared = SECTIONS.flatMap(([, options]) => Object.keys(options)).length;
-  if (declared !== Object.keys(brokerOptions).length) throw new Error('SECTIONS does not contain all options');
-  const root = fileURLToPath(new URL('.', import.meta.url)).replace(/(dist[\\/])?scripts[\\/]$/, '');
-  const path = join(root, 'docs', 'configuration.md');
-  if (!process.argv.includes('--check')) {
-    writeFileSync(path, page());
-    return;
-  }
-  if (existsSync(path) && readFileSync(path, 'utf8') === page()) return;
-  process.stderr.write('docs/configuration.md is not up to date; run: node dist/scripts/write-configuration-doc.js\n');
-  process.exitCode = 1;
-}
-
-main();
+const declared = SECTIONS.flatMap(([, options]) => Object.keys(options)).length;
+if (declared !== Object.keys(brokerOptions).length) throw new Error('SECTIONS does not contain all options');
+writeGenerated('docs/configuration.md', page());

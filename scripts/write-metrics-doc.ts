@@ -1,11 +1,6 @@
-/**
- * Generates docs/metrics.md from the declared metrics. With --check, it writes nothing and fails if the page is not up to
- * date.
- */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** Generates docs/metrics.md from the declared metrics. */
 import { METRICS, type Metric } from '../src/console/metrics/catalogue.ts';
-import { projectRoot } from '../test/harness/protocol/declared-schemas.ts';
+import { writeGenerated } from './generated-page.ts';
 
 const HEAD = `# Metrics
 
@@ -86,10 +81,4 @@ const text = [HEAD, ...Object.entries(sections).map(([title, metrics]) => `## ${
   '\n',
 );
 
-const page = join(projectRoot, 'docs', 'metrics.md');
-if (!process.argv.includes('--check')) {
-  writeFileSync(page, text);
-} else if (!existsSync(page) || readFileSync(page, 'utf8') !== text) {
-  console.error('docs/metrics.md is not up to date: run node dist/scripts/write-metrics-doc.js');
-  process.exitCode = 1;
-}
+writeGenerated('docs/metrics.md', text);

@@ -24,6 +24,11 @@ const pages = readdirSync(join(projectRoot, 'docs'), { recursive: true, encoding
   .filter((name) => name.endsWith('.md'))
   .map((name) => join('docs', name));
 
+/** A named type is global, so that the other blocks can use it. */
+function typeSource(code: string): string {
+  return code.startsWith('type ') ? `export {}; declare global { ${code} }` : `export type Output = ${code}`;
+}
+
 const examples = ['README.md', ...pages].flatMap((page) => {
   const text = readFileSync(join(projectRoot, page), 'utf8');
   return [...text.matchAll(BLOCK)].map(({ 1: language, 2: mark, 3: code, index }) => {
@@ -31,7 +36,7 @@ const examples = ['README.md', ...pages].flatMap((page) => {
     assert.match(`${language}${mark}`, /^[jt]s(?: fragment)?$/, place);
     const isProgram = mark === '' && page !== TYPES_PAGE;
     const name = `${isProgram && language === 'js' ? 'run' : 'source'}/${place.replace(/\W/g, '-')}.m${language}`;
-    return { place, isProgram, name, code: page === TYPES_PAGE ? `export type Output = ${code}` : code! };
+    return { place, isProgram, name, code: page === TYPES_PAGE ? typeSource(code!) : code! };
   });
 });
 

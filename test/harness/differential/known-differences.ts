@@ -1,6 +1,6 @@
 /**
  * The deliberate differences between Sluice and Apache Kafka 4.4. The differential test fails if it finds another difference,
- * or if one of these no longer exists. docs/compatibility.md is generated from the descriptions.
+ * or if one of these no longer exists. docs/internals/responses.md is generated from the descriptions.
  */
 import type { Difference } from './compare.ts';
 
@@ -12,7 +12,7 @@ export interface FoundDifference extends Difference {
 export type Area = 'All APIs' | 'Topics' | 'Configs' | 'Produce' | 'Fetch and ListOffsets' | 'Transactions';
 
 export interface KnownDifference {
-  /** The section of docs/compatibility.md. */
+  /** The section of docs/internals/responses.md. */
   readonly area: Area;
   /** What both systems do and, unless it is obvious, why Sluice differs. */
   readonly description: string;

@@ -17,7 +17,7 @@ export interface ConfigurationOptions {
 }
 
 /** Unlike Kafka's default, /tmp/kafka-logs, this directory survives a reboot. */
-const DEFAULT_DATA_DIRECTORY = 'sluice-data';
+export const DEFAULT_DATA_DIRECTORY = 'sluice-data';
 
 /** Combines the command-line options with the configuration file and the environment. */
 export function loadConfiguration(options: ConfigurationOptions): BrokerConfig {
