@@ -1,0 +1,104 @@
+# What .ci/run and .ci/nightly share. Every step runs, even after one has failed, and `finish` prints a summary of all.
+set -uo pipefail
+export CI=true
+export DEBIAN_FRONTEND=noninteractive
+# Packages of servers start none.
+export RUNLEVEL=1
+failed=()
+summary=()
+
+step() { # step NAME COMMAND... : runs it, notes a failure
+  local name=$1 started=$SECONDS log status result=ok
+  shift
+  log=$(mktemp)
+  echo "=== $name"
+  "$@" 2>&1 | tee "$log"
+  status=${PIPESTATUS[0]}
+  if [ "$status" -ne 0 ]; then
+    result="FAILED with $status"
+    failed+=("$name")
+  fi
+  echo "=== $name: $result ($((SECONDS - started)) s)"
+  summary+=("$name: $result, $((SECONDS - started)) s$(test_counts "$log")")
+  rm -f "$log"
+}
+
+finish() { # finish MESSAGE : prints the summary, and the message only if every step has passed
+  printf '=== %s\n' "${summary[@]}"
+  echo "=== ${SECONDS} s in all"
+  if [ ${#failed[@]} -gt 0 ]; then
+    printf '=== failed: %s\n' "${failed[@]}"
+    exit 1
+  fi
+  echo "=== $1"
+}
+
+test_counts() { # test_counts LOG : what all test runners of a step counted, why tests failed, and which were skipped
+  awk '/^ℹ (tests|pass|fail|cancelled|skipped) [0-9]+$/ { counts[$2] += $3; found = 1 }
+    END { if (found) for (i = split("tests pass fail cancelled skipped", names); i > 0; i--)
+      line = ", " counts[names[i]] + 0 " " names[i] line; printf "%s", line }' "$1"
+  awk '/^▶|^ℹ/ { failing = 0 } /^✖ failing tests:/ { failing = 1 } failing && /^✖ .*ms\)/ { print ""; left = 12 }
+    left-- > 0 { print "  " substr($0, 1, 400) }' "$1"
+  awk '/^ *﹣ / { sub(/^ *﹣ /, ""); printf "\n  skipped: %s", substr($0, 1, 200) }' "$1"
+  # Why a process of tests has failed, if none of its tests has.
+  grep -E -m 3 -A 12 '^Uncaught error while|^The tests are done, but|^✖ .*/process-[0-9]+\.mjs' "$1"
+}
+
+retry() { # retry COMMAND... : up to three times, output only of the last failure
+  local log
+  log=$(mktemp)
+  for pause in 5 20 0; do
+    if "$@" >"$log" 2>&1; then
+      rm -f "$log"
+      return 0
+    fi
+    sleep "$pause"
+  done
+  cat "$log"
+  rm -f "$log"
+  return 1
+}
+
+tests() { # tests ARGUMENT... : without a build
+  node dist/scripts/run-tests.js "$@"
+}
+
+system_packages() { # system_packages PACKAGE... : installs these, and what the tests miss
+  local wanted=("$@")
+  command -v kcat >/dev/null || wanted+=(kafkacat)
+  command -v chromium >/dev/null || wanted+=(chromium)
+  [ -x /usr/sbin/nginx ] || wanted+=(nginx)
+  command -v strace >/dev/null || wanted+=(strace)
+  compgen -G "/usr/lib/*/faketime/libfaketimeMT.so.1" >/dev/null || wanted+=(faketime)
+  command -v cc >/dev/null || wanted+=(gcc libc6-dev)
+  command -v zsh >/dev/null || wanted+=(zsh)
+  command -v fish >/dev/null || wanted+=(fish)
+  command -v javac >/dev/null || wanted+=(openjdk-17-jdk-headless)
+  command -v mvn >/dev/null || wanted+=(maven)
+  command -v go >/dev/null || wanted+=(golang)
+  python3 -m pip --version >/dev/null 2>&1 || wanted+=(python3 python3-pip)
+  [ -f /usr/include/librdkafka/rdkafka.h ] || wanted+=(librdkafka-dev)
+  [ -f /usr/share/zookeeper/bin/zkServer.sh ] || wanted+=(zookeeper)
+  command -v ip >/dev/null && command -v tc >/dev/null || wanted+=(iproute2)
+  command -v unshare >/dev/null && command -v nsenter >/dev/null || wanted+=(util-linux)
+  [ ${#wanted[@]} -eq 0 ] && return 0
+  echo "installing ${wanted[*]}"
+  if [ "$(id -u)" -eq 0 ]; then
+    retry apt-get update -q && retry apt-get install -q -y --no-install-recommends "${wanted[@]}"
+  else
+    retry sudo apt-get update -q && retry sudo apt-get install -q -y --no-install-recommends "${wanted[@]}"
+  fi
+}
+
+with_node() { # with_node VERSION SUITE... : tests with another release of Node
+  local version=$1 directory machine=x64 status
+  shift
+  [ "$(uname -m)" = aarch64 ] && machine=arm64
+  directory=$(mktemp -d)
+  retry npm pack --silent --pack-destination "$directory" "node-linux-$machine@$version" &&
+    tar xzf "$directory"/*.tgz -C "$directory" package/bin/node &&
+    PATH="$directory/package/bin:$PATH" node dist/scripts/run-tests.js "$@"
+  status=$?
+  rm -rf "$directory"
+  return "$status"
+}
