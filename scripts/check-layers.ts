@@ -62,6 +62,9 @@ export function checkFile({ path, program, imports, placeOf }: SourceFile): stri
     MemberExpression(node) {
       const name = `${nameOf(node.object)}.${nameOf(node.property)}`;
       if (HOST_MEMBERS.has(name)) reportHostAccess(node, name);
+      if (name === 'Log.partsOf' && moduleOf(path) !== 'storage' && !isTest(path) && path.startsWith('src/')) {
+        report(node, 'only storage uses the parts of a log');
+      }
     },
     NewExpression(node) {
       if (nameOf(node.callee) === 'Date' && node.arguments.length === 0) reportHostAccess(node, 'new Date()');

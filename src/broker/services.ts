@@ -8,6 +8,7 @@ import type { MetadataDelta } from '../metadata/delta.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { Replicas, TopicLookup } from '../replication/replicas.ts';
+import type { ServedPartitions } from '../replication/served-partition.ts';
 import type { ResourceType } from '../security/acl-types.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { AccessControl } from './access-control.ts';
@@ -78,7 +79,8 @@ export interface BrokerServices {
   readonly transactionVerifier: TransactionVerifier;
   readonly markerWriter: MarkerWriter;
   readonly logs: LogManager;
-  readonly replicas: Replicas;
+  /** Handlers find partitions behind their interface. The rest is for metrics and checkpoints. */
+  readonly replicas: ServedPartitions & Pick<Replicas, 'count' | 'highWatermarkOf' | 'partitions' | 'statistics'>;
   readonly fetchSessions: FetchSessions;
   readonly controllerGateway: ControllerGateway;
   readonly nodes: ClusterNodes;

@@ -221,7 +221,8 @@ export class BrokerRole {
 
   #createDirectoryReporter(): DirectoryReporter {
     const { nodeId, brokerEpoch, logs, logger, clock, lifecycle } = this.#node;
-    const { quorum, replicas, controllerGateway } = this.#services;
+    const { quorum, controllerGateway } = this.#services;
+    const { replicas } = this.#created.replication;
     const reporter = new DirectoryReporter(
       { brokerId: nodeId, brokerEpoch },
       {
@@ -294,7 +295,7 @@ export class BrokerRole {
   }
 
   logMoved(log: Log): void {
-    this.#services.replicas.logMoved(log);
+    this.#created.replication.replicas.logMoved(log);
     this.#directoryReporter?.schedule();
   }
 

@@ -5,6 +5,7 @@ import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../controller/topic-name
 import { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import { writeTxnMarkers } from '../protocol/apis/write-txn-markers.ts';
+import type { Replicas } from '../replication/replicas.ts';
 import { ResourceType } from '../security/acl-types.ts';
 import { groupCoordinatorOptions } from './group-options.ts';
 import type { NodeContext } from './node-context.ts';
@@ -12,7 +13,7 @@ import { transactionCoordinatorOptions } from './transaction-options.ts';
 
 export function createCoordinators(
   { nodeId: brokerId, staticConfig, config, clock, random, logger, nodes }: NodeContext,
-  { quorum, replicas, producerIds }: Pick<BrokerServices, 'quorum' | 'replicas' | 'producerIds'>,
+  { quorum, replicas, producerIds }: Pick<BrokerServices, 'quorum' | 'producerIds'> & { readonly replicas: Replicas },
 ): Pick<BrokerServices, 'coordinators' | 'groups' | 'transactions' | 'markerWriter'> {
   const dependenciesFor = (topic: string) => ({
     clock,

@@ -22,7 +22,7 @@ export interface LogManagerContext {
   readonly config: () => BrokerConfig;
   readonly image: () => MetadataImage;
   /** Undefined until the services are created. */
-  readonly replicas: () => Replicas | undefined;
+  readonly replicas: () => Pick<Replicas, 'highWatermarkOf'> | undefined;
   readonly onMoved: (log: Log) => void;
   readonly onDirectoryFailure: () => void;
 }

@@ -7,11 +7,13 @@ import { seededRandom } from '../base/random.ts';
 import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { buildBatch } from '../records/builder.ts';
+import { Log } from '../storage/log/log.ts';
 import { defaultLogConfig } from '../storage/log/log-config.ts';
 import { createLog } from '../storage/log/open-log.ts';
 import { fetchPartitions, releaseAll } from './fetch-partitions.ts';
 import { Partition } from './partition.ts';
 import type { FetchParams, PartitionFetch } from './partition-fetch.ts';
+import { SOLE_REPLICA } from './sole-replica.test-support.ts';
 
 const TOPIC_ID = 'qqqqqqqqqqqqqqqqqqqqqg';
 /** Keeps the test process alive while a fetch waits. */
@@ -35,7 +37,7 @@ function partition(): Partition {
     { fileSystem: disk, clock: systemClock, logger: silentLogger, random: seededRandom(1) },
   );
   const state = { leader: 1, leaderEpoch: 3, partitionEpoch: 5, replicas: [1], inSyncReplicas: [1] };
-  return new Partition({ topicId: TOPIC_ID, log, brokerId: 1, state, minInSyncReplicas: 1 });
+  return new Partition({ topicId: TOPIC_ID, log, brokerId: 1, state, minInSyncReplicas: 1 }, SOLE_REPLICA);
 }
 
 function append(target: Partition, values: number, acks = 1): number {
@@ -77,7 +79,7 @@ describe('a fetch', () => {
     const one = partition();
     const bytes = append(one, 3);
     const { results } = await fetch([at(one)], { maxWaitMs: 5_000 });
-    assert.equal(results[0]!.region?.length, bytes);
+    assert.equal(results[0]!.records?.length, bytes);
     assert.equal(results[0]!.highWatermark, 3);
   });
 
@@ -86,7 +88,7 @@ describe('a fetch', () => {
     const waiting = fetch([at(one)], { maxWaitMs: FOREVER_MS });
     setTimeout(() => append(one, 1), 30);
     const { results } = await waiting;
-    assert.ok(results[0]!.region !== undefined);
+    assert.ok(results[0]!.records !== undefined);
   });
 
   it('waits until all its partitions together have minBytes', async () => {
@@ -95,12 +97,12 @@ describe('a fetch', () => {
     setTimeout(() => append(one, 1), 20);
     setTimeout(() => append(two, 1), 40);
     const { results } = await waiting;
-    assert.ok(results[0]!.region !== undefined && results[1]!.region !== undefined);
+    assert.ok(results[0]!.records !== undefined && results[1]!.records !== undefined);
   });
 
   it('returns no records after maxWaitMs', async () => {
     const { results, tookMs } = await fetch([at(partition())], { maxWaitMs: 60 });
-    assert.equal(results[0]!.region, undefined);
+    assert.equal(results[0]!.records, undefined);
     assert.ok(tookMs >= 50, `took ${tookMs} ms`);
   });
 
@@ -116,8 +118,8 @@ describe('a fetch', () => {
     const bytes = append(one, 50);
     append(two, 50);
     const { results } = await fetch([at(one, 0, 10), at(two, 0, 10)], { maxBytes: 10 });
-    assert.equal(results[0]!.region?.length, bytes);
-    assert.equal(results[1]!.region, undefined);
+    assert.equal(results[0]!.records?.length, bytes);
+    assert.equal(results[1]!.records, undefined);
   });
 
   it('fails for a stale or unknown leader epoch and for an offset out of range', async () => {
@@ -154,7 +156,7 @@ describe('a fetch', () => {
     await new Promise(setImmediate);
     cancellation.cancelled = true;
     for (const callback of callbacks) callback();
-    assert.equal((await waiting)[0]!.region, undefined);
+    assert.equal((await waiting)[0]!.records, undefined);
   });
 });
 
@@ -193,12 +195,13 @@ describe('a partition', () => {
     assert.equal(one.isLeader, true);
   });
 
-  it('deletes records only below the high watermark', () => {
+  it('deletes records only below the high watermark', async () => {
     const one = partition();
+    Log.partsOf(one.log).listeners.writeStartOffset = async () => true;
     append(one, 5);
-    assert.deepEqual(one.deleteRecordsBefore(3), { errorCode: ErrorCode.NONE, startOffset: 3 });
-    assert.deepEqual(one.deleteRecordsBefore(6), { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE, startOffset: -1 });
-    assert.deepEqual(one.deleteRecordsBefore(-1), { errorCode: ErrorCode.NONE, startOffset: 5 });
+    assert.deepEqual(await one.deleteRecords(3, 0), { errorCode: ErrorCode.NONE, lowWatermark: 3 });
+    assert.deepEqual(await one.deleteRecords(6, 0), { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE, lowWatermark: -1 });
+    assert.deepEqual(await one.deleteRecords(-1, 0), { errorCode: ErrorCode.NONE, lowWatermark: 5 });
   });
 
   it('finds offsets for timestamps, including the special ones', async () => {

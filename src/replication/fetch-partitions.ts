@@ -1,7 +1,8 @@
 import type { Clock } from '../base/clock.ts';
+import { isFileRegion } from '../base/file-region.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import type { Partition } from './partition.ts';
 import { type FetchParams, failedRead, type PartitionFetch, type ReadResult } from './partition-fetch.ts';
+import type { ServedPartition } from './served-partition.ts';
 
 /** Informs a waiting request that its connection closes. */
 export interface Cancellation {
@@ -27,10 +28,10 @@ export interface FetchDependencies {
   /** Calls `listener` when the fetch session has added a partition to the end of `fetches`, until the returned function is called. */
   readonly onAdded?: ((listener: () => void) => () => void) | undefined;
   /** Returns the hosted partition, or the error to respond with. */
-  readonly findPartition: (fetch: PartitionFetch) => Partition | ErrorCode;
+  readonly findPartition: (fetch: PartitionFetch) => ServedPartition | ErrorCode;
 }
 
-type FoundPartitions = readonly (Partition | ErrorCode)[];
+type FoundPartitions = readonly (ServedPartition | ErrorCode)[];
 
 /**
  * Reads the partitions of a Fetch request. If they have less than `minBytes`, waits for appends or until `maxWaitMs` have
@@ -66,7 +67,7 @@ export async function fetchPartitions(
 
 /** Releases the file regions of results that will not be sent. */
 export function releaseAll(results: readonly ReadResult[]): void {
-  for (const { region } of results) region?.release();
+  for (const { records } of results) if (records !== undefined && isFileRegion(records)) records.release();
 }
 
 /** Loads old records into the page cache first, so that a read from disk does not block the event loop. */
@@ -74,7 +75,7 @@ function loadFromDisk(fetches: readonly PartitionFetch[], partitions: FoundParti
   const pending: Promise<void>[] = [];
   for (let index = 0; index < partitions.length; index++) {
     const partition = partitions[index]!;
-    const loading = typeof partition === 'number' ? undefined : partition.log.warm(fetches[index]!.offset);
+    const loading = typeof partition === 'number' ? undefined : partition.warm(fetches[index]!.offset);
     if (loading !== undefined) pending.push(loading);
   }
   return pending;
@@ -97,7 +98,7 @@ function readAll(
       typeof partition === 'number'
         ? failedRead(partition)
         : partition.read(fetch, params, { maxBytes, minOneBatch: bytes === 0, isRetry });
-    bytes += result.region?.length ?? 0;
+    bytes += result.records?.length ?? 0;
     isUrgent ||= needsImmediateResponse(result);
     results.push(result);
   }

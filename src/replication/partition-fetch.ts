@@ -1,8 +1,9 @@
 /** One partition of a Fetch request: what the request asks for and what was read. */
-import type { FileRegion } from '../base/file-region.ts';
+import type { ReplyPart } from '../base/file-region.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
+import type { EpochEnd } from '../storage/log/leader-epochs.ts';
 import type { AbortedTransaction } from '../storage/log/log.ts';
 import type { Leadership } from './leadership.ts';
 
@@ -56,17 +57,17 @@ export interface ReadLimits {
   readonly isRetry: boolean;
 }
 
-/** What was read from one partition. If there is a `region`, its receiver must send or release it. */
+/** What was read from one partition. If `records` is a file region, its receiver must send or release it. */
 export interface ReadResult {
   readonly errorCode: ErrorCode;
   readonly highWatermark: Offset;
   readonly lastStableOffset: Offset;
   readonly logStartOffset: Offset;
-  readonly region: FileRegion | undefined;
+  readonly records: ReplyPart | undefined;
   /** The transactions whose records a `read_committed` reader must skip; null for other readers. */
   readonly abortedTransactions: readonly AbortedTransaction[] | null;
   /** Where the reader's log diverges from this one, if `lastFetchedEpoch` shows that it does. */
-  readonly divergingEpoch: { readonly epoch: LeaderEpoch; readonly endOffset: Offset } | undefined;
+  readonly divergingEpoch: EpochEnd | undefined;
   /** The replica that the consumer should read from instead, or -1. */
   readonly preferredReadReplica: BrokerId;
 }
@@ -84,7 +85,7 @@ export function failedRead(errorCode: ErrorCode): ReadResult {
     highWatermark: -1,
     lastStableOffset: -1,
     logStartOffset: -1,
-    region: undefined,
+    records: undefined,
     // Kafka sends an empty list if it did not look for the partition, and null with other errors.
     abortedTransactions: NOT_READ.has(errorCode) ? [] : null,
     divergingEpoch: undefined,

@@ -6,9 +6,11 @@ import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import { SimulatedDisk } from '../base/simulated-disk.test-support.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { buildBatch } from '../records/builder.ts';
+import type { Appended } from '../storage/log/log.ts';
 import { defaultLogConfig } from '../storage/log/log-config.ts';
 import { createLog } from '../storage/log/open-log.ts';
-import { untilCommitted } from './delayed-operations.ts';
+import { Acknowledgements } from './acknowledgements.ts';
+import { releaseAll } from './fetch-partitions.ts';
 import { Partition } from './partition.ts';
 import type { PartitionState } from './partition-state.ts';
 
@@ -41,9 +43,11 @@ function leaderOfTwo(): Partition {
   );
 }
 
-function append(partition: Partition): void {
+function append(partition: Partition): Appended {
   const records = [{ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }];
-  assert.ok(partition.append(buildBatch({ records }), { origin: 'client' }, -1).ok);
+  const outcome = partition.append(buildBatch({ records }), { origin: 'client' }, -1);
+  assert.ok(outcome.ok);
+  return outcome;
 }
 
 function followerFetches(partition: Partition, offset: number): void {
@@ -59,7 +63,7 @@ function followerFetches(partition: Partition, offset: number): void {
   };
   const follower = { brokerId: 2, brokerEpoch: 20 };
   const params = { minBytes: 1, maxBytes: 1000, maxWaitMs: 0, isolation: 'read_uncommitted' as const, follower };
-  partition.read(fetch, params, { maxBytes: 1000, minOneBatch: true, isRetry: false }).region?.release();
+  releaseAll([partition.read(fetch, params, { maxBytes: 1000, minOneBatch: true, isRetry: false })]);
 }
 
 for (const { behavior, leaderEpoch, committed } of [
@@ -88,10 +92,13 @@ for (const { behavior, leaderEpoch, committed } of [
 test('waiting producers get NOT_LEADER_OR_FOLLOWER when the broker stops', async () => {
   const partition = leaderOfTwo();
   const clock = new SimulatedClock();
-  append(partition);
-  const waiting = untilCommitted([{ partition, requiredOffset: 1 }], 30_000, { clock });
+  const pending = new Acknowledgements(-1);
+  const result = { errorCode: ErrorCode.NONE };
+  pending.add(partition, append(partition), result);
+  const waiting = pending.settled(30_000, clock);
   partition.failWaits();
-  assert.deepEqual(await waiting, [ErrorCode.NOT_LEADER_OR_FOLLOWER]);
+  await waiting;
+  assert.equal(result.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER);
   assert.equal(clock.nextMs, undefined);
 });
 

@@ -3,14 +3,19 @@
  * `update` applies its decisions. While this broker leads the partition, `Leadership` tracks the followers. While it follows,
  * a fetcher appends to the log.
  *
- * All methods except `lookUpOffset` are synchronous. Therefore nothing can change between the check of a leader epoch and
+ * All methods except `lookUpOffset` and `deleteRecords` are synchronous. Therefore nothing can change between the check of a leader epoch and
  * the append or read that depends on it.
  */
+import { assert } from '../base/assert.ts';
 import type { Int64 } from '../base/int64.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import type { AppendOutcome, LeaderAppendOptions, Log } from '../storage/log/log.ts';
+import type { EpochEnd } from '../storage/log/leader-epochs.ts';
+import type { Log } from '../storage/log/log.ts';
+import { type AppendOutcome, type AppendRefused, refuseAppend } from '../storage/log/prepare-append.ts';
+import type { ActiveProducer } from '../storage/producers/producer-state.ts';
+import type { VerificationRequest } from '../storage/producers/transaction-verification.ts';
 import { type CommitWait, CommitWaits } from './commit-waits.ts';
 import { type LeaderEnvironment, Leadership } from './leadership.ts';
 import { ListOffsetsTimestamp, NO_OFFSET, type OffsetLookup } from './offset-lookup.ts';
@@ -24,12 +29,16 @@ import {
   type ReadResult,
 } from './partition-fetch.ts';
 import type { PartitionState } from './partition-state.ts';
-import { SOLE_REPLICA } from './sole-replica.ts';
+import type {
+  AppendOptions,
+  Deletion,
+  LeadershipListener,
+  ReadableListener,
+  ServedPartition,
+  Verified,
+} from './served-partition.ts';
 import { TopicStatistics } from './statistics.ts';
 import { NO_THROTTLE, type PartitionThrottle } from './throttle.ts';
-
-/** Called with the number of bytes that became readable, or with infinity if it is unknown. */
-export type ReadableListener = (bytes: number) => void;
 
 export interface PartitionOptions {
   readonly topicId: Uuid;
@@ -46,7 +55,7 @@ export interface PartitionOptions {
 
 const UNKNOWN_BYTES = Number.POSITIVE_INFINITY;
 
-export class Partition {
+export class Partition implements ServedPartition {
   readonly topic: string;
   readonly partition: number;
   readonly topicId: Uuid;
@@ -57,6 +66,7 @@ export class Partition {
   readonly #consumerFetches = new Set<ReadableListener>();
   /** Fetches of followers, which read up to the end of the log. */
   readonly #followerFetches = new Set<ReadableListener>();
+  #leadershipListeners: Set<LeadershipListener> | undefined;
   #state: PartitionState;
   #leadership: Leadership | undefined;
   #commitWaits: CommitWaits | undefined;
@@ -70,8 +80,7 @@ export class Partition {
   /** Bytes appended since the high watermark last reached the end of the log. */
   #uncommittedBytes = 0;
 
-  /** Without an `environment`, the partition cannot have followers. */
-  constructor(options: PartitionOptions, environment: LeaderEnvironment = SOLE_REPLICA) {
+  constructor(options: PartitionOptions, environment: LeaderEnvironment) {
     this.topic = options.log.topic;
     this.partition = options.log.partition;
     this.topicId = options.topicId;
@@ -111,12 +120,14 @@ export class Partition {
     return this.#leadership;
   }
 
-  /** The first offset that is not committed. Consumers read the records below it. */
+  get startOffset(): Offset {
+    return this.log.startOffset;
+  }
+
   get highWatermark(): Offset {
     return this.log.highWatermark;
   }
 
-  /** The first offset of an open transaction, or the high watermark. `read_committed` consumers read the records below it. */
   get lastStableOffset(): Offset {
     return this.log.lastStableOffset;
   }
@@ -138,8 +149,7 @@ export class Partition {
     const isNewEpoch = state.leaderEpoch !== known.leaderEpoch;
     if (this.#canLead(state)) this.#lead(state, { isNewEpoch });
     else this.#stopLeading(state, ErrorCode.NOT_LEADER_OR_FOLLOWER);
-    // Waiting fetches must check the leader epoch again.
-    if (isNewEpoch) this.#wakeFetches();
+    if (isNewEpoch) this.#leadershipChanged();
   }
 
   #lead(state: PartitionState, { isNewEpoch }: { readonly isNewEpoch: boolean }): void {
@@ -154,10 +164,9 @@ export class Partition {
     );
     this.#leadership.update(state);
     if (isNewEpoch || isNewLeader) {
-      const { endOffset } = this.log;
       // Followers may have records of a later epoch than any in this log. They need to know where the new epoch starts.
-      this.log.epochs.assign(state.leaderEpoch, endOffset);
-      this.#leadership.beginEpoch(endOffset, { isNewLeader });
+      this.log.beginEpoch(state.leaderEpoch);
+      this.#leadership.beginEpoch(this.log.endOffset, { isNewLeader });
       this.#uncommittedBytes = UNKNOWN_BYTES;
     }
     this.#advanceHighWatermark();
@@ -168,7 +177,7 @@ export class Partition {
     this.#state = state;
     this.#leadership?.end();
     this.#leadership = undefined;
-    this.#failWaits(errorCode);
+    this.failWaits(errorCode);
   }
 
   /** min.insync.replicas, but at most the number of replicas. */
@@ -181,11 +190,7 @@ export class Partition {
     this.#advanceHighWatermark();
   }
 
-  /**
-   * Appends record batches from a producer. With `requiredAcks` -1 it fails if fewer than min.insync.replicas are in sync;
-   * `commitOutcome` then shows when the records are committed.
-   */
-  append(batches: Buffer, options: Omit<LeaderAppendOptions, 'leaderEpoch'>, requiredAcks: number): AppendOutcome {
+  append(batches: Buffer, options: AppendOptions, requiredAcks: number): AppendOutcome {
     const outcome = this.#append(batches, options, requiredAcks);
     const statistics = this.#statistics;
     statistics.produceRequests++;
@@ -197,18 +202,16 @@ export class Partition {
     return outcome;
   }
 
-  #append(batches: Buffer, options: Omit<LeaderAppendOptions, 'leaderEpoch'>, requiredAcks: number): AppendOutcome {
+  #append(batches: Buffer, options: AppendOptions, requiredAcks: number): AppendOutcome {
     const leadership = this.#leadership;
     if (leadership === undefined) {
-      return appendFailure(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition');
+      return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition');
     }
     const inSyncCount = leadership.inSync.committed.length;
     if (requiredAcks === -1 && inSyncCount < leadership.effectiveMinIsr(this.#minInSyncReplicas)) {
       // On NOT_ENOUGH_REPLICAS, librdkafka assumes that the batch was never written, and sends it with a new producer epoch.
-      return appendFailure(
-        this.log.producers.hasAppended(batches)
-          ? ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
-          : ErrorCode.NOT_ENOUGH_REPLICAS,
+      return refuseAppend(
+        this.log.hasAppended(batches) ? ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND : ErrorCode.NOT_ENOUGH_REPLICAS,
         `${inSyncCount} replicas are in sync, min.insync.replicas is ${this.#minInSyncReplicas}`,
       );
     }
@@ -228,7 +231,6 @@ export class Partition {
     return outcome;
   }
 
-  /** The response to a producer with acks=all for records below `requiredOffset`; undefined until they are committed. */
   commitOutcome(requiredOffset: Offset): ErrorCode | undefined {
     const leadership = this.#leadership;
     if (this.log.failure !== undefined) return ErrorCode.KAFKA_STORAGE_ERROR;
@@ -243,20 +245,25 @@ export class Partition {
       : ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND;
   }
 
-  /** Settles `wait` as soon as `commitOutcome` has a result, which may be at once. */
   awaitCommit(wait: CommitWait): void {
-    const outcome = this.commitOutcome(wait.requiredOffset);
-    if (outcome !== undefined) {
-      wait.settle(outcome);
-      return;
-    }
+    assert(
+      this.isLeader && wait.requiredOffset > this.highWatermark,
+      'a leader waits for records that are not committed',
+    );
     this.#commitWaits ??= new CommitWaits();
     this.#commitWaits.add(wait);
   }
 
   stopAwaiting(wait: CommitWait): void {
     this.#commitWaits?.remove(wait);
-    this.#deletionWaits?.remove(wait);
+  }
+
+  beginVerification(request: VerificationRequest): Verified | AppendRefused {
+    return this.log.beginVerification(request);
+  }
+
+  activeProducers(): readonly ActiveProducer[] {
+    return this.log.activeProducers();
   }
 
   /**
@@ -300,11 +307,7 @@ export class Partition {
     if (highWatermark > before) notify(this.#consumerFetches, UNKNOWN_BYTES);
   }
 
-  /** Returns an error if the client expects another leader epoch (KIP-320), or if this broker may not respond. */
-  checkLeaderEpoch(
-    currentLeaderEpoch: LeaderEpoch,
-    { allowsFollowers = false }: { readonly allowsFollowers?: boolean } = {},
-  ): ErrorCode {
+  checkLeaderEpoch(currentLeaderEpoch: LeaderEpoch, { allowsFollowers = false } = {}): ErrorCode {
     if (this.#isRemoved) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     const { leaderEpoch } = this.#state;
     if (currentLeaderEpoch !== -1 && currentLeaderEpoch !== leaderEpoch) {
@@ -313,7 +316,10 @@ export class Partition {
     return this.#leadership !== undefined || allowsFollowers ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER;
   }
 
-  /** Finds the bytes that answer a fetch. Does not read them, and does not wait for the disk if `log.warm` ran before. */
+  warm(offset: Offset): Promise<void> | undefined {
+    return this.log.warm(offset);
+  }
+
   read(fetch: PartitionFetch, params: FetchParams, limits: ReadLimits): ReadResult {
     const result = this.#read(fetch, params, limits);
     if (!limits.isRetry) this.#statistics.fetchRequests++;
@@ -401,23 +407,19 @@ export class Partition {
     return this.#readResult(undefined, null);
   }
 
-  #readResult(region: ReadResult['region'], abortedTransactions: ReadResult['abortedTransactions']): ReadResult {
+  #readResult(records: ReadResult['records'], abortedTransactions: ReadResult['abortedTransactions']): ReadResult {
     return {
       errorCode: ErrorCode.NONE,
       highWatermark: this.highWatermark,
       lastStableOffset: this.lastStableOffset,
       logStartOffset: this.log.startOffset,
-      region,
+      records,
       abortedTransactions,
       divergingEpoch: undefined,
       preferredReadReplica: -1,
     };
   }
 
-  /**
-   * Answers ListOffsets. `timestamp` may be one of `ListOffsetsTimestamp`. Followers read up to `log_end`. Returns
-   * OFFSET_NOT_AVAILABLE if the answer is above the high watermark of a new leader, whose true high watermark may be higher.
-   */
   async lookUpOffset(timestamp: Int64, isolation: Isolation | 'log_end'): Promise<OffsetLookup | ErrorCode> {
     const endOffset = this.#readableEndOffset(isolation);
     const isEndStale = isolation !== 'log_end' && this.#isHighWatermarkStale;
@@ -426,12 +428,10 @@ export class Partition {
         if (isEndStale) return ErrorCode.OFFSET_NOT_AVAILABLE;
         return { offset: endOffset, timestamp: -1, leaderEpoch: this.#state.leaderEpoch };
       case ListOffsetsTimestamp.earliest:
-      case ListOffsetsTimestamp.earliestLocal:
-        return {
-          offset: this.log.startOffset,
-          timestamp: -1,
-          leaderEpoch: this.log.epochs.epochOf(this.log.startOffset),
-        };
+      case ListOffsetsTimestamp.earliestLocal: {
+        const offset = timestamp === ListOffsetsTimestamp.earliest ? this.log.startOffset : this.log.localStartOffset;
+        return { offset, timestamp: -1, leaderEpoch: this.log.epochOf(offset) };
+      }
       case ListOffsetsTimestamp.latestTiered:
       case ListOffsetsTimestamp.earliestPendingUpload:
         return NO_OFFSET;
@@ -449,21 +449,40 @@ export class Partition {
     return isolation === 'read_committed' ? this.lastStableOffset : this.highWatermark;
   }
 
-  /**
-   * Moves the start of the log up to `offset` (DeleteRecords), or to the high watermark if it is -1. Returns the new start.
-   * Use `awaitDeletion` to wait for the other replicas.
-   */
-  deleteRecordsBefore(offset: Offset): { readonly errorCode: ErrorCode; readonly startOffset: Offset } {
-    if (!this.isLeader) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, startOffset: -1 };
-    if (this.log.config.compactPolicy && !this.log.config.deletePolicy) {
-      return { errorCode: ErrorCode.POLICY_VIOLATION, startOffset: -1 };
-    }
-    const target = offset === -1 ? this.highWatermark : offset;
-    if (target < 0 || target > this.highWatermark) {
-      return { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE, startOffset: -1 };
-    }
-    const errorCode = this.log.advanceStartOffset(target);
-    return { errorCode, startOffset: errorCode === ErrorCode.NONE ? this.log.startOffset : -1 };
+  endOffsetForEpoch(epoch: LeaderEpoch): EpochEnd {
+    return this.log.endOffsetForEpoch(epoch);
+  }
+
+  async deleteRecords(offset: Offset, timeoutMs: number): Promise<Deletion> {
+    const refusal = this.#advanceStartOffset(offset === -1 ? this.highWatermark : offset);
+    if (refusal !== ErrorCode.NONE) return { errorCode: refusal, lowWatermark: -1 };
+    const { startOffset } = this;
+    if (!(await this.log.persistStartOffset())) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, lowWatermark: -1 };
+    return { errorCode: await this.#untilDeleted(startOffset, timeoutMs), lowWatermark: this.lowWatermark };
+  }
+
+  #advanceStartOffset(offset: Offset): ErrorCode {
+    const { compactPolicy, deletePolicy } = this.log.config;
+    if (!this.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    if (compactPolicy && !deletePolicy) return ErrorCode.POLICY_VIOLATION;
+    return offset < 0 ? ErrorCode.OFFSET_OUT_OF_RANGE : this.log.advanceStartOffset(offset);
+  }
+
+  /** Waits until no replica on an active broker has records below `requiredOffset`. */
+  #untilDeleted(requiredOffset: Offset, timeoutMs: number): ErrorCode | Promise<ErrorCode> {
+    if (!this.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    if (this.lowWatermark >= requiredOffset) return ErrorCode.NONE;
+    return new Promise((resolve) => {
+      const settle = (errorCode: ErrorCode): void => {
+        timer.cancel();
+        this.#deletionWaits?.remove(wait);
+        resolve(errorCode);
+      };
+      const wait = { requiredOffset, settle };
+      const timer = this.#environment.clock.after(timeoutMs, () => settle(ErrorCode.REQUEST_TIMED_OUT));
+      this.#deletionWaits ??= new CommitWaits();
+      this.#deletionWaits.add(wait);
+    });
   }
 
   /** The lowest log start offset of all replicas on active brokers, as far as the leader knows. */
@@ -475,24 +494,18 @@ export class Partition {
     return lowest;
   }
 
-  /** Settles `wait` as soon as the low watermark has reached its offset, which may be at once. */
-  awaitDeletion(wait: CommitWait): void {
-    if (this.#leadership === undefined || this.lowWatermark >= wait.requiredOffset) {
-      wait.settle(this.#leadership === undefined ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NONE);
-      return;
-    }
-    this.#deletionWaits ??= new CommitWaits();
-    this.#deletionWaits.add(wait);
+  onLeadershipChange(listener: LeadershipListener): () => void {
+    this.#leadershipListeners ??= new Set();
+    this.#leadershipListeners.add(listener);
+    return () => this.#leadershipListeners?.delete(listener);
   }
 
-  /** Calls `listener` when records become readable, until the returned function is called. */
   onReadable(listener: ReadableListener, { uncommitted = false } = {}): () => void {
     const listeners = uncommitted ? this.#followerFetches : this.#consumerFetches;
     listeners.add(listener);
     return () => listeners.delete(listener);
   }
 
-  /** Whether a follower at this position has all records, and all of them are committed. */
   isIdleAt({ offset, currentLeaderEpoch }: PartitionFetch): boolean {
     const isLeader = this.checkLeaderEpoch(currentLeaderEpoch) === ErrorCode.NONE;
     return isLeader && offset === this.log.endOffset && offset === this.highWatermark;
@@ -502,15 +515,11 @@ export class Partition {
   markRemoved(): void {
     this.#isRemoved = true;
     this.#stopLeading({ ...this.#state, leader: -1 }, ErrorCode.NOT_LEADER_OR_FOLLOWER);
-    this.#wakeFetches();
+    this.#leadershipChanged();
   }
 
-  /** Fails waiting requests, so that producers look for the new leader. The broker is stopping: no follower will fetch again. */
-  failWaits(): void {
-    this.#failWaits(ErrorCode.NOT_LEADER_OR_FOLLOWER);
-  }
-
-  #failWaits(errorCode: ErrorCode): void {
+  /** Fails waiting requests, so that producers look for the new leader. */
+  failWaits(errorCode: ErrorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER): void {
     this.#commitWaits?.failAll(errorCode);
     this.#deletionWaits?.failAll(errorCode);
     this.#commitWaits = undefined;
@@ -520,10 +529,12 @@ export class Partition {
   /** The log directory failed. */
   markOffline(): void {
     this.#stopLeading({ ...this.#state, leader: -1 }, ErrorCode.KAFKA_STORAGE_ERROR);
-    this.#wakeFetches();
+    this.#leadershipChanged();
   }
 
-  #wakeFetches(): void {
+  #leadershipChanged(): void {
+    for (const listener of this.#leadershipListeners ?? []) listener(this.isLeader, this.#state.leaderEpoch);
+    // Waiting fetches must check the leader epoch again.
     notify(this.#consumerFetches, UNKNOWN_BYTES);
     notify(this.#followerFetches, UNKNOWN_BYTES);
   }
@@ -531,10 +542,6 @@ export class Partition {
 
 function notify(listeners: ReadonlySet<ReadableListener>, bytes: number): void {
   for (const listener of listeners) listener(bytes);
-}
-
-function appendFailure(errorCode: ErrorCode, message: string): AppendOutcome {
-  return { ok: false, errorCode, message };
 }
 
 function belowEnd(found: OffsetLookup | undefined, endOffset: Offset, isEndStale: boolean): OffsetLookup | ErrorCode {

@@ -10,8 +10,9 @@ import type { LogConfig } from '../storage/log/log-config.ts';
 import type { LeaderEnvironment } from './leadership.ts';
 import { Partition } from './partition.ts';
 import type { PartitionState } from './partition-state.ts';
-import { ReplicaStatistics } from './statistics.ts';
-import { isThrottled, NO_THROTTLE, type PartitionThrottle, throttledReplicas } from './throttle.ts';
+import type { ServedPartitions } from './served-partition.ts';
+import type { ReplicaStatistics } from './statistics.ts';
+import { isThrottled, type PartitionThrottle, throttledReplicas } from './throttle.ts';
 
 /** The part of a topic's configuration that its replicas use. */
 export interface ReplicaConfig {
@@ -44,12 +45,11 @@ export interface ReplicasDependencies {
   readonly topicLookup: TopicLookup;
   readonly logger: Logger;
   readonly clock: Clock;
-  /** `environment` and `fetchers` are needed only if there are other brokers. */
-  readonly environment?: LeaderEnvironment;
-  readonly fetchers?: Fetchers;
+  readonly environment: LeaderEnvironment;
+  readonly fetchers: Fetchers;
   /** The throttles that all throttled replicas of this broker share. */
-  readonly throttle?: PartitionThrottle;
-  readonly statistics?: ReplicaStatistics;
+  readonly throttle: PartitionThrottle;
+  readonly statistics: ReplicaStatistics;
 }
 
 /** An assigned partition whose log is not created yet. */
@@ -81,10 +81,8 @@ type HostedPartition = Partition | OfflinePartition | PendingPartition;
 const MAX_CREATIONS_PER_TURN = 64;
 const MAX_LOGGED_NAMES = 20;
 
-const NO_FETCHERS: Fetchers = { follow: () => undefined, unfollow: () => undefined };
-
 /** The partitions that the controller has assigned to this broker. */
-export class Replicas {
+export class Replicas implements ServedPartitions {
   readonly statistics: ReplicaStatistics;
   readonly #brokerId: BrokerId;
   readonly #logs: LogManager;
@@ -92,7 +90,7 @@ export class Replicas {
   readonly #logger: Logger;
   readonly #clock: Clock;
   readonly #topics = new Map<string, Map<number, HostedPartition>>();
-  readonly #environment: LeaderEnvironment | undefined;
+  readonly #environment: LeaderEnvironment;
   readonly #fetchers: Fetchers;
   readonly #throttle: PartitionThrottle;
   #pending: PendingPartition[] = [];
@@ -112,9 +110,9 @@ export class Replicas {
     this.#logger = dependencies.logger;
     this.#clock = dependencies.clock;
     this.#environment = dependencies.environment;
-    this.#fetchers = dependencies.fetchers ?? NO_FETCHERS;
-    this.#throttle = dependencies.throttle ?? NO_THROTTLE;
-    this.statistics = dependencies.statistics ?? new ReplicaStatistics();
+    this.#fetchers = dependencies.fetchers;
+    this.#throttle = dependencies.throttle;
+    this.statistics = dependencies.statistics;
   }
 
   get count(): number {
@@ -128,7 +126,6 @@ export class Replicas {
     }
   }
 
-  /** Returns the partition, or the error to send to the client. */
   find(topic: string, partition: number): Partition | ErrorCode {
     const known = this.#topics.get(topic)?.get(partition);
     const hosted = isPending(known) ? this.#open(known, { isNew: true }) : known;
@@ -139,7 +136,6 @@ export class Replicas {
       : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   }
 
-  /** Like `find`, but does not confuse a deleted topic with a new one of the same name. */
   findById(topicId: Uuid, partition: number): Partition | ErrorCode {
     const topic = this.#topicLookup.topicName(topicId);
     if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID;

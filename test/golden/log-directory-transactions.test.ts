@@ -16,7 +16,7 @@ import { silentLogger } from '../../src/base/logger.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { splitFetch } from '../../src/client/consumer/fetched-batch.ts';
-import type { Log } from '../../src/storage/log/log.ts';
+import { Log } from '../../src/storage/log/log.ts';
 import { defaultLogConfig } from '../../src/storage/log/log-config.ts';
 import { createLog, openLog } from '../../src/storage/log/open-log.ts';
 import { decodeSnapshot } from '../../src/storage/producers/producer-snapshot.ts';
@@ -87,8 +87,8 @@ function checkLog(log: Log, context: string): void {
   assert.equal(log.endOffset, golden.endOffset, context);
   assert.equal(log.lastStableOffset, golden.lastStableOffset, context);
   for (const maxBytes of [1, 700, 2 ** 20]) assert.deepEqual(readCommitted(log, maxBytes), golden.committed, context);
-  const producers = log.producers
-    .describe()
+  const producers = Log.partsOf(log)
+    .producers.describe()
     .map(({ producerId, producerEpoch, lastSequence, transactionStartOffset }) => {
       return { producerId, producerEpoch, lastSequence, transactionStart: transactionStartOffset };
     })

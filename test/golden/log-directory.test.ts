@@ -12,7 +12,7 @@ import { disk } from '../../src/base/disk.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import type { Log } from '../../src/storage/log/log.ts';
+import { Log } from '../../src/storage/log/log.ts';
 import { defaultLogConfig } from '../../src/storage/log/log-config.ts';
 import { createLog, openLog } from '../../src/storage/log/open-log.ts';
 import { projectRoot } from '../harness/protocol/declared-schemas.ts';
@@ -87,8 +87,8 @@ test('a directory of Apache Kafka opens after any shutdown, with its records, ep
       assert.deepEqual(log.endOffsetForEpoch(3), { epoch: 3, endOffset: 28 }, shutdown);
       assert.equal(log.lastStableOffset, 67, shutdown);
       assert.deepEqual(
-        log.producers
-          .describe()
+        Log.partsOf(log)
+          .producers.describe()
           .map(({ producerId, lastSequence, coordinatorEpoch }) => [producerId, lastSequence, coordinatorEpoch]),
         [
           [1, 17, -1],

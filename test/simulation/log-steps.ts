@@ -7,6 +7,7 @@ import { type Random, seededRandom } from '../../src/base/random.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import type { AppendOutcome } from '../../src/storage/log/log.ts';
+import { Log } from '../../src/storage/log/log.ts';
 import { DIRECTORIES, type LogWorld, modelBatchOf, UNLIMITED_BYTES, type WorldPartition } from './log-world.ts';
 import type { ExpectedOutcome } from './partition-model.ts';
 
@@ -35,7 +36,7 @@ const ACTIONS = {
   beginFlush: ({ world, partition }) => {
     const completeFlush = partition.model.beginFlush();
     const log = world.logOf(partition);
-    const first = log.segments.firstOffset;
+    const first = Log.partsOf(log).segments.firstOffset;
     log.flush().then(
       () => completeFlush(first),
       () => undefined,
@@ -266,7 +267,7 @@ function follow({ world, partition, random }: StepContext): void {
 
 async function flush({ world, partition }: StepContext): Promise<void> {
   const log = world.logOf(partition);
-  const first = log.segments.firstOffset;
+  const first = Log.partsOf(log).segments.firstOffset;
   const completeFlush = partition.model.beginFlush();
   try {
     await world.run(log.flush());
@@ -308,7 +309,7 @@ async function deleteRecords({ world, partition, random }: StepContext): Promise
   assert.equal(errorCode, ErrorCode.NONE);
   model.startMovedTo(target);
   if (random.below(2) === 0) return;
-  const durable = await world.run(log.checkpoints.persistStart());
+  const durable = await world.run(log.persistStartOffset());
   if (durable) model.durableStart = Math.max(model.durableStart, target);
   else
     assert.ok(
@@ -323,7 +324,7 @@ function truncate(context: StepContext): void {
   const { model } = partition;
   const recent = Math.min(12, model.end - model.start + 1);
   const offset = random.below(20) === 0 ? random.below(model.end + 1) : model.end - random.below(recent);
-  const isFullTruncation = offset < log.segments.firstOffset;
+  const isFullTruncation = offset < Log.partsOf(log).segments.firstOffset;
   truncateLogAndModel(
     context,
     () => log.truncateTo(offset),

@@ -10,7 +10,7 @@ import { type CrashMode, SimulatedDisk } from '../../src/base/simulated-disk.tes
 import * as batch from '../../src/records/batch.ts';
 import { crc32c } from '../../src/records/crc32c.ts';
 import { LogManager } from '../../src/storage/directories/log-manager.ts';
-import type { Log } from '../../src/storage/log/log.ts';
+import { Log } from '../../src/storage/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../src/storage/log/log-config.ts';
 import { type LogState, type ModelBatch, PartitionModel } from './partition-model.ts';
 
@@ -205,7 +205,7 @@ export class LogWorld {
   /** Starts a new leader epoch, as after every restart. */
   startLeaderEpoch({ model, ...partition }: WorldPartition): void {
     model.epoch++;
-    this.manager.get(partition)!.epochs.assign(model.epoch, model.end);
+    Log.partsOf(this.manager.get(partition)!).epochs.assign(model.epoch, model.end);
   }
 
   /** Compares everything that can be read with the model. */
@@ -305,6 +305,6 @@ function checkEpochs(log: Log, { start, batches, end }: LogState): void {
   }
   const last = batches.at(-1);
   if (last === undefined) return;
-  assert.equal(log.epochs.latest, last.epoch, 'the newest epoch is that of the last batch');
+  assert.equal(log.latestEpoch, last.epoch, 'the newest epoch is that of the last batch');
   assert.deepEqual(log.endOffsetForEpoch(last.epoch), { epoch: last.epoch, endOffset: end });
 }

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import type { BrokerId } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
+import { Log } from '../../storage/log/log.ts';
 import { recordsOf, TestCluster, TOPIC, TOPIC_ID } from './test-cluster.test-support.ts';
 
 const PARTITIONS = 2;
@@ -181,7 +182,7 @@ export class ReplicationHistory {
     if (!this.cluster.nodes.has(leader)) return;
     const partition = this.cluster.partition(leader, index);
     if (partition.log.failure !== undefined) return;
-    partition.deleteRecordsBefore(this.cluster.random.below(partition.highWatermark + 1));
+    partition.log.advanceStartOffset(this.cluster.random.below(partition.highWatermark + 1));
     partition.log.applyRetention(this.cluster.clock.wallMs());
   }
 
@@ -269,7 +270,7 @@ export class ReplicationHistory {
   /** Consumers must never see two different records with the same offset. */
   #checkCommitted(id: BrokerId, index: number, key: string): void {
     const { log, highWatermark } = this.cluster.partition(id, index);
-    const checkedKey = `${key}#${log.offsets.truncations}`;
+    const checkedKey = `${key}#${Log.partsOf(log).offsets.truncations}`;
     const from = Math.max(this.#checkedEnd.get(checkedKey) ?? 0, log.startOffset);
     if (from >= highWatermark) return;
     const committed = this.#committed[index]!;

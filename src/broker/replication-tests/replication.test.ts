@@ -3,7 +3,6 @@ import { describe, it } from 'node:test';
 import { produce } from '../../protocol/apis/produce.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { buildBatch } from '../../records/builder.ts';
-import { untilDeleted } from '../../replication/delayed-operations.ts';
 import { ListOffsetsTimestamp } from '../../replication/offset-lookup.ts';
 import { CONTROLLER, recordsOf, TestCluster, TOPIC, TOPIC_ID } from './test-cluster.test-support.ts';
 
@@ -199,7 +198,7 @@ describe('a follower', () => {
     for (const value of ['a', 'b', 'c', 'd', 'e']) {
       await cluster.finish(cluster.produce(1, [value.repeat(100)]));
     }
-    assert.equal(cluster.partition(1).deleteRecordsBefore(4).errorCode, ErrorCode.NONE);
+    assert.equal(cluster.partition(1).log.advanceStartOffset(4), ErrorCode.NONE);
     cluster.log(1).applyRetention(cluster.clock.wallMs());
     await cluster.start(3);
     await cluster.until(() => cluster.state().isr.length === 3, 'the follower is in sync');
@@ -210,7 +209,7 @@ describe('a follower', () => {
   it('follows the log start offset of its leader', async () => {
     const cluster = await TestCluster.create();
     await cluster.finish(cluster.produce(1, ['a', 'b', 'c']));
-    cluster.partition(1).deleteRecordsBefore(2);
+    cluster.partition(1).log.advanceStartOffset(2);
     await cluster.until(
       () => cluster.log(2).startOffset === 2 && cluster.log(3).startOffset === 2,
       'followers receive the log start offset',
@@ -223,14 +222,12 @@ describe('a follower', () => {
     await cluster.run(600);
     const partition = cluster.partition(1);
     cutFromBrokers(cluster, 3);
-    assert.equal(partition.deleteRecordsBefore(2).startOffset, 2);
-    const { clock } = cluster;
-    assert.equal(await cluster.finish(untilDeleted(partition, 2, 1500, { clock })), ErrorCode.REQUEST_TIMED_OUT);
-    assert.equal(partition.lowWatermark, 0);
-    const waiting = untilDeleted(partition, 2, 20_000, { clock });
+    const timedOut = await cluster.finish(partition.deleteRecords(2, 1500));
+    assert.deepEqual(timedOut, { errorCode: ErrorCode.REQUEST_TIMED_OUT, lowWatermark: 0 });
+    assert.equal(partition.startOffset, 2);
+    const waiting = partition.deleteRecords(2, 20_000);
     cluster.controller.fence(3);
-    assert.equal(await cluster.finish(waiting), ErrorCode.NONE);
-    assert.equal(partition.lowWatermark, 2);
+    assert.deepEqual(await cluster.finish(waiting), { errorCode: ErrorCode.NONE, lowWatermark: 2 });
   });
 
   it('truncates its log to a leader that lost records in an unclean election', async () => {

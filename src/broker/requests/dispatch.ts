@@ -33,7 +33,7 @@ import { cancellationOf } from './cancellation.ts';
 import { checkRights, merge } from './check-rights.ts';
 import { principalOf } from './connection-principal.ts';
 import { errorResponse } from './error-response.ts';
-import { type CheckedRequest, CLOSE, type Handler, NO_REPLY, type Outcome } from './handler.ts';
+import { type CheckedRequest, CLOSE, type Handler, NO_REPLY, type Outcome, type RequestContext } from './handler.ts';
 import type { HandlerFailures } from './handler-failures.ts';
 import { type ListenerRoles, serves } from './listener-apis.ts';
 import type { ServingGate } from './serving-gate.ts';
@@ -234,17 +234,10 @@ class Dispatch {
       const checked = isLimited
         ? checkRights(handler, request.body, header.apiVersion, { access, topicName: accessControl.topicName })
         : { request: request.body, denied: undefined };
-      const outcome =
-        checked.request === undefined
-          ? NO_REPLY
-          : handler.handle(checked.request, {
-              header,
-              connection,
-              cancellation: cancellationOf(connection),
-              access,
-              usage,
-            });
-      if (handler.traits.releasesRequest === true) connection.recycle(frame);
+      const cancellation = cancellationOf(connection);
+      const context: RequestContext = { header, connection, cancellation, access, usage, needsRequestUntil: undefined };
+      const outcome = checked.request === undefined ? NO_REPLY : handler.handle(checked.request, context);
+      if (handler.traits.releasesRequest === true) recycle(frame, context);
       if (checked.denied !== undefined) return this.#addDenied(request, checked, outcome);
       if (!(outcome instanceof Promise)) return this.#encode(request, outcome);
       return outcome.then(
@@ -306,6 +299,12 @@ class Dispatch {
     });
     return 'close';
   }
+}
+
+/** After a failure it is unknown who still uses the frame, so the garbage collector gets it. */
+function recycle(frame: Buffer, { connection, needsRequestUntil }: RequestContext): void {
+  if (needsRequestUntil === undefined) connection.recycle(frame);
+  else needsRequestUntil.then(() => connection.recycle(frame)).catch(() => undefined);
 }
 
 /** Such a client notices a failure only if the connection closes. */

@@ -39,7 +39,7 @@ function result(parts: Partial<ReadResult> = {}): ReadResult {
     highWatermark: 0,
     lastStableOffset: 0,
     logStartOffset: 0,
-    region: undefined,
+    records: undefined,
     abortedTransactions: null,
     divergingEpoch: undefined,
     preferredReadReplica: -1,
@@ -95,7 +95,7 @@ describe('fetch sessions', () => {
   it('read a partition last after a response with its records', () => {
     const sessions = createSessions();
     const sessionId = open(sessions, [fetchOf('a'), fetchOf('b')]);
-    sessions.begin(request({ sessionId, sessionEpoch: 1 })).finish([result({ region: RECORDS }), result()]);
+    sessions.begin(request({ sessionId, sessionEpoch: 1 })).finish([result({ records: RECORDS }), result()]);
     const next = sessions.begin(request({ sessionId, sessionEpoch: 2 }));
     assert.deepEqual(
       next.partitions.map(({ topic }) => topic),

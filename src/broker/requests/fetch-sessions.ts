@@ -247,7 +247,7 @@ function noteResult(session: Session, known: SessionPartition, result: ReadResul
   if (!isIncluded || isSuperseded) return isIncluded;
   rememberSent(known, result);
   // Otherwise busy partitions could use up the byte limit in every response.
-  if (result.region !== undefined) session.partitions.readLast(known);
+  if (result.records !== undefined) session.partitions.readLast(known);
   return true;
 }
 
@@ -258,7 +258,7 @@ function rememberSent(known: SessionPartition, result: ReadResult): void {
 
 function hasChanged(known: SessionPartition, result: ReadResult): boolean {
   return (
-    result.region !== undefined ||
+    result.records !== undefined ||
     result.divergingEpoch !== undefined ||
     result.preferredReadReplica >= 0 ||
     result.errorCode !== ErrorCode.NONE ||

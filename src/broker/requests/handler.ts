@@ -20,6 +20,8 @@ export interface RequestContext {
   readonly access: Access;
   /** Undefined if no client has a quota, and for requests of brokers. */
   readonly usage?: RequestUsage | undefined;
+  /** A handler with `releasesRequest` sets this before it returns if it still needs the bytes of the request. */
+  needsRequestUntil?: Promise<unknown> | undefined;
 }
 
 /** Sends no response: Produce with acks=0. */

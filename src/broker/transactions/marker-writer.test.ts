@@ -24,6 +24,7 @@ function writerFor(partitions: readonly unknown[]): MarkerWriter {
 test('a disk error before the marker is committed is the result for its partition', async () => {
   const partition = {
     append: () => ({ ok: true, lastOffset: 0, durable: Promise.reject(new Error('no space left')) }),
+    commitOutcome: () => undefined,
     // The commit comes late enough for Node to report the disk error if its rejection is unhandled.
     awaitCommit: ({ settle }: CommitWait) => setTimeout(() => settle(ErrorCode.NONE), 20),
   };

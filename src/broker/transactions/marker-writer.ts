@@ -4,14 +4,15 @@ import type { GroupCoordinator } from '../../coordinator/group/group-coordinator
 import type { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from '../../protocol/apis/write-txn-markers.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';
 import { buildMarker, type TransactionMarker } from '../../records/transaction-marker.ts';
-import { untilCommitted, type WrittenRecords } from '../../replication/delayed-operations.ts';
-import type { Replicas } from '../../replication/replicas.ts';
+import { Acknowledgements, ALL_REPLICAS } from '../../replication/acknowledgements.ts';
+import type { ServedPartitions } from '../../replication/served-partition.ts';
+import type { AppendOutcome } from '../../storage/log/prepare-append.ts';
 
 type Marker = WriteTxnMarkersRequest['markers'][number];
 
 export interface MarkerWriterDependencies {
   readonly clock: Clock;
-  readonly replicas: Replicas;
+  readonly replicas: ServedPartitions;
   readonly groups: GroupCoordinator;
 }
 
@@ -31,19 +32,6 @@ interface PartitionResult {
   errorCode: Code;
 }
 
-/** A marker that other replicas or the disk do not have yet. */
-interface UncommittedMarker extends WrittenRecords {
-  readonly result: PartitionResult;
-  /** Resolves with false after a disk error. Undefined if the topic does not require that the marker is flushed. */
-  readonly isDurable: Promise<boolean> | undefined;
-}
-
-/** What a request still waits for after its markers are written. */
-interface Pending {
-  readonly markers: UncommittedMarker[];
-  readonly waits: Promise<void>[];
-}
-
 /** Writes the markers of ended transactions to the partitions that this broker leads, and waits until they are committed. */
 export class MarkerWriter {
   readonly #timeoutMs: number;
@@ -54,9 +42,8 @@ export class MarkerWriter {
     this.#dependencies = dependencies;
   }
 
-  /** Waits once for all markers, because promises and timers for each would cost more than the writes. */
   async write(markers: readonly Marker[]): Promise<WriteTxnMarkersResponse> {
-    const pending: Pending = { markers: [], waits: [] };
+    const pending = new Acknowledgements(ALL_REPLICAS);
     const results = markers.map((marker) => ({
       producerId: marker.producerId,
       topics: marker.topics.map(({ name, partitionIndexes }) => ({
@@ -68,12 +55,11 @@ export class MarkerWriter {
         }),
       })),
     }));
-    if (pending.markers.length > 0) pending.waits.push(this.#untilCommitted(pending.markers));
-    if (pending.waits.length > 0) await Promise.all(pending.waits);
+    await pending.settled(this.#timeoutMs, this.#dependencies.clock);
     return { markers: results };
   }
 
-  #writeTo(topic: string, marker: Marker, result: PartitionResult, pending: Pending): void {
+  #writeTo(topic: string, marker: Marker, result: PartitionResult, pending: Acknowledgements): void {
     const { clock, replicas, groups } = this.#dependencies;
     const { producerId, producerEpoch, transactionResult: committed, coordinatorEpoch, transactionVersion } = marker;
     const content: TransactionMarker = { producerId, producerEpoch, committed, coordinatorEpoch };
@@ -87,33 +73,16 @@ export class MarkerWriter {
       const ended = groups.endTransaction(result.partitionIndex, content, transactionVersion).then((errorCode) => {
         result.errorCode = NOT_READY.has(errorCode) ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode;
       });
-      pending.waits.push(ended);
+      pending.waitFor(ended);
       return;
     }
     const bytes = buildMarker(content, clock.wallMs());
-    const outcome = partition.append(bytes, { origin: 'coordinator', transactionVersion }, -1);
-    if (!outcome.ok) {
-      result.errorCode = outcome.errorCode;
-      return;
-    }
-    const requiredOffset = outcome.lastOffset + 1;
-    const errorCode = outcome.durable === undefined ? partition.commitOutcome(requiredOffset) : undefined;
-    if (errorCode !== undefined) {
-      result.errorCode = errorCode;
-      return;
-    }
-    // Handles a disk error that comes while the marker is not committed yet.
-    const isDurable = outcome.durable?.then(
-      () => true,
-      () => false,
-    );
-    pending.markers.push({ partition, requiredOffset, result, isDurable });
-  }
-
-  async #untilCommitted(markers: readonly UncommittedMarker[]): Promise<void> {
-    const errorCodes = await untilCommitted(markers, this.#timeoutMs, this.#dependencies);
-    for (const [index, { result, isDurable }] of markers.entries()) {
-      result.errorCode = (await isDurable) === false ? ErrorCode.KAFKA_STORAGE_ERROR : errorCodes[index]!;
-    }
+    const outcome = partition.append(bytes, { origin: 'coordinator', transactionVersion }, ALL_REPLICAS);
+    const onAppended = (appended: AppendOutcome): void => {
+      if (appended.ok) pending.add(partition, appended, result);
+      else result.errorCode = appended.errorCode;
+    };
+    if (outcome instanceof Promise) pending.waitFor(outcome.then(onAppended));
+    else onAppended(outcome);
   }
 }

@@ -19,9 +19,8 @@ import type { MetadataImage } from '../../metadata/image.ts';
 import type { Nodes } from '../../network/nodes/node-client.ts';
 import { addPartitionsToTxn } from '../../protocol/apis/add-partitions-to-txn.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../../protocol/error-codes.ts';
-import type { Log } from '../../storage/log/log.ts';
+import type { ServedPartition, Verified } from '../../replication/served-partition.ts';
 import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
-import type { VerificationGuard } from '../../storage/producers/transaction-verification.ts';
 
 /** What the client supports, which depends on the version of its request. */
 export interface ClientProtocol {
@@ -32,14 +31,12 @@ export interface ClientProtocol {
 }
 
 export interface TransactionalWrite extends ProducerEpoch {
-  readonly topic: string;
-  readonly partition: number;
-  readonly log: Log;
+  readonly target: ServedPartition;
   readonly baseSequence: number;
 }
 
 /** The option `verification` of an append, or the reason why the producer may not write. */
-export type Verification = { readonly guard: VerificationGuard | undefined } | AppendRefused | undefined;
+export type Verification = Verified | AppendRefused | undefined;
 
 export interface TransactionVerifierDependencies {
   readonly clock: Clock;
@@ -80,8 +77,8 @@ export class TransactionVerifier {
     if (!addsPartitions && !isEnabled) {
       return writes.map(() => undefined);
     }
-    const verifications: Verification[] = writes.map(({ log, producerId, producerEpoch, baseSequence }) =>
-      log.beginVerification({ producerId, producerEpoch, baseSequence, supportsEpochBump: addsPartitions }),
+    const verifications: Verification[] = writes.map(({ target, producerId, producerEpoch, baseSequence }) =>
+      target.beginVerification({ producerId, producerEpoch, baseSequence, supportsEpochBump: addsPartitions }),
     );
     const isNew = (_: unknown, index: number): boolean => {
       const verification = verifications[index];
@@ -92,7 +89,7 @@ export class TransactionVerifier {
     return this.#askCoordinator(transactionalId, unverified, addsPartitions).then((errorOf) =>
       verifications.map((verification, index) => {
         if (!isNew(verification, index)) return verification;
-        const { topic, partition } = writes[index]!;
+        const { topic, partition } = writes[index]!.target;
         return refusalFor(errorOf(topic, partition), protocol) ?? verification;
       }),
     );
@@ -109,9 +106,9 @@ export class TransactionVerifier {
     const deadlineMs = clock.monotonicMs() + config().get('add.partitions.to.txn.retry.backoff.max.ms');
     for (;;) {
       const errorOf = await this.#ask(transactionalId, writes, addsPartitions);
-      const isBusy = writes.some(({ topic, partition }) => {
-        return errorOf(topic, partition) === ErrorCode.CONCURRENT_TRANSACTIONS;
-      });
+      const isBusy = writes.some(
+        ({ target }) => errorOf(target.topic, target.partition) === ErrorCode.CONCURRENT_TRANSACTIONS,
+      );
       if (!isBusy || clock.monotonicMs() >= deadlineMs) return errorOf;
       // The previous transaction of the producer is still being completed.
       await sleep(clock, backoffMs);
@@ -130,7 +127,7 @@ export class TransactionVerifier {
     const leader = topic?.partitions[coordinator.partitionFor(transactionalId)]?.leader ?? -1;
     if (leader < 0) return () => ErrorCode.COORDINATOR_NOT_AVAILABLE;
     const partitions = partitionsByTopic(
-      writes.map(({ topic: name, partition }) => ({ topic: name, partitions: [partition] })),
+      writes.map(({ target }) => ({ topic: target.topic, partitions: [target.partition] })),
     );
     if (leader === this.#brokerId) {
       if (!addsPartitions) return coordinator.verifyPartitions(transactionalId, producer);

@@ -103,7 +103,7 @@ export class GroupLags {
 
 /** The time of the batch that contains `offset` or the next one after it. */
 async function timestampAt({ log }: Partition, offset: Offset): Promise<Timestamp | undefined> {
-  const from = Math.max(offset, log.startOffset);
+  const from = Math.max(offset, log.localStartOffset);
   const limits = { maxBytes: batch.BATCH_HEADER_BYTES, minOneBatch: true, upTo: log.highWatermark };
   const outcome = log.read(from, limits);
   if (!outcome.ok || outcome.region === undefined) return undefined;

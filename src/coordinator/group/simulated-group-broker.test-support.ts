@@ -17,6 +17,7 @@ import type { JoinGroupRequest } from '../../protocol/apis/join-group.ts';
 import type { OffsetCommitRequest } from '../../protocol/apis/offset-commit.ts';
 import type { SyncGroupRequest } from '../../protocol/apis/sync-group.ts';
 import { Partition } from '../../replication/partition.ts';
+import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
 import type { Log } from '../../storage/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts';
 import { createLog, openLog } from '../../storage/log/open-log.ts';
@@ -95,7 +96,7 @@ export class SimulatedGroupBroker {
   #host(log: Log): void {
     this.log = log;
     const state = { leader: 1, leaderEpoch: 0, partitionEpoch: 0, replicas: [1], inSyncReplicas: [1] };
-    this.partition = new Partition({ topicId: TOPIC_ID, log, brokerId: 1, state, minInSyncReplicas: 1 });
+    this.partition = new Partition({ topicId: TOPIC_ID, log, brokerId: 1, state, minInSyncReplicas: 1 }, SOLE_REPLICA);
     this.#lead();
   }
 

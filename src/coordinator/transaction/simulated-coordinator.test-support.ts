@@ -15,6 +15,7 @@ import { type MetadataRecord, newRecord, TRANSACTION_VERSION_FEATURE } from '../
 import type { WriteTxnMarkersRequest } from '../../protocol/apis/write-txn-markers.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';
 import { Partition } from '../../replication/partition.ts';
+import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
 import { defaultLogConfig } from '../../storage/log/log-config.ts';
 import { createLog } from '../../storage/log/open-log.ts';
 import { partitionsByTopic } from './partitions-by-topic.ts';
@@ -53,7 +54,7 @@ export class SimulatedTransactionBroker {
       { fileSystem, clock: this.clock, logger: silentLogger, random: seededRandom(2) },
     );
     const state = { leader: 1, leaderEpoch: 0, partitionEpoch: 0, replicas: [1], inSyncReplicas: [1] };
-    this.partition = new Partition({ topicId: TOPIC_ID, log, brokerId: 1, state, minInSyncReplicas: 1 });
+    this.partition = new Partition({ topicId: TOPIC_ID, log, brokerId: 1, state, minInSyncReplicas: 1 }, SOLE_REPLICA);
     this.image = applyRecords(emptyImage('test'), clusterRecords(), 1, 0).image;
   }
 

@@ -54,7 +54,7 @@ export async function openMetadataLog(options: MetadataLogOptions, dependencies:
     },
     dependencies,
   );
-  if (log.topicId === undefined) log.partitionDirectory.setTopicId(METADATA_TOPIC_UUID);
+  if (log.topicId === undefined) log.setTopicId(METADATA_TOPIC_UUID);
   return log;
 }
 

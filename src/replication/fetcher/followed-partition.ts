@@ -43,19 +43,19 @@ export class FollowedPartition {
   }
 
   get position(): FetchPosition {
-    const { endOffset, startOffset, epochs } = this.partition.log;
-    return { offset: endOffset, startOffset, lastFetchedEpoch: epochs.latest };
+    const { endOffset, startOffset, latestEpoch } = this.partition.log;
+    return { offset: endOffset, startOffset, lastFetchedEpoch: latestEpoch };
   }
 
   /** Whether the next request must send the position to the leader's session. */
   get hasNewPosition(): boolean {
     const { sentPosition } = this;
-    const { endOffset, startOffset, epochs } = this.partition.log;
+    const { endOffset, startOffset, latestEpoch } = this.partition.log;
     return (
       sentPosition === undefined ||
       sentPosition.offset !== endOffset ||
       sentPosition.startOffset !== startOffset ||
-      sentPosition.lastFetchedEpoch !== epochs.latest
+      sentPosition.lastFetchedEpoch !== latestEpoch
     );
   }
 

@@ -7,7 +7,7 @@ import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { buildBatch } from '../../records/builder.ts';
-import type { Log } from '../../storage/log/log.ts';
+import { Log } from '../../storage/log/log.ts';
 import { defaultLogConfig } from '../../storage/log/log-config.ts';
 import { createLog } from '../../storage/log/open-log.ts';
 import { appendFetched, resetToLeader, truncateDiverged } from './follower-log.ts';
@@ -46,7 +46,7 @@ function batchAt(baseOffset: number, leaderEpoch: number, records = 1): Buffer {
 /** Truncates the follower like repeated fetches do, until both logs match. */
 function reconcile(follower: Log, leader: Log): number {
   for (let rounds = 0; rounds < 100; rounds++) {
-    const epoch = follower.epochs.latest;
+    const epoch = follower.latestEpoch;
     if (epoch < 0) return rounds;
     const theirs = leader.endOffsetForEpoch(epoch);
     assert.ok(theirs.epoch >= 0, `the leader does not know epoch ${epoch}`);
@@ -66,7 +66,7 @@ describe('a diverging follower', () => {
         const base = common.at(-1) ?? 0;
         const follower = newLog([...common, ...rising(ours, base + 1, 2)]);
         const leader = newLog([...common, ...rising(theirs, base + 2, 2)]);
-        leader.epochs.assign(base + 1000, leader.endOffset);
+        Log.partsOf(leader).epochs.assign(base + 1000, leader.endOffset);
         reconcile(follower, leader);
         assert.equal(follower.endOffset, common.length);
       }),
@@ -76,10 +76,10 @@ describe('a diverging follower', () => {
 
   it('removes an epoch without records', () => {
     const follower = newLog([0, 0]);
-    follower.epochs.assign(3, 2);
+    Log.partsOf(follower).epochs.assign(3, 2);
     const leader = newLog([0, 0, 4]);
     reconcile(follower, leader);
-    assert.equal(follower.epochs.latest, 0);
+    assert.equal(follower.latestEpoch, 0);
     assert.equal(follower.endOffset, 2);
   });
 });

@@ -6,13 +6,8 @@
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
+import type { EpochEnd } from '../../storage/log/leader-epochs.ts';
 import type { AppendOutcome, Log } from '../../storage/log/log.ts';
-
-/** The leader's latest epoch that is not above the requested one, and its end offset. */
-export interface EpochEnd {
-  readonly epoch: LeaderEpoch;
-  readonly endOffset: Offset;
-}
 
 /** Ignores batches from epochs after `leaderEpoch`: the leader changed during the fetch. */
 export function appendFetched(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoch): AppendOutcome {
@@ -26,7 +21,7 @@ export function appendFetched(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoc
 }
 
 function startsBeforeEmptyLog(log: Log, fetched: Buffer): boolean {
-  if (log.endOffset !== log.startOffset || fetched.length < batch.BATCH_HEADER_BYTES) return false;
+  if (log.endOffset !== log.localStartOffset || fetched.length < batch.BATCH_HEADER_BYTES) return false;
   return batch.baseOffset(fetched, 0) < log.endOffset && batch.lastOffset(fetched, 0) >= log.endOffset;
 }
 

@@ -352,7 +352,7 @@ export class ReplicaFetcher {
       leaderEpoch,
       divergingEpoch,
     });
-    if (!hasRemovedRecords && partition.log.epochs.latest === position.lastFetchedEpoch) {
+    if (!hasRemovedRecords && partition.log.latestEpoch === position.lastFetchedEpoch) {
       this.#backOff(followed, 'the leader reports a diverging epoch, but there is nothing to truncate');
     }
   }

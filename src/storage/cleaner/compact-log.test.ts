@@ -12,6 +12,7 @@ import {
   until,
   withDirectory,
 } from '../log/log.test-support.ts';
+import { Log } from '../log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../log/log-config.ts';
 import { openLog } from '../log/open-log.ts';
 import { append, compactOnce, mark, readBatches, readEntries } from './compaction.test-support.ts';
@@ -51,8 +52,8 @@ test('the last value of every key stays, at its offset, and the active segment i
     assert.equal(compaction?.upTo, 6);
     assert.deepEqual(readEntries(log), ['3:b=2', '4:c=1', '5:a=3', '6:c=2']);
     assert.equal(log.endOffset, 7);
-    assert.equal(log.compaction.cleanedTo, 6);
-    assert.equal(log.segments.all.length, 2, 'two small segments became one');
+    assert.equal(Log.partsOf(log).compaction.cleanedTo, 6);
+    assert.equal(Log.partsOf(log).segments.all.length, 2, 'two small segments became one');
     assert.equal(await compactOnce(log, clock), undefined, 'nothing is dirty now');
     await log.close();
   });
@@ -190,7 +191,7 @@ test("the last batch of a producer stays without records, and tells a restarted 
       [1, 5, 1, 0],
       [2, -1, -1, 1],
     ]);
-    const producers = log.producers.describe();
+    const producers = log.activeProducers();
     log.abandon();
     for (const name of readdirSync(directory)) {
       if (name.endsWith('.snapshot')) rmSync(`${directory}/${name}`);
@@ -198,7 +199,7 @@ test("the last batch of a producer stays without records, and tells a restarted 
     const dependencies = testDependencies({ clock });
     const config = { ...defaultLogConfig, ...COMPACT };
     const reopened = await openLog({ directory, topic: 't', partition: 0, config }, dependencies);
-    assert.deepEqual(reopened.producers.describe(), producers);
+    assert.deepEqual(reopened.activeProducers(), producers);
     await reopened.close();
   });
 });
@@ -235,7 +236,9 @@ test('aborted records are removed at once; markers stay while their data does, a
     await compactOnce(log, clock);
     assert.deepEqual(shape(), ['2c', '3c', '4', '5', '6', '7c', '8c']);
     assert.deepEqual(
-      log.segments.abortedTransactions(0, 4).map(({ firstOffset }) => firstOffset),
+      Log.partsOf(log)
+        .segments.abortedTransactions(0, 4)
+        .map(({ firstOffset }) => firstOffset),
       [1],
     );
     clock.advance(5000);
@@ -243,7 +246,7 @@ test('aborted records are removed at once; markers stay while their data does, a
     // The data was removed by the first compaction, so the second one sets the delete horizon of the markers.
     assert.deepEqual(shape().slice(0, 3), ['2c', '3c', '4']);
     assert.equal(readBatches(log)[0]?.horizon, clock.wall + 1000);
-    assert.deepEqual(log.segments.abortedTransactions(0, 4), []);
+    assert.deepEqual(Log.partsOf(log).segments.abortedTransactions(0, 4), []);
     clock.advance(1000);
     await pass();
     assert.deepEqual(shape().slice(0, 2), ['4', '5']);
@@ -281,16 +284,16 @@ test('records are compacted after min.compaction.lag.ms, and at the latest after
     append(log, [{ key: 'a', value: '2', timestamp: clock.wall + 500 }]);
     log.roll();
     append(log, [{ key: 'b', value: '1', timestamp: clock.wall + 500 }]);
-    assert.equal(await findDirtyRange(log, clock.wall), undefined);
-    assert.equal((await findDirtyRange(log, clock.wall + 1000))?.upTo, 1);
-    assert.equal((await findDirtyRange(log, clock.wall + 1500))?.upTo, 2);
+    assert.equal(await findDirtyRange(Log.partsOf(log), clock.wall), undefined);
+    assert.equal((await findDirtyRange(Log.partsOf(log), clock.wall + 1000))?.upTo, 1);
+    assert.equal((await findDirtyRange(Log.partsOf(log), clock.wall + 1500))?.upTo, 2);
     clock.advance(1500);
     await compactOnce(log, clock);
     log.roll();
     log.setConfig({ ...log.config, minCompactionLagMs: 0, maxCompactionLagMs: 2000 });
     append(log, [{ key: 'b', value: '2', timestamp: clock.wall }]);
-    assert.equal(await findDirtyRange(log, clock.wall), undefined, 'half of it is dirty');
-    assert.equal((await findDirtyRange(log, clock.wall + 1001))?.overdue, true);
+    assert.equal(await findDirtyRange(Log.partsOf(log), clock.wall), undefined, 'half of it is dirty');
+    assert.equal((await findDirtyRange(Log.partsOf(log), clock.wall + 1001))?.overdue, true);
     await log.close();
   });
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Random } from '../../base/random.ts';
 import type { Offset, ProducerId } from '../../base/units.ts';
 import { ControlType } from '../../records/control.ts';
-import type { Log } from '../log/log.ts';
+import { Log } from '../log/log.ts';
 import { append, type Entry, mark, readBatches, type SeenBatch } from './compaction.test-support.ts';
 
 interface Appended {
@@ -129,8 +129,8 @@ export class ModelledLog {
 /** The records that a consumer with isolation level read_committed returns from a fetch. */
 function committed(log: Log, batches: readonly SeenBatch[]) {
   const stable = log.lastStableOffset;
-  const aborted = log.segments
-    .abortedTransactions(log.startOffset, stable)
+  const aborted = Log.partsOf(log)
+    .segments.abortedTransactions(log.startOffset, stable)
     .toSorted((left, right) => left.firstOffset - right.firstOffset);
   const skipped = new Set<ProducerId>();
   return batches.flatMap(({ baseOffset, lastOffset, control, transactional, producerId, records }) => {

@@ -5,9 +5,10 @@ import { forEachSeed } from '../../base/random-tests.test-support.ts';
 import { type CrashMode, SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { ManualClock, testDependencies } from '../log/log.test-support.ts';
-import type { ActiveProducer, Log } from '../log/log.ts';
+import { Log } from '../log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../log/log-config.ts';
 import { createLog, openLog } from '../log/open-log.ts';
+import type { ActiveProducer } from '../producers/producer-state.ts';
 import { compactOnce } from './compaction.test-support.ts';
 import { ModelledLog } from './compaction-model.test-support.ts';
 import { findDirtyRange } from './dirty-range.ts';
@@ -63,7 +64,7 @@ class Life {
 
   /** Compacts once. The key map is sometimes too small. */
   async compact(): Promise<'all' | 'some' | 'none'> {
-    const range = await findDirtyRange(this.#log, this.clock.wall);
+    const range = await findDirtyRange(Log.partsOf(this.#log), this.clock.wall);
     if (range === undefined) return 'none';
     const slots = this.random.below(3) === 0 ? 5 + this.random.below(20) : 1000;
     const compaction = await compactOnce(this.#log, this.clock, { slots });
@@ -81,7 +82,8 @@ class Life {
 
   async reopen(options: { readonly cleanShutdown: boolean; readonly recoveryPoint?: number }): Promise<void> {
     const identity = { directory: DIRECTORY, topic: 't', partition: 0, config: this.config };
-    const { startOffset, compaction } = this.#log;
+    const { startOffset } = this.#log;
+    const { compaction } = Log.partsOf(this.#log);
     const { cleanedTo } = compaction;
     this.#log = await openLog({ ...identity, ...options, startOffset, cleanedTo }, this.#dependencies());
   }
@@ -95,16 +97,16 @@ test('a consumer of a compacted log gets every last value after each compaction 
       life.append(20 + life.random.below(60));
       if (life.random.below(2) === 0) life.log.roll();
       life.clock.advance(life.random.below(1000));
-      const producers = life.log.producers.describe();
+      const producers = life.log.activeProducers();
       const endOffset = life.log.endOffset;
       const outcome = await life.compact();
       life.model.check(life.log, why);
-      if (outcome === 'all') life.model.checkCompacted(life.log, life.log.compaction.cleanedTo!, why);
+      if (outcome === 'all') life.model.checkCompacted(life.log, Log.partsOf(life.log).compaction.cleanedTo!, why);
       await life.log.close();
       const cleanShutdown = life.random.below(2) === 0;
       await life.reopen({ cleanShutdown, recoveryPoint: cleanShutdown ? endOffset : 0 });
       assert.equal(life.log.endOffset, endOffset, why);
-      assert.deepEqual(sequencesOf(life.log.producers.describe()), sequencesOf(producers), why);
+      assert.deepEqual(sequencesOf(life.log.activeProducers()), sequencesOf(producers), why);
       life.model.check(life.log, `${why}, opened again`);
     }
   }));
@@ -120,7 +122,7 @@ test('a consumer gets every last value that remains when records of open transac
       if (life.random.below(2) === 0) life.log.roll();
       const outcome = await life.compact();
       life.model.check(life.log, why);
-      if (outcome === 'all') life.model.checkCompacted(life.log, life.log.compaction.cleanedTo!, why);
+      if (outcome === 'all') life.model.checkCompacted(life.log, Log.partsOf(life.log).compaction.cleanedTo!, why);
       if (life.random.below(2) === 0) life.deleteRecords();
       life.model.check(life.log, `${why}, after the compaction`);
       await life.log.close();
@@ -139,7 +141,7 @@ for (const mode of ['journal', 'any', 'unordered'] as const satisfies readonly C
         life.clock.advance(life.random.below(1000));
         await life.log.flush();
         const { endOffset, recoveryPoint } = life.log;
-        const producers = life.log.producers.describe();
+        const producers = life.log.activeProducers();
         life.disk.crashAt = life.disk.operations + 1 + life.random.below(60);
         await life.compact();
         const why = `seed ${seed}, crash ${crashes}`;
@@ -147,7 +149,7 @@ for (const mode of ['journal', 'any', 'unordered'] as const satisfies readonly C
         else life.disk.kill();
         await life.reopen({ cleanShutdown: false, recoveryPoint: life.random.below(2) === 0 ? recoveryPoint : 0 });
         assert.equal(life.log.endOffset, endOffset, why);
-        assert.deepEqual(sequencesOf(life.log.producers.describe()), sequencesOf(producers), why);
+        assert.deepEqual(sequencesOf(life.log.activeProducers()), sequencesOf(producers), why);
         life.model.check(life.log, why);
       }
       while ((await life.compact()) !== 'none') life.model.check(life.log, `seed ${seed}, at the end`);

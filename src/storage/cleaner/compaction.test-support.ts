@@ -8,7 +8,7 @@ import { type BatchHeader, buildBatch } from '../../records/builder.ts';
 import { type ControlType, controlKey, endTransactionValue } from '../../records/control.ts';
 import { readRecords } from '../../records/reader.ts';
 import { FIRST_TIMESTAMP, readAll } from '../log/log.test-support.ts';
-import type { Log } from '../log/log.ts';
+import { Log } from '../log/log.ts';
 import { ChunkBuffers } from './chunk-reader.ts';
 import { type CleaningEngine, InlineEngine } from './cleaning-engine.ts';
 import { type Compaction, type CompactionTools, compact } from './compact-log.ts';
@@ -65,8 +65,8 @@ export async function compactOnce(
   clock: Clock,
   parts: Partial<CompactionTools> = {},
 ): Promise<Compaction | undefined> {
-  const range = await findDirtyRange(log, clock.wallMs());
-  return range === undefined ? undefined : compact(log, range, compactionTools(clock, parts));
+  const range = await findDirtyRange(Log.partsOf(log), clock.wallMs());
+  return range === undefined ? undefined : compact(Log.partsOf(log), range, compactionTools(clock, parts));
 }
 
 export interface SeenRecord {

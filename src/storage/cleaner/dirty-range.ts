@@ -53,7 +53,9 @@ async function dirtyRange(log: LogState, nowMs: Timestamp): Promise<DirtyRange |
 function firstDirtyOffset({ compaction, offsets }: LogState): Offset {
   const { cleanedTo } = compaction;
   // The checkpoint is useless if the log was truncated since.
-  return cleanedTo === undefined || cleanedTo < offsets.start || cleanedTo > offsets.end ? offsets.start : cleanedTo;
+  return cleanedTo === undefined || cleanedTo > offsets.end
+    ? offsets.localStart
+    : Math.max(cleanedTo, offsets.localStart);
 }
 
 async function firstUncleanableOffset(log: LogState, from: Offset, nowMs: Timestamp): Promise<Offset> {

@@ -7,7 +7,7 @@ import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
 import { LogManager } from '../directories/log-manager.ts';
 import { ManualClock, newLog, testDependencies } from '../log/log.test-support.ts';
-import type { Log } from '../log/log.ts';
+import { Log } from '../log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../log/log-config.ts';
 import { type CleaningEngine, InlineEngine } from './cleaning-engine.ts';
 import { append, readEntries } from './compaction.test-support.ts';
@@ -197,7 +197,7 @@ test('the cleaner checks for dirty logs after log.cleaner.backoff.ms, and writes
     fill(log, 2, 'a');
     clock.advance(499);
     await new Promise((resolve) => setImmediate(resolve));
-    assert.equal(log.compaction.cleanedTo, undefined);
+    assert.equal(Log.partsOf(log).compaction.cleanedTo, undefined);
     clock.advance(1);
     const file = `${path}/cleaner-offset-checkpoint`;
     await until(() => existsSync(file));
@@ -206,7 +206,7 @@ test('the cleaner checks for dirty logs after log.cleaner.backoff.ms, and writes
     await first.close();
     const second = await open();
     const again = second.get({ topic: 't', partition: 0 })!;
-    assert.equal(again.compaction.cleanedTo, 20);
+    assert.equal(Log.partsOf(again).compaction.cleanedTo, 20);
     assert.equal(again.truncateTo(5), true);
     await until(() => readFileSync(file, 'utf8') === '0\n1\nt 0 0\n');
     second.delete({ topic: 't', partition: 0 });

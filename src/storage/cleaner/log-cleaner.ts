@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
-import type { Log } from '../log/log.ts';
+import { Log } from '../log/log.ts';
 import { ChunkBuffers } from './chunk-reader.ts';
 import type { CleaningEngine } from './cleaning-engine.ts';
 import { type Compaction, type CompactionTools, compact } from './compact-log.ts';
@@ -174,7 +174,7 @@ export class LogCleaner {
 
   async #rangeOf(log: Log, nowMs: number): Promise<DirtyRange | undefined> {
     try {
-      return await findDirtyRange(log, nowMs);
+      return await findDirtyRange(Log.partsOf(log), nowMs);
     } catch (error) {
       this.#giveUpOn(log, error);
       return undefined;
@@ -186,7 +186,7 @@ export class LogCleaner {
     this.#engine ??= this.#options.engine();
     const startedMs = this.#clock.monotonicMs();
     try {
-      const compaction = await compact(log, range, this.#toolsFor(log, this.#engine, settings));
+      const compaction = await compact(Log.partsOf(log), range, this.#toolsFor(log, this.#engine, settings));
       if (compaction === undefined) return false;
       const tookMs = this.#clock.monotonicMs() - startedMs;
       this.#count(compaction, tookMs);

@@ -9,7 +9,7 @@ import type { DirectoryLock, FileSystem, Volume } from '../../base/file-system.t
 import type { Logger } from '../../base/logger.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import type { Log } from '../log/log.ts';
+import { Log } from '../log/log.ts';
 import { parsePartitionDirectory } from '../log/log-files.ts';
 import { makeDurable } from '../log/open-log.ts';
 import { NO_BROKER_EPOCH, takeCleanShutdown, writeCleanShutdown } from '../recovery/clean-shutdown.ts';
@@ -211,13 +211,13 @@ export class LogDirectory {
   }
 
   checkpointCleaned(): Promise<boolean> {
-    return this.#checkpoint(CLEANER_FILE, (log) => log.compaction.cleanedTo);
+    return this.#checkpoint(CLEANER_FILE, (log) => Log.partsOf(log).compaction.cleanedTo);
   }
 
   /** Writes the checkpoint synchronously if there is one already. Throws the system's error. */
   checkpointCleanedNow(): void {
     if (this.#fileSystem.exists(`${this.path}/${CLEANER_FILE}`))
-      this.#writeNow(CLEANER_FILE, (log) => log.compaction.cleanedTo);
+      this.#writeNow(CLEANER_FILE, (log) => Log.partsOf(log).compaction.cleanedTo);
   }
 
   checkpointHighWatermarks(offsetOf: (log: Log) => Offset | undefined): Promise<boolean> {
@@ -279,11 +279,8 @@ export class LogDirectory {
     const volume = this.#volume;
     if (!this.online || volume === undefined) return;
     try {
-      await syncInBulk(
-        [...this.logs.values()],
-        { closing, minLogs: this.#minLogsInBulk },
-        { volume, clock: this.#clock },
-      );
+      const logs = Array.from(this.logs.values(), Log.partsOf);
+      await syncInBulk(logs, { closing, minLogs: this.#minLogsInBulk }, { volume, clock: this.#clock });
     } catch (error) {
       // The error may be about a file of another program. If it is about a log, the flush of that log reports it again,
       // unless the system reports each error only once. So the next start must check the logs.
@@ -308,7 +305,7 @@ export class LogDirectory {
     if (this.failure !== undefined) return;
     this.failure = error;
     this.#logger.error(`Cannot ${doing}; the log directory is offline`, { error: error.message });
-    for (const log of this.logs.values()) log.health.fail(error, 'use the log directory');
+    for (const log of this.logs.values()) Log.partsOf(log).health.fail(error, 'use the log directory');
     this.#onFailure(this, error);
   }
 
@@ -326,7 +323,7 @@ export class LogDirectory {
   /** Call after a cancelled start. If it changed no log, the next start need not check them. */
   keepCleanShutdown(): void {
     if (!this.online || this.loaded || !this.wasCleanShutdown) return;
-    const isChanged = [...this.logs.values()].some(isUnsynced);
+    const isChanged = Array.from(this.logs.values(), Log.partsOf).some(isUnsynced);
     if (!isChanged) this.markClean(this.previousBrokerEpoch);
   }
 
@@ -350,7 +347,8 @@ export class LogDirectory {
  */
 function startOffsetToWrite(log: Log): Offset | undefined {
   const { startOffset } = log;
-  const isKnownByName = startOffset === log.segments.firstOffset && !log.partitionDirectory.hasUnsyncedNames;
+  const { segments, partitionDirectory } = Log.partsOf(log);
+  const isKnownByName = startOffset === segments.firstOffset && !partitionDirectory.hasUnsyncedNames;
   return startOffset === 0 || isKnownByName ? undefined : startOffset;
 }
 

@@ -7,6 +7,7 @@ import { seededRandom } from '../../base/random.ts';
 import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { appendEach, buildRecords, ManualClock, readAll, testDependencies, until } from '../log/log.test-support.ts';
+import { Log } from '../log/log.ts';
 import { defaultLogConfig } from '../log/log-config.ts';
 import { failingDisk } from './failing-file-system.test-support.ts';
 import { LogManager, type LogManagerOptions } from './log-manager.ts';
@@ -436,7 +437,7 @@ test('many logs are made durable with a sync of their volume, at shutdown and af
     for (const partition of [0, 1, 2]) {
       const log = first.getOrCreate({ topic: 't', partition }, TOPIC_ID, defaultLogConfig);
       appendEach(log, ['a', 'b']);
-      log.epochs.assign(7, 2);
+      Log.partsOf(log).epochs.assign(7, 2);
     }
     operations.length = 0;
     await first.close();

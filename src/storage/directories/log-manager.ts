@@ -14,7 +14,7 @@ import { newUuid, type Uuid } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { InlineEngine } from '../cleaner/cleaning-engine.ts';
 import { type CleanerCounters, defaultCleanerSettings, LogCleaner, NOTHING_CLEANED } from '../cleaner/log-cleaner.ts';
-import type { Log } from '../log/log.ts';
+import { Log } from '../log/log.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import { renamedDirectoryName } from '../log/log-files.ts';
 import { createLog, type OpenLogOptions, openLog } from '../log/open-log.ts';
@@ -365,15 +365,16 @@ export class LogManager {
 
   #register(directory: LogDirectory, log: Log): void {
     const name = partitionName(log.topic, log.partition);
-    log.listeners.onFailure = (error) => directory.fail(error, `use ${name}`);
+    const { listeners, checkpoints, compaction } = Log.partsOf(log);
+    listeners.onFailure = (error) => directory.fail(error, `use ${name}`);
     // The written recovery point may be above the new end, and recovery after a crash must not use it.
-    log.listeners.onTruncated = () => {
-      void log.checkpoints.rewritingRecoveryPoint(directory.checkpointRecoveryPoints());
-      if (log.compaction.cleanedTo !== undefined) void directory.checkpointCleaned();
+    listeners.onTruncated = () => {
+      void checkpoints.rewritingRecoveryPoint(directory.checkpointRecoveryPoints());
+      if (compaction.cleanedTo !== undefined) void directory.checkpointCleaned();
     };
-    log.listeners.writeRecoveryPointNow = () => directory.checkpointRecoveryPointsNow();
-    log.listeners.writeStartOffsetNow = () => directory.checkpointStartOffsetsNow();
-    log.listeners.writeStartOffset = () => directory.checkpointStartOffsets();
+    listeners.writeRecoveryPointNow = () => directory.checkpointRecoveryPointsNow();
+    listeners.writeStartOffsetNow = () => directory.checkpointStartOffsetsNow();
+    listeners.writeStartOffset = () => directory.checkpointStartOffsets();
     directory.logs.set(name, log);
     this.#logs.set(name, { log, directory });
   }
@@ -413,7 +414,7 @@ export class LogManager {
     const name = partitionName(id.topic, id.partition);
     const known = this.#logs.get(name);
     if (known !== undefined) {
-      if (known.log.topicId === undefined) known.log.partitionDirectory.setTopicId(topicId);
+      if (known.log.topicId === undefined) known.log.setTopicId(topicId);
       if (known.log.topicId === topicId) return known.log;
       this.#logger.warn('Renaming the log of a deleted topic with the same name', {
         name,
@@ -482,7 +483,7 @@ export class LogManager {
     const id = this.#random.bytes(ID_BYTES).toString('hex');
     const path = `${directory.path}/${renamedDirectoryName(log, { kind, id })}`;
     const from = log.directory;
-    log.partitionDirectory.path = path;
+    Log.partsOf(log).partitionDirectory.path = path;
     log.abandon();
     try {
       this.#fileSystem.rename(from, path);
@@ -493,7 +494,7 @@ export class LogManager {
     if (kind === 'deleted') this.#removals.remove(path, log.config.fileDeleteDelayMs);
     void directory.checkpointRecoveryPoints();
     void directory.checkpointStartOffsets();
-    if (log.compaction.cleanedTo !== undefined) void directory.checkpointCleaned();
+    if (Log.partsOf(log).compaction.cleanedTo !== undefined) void directory.checkpointCleaned();
   }
 
   /**
@@ -529,7 +530,7 @@ export class LogManager {
 
   #createCopy(log: Log, directory: string, startOffset: Offset): Log {
     const { topic, partition, topicId, config } = log;
-    const { cleanedTo } = log.compaction;
+    const { cleanedTo } = Log.partsOf(log).compaction;
     const { producerIdExpirationMs } = this.#options;
     const options = { directory, topic, partition, topicId, config, producerIdExpirationMs, startOffset, cleanedTo };
     const destination = this.#directories.find(({ path }) => directory.startsWith(`${path}/`));
@@ -553,12 +554,12 @@ export class LogManager {
     const name = partitionName(current.topic, current.partition);
     const source = this.#logs.get(name)!.directory;
     source.logs.delete(name);
-    current.listeners.onFailure = undefined;
+    Log.partsOf(current).listeners.onFailure = undefined;
     this.#register(destination, future);
     for (const directory of [source, destination]) {
       void directory.checkpointRecoveryPoints();
       void directory.checkpointStartOffsets();
-      if (future.compaction.cleanedTo !== undefined) void directory.checkpointCleaned();
+      if (Log.partsOf(future).compaction.cleanedTo !== undefined) void directory.checkpointCleaned();
     }
     this.#options.onMoved?.(future);
   }

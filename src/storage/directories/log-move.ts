@@ -7,7 +7,7 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { FileRegion } from '../../base/file-region.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Offset } from '../../base/units.ts';
-import type { Log } from '../log/log.ts';
+import { Log } from '../log/log.ts';
 
 const SLICE_BYTES = 2 ** 20;
 /** Flush the copy after so many bytes, so that the last flush is short. */
@@ -25,9 +25,9 @@ export interface LogMoveParts {
   readonly logger: Logger;
 }
 
-/** First offset of a copy: the base offset of the batch that holds the log's start offset. */
+/** First offset of a copy: the base offset of the batch that holds the log's local start offset. */
 export function firstOffsetToCopy(log: Log): Offset {
-  const first = log.read(log.startOffset, { maxBytes: 1, minOneBatch: true, upTo: log.endOffset });
+  const first = log.read(log.localStartOffset, { maxBytes: 1, minOneBatch: true, upTo: log.endOffset });
   if (!first.ok) throw readFailed(log, first.message);
   first.region?.release();
   return first.region === undefined ? log.endOffset : first.startOffset;
@@ -52,7 +52,7 @@ export class LogMove {
     this.future = parts.future;
     this.#throttle = parts.throttle;
     this.#logger = parts.logger;
-    this.#truncations = parts.current.offsets.truncations;
+    this.#truncations = Log.partsOf(parts.current).offsets.truncations;
   }
 
   /** Number of offsets that the copy is behind. */
@@ -157,9 +157,9 @@ export class LogMove {
   /** Starts the copy again if the log was truncated, or its start moved beyond the copy. Returns whether it did. */
   #restartIfNeeded(): boolean {
     const { current, future } = this;
-    const isTruncated = current.offsets.truncations !== this.#truncations;
-    if (!isTruncated && future.endOffset >= current.startOffset) return false;
-    this.#truncations = current.offsets.truncations;
+    const isTruncated = Log.partsOf(current).offsets.truncations !== this.#truncations;
+    if (!isTruncated && future.endOffset >= current.localStartOffset) return false;
+    this.#truncations = Log.partsOf(current).offsets.truncations;
     this.#logger.info('Copying a log again from its start', { log: current.directory, isTruncated });
     future.truncateFullyAndStartAt(firstOffsetToCopy(current));
     return true;

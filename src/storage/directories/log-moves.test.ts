@@ -7,7 +7,7 @@ import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { appendEach, buildRecords, readAll } from '../log/log.test-support.ts';
-import type { Log } from '../log/log.ts';
+import { Log } from '../log/log.ts';
 import { defaultLogConfig } from '../log/log-config.ts';
 import { LogManager, type LogManagerOptions } from './log-manager.ts';
 
@@ -76,7 +76,7 @@ test('a log moves to another directory with all its state while it is appended t
   const log = manager.getOrCreate(T0, TOPIC_ID, CONFIG);
   assert.equal(manager.directoryOf(T0), '/a');
   for (let sequence = 0; sequence < 60; sequence++) send(log, sequence);
-  log.epochs.assign(3, 0);
+  Log.partsOf(log).epochs.assign(3, 0);
   log.updateHighWatermark(60);
   log.advanceStartOffset(13);
   assert.equal(manager.move(T0, '/b'), ErrorCode.NONE);
@@ -96,8 +96,8 @@ test('a log moves to another directory with all its state while it is appended t
   assert.equal(now.directory, '/b/t-0');
   assert.equal(now.topicId, TOPIC_ID);
   assert.deepEqual([now.startOffset, now.endOffset, now.highWatermark], [13, sequence, sequence]);
-  assert.equal(now.epochs.latest, 3);
-  assert.equal(now.producers.describe()[0]?.lastSequence, sequence - 1);
+  assert.equal(now.latestEpoch, 3);
+  assert.equal(now.activeProducers()[0]?.lastSequence, sequence - 1);
   send(now, sequence++);
   assert.deepEqual(
     manager.directories().map(({ logs }) => logs.length),
@@ -207,7 +207,7 @@ test('a crash at any operation of a move leaves the complete log in one director
       const found = after.manager.get(T0);
       assert.ok(found !== undefined, `crash at ${crashAt}, seed ${seed}: the log is there`);
       assert.deepEqual(readAll(found, 0), bytes);
-      assert.equal(found.producers.describe()[0]?.lastSequence, 29);
+      assert.equal(found.activeProducers()[0]?.lastSequence, 29);
       outcomes.add(after.manager.directoryOf(T0));
       send(found, 30);
       // An interrupted move begins again and completes.

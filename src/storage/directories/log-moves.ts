@@ -13,7 +13,7 @@ import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
 import { type Offset, partitionName } from '../../base/units.ts';
 import { Throttle } from '../cleaner/throttle.ts';
-import type { Log } from '../log/log.ts';
+import { Log } from '../log/log.ts';
 import { isNameShortened, renamedDirectoryName } from '../log/log-files.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { firstOffsetToCopy, LogMove, messageWithCause } from './log-move.ts';
@@ -93,7 +93,7 @@ export class LogMoves {
     const id = this.#random.bytes(ID_BYTES).toString('hex');
     const path = `${destination.path}/${renamedDirectoryName(log, { kind: 'future', id })}`;
     const future = this.#host.createCopy(log, path, firstOffsetToCopy(log));
-    future.listeners.onFailure = (error) => destination.fail(error, `copy ${name} to it`);
+    Log.partsOf(future).listeners.onFailure = (error) => destination.fail(error, `copy ${name} to it`);
     const move = new LogMove({
       current: log,
       future,
@@ -138,8 +138,8 @@ export class LogMoves {
       this.#fileSystem.rename(old, currentPath);
       throw error;
     }
-    current.partitionDirectory.path = old;
-    future.partitionDirectory.path = live;
+    Log.partsOf(current).partitionDirectory.path = old;
+    Log.partsOf(future).partitionDirectory.path = live;
     this.#entries.delete(name);
     this.#host.replace(current, future, destination);
     this.#logger.info('Moved a log to another directory', { log: live, from: source.path });

@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Offset } from '../../base/units.ts';
-import type { Log } from '../log/log.ts';
+import { Log } from '../log/log.ts';
 import { RetentionClock } from '../log/retention-clock.ts';
 import type { LogDirectory } from './log-directory.ts';
 
@@ -107,7 +107,8 @@ export function startLogTasks(
 }
 
 function flushIfDue(log: Log, nowMs: number): void {
-  if (log.recoveryPoint >= log.endOffset || nowMs - log.durability.lastFlushMs < log.config.flushMs) return;
+  if (log.recoveryPoint >= log.endOffset || nowMs - Log.partsOf(log).durability.lastFlushMs < log.config.flushMs)
+    return;
   // If the flush fails, `LogHealth` reports that and takes the log out of service.
   log.flush().catch(() => undefined);
 }

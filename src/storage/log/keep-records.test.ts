@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
 import { appendEach, newLog, readAll, testDependencies } from './log.test-support.ts';
-import type { Log } from './log.ts';
+import { Log } from './log.ts';
 
 const VALUES = ['a', 'b', 'c', 'd', 'e', 'f'];
 
@@ -30,7 +30,7 @@ test('committed records are copied byte for byte before a truncation removes the
   await withLog((log, parent) => {
     log.updateHighWatermark(5);
     const lost = readAll(log, 1);
-    assert.ok(log.segments.all.length > 1);
+    assert.ok(Log.partsOf(log).segments.all.length > 1);
     log.truncateTo(1);
     assert.equal(log.endOffset, 1);
     const [copy, ...others] = copiesIn(parent);

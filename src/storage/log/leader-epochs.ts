@@ -12,6 +12,11 @@ import { LEADER_EPOCH_FILE } from './log-files.ts';
 export const UNKNOWN_EPOCH: LeaderEpoch = -1;
 export const UNKNOWN_OFFSET: Offset = -1;
 
+export interface EpochEnd {
+  readonly epoch: LeaderEpoch;
+  readonly endOffset: Offset;
+}
+
 export class LeaderEpochs {
   readonly #directory: DirectoryPath;
   readonly #fileSystem: FileSystem;
@@ -64,7 +69,7 @@ export class LeaderEpochs {
    * The last epoch up to `epoch`, and its end: the start of the next epoch, or the log's end for the newest one. (-1,
    * -1) if the epoch is unknown, for example because it is newer than all known ones.
    */
-  endOffsetFor(epoch: LeaderEpoch, logEnd: Offset): { epoch: LeaderEpoch; endOffset: Offset } {
+  endOffsetFor(epoch: LeaderEpoch, logEnd: Offset): EpochEnd {
     if (epoch < 0) return { epoch: UNKNOWN_EPOCH, endOffset: UNKNOWN_OFFSET };
     if (epoch === this.latest) return { epoch, endOffset: logEnd };
     const above = this.#entries.findIndex((entry) => entry.epoch > epoch);

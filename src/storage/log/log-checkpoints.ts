@@ -4,8 +4,21 @@
  * damaged segments unchecked, and a start offset that is too high would drop records. So both are corrected before the next
  * append.
  */
-import type { LogListeners } from './log-listeners.ts';
 import type { LogOffsets } from './log-offsets.ts';
+
+/** What the owner of a log provides. The log calls these functions synchronously, in the operation that needs them. */
+export interface LogListeners {
+  /** An I/O error took the log out of service. Its disk is suspect. */
+  onFailure?: (error: Error) => void;
+  /** The log was truncated, so its checkpoints are out of date. */
+  onTruncated?: () => void;
+  /** Writes the recovery point to its checkpoint before it returns. Throws the system's error. */
+  writeRecoveryPointNow?: () => void;
+  /** Writes the start offset to its checkpoint before it returns. Throws the system's error. */
+  writeStartOffsetNow?: () => void;
+  /** Writes the start offset to its checkpoint. Resolves with whether it is durable. */
+  writeStartOffset?: () => Promise<boolean>;
+}
 
 export class LogCheckpoints {
   readonly #listeners: LogListeners;
@@ -58,11 +71,6 @@ export class LogCheckpoints {
   correctStart(): void {
     if (this.#isStartTooHigh) this.#listeners.writeStartOffsetNow?.();
     this.#isStartTooHigh = false;
-  }
-
-  /** Writes the start offset, for DeleteRecords. Resolves with whether it is durable. */
-  persistStart(): Promise<boolean> {
-    return this.#listeners.writeStartOffset?.() ?? Promise.resolve(false);
   }
 
   /** Whether `writeStart` has work to do. */

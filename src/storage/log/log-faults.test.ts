@@ -6,7 +6,7 @@ import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { type FailingDisk, failingDisk } from '../directories/failing-file-system.test-support.ts';
 import { appendEach, buildRecords, newLog, readAll, testDependencies, withDirectory } from './log.test-support.ts';
-import type { Log } from './log.ts';
+import { Log } from './log.ts';
 import type { LogConfig } from './log-config.ts';
 import { openLog } from './open-log.ts';
 
@@ -47,7 +47,7 @@ test('if a full disk cannot store the start offset after a truncation, appends a
   await withFailingLog({}, async ({ log }) => {
     appendEach(log, ['a', 'b', 'c']);
     let hasRoom = false;
-    log.listeners.writeStartOffsetNow = () => {
+    Log.partsOf(log).listeners.writeStartOffsetNow = () => {
       if (!hasRoom) throw Object.assign(new Error('ENOSPC: no space left'), { code: 'ENOSPC' });
     };
     log.truncateTo(1);
@@ -105,7 +105,7 @@ test('after an I/O error the log refuses appends and reads', async () => {
   await withFailingLog({}, async ({ log, disk }) => {
     appendEach(log, ['a']);
     const failures: Error[] = [];
-    log.listeners.onFailure = (error) => failures.push(error);
+    Log.partsOf(log).listeners.onFailure = (error) => failures.push(error);
     disk.faults.push({ operation: 'write', suffix: '.log', code: 'EIO' });
     assert.equal(append(log).ok, false);
     disk.faults.length = 0;
@@ -152,10 +152,10 @@ test('a full disk at a roll refuses the append and leaves the log as it was', as
       disk.faults.push(fault);
       assert.equal(append(log).ok, false, `${fault.operation} ${fault.suffix}`);
       assert.equal(log.offline, false);
-      assert.equal(log.segments.all.length, 1);
+      assert.equal(Log.partsOf(log).segments.all.length, 1);
       disk.faults.length = 0;
       assert.ok(append(log).ok);
-      assert.equal(log.segments.all.length, 2);
+      assert.equal(Log.partsOf(log).segments.all.length, 2);
       assert.equal(log.endOffset, 5);
       assert.ok(readAll(log, 0).length > 0);
       await log.flush();

@@ -18,7 +18,7 @@ import {
   until,
   withDirectory,
 } from './log.test-support.ts';
-import type { Log } from './log.ts';
+import { Log } from './log.ts';
 import { openLog } from './open-log.ts';
 
 const HOUR = 3_600_000;
@@ -31,9 +31,9 @@ test('a segment is closed before a batch that would make it too large', async ()
   await withDirectory(async (directory) => {
     const log = newLog(directory, { segmentBytes: 300 });
     appendEach(log, ['x'.repeat(100)]);
-    assert.equal(log.segments.all.length, 1);
+    assert.equal(Log.partsOf(log).segments.all.length, 1);
     appendEach(log, ['x'.repeat(100)]);
-    assert.equal(log.segments.all.length, 2);
+    assert.equal(Log.partsOf(log).segments.all.length, 2);
     const tooLarge = append(log, { values: ['x'.repeat(400)] });
     assert.equal(tooLarge.ok ? 0 : tooLarge.errorCode, ErrorCode.RECORD_LIST_TOO_LARGE);
     assert.ok(existsSync(`${directory}/00000000000000000001.log`));
@@ -49,9 +49,9 @@ test('a segment is closed by the age of its first batch, not by the clock', asyn
     append(log, { values: ['a'], timestamp: FIRST_TIMESTAMP });
     clock.advance(10 * HOUR);
     append(log, { values: ['b'], timestamp: FIRST_TIMESTAMP + HOUR });
-    assert.equal(log.segments.all.length, 1);
+    assert.equal(Log.partsOf(log).segments.all.length, 1);
     append(log, { values: ['c'], timestamp: FIRST_TIMESTAMP + HOUR + 1 });
-    assert.equal(log.segments.all.length, 2);
+    assert.equal(Log.partsOf(log).segments.all.length, 2);
     await log.close();
   });
 });
@@ -63,10 +63,10 @@ test('a segment without timestamps is closed by the clock', async () => {
     append(log, { values: ['a'], timestamp: -1 });
     clock.advance(HOUR);
     append(log, { values: ['b'], timestamp: -1 });
-    assert.equal(log.segments.all.length, 1);
+    assert.equal(Log.partsOf(log).segments.all.length, 1);
     clock.advance(1);
     append(log, { values: ['c'], timestamp: -1 });
-    assert.equal(log.segments.all.length, 2);
+    assert.equal(Log.partsOf(log).segments.all.length, 2);
     await log.close();
   });
 });
@@ -80,7 +80,7 @@ test('segment.jitter.ms closes the segments of many logs at different times, nev
       const log = newLog(directory, { segmentMs: 1000, segmentJitterMs: 400 }, dependencies);
       appendEach(log, ['first'], { timestamp: 0 });
       let age = 0;
-      while (log.segments.all.length === 1) appendEach(log, ['x'], { timestamp: ++age });
+      while (Log.partsOf(log).segments.all.length === 1) appendEach(log, ['x'], { timestamp: ++age });
       assert.ok(age > 600 && age <= 1001, `seed ${seed}: closed after ${age} ms`);
       ages.add(age);
       await log.close();
@@ -97,7 +97,7 @@ test('a full index closes the segment', async () => {
       Array.from({ length: 20 }, () => 'x'),
       { timestamp: -1 },
     );
-    assert.ok(log.segments.all.length >= 3, `${log.segments.all.length} segments`);
+    assert.ok(Log.partsOf(log).segments.all.length >= 3, `${Log.partsOf(log).segments.all.length} segments`);
     for (const name of readdirSync(directory)) {
       if (name.endsWith('.index')) assert.ok(readFileSync(`${directory}/${name}`).length <= 48);
     }
@@ -111,7 +111,7 @@ test('offsets too far apart for one segment are written to two', async () => {
     const far = 2 ** 31 + 10;
     assert.ok(log.appendAsFollower(buildRecords({ values: ['a'], baseOffset: 5, leaderEpoch: 0 })).ok);
     assert.ok(log.appendAsFollower(buildRecords({ values: ['b'], baseOffset: far, leaderEpoch: 0 })).ok);
-    assert.equal(log.segments.all.length, 2);
+    assert.equal(Log.partsOf(log).segments.all.length, 2);
     const outcome = log.read(6, { maxBytes: 100, minOneBatch: true, upTo: far + 1 });
     assert.ok(outcome.ok && outcome.startOffset === far, 'a read in the gap gets the next batch');
     outcome.region?.release();
@@ -150,16 +150,16 @@ test('retention by time deletes old records, and none above the high watermark',
     for (let index = 0; index < 10; index++) {
       append(log, { values: ['x'.repeat(50)], timestamp: FIRST_TIMESTAMP + index });
     }
-    const segments = log.segments.all.length;
+    const segments = Log.partsOf(log).segments.all.length;
     log.updateHighWatermark(4);
     assert.equal(log.applyRetention(FIRST_TIMESTAMP + HOUR), 0);
     assert.ok(log.applyRetention(FIRST_TIMESTAMP + 2 * HOUR) > 0);
     assert.ok(log.startOffset > 0 && log.startOffset <= 4);
-    assert.ok(log.segments.all.length < segments);
+    assert.ok(Log.partsOf(log).segments.all.length < segments);
     log.updateHighWatermark(10);
     log.applyRetention(FIRST_TIMESTAMP + 2 * HOUR);
     assert.equal(log.startOffset, 10, 'the active segment is rolled and deleted, too');
-    assert.equal(log.segments.all.length, 1);
+    assert.equal(Log.partsOf(log).segments.all.length, 1);
     assert.ok(readdirSync(directory).some((name) => name.endsWith('.deleted')));
     clock.advance(1000);
     await until(() => !readdirSync(directory).some((name) => name.endsWith('.deleted')));
@@ -203,7 +203,7 @@ test('without the delete policy, retention deletes only records below the log st
     assert.equal(log.applyRetention(FIRST_TIMESTAMP + 100 * HOUR), 0);
     assert.equal(log.advanceStartOffset(5), ErrorCode.NONE);
     assert.ok(log.applyRetention(FIRST_TIMESTAMP) > 0);
-    assert.ok(log.segments.firstOffset <= 5);
+    assert.ok(Log.partsOf(log).segments.firstOffset <= 5);
     assert.equal(log.startOffset, 5);
     await log.close();
   });
@@ -239,15 +239,15 @@ test('truncation removes records, epochs and producers, and the log continues fr
     }
     const before = readAll(log, 0, 8);
     let truncated = 0;
-    log.listeners.onTruncated = () => truncated++;
+    Log.partsOf(log).listeners.onTruncated = () => truncated++;
     await log.flush();
     assert.equal(log.truncateTo(30), false);
     assert.equal(log.truncateTo(8), true);
     assert.equal(truncated, 1);
     assert.equal(log.endOffset, 8);
     assert.equal(log.recoveryPoint, 8);
-    assert.equal(log.epochs.latest, 1);
-    assert.equal(log.producers.describe()[0]?.lastSequence, 7);
+    assert.equal(log.latestEpoch, 1);
+    assert.equal(log.activeProducers()[0]?.lastSequence, 7);
     assert.deepEqual(readAll(log, 0), before);
     assert.equal((await log.maxTimestampOffset())?.offset, 7);
     append(log, { values: ['x'], producerId: 3, producerEpoch: 0, baseSequence: 8 });
@@ -269,8 +269,11 @@ test('full truncation starts the log at another offset, lower or higher', async 
         Array.from({ length: 10 }, () => 'x'.repeat(40)),
       );
       log.truncateFullyAndStartAt(offset);
-      assert.deepEqual([log.startOffset, log.endOffset, log.segments.all.length, log.size], [offset, offset, 1, 0]);
-      assert.equal(log.epochs.latest, -1);
+      assert.deepEqual(
+        [log.startOffset, log.endOffset, Log.partsOf(log).segments.all.length, log.size],
+        [offset, offset, 1, 0],
+      );
+      assert.equal(log.latestEpoch, -1);
       appendEach(log, ['next']);
       assert.equal(log.endOffset, offset + 1);
       await log.close();
@@ -292,7 +295,7 @@ test('records are found by timestamp across segments, also if they are out of or
       timestamps.push(timestamp);
       append(log, { values: [`${index}`], timestamp });
     }
-    assert.ok(log.segments.all.length > 2);
+    assert.ok(Log.partsOf(log).segments.all.length > 2);
     assert.equal(batch.codecOf(batch.attributes(readAll(log, 0, 1), 0)), codec);
     for (const target of [0, 999, 1000, 1001, 1255, 1400, 1590, 1591]) {
       const expected = timestamps.findIndex((timestamp) => timestamp >= target);
@@ -331,7 +334,7 @@ test("records of a topic with LogAppendTime get the broker's time", async () => 
 test('leader epochs give the offset to which a diverged replica must truncate', async () => {
   await withDirectory(async (directory) => {
     const log = newLog(directory);
-    log.epochs.assign(2, 0);
+    Log.partsOf(log).epochs.assign(2, 0);
     for (const leaderEpoch of [2, 2, 4, 4, 7]) {
       log.appendAsLeader(buildRecords({ values: ['x'] }), { leaderEpoch, origin: 'client' });
     }
@@ -342,14 +345,14 @@ test('leader epochs give the offset to which a diverged replica must truncate', 
     assert.deepEqual(log.endOffsetForEpoch(7), { epoch: 7, endOffset: 5 });
     assert.deepEqual(log.endOffsetForEpoch(8), { epoch: -1, endOffset: -1 });
     assert.deepEqual(log.endOffsetForEpoch(-1), { epoch: -1, endOffset: -1 });
-    assert.equal(log.epochs.epochOf(3), 4);
+    assert.equal(log.epochOf(3), 4);
     log.advanceStartOffset(3);
     assert.deepEqual(log.endOffsetForEpoch(2), { epoch: 2, endOffset: 3 });
-    log.epochs.assign(9, 5);
-    log.epochs.assign(9, 6);
+    Log.partsOf(log).epochs.assign(9, 5);
+    Log.partsOf(log).epochs.assign(9, 6);
     assert.equal(log.endOffsetForEpoch(8).endOffset, 5, 'an epoch keeps its first start offset');
     log.truncateTo(5);
-    assert.equal(log.epochs.latest, 7, 'a truncation to the end removes an epoch without records');
+    assert.equal(log.latestEpoch, 7, 'a truncation to the end removes an epoch without records');
     await log.close();
     assert.equal(readFileSync(`${directory}/leader-epoch-checkpoint`, 'utf8'), '0\n2\n4 3\n7 4\n');
   });

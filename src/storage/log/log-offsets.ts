@@ -1,19 +1,26 @@
 /**
- * The offsets that bound a log: start <= high watermark <= end, and recovery point <= end. Every method keeps these
- * true; only recovery, through `restore`, sets offsets one by one while it reads the log.
+ * The offsets that bound a log: start <= local start <= end, start <= high watermark <= end, and recovery point <= end.
+ * Every method keeps these true; only recovery, through `restore`, sets offsets one by one while it reads the log.
  */
+import { assert } from '../../base/assert.ts';
 import type { Offset } from '../../base/units.ts';
 
 export class LogOffsets {
   #start: Offset = 0;
+  #localStart: Offset = 0;
   #end: Offset = 0;
   #recoveryPoint: Offset = 0;
   #replicatedTo: Offset | undefined;
   #truncations = 0;
 
-  /** Offset of the first record that may be read. */
+  /** Offset of the partition's first record: Kafka's logStartOffset. */
   get start(): Offset {
     return this.#start;
+  }
+
+  /** Offset of the first record that can be read from the segments: Kafka's localLogStartOffset. */
+  get localStart(): Offset {
+    return this.#localStart;
   }
 
   /** Offset of the next record. */
@@ -46,9 +53,10 @@ export class LogOffsets {
     this.restore({ start: offset, end: offset, recoveryPoint: offset });
   }
 
-  /** For recovery, before the log is in use. */
-  restore({ start = this.#start, end = this.#end, recoveryPoint = this.#recoveryPoint }: RestoredOffsets): void {
+  /** For recovery, before the log is in use. Recovery knows only local files, so both starts are the same. */
+  restore({ start = this.#start, end = this.#end, recoveryPoint = this.#recoveryPoint }): void {
     this.#start = start;
+    this.#localStart = start;
     this.#end = end;
     this.#recoveryPoint = recoveryPoint;
   }
@@ -69,12 +77,22 @@ export class LogOffsets {
   /** Retention or DeleteRecords removed the records below `offset`. */
   advanceStart(offset: Offset): void {
     this.#start = Math.max(this.#start, offset);
+    this.#localStart = Math.max(this.#localStart, offset);
     this.#boundHighWatermark();
   }
 
-  truncateTo(end: Offset, start: Offset): void {
-    this.#truncations++;
+  /** All segments are gone, and the next one begins at `offset`. */
+  startAgain(offset: Offset, start: Offset): void {
+    assert(start <= offset, 'the local files do not begin before the partition');
     this.#start = start;
+    this.#localStart = offset;
+    this.truncateTo(offset);
+  }
+
+  truncateTo(end: Offset): void {
+    this.#truncations++;
+    this.#start = Math.min(this.#start, end);
+    this.#localStart = Math.min(this.#localStart, end);
     this.#end = end;
     this.#recoveryPoint = Math.min(this.#recoveryPoint, end);
     this.#boundHighWatermark();
@@ -84,10 +102,4 @@ export class LogOffsets {
     if (this.#replicatedTo === undefined) return;
     this.#replicatedTo = Math.min(Math.max(this.#replicatedTo, this.#start), this.#end);
   }
-}
-
-export interface RestoredOffsets {
-  readonly start?: Offset;
-  readonly end?: Offset;
-  readonly recoveryPoint?: Offset;
 }

@@ -5,7 +5,7 @@ import { forEachSeed, freshSeed } from '../../base/random-tests.test-support.ts'
 import { batchBytes } from '../../records/batch.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
 import { appendEach, buildRecords, newLog, readAll, testDependencies, withDirectory } from './log.test-support.ts';
-import type { Log } from './log.ts';
+import { Log } from './log.ts';
 import { openLog } from './open-log.ts';
 
 interface ModelBatch {
@@ -179,7 +179,7 @@ test('many segments can be read with few open files', async () => {
       log,
       Array.from({ length: 600 }, (_, index) => `value ${index}`),
     );
-    assert.ok(log.segments.all.length > 200);
+    assert.ok(Log.partsOf(log).segments.all.length > 200);
     assert.equal(readAll(log, 0).length, log.size);
     await log.close();
   });

@@ -72,8 +72,8 @@ class SegmentRegion implements FileRegion {
 export function read(log: LogState, offset: Offset, options: ReadOptions): ReadOutcome {
   const { health, offsets } = log;
   if (!health.isUsable) return refuse(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
-  if (offset < offsets.start || offset > offsets.end) {
-    return refuse(ErrorCode.OFFSET_OUT_OF_RANGE, `offset ${offset} is not in ${offsets.start}..${offsets.end}`);
+  if (offset < offsets.localStart || offset > offsets.end) {
+    return refuse(ErrorCode.OFFSET_OUT_OF_RANGE, `offset ${offset} is not in ${offsets.localStart}..${offsets.end}`);
   }
   const limit = Math.min(options.upTo, offsets.end);
   if (offset >= limit) return emptyRead(offset, options);
@@ -164,7 +164,7 @@ function readLength(
 /** Loads what a `read` at `offset` needs from the disk. Undefined if it needs nothing. Never rejects. */
 export function warm(log: LogState, offset: Offset): Promise<void> | undefined {
   const { health, offsets, segments } = log;
-  if (!health.isUsable || offset < offsets.start || offset >= offsets.end) return undefined;
+  if (!health.isUsable || offset < offsets.localStart || offset >= offsets.end) return undefined;
   const segment = segments.all[segments.indexOf(offset)];
   if (segment === undefined) return undefined;
   if (segment === segments.active && segments.tail.positionOf(offset) !== undefined) return undefined;

@@ -1,6 +1,6 @@
 /**
- * The state of one partition's log. Each part owns its fields and keeps them consistent. `Log` adds the operations;
- * recovery, compaction and searches work on the same parts.
+ * The state of one partition's log. Each part owns its fields and keeps them consistent. `Log` hides them from other
+ * modules; recovery, compaction and searches work on them directly.
  */
 import type { Clock } from '../../base/clock.ts';
 import type { FileSystem } from '../../base/file-system.ts';
@@ -16,11 +16,10 @@ import { TransactionVerifications } from '../producers/transaction-verification.
 import { IndexMemory } from '../segment/index-memory.ts';
 import { OpenFiles } from '../segment/open-files.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
-import { LogCheckpoints } from './log-checkpoints.ts';
+import { LogCheckpoints, type LogListeners } from './log-checkpoints.ts';
 import type { LogConfig } from './log-config.ts';
 import { LogDurability } from './log-durability.ts';
 import { LogHealth } from './log-health.ts';
-import type { LogListeners } from './log-listeners.ts';
 import { LogOffsets } from './log-offsets.ts';
 import { LogSegments } from './log-segments.ts';
 import { PartitionDirectory } from './partition-directory.ts';
@@ -37,19 +36,17 @@ export interface LogDependencies {
   readonly diskSpace?: DiskSpace;
 }
 
-export interface LogStateOptions {
+export interface LogOptions {
   /** The partition's own directory. */
   readonly directory: string;
   readonly topic: string;
   readonly partition: number;
-  readonly topicId: Uuid | undefined;
+  readonly topicId?: Uuid | undefined;
   readonly config: LogConfig;
-  /** producer.id.expiration.ms */
-  readonly producerIdExpirationMs: number | undefined;
-  /** Everything below is compacted; undefined if this log was never compacted. */
-  readonly cleanedTo: Offset | undefined;
-  /** Names of the files that are in the directory. */
-  readonly fileNames: readonly string[];
+  /** producer.id.expiration.ms; default one day. */
+  readonly producerIdExpirationMs?: number | undefined;
+  /** Everything below is compacted, according to the cleaner's checkpoint; undefined if the log was never compacted. */
+  readonly cleanedTo?: Offset | undefined;
 }
 
 const MAX_OPEN_FILES = 256;
@@ -78,10 +75,11 @@ export class LogState {
   readonly logger: Logger;
   readonly random: Random;
   readonly diskSpace: DiskSpace | undefined;
-  #config: LogConfig;
+  config: LogConfig;
 
-  constructor(options: LogStateOptions, dependencies: LogDependencies) {
-    const { topic, partition, topicId, fileNames } = options;
+  /** `fileNames` are the files that are in the directory. */
+  constructor(options: LogOptions, fileNames: readonly string[], dependencies: LogDependencies) {
+    const { topic, partition, topicId } = options;
     const { fileSystem, clock, random, diskSpace } = dependencies;
     this.topic = topic;
     this.partition = partition;
@@ -91,7 +89,7 @@ export class LogState {
     this.random = random;
     this.diskSpace = diskSpace;
     this.logger = dependencies.logger.with({ topic, partition });
-    this.#config = options.config;
+    this.config = options.config;
     const partitionDirectory = new PartitionDirectory({ path: options.directory, topicId }, fileSystem);
     this.partitionDirectory = partitionDirectory;
     this.epochs = new LeaderEpochs(partitionDirectory, fileSystem);
@@ -103,7 +101,7 @@ export class LogState {
       { clock, logger: this.logger },
     );
     this.segments = new LogSegments(
-      { partitionDirectory, snapshots: this.snapshots, health: this.health, config: () => this.#config },
+      { partitionDirectory, snapshots: this.snapshots, health: this.health, config: () => this.config },
       {
         fileSystem,
         clock,
@@ -122,14 +120,5 @@ export class LogState {
     return this.offsets.replicatedTo === undefined
       ? this.producers.firstOpenOffset
       : this.producers.firstUnstableOffset;
-  }
-
-  get config(): LogConfig {
-    return this.#config;
-  }
-
-  /** The next append, roll or retention check uses the new configuration. */
-  setConfig(config: LogConfig): void {
-    this.#config = config;
   }
 }

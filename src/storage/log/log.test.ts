@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { appendEach, buildRecords, newLog, readAll, testDependencies, withDirectory } from './log.test-support.ts';
+import { Log } from './log.ts';
 import { openLog } from './open-log.ts';
 
 test('a read returns the bytes that were appended, with offset and epoch set', async () => {
@@ -39,7 +40,7 @@ test('a log opens with the records, offsets and epochs that it was closed with',
       });
       assert.equal(outcome.ok, true);
     }
-    assert.ok(log.segments.all.length > 1, 'several segments are needed here');
+    assert.ok(Log.partsOf(log).segments.all.length > 1, 'several segments are needed here');
     const before = readAll(log, 0);
     await log.close();
     const again = await openLog(
@@ -48,7 +49,7 @@ test('a log opens with the records, offsets and epochs that it was closed with',
     );
     assert.deepEqual(readAll(again, 0), before);
     assert.equal(again.endOffset, 50);
-    assert.equal(again.epochs.latest, 3);
+    assert.equal(again.latestEpoch, 3);
     assert.equal(again.recoveryPoint, 50);
     await again.close();
   });

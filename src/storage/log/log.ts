@@ -13,15 +13,18 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { validateBatches } from '../../records/validate.ts';
+import type { EpochStart } from '../directories/checkpoint-file.ts';
 import { isSegmentMissing } from '../directories/log-directory-errors.ts';
 import { isInTransaction } from '../producers/producer-entry.ts';
 import { rebuildProducers } from '../producers/producer-replay.ts';
+import type { ActiveProducer } from '../producers/producer-state.ts';
 import type { VerificationGuard, VerificationRequest } from '../producers/transaction-verification.ts';
 import { keepRecords } from './keep-records.ts';
-import { maxSegmentMs } from './log-config.ts';
+import type { EpochEnd } from './leader-epochs.ts';
+import { type LogConfig, maxSegmentMs } from './log-config.ts';
 import { isTransient } from './log-health.ts';
 import { type ReadOptions, type ReadOutcome, read, warm } from './log-read.ts';
-import { LogState } from './log-state.ts';
+import type { LogState } from './log-state.ts';
 import { maxTimestampOffset, offsetForTimestamp, type TimestampedOffset } from './log-timestamps.ts';
 import {
   type AppendOutcome,
@@ -34,13 +37,9 @@ import {
 } from './prepare-append.ts';
 import { countExpired, retentionRules } from './retention.ts';
 
-export type { ActiveProducer, CompletedTransaction } from '../producers/producer-state.ts';
 export type { AbortedTransaction } from '../producers/transaction-index.ts';
-export type { VerificationGuard, VerificationRequest } from '../producers/transaction-verification.ts';
-export type { LogListeners } from './log-listeners.ts';
 export type { Read, ReadOptions, ReadOutcome, ReadRefused } from './log-read.ts';
 export type { LogDependencies } from './log-state.ts';
-export type { TimestampedOffset } from './log-timestamps.ts';
 export type { Appended, AppendOutcome, AppendRefused, LeaderAppendOptions } from './prepare-append.ts';
 
 export interface FollowerAppendOptions {
@@ -57,35 +56,69 @@ interface PlacedBatches {
 }
 
 /** Use `openLog` or `createLog`. */
-export class Log extends LogState {
+export class Log {
+  readonly topic: string;
+  readonly partition: number;
+  readonly #parts: LogState;
+
+  constructor(parts: LogState) {
+    this.topic = parts.topic;
+    this.partition = parts.partition;
+    this.#parts = parts;
+  }
+
+  /** For recovery, compaction and log directories. `npm run check` refuses a call from another module. */
+  static partsOf(log: Log): LogState {
+    return log.#parts;
+  }
+
+  get config(): LogConfig {
+    return this.#parts.config;
+  }
+
+  /** The next append, roll or retention check uses the new configuration. */
+  setConfig(config: LogConfig): void {
+    this.#parts.config = config;
+  }
+
   /** Undefined if the directory has no `partition.metadata`. */
   get topicId(): Uuid | undefined {
-    return this.partitionDirectory.topicId;
+    return this.#parts.partitionDirectory.topicId;
+  }
+
+  /** Throws the system's error. */
+  setTopicId(topicId: Uuid): void {
+    this.#parts.partitionDirectory.setTopicId(topicId);
   }
 
   /** Path of the partition's directory. It changes if the directory is renamed. */
   get directory(): string {
-    return this.partitionDirectory.path;
+    return this.#parts.partitionDirectory.path;
   }
 
-  /** Offset of the first record that may be read. */
+  /** Offset of the partition's first record. Clients and other replicas know this one. */
   get startOffset(): Offset {
-    return this.offsets.start;
+    return this.#parts.offsets.start;
+  }
+
+  /** Offset of the first record that `read` finds in the segments. Never below `startOffset`. */
+  get localStartOffset(): Offset {
+    return this.#parts.offsets.localStart;
   }
 
   /** Offset of the next record. */
   get endOffset(): Offset {
-    return this.offsets.end;
+    return this.#parts.offsets.end;
   }
 
   /** Everything below is durable. */
   get recoveryPoint(): Offset {
-    return this.offsets.recoveryPoint;
+    return this.#parts.offsets.recoveryPoint;
   }
 
   /** The offset of the last `updateHighWatermark`, or the end offset if there was none. */
   get highWatermark(): Offset {
-    return this.offsets.highWatermark;
+    return this.#parts.offsets.highWatermark;
   }
 
   /**
@@ -93,24 +126,24 @@ export class Log extends LogState {
    * replicated. Equals the high watermark if no transaction is open.
    */
   get lastStableOffset(): Offset {
-    const { highWatermark, start } = this.offsets;
-    const unstable = this.firstUnstableOffset;
+    const { highWatermark, start } = this.#parts.offsets;
+    const unstable = this.#parts.firstUnstableOffset;
     return unstable === undefined ? highWatermark : Math.min(Math.max(unstable, start), highWatermark);
   }
 
   /** Bytes of all segments. */
   get size(): number {
-    return this.segments.sizeBytes;
+    return this.#parts.segments.sizeBytes;
   }
 
   /** Whether an I/O error took the log out of service. */
   get offline(): boolean {
-    return this.health.failure !== undefined;
+    return this.#parts.health.failure !== undefined;
   }
 
   /** The I/O error that took the log out of service. */
   get failure(): Error | undefined {
-    return this.health.failure;
+    return this.#parts.health.failure;
   }
 
   /**
@@ -118,9 +151,10 @@ export class Log extends LogState {
    * written.
    */
   appendAsLeader(sent: Buffer, options: LeaderAppendOptions): AppendOutcome {
-    if (!this.health.isUsable) return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, this.health.unusableReason);
-    const { config, offsets } = this;
-    const nowMs = this.clock.wallMs();
+    if (!this.#parts.health.isUsable)
+      return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, this.#parts.health.unusableReason);
+    const { config, offsets } = this.#parts;
+    const nowMs = this.#parts.clock.wallMs();
     const valid = validateBatches(sent, {
       origin: options.origin,
       maxMessageBytes: config.maxMessageBytes,
@@ -135,7 +169,7 @@ export class Log extends LogState {
       produceVersion: options.produceVersion,
     });
     if (!valid.ok) return valid;
-    const refusedOrDuplicate = checkProducers(this, sent, options);
+    const refusedOrDuplicate = checkProducers(this.#parts, sent, options);
     if (refusedOrDuplicate !== undefined) return refusedOrDuplicate;
     const bytes = applyTopicFormat(config, sent, nowMs);
     if (!Buffer.isBuffer(bytes)) return bytes;
@@ -151,8 +185,9 @@ export class Log extends LogState {
    * OFFSET_OUT_OF_RANGE if they begin below this log's end.
    */
   appendAsFollower(fetched: Buffer, options: FollowerAppendOptions = {}): AppendOutcome {
-    if (!this.health.isUsable) return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, this.health.unusableReason);
-    const { config, offsets } = this;
+    if (!this.#parts.health.isUsable)
+      return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, this.#parts.health.unusableReason);
+    const { config, offsets } = this.#parts;
     const valid = validateBatches(fetched, {
       origin: 'replica',
       maxMessageBytes: config.maxMessageBytes,
@@ -160,7 +195,7 @@ export class Log extends LogState {
       timestampType: config.timestampType,
       timestampBeforeMaxMs: config.timestampBeforeMaxMs,
       timestampAfterMaxMs: config.timestampAfterMaxMs,
-      nowMs: this.clock.wallMs(),
+      nowMs: this.#parts.clock.wallMs(),
       compacted: config.compactPolicy,
       leaderEpoch: options.leaderEpoch,
     });
@@ -176,7 +211,7 @@ export class Log extends LogState {
   }
 
   #nothingAppended(): AppendOutcome {
-    const { start, end } = this.offsets;
+    const { start, end } = this.#parts.offsets;
     return {
       ok: true,
       firstOffset: end,
@@ -192,17 +227,16 @@ export class Log extends LogState {
     const refused = this.#write(batches);
     if (refused !== undefined) return refused;
     this.#update(batches.bytes);
-    const durable = this.durability.flushIfDue(this.config.flushMessages);
-    this.listeners.onAppend?.(this.offsets.end);
+    const durable = this.#parts.durability.flushIfDue(this.config.flushMessages);
     const { firstOffset, lastOffset } = batches;
-    const startOffset = this.offsets.start;
+    const startOffset = this.#parts.offsets.start;
     return { ok: true, firstOffset, lastOffset, appendTimeMs, startOffset, duplicate: false, durable };
   }
 
   /** Writes the batches to the active segment, or to a new one. An error leaves the log as it was. */
   #write(batches: PlacedBatches): AppendRefused | undefined {
-    const { health, durability } = this;
-    if (this.diskSpace?.isAvailable() === false) {
+    const { health, durability } = this.#parts;
+    if (this.#parts.diskSpace?.isAvailable() === false) {
       return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, health.noteError(fullDisk(), 'append to the log'));
     }
     try {
@@ -212,7 +246,7 @@ export class Log extends LogState {
         // Recovery does not check a closed segment that is durable.
         void durability.flush();
       }
-      this.segments.active.write(batches.bytes, () =>
+      this.#parts.segments.active.write(batches.bytes, () =>
         health.fail(new Error('a partial write could not be truncated'), 'append'),
       );
     } catch (error) {
@@ -226,14 +260,14 @@ export class Log extends LogState {
 
   /** Updates indexes, epochs, producers and the end offset for batches that were written. Cannot fail. */
   #update(bytes: Buffer): void {
-    const { segments, offsets, producers } = this;
+    const { segments, offsets, producers } = this.#parts;
     const segment = segments.active;
     for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) {
       segments.tail.add(bytes, at, segment.size);
       segment.added(bytes, at);
-      this.epochs.assign(batch.leaderEpoch(bytes, at), batch.baseOffset(bytes, at));
+      this.#parts.epochs.assign(batch.leaderEpoch(bytes, at), batch.baseOffset(bytes, at));
       const completed = producers.apply(bytes, at);
-      this.verifications.noteAppend(bytes, at);
+      this.#parts.verifications.noteAppend(bytes, at);
       offsets.appendedTo(batch.lastOffset(bytes, at) + 1);
       if (completed === undefined) continue;
       producers.replicatedUpTo(offsets.highWatermark);
@@ -243,23 +277,23 @@ export class Log extends LogState {
 
   /** As Kafka's LogSegment.shouldRoll. */
   #mustRoll({ bytes, lastOffset, maxTimestamp }: PlacedBatches): boolean {
-    const { config } = this;
-    const { active } = this.segments;
+    const { config } = this.#parts;
+    const { active } = this.#parts.segments;
     if (active.size > config.segmentBytes - bytes.length) return true;
     if (!active.canHold(lastOffset)) return true;
     if (active.offsetIndex.isFull(config.indexMaxBytes) || active.timeIndex.isFull(config.indexMaxBytes)) return true;
     if (active.size === 0) return false;
-    const ageMs = active.ageMs({ monotonicMs: this.clock.monotonicMs(), timestamp: maxTimestamp });
+    const ageMs = active.ageMs({ monotonicMs: this.#parts.clock.monotonicMs(), timestamp: maxTimestamp });
     return ageMs > maxSegmentMs(config) - active.jitterMs;
   }
 
   /** Begins a new segment at the log's end. Throws SluiceError STORAGE_FAILED, or the system's error of a full disk. */
   roll(): void {
-    if (!this.health.isUsable) throw this.health.unusableError();
+    if (!this.#parts.health.isUsable) throw this.#parts.health.unusableError();
     try {
-      this.#roll(this.offsets.end);
+      this.#roll(this.endOffset);
     } catch (error) {
-      this.health.noteError(error, 'roll the log');
+      this.#parts.health.noteError(error, 'roll the log');
       throw error;
     }
   }
@@ -269,12 +303,12 @@ export class Log extends LogState {
    * active segment is empty and begins there. Throws the system's error and then leaves the log as it was.
    */
   #roll(offset: Offset): void {
-    const { segments, snapshots, offsets, producers } = this;
+    const { segments, snapshots, offsets, producers } = this.#parts;
     const base = Math.max(offset, offsets.end);
     const closing = segments.active;
     if (closing.baseOffset === base && closing.size === 0) return;
-    this.durability.syncTruncation();
-    this.checkpoints.correctRecoveryPoint();
+    this.#parts.durability.syncTruncation();
+    this.#parts.checkpoints.correctRecoveryPoint();
     closing.finishIndexes();
     // A recovery of the new segment begins with this snapshot.
     if (base > (snapshots.latest ?? -1)) snapshots.write(base, producers.entries);
@@ -286,14 +320,14 @@ export class Log extends LogState {
     producers.updateEndOffset(base);
   }
 
-  /** Returns the bytes for a fetch at `offset`. OFFSET_OUT_OF_RANGE outside of start offset .. end offset. */
+  /** Returns the bytes for a fetch at `offset`. OFFSET_OUT_OF_RANGE outside of local start offset .. end offset. */
   read(offset: Offset, options: ReadOptions): ReadOutcome {
-    return read(this, offset, options);
+    return read(this.#parts, offset, options);
   }
 
   /** Loads what a `read` at `offset` needs from the disk. Undefined if it needs nothing. Never rejects. */
   warm(offset: Offset): Promise<void> | undefined {
-    return warm(this, offset);
+    return warm(this.#parts, offset);
   }
 
   /**
@@ -301,36 +335,54 @@ export class Log extends LogState {
    * cannot be read, and with SluiceError STORAGE_FAILED.
    */
   offsetForTimestamp(timestamp: Int64, upTo: Offset): Promise<TimestampedOffset | undefined> {
-    return this.#search(() => offsetForTimestamp(this, timestamp, upTo));
+    return this.#search(() => offsetForTimestamp(this.#parts, timestamp, upTo));
   }
 
   /** Finds the first record with the largest timestamp. Rejects like `offsetForTimestamp`. */
   maxTimestampOffset(): Promise<TimestampedOffset | undefined> {
-    return this.#search(() => maxTimestampOffset(this));
+    return this.#search(() => maxTimestampOffset(this.#parts));
   }
 
   async #search(search: () => Promise<TimestampedOffset | undefined>): Promise<TimestampedOffset | undefined> {
-    if (!this.health.isUsable) throw this.health.unusableError();
-    const searched = [...this.segments.all];
+    if (!this.#parts.health.isUsable) throw this.#parts.health.unusableError();
+    const searched = [...this.#parts.segments.all];
     try {
       return await search();
     } catch (error) {
       if (error instanceof CorruptRecords || isSegmentMissing(error)) {
-        this.health.reportDamage(error.message);
+        this.#parts.health.reportDamage(error.message);
         throw new CorruptRecords(error.message, { cause: error });
       }
       // If a segment was deleted during the search, the error says nothing about the disk.
       const isDiskError =
         /^E[A-Z]+$/.test(systemErrorCode(error) ?? '') && !searched.some(({ file }) => file.isRetired);
-      if (isDiskError) this.health.noteError(error, 'search by timestamp');
-      else this.logger.error('Searching by timestamp failed', { error: messageOf(error) });
-      throw this.health.unusableError();
+      if (isDiskError) this.#parts.health.noteError(error, 'search by timestamp');
+      else this.#parts.logger.error('Searching by timestamp failed', { error: messageOf(error) });
+      throw this.#parts.health.unusableError();
     }
   }
 
+  get epochStarts(): readonly EpochStart[] {
+    return this.#parts.epochs.entries;
+  }
+
+  /** The last leader epoch that has begun in this log; -1 if there is none. */
+  get latestEpoch(): LeaderEpoch {
+    return this.#parts.epochs.latest;
+  }
+
+  /** Records that `epoch` begins at the end of the log, before its leader appends anything. */
+  beginEpoch(epoch: LeaderEpoch): void {
+    this.#parts.epochs.assign(epoch, this.endOffset);
+  }
+
+  epochOf(offset: Offset): LeaderEpoch {
+    return this.#parts.epochs.epochOf(offset);
+  }
+
   /** The last epoch up to `epoch` and the offset where it ends; (-1, -1) if unknown. */
-  endOffsetForEpoch(epoch: LeaderEpoch): { readonly epoch: LeaderEpoch; readonly endOffset: Offset } {
-    return this.epochs.endOffsetFor(epoch, this.offsets.end);
+  endOffsetForEpoch(epoch: LeaderEpoch): EpochEnd {
+    return this.#parts.epochs.endOffsetFor(epoch, this.endOffset);
   }
 
   /**
@@ -338,8 +390,8 @@ export class Log extends LogState {
    * stays open for consumers until its marker is below it. The offset may go back after a truncation.
    */
   updateHighWatermark(offset: Offset): void {
-    this.offsets.updateHighWatermark(offset);
-    this.producers.replicatedUpTo(offset);
+    this.#parts.offsets.updateHighWatermark(offset);
+    this.#parts.producers.replicatedUpTo(offset);
   }
 
   /**
@@ -352,7 +404,7 @@ export class Log extends LogState {
     return isTruncated;
   }
 
-  /** Deletes every record. The next record gets `offset`, and the log starts at `startOffset`. */
+  /** Deletes every record. The local files begin again at `offset`, and the partition starts at `startOffset`. */
   truncateFullyAndStartAt(offset: Offset, startOffset: Offset = offset): void {
     this.#change('truncate the log', () => this.#truncateFullyAndStartAt(offset, startOffset));
     this.#flushTruncation();
@@ -360,11 +412,11 @@ export class Log extends LogState {
 
   /** An append must wait until the truncation is durable, so begin with that now. */
   #flushTruncation(): void {
-    this.durability.flush().catch(() => undefined);
+    this.#parts.durability.flush().catch(() => undefined);
   }
 
   #change<Result>(doing: string, change: () => Result): Result {
-    const { health, segments } = this;
+    const { health, segments } = this.#parts;
     if (!health.isUsable) throw health.unusableError();
     const { all, active } = segments;
     try {
@@ -380,11 +432,11 @@ export class Log extends LogState {
 
   #truncateTo(offset: Offset): boolean {
     assert(offset >= 0, 'a log is not truncated to a negative offset');
-    const { segments, offsets, producers } = this;
+    const { segments, offsets, producers } = this.#parts;
     // A leader that appended nothing may have left an epoch at the log's end that the next leader does not know.
-    this.epochs.truncateFromEnd(Math.min(offset, offsets.end));
+    this.#parts.epochs.truncateFromEnd(Math.min(offset, offsets.end));
     if (offset >= offsets.end) return false;
-    if (offset < offsets.highWatermark) keepRecords(this, offset);
+    if (offset < offsets.highWatermark) keepRecords(this.#parts, offset);
     if (segments.firstOffset > offset) {
       this.#truncateFullyAndStartAt(offset, offset);
       return true;
@@ -395,48 +447,49 @@ export class Log extends LogState {
     // Delete the newest segment first: a crash in between leaves a log that is too long, but never one with a gap.
     segments.delete(removed.reverse());
     // If a later segment came back after a crash, recovery could begin there and miss that this one was truncated.
-    if (removed.length > 0) this.fileSystem.syncDirectory(this.partitionDirectory.path);
-    const end = segments.active.truncateTo(offset, this.clock.monotonicMs());
-    this.#afterTruncation(end, Math.min(offsets.start, end));
-    rebuildProducers(this, end);
+    if (removed.length > 0) this.#parts.fileSystem.syncDirectory(this.#parts.partitionDirectory.path);
+    const end = segments.active.truncateTo(offset, this.#parts.clock.monotonicMs());
+    offsets.truncateTo(end);
+    this.#afterTruncation();
+    rebuildProducers(this.#parts, end);
     producers.replicatedUpTo(offsets.highWatermark);
-    this.listeners.onTruncated?.();
+    this.#parts.listeners.onTruncated?.();
     return true;
   }
 
   #truncateFullyAndStartAt(offset: Offset, startOffset: Offset): void {
-    const { segments, offsets, durability } = this;
+    const { segments, offsets, durability } = this.#parts;
     const old = segments.all;
     const reused = old.find((segment) => segment.baseOffset === offset);
     // If possible create the new segment first, so that a full disk refuses the truncation before anything is lost. Do
     // not do so below the old end offset: after a crash the new segment would hide records there.
     const canCreateFirst =
-      !durability.isTruncationUnsynced && !this.checkpoints.isRecoveryPointTooHigh && offset >= offsets.end;
+      !durability.isTruncationUnsynced && !this.#parts.checkpoints.isRecoveryPointTooHigh && offset >= offsets.end;
     const created = canCreateFirst && reused === undefined ? segments.create(offset) : undefined;
     // Delete the oldest segment first: a crash in between leaves no gap before a segment that stays.
     segments.delete(old.filter((segment) => reused === undefined || segment.baseOffset < offset));
     if (reused !== undefined) {
       // The last one first, for the same reason as in `#truncateTo`.
       segments.delete(old.filter((segment) => segment.baseOffset > offset).reverse());
-      this.fileSystem.syncDirectory(this.partitionDirectory.path);
-      reused.truncateTo(offset, this.clock.monotonicMs());
+      this.#parts.fileSystem.syncDirectory(this.#parts.partitionDirectory.path);
+      reused.truncateTo(offset, this.#parts.clock.monotonicMs());
     }
-    this.snapshots.removeWhere(() => true);
+    this.#parts.snapshots.removeWhere(() => true);
     segments.set([reused ?? created ?? segments.create(offset)]);
-    this.#afterTruncation(offset, startOffset);
-    this.epochs.clear();
-    this.producers.reset(offset);
-    this.listeners.onTruncated?.();
+    offsets.startAgain(offset, startOffset);
+    this.#afterTruncation();
+    this.#parts.epochs.clear();
+    this.#parts.producers.reset(offset);
+    this.#parts.listeners.onTruncated?.();
   }
 
-  #afterTruncation(end: Offset, start: Offset): void {
-    const { segments, offsets } = this;
-    offsets.truncateTo(end, start);
+  #afterTruncation(): void {
+    const { segments } = this.#parts;
     // The removal of producer snapshots must be durable, or they would come back beside other records.
-    this.partitionDirectory.noteChange();
-    this.checkpoints.truncated();
-    this.durability.markTruncated();
-    this.compaction.truncateTo(segments.active.baseOffset);
+    this.#parts.partitionDirectory.noteChange();
+    this.#parts.checkpoints.truncated();
+    this.#parts.durability.markTruncated();
+    this.#parts.compaction.truncateTo(segments.active.baseOffset);
     segments.tail.reset();
   }
 
@@ -445,55 +498,61 @@ export class Log extends LogState {
    * log starts there or later already.
    */
   advanceStartOffset(offset: Offset): ErrorCode {
-    if (!this.health.isUsable) return ErrorCode.KAFKA_STORAGE_ERROR;
-    if (offset > this.offsets.highWatermark) return ErrorCode.OFFSET_OUT_OF_RANGE;
-    if (offset > this.offsets.start) this.#advanceStart(offset);
+    if (!this.#parts.health.isUsable) return ErrorCode.KAFKA_STORAGE_ERROR;
+    if (offset > this.#parts.offsets.highWatermark) return ErrorCode.OFFSET_OUT_OF_RANGE;
+    if (offset > this.#parts.offsets.start) this.#advanceStart(offset);
     return ErrorCode.NONE;
   }
 
+  /** Writes the start offset to its checkpoint. Resolves with whether it is durable. */
+  persistStartOffset(): Promise<boolean> {
+    return this.#parts.listeners.writeStartOffset?.() ?? Promise.resolve(false);
+  }
+
   #advanceStart(offset: Offset): void {
-    const { offsets } = this;
+    const { offsets } = this.#parts;
     offsets.advanceStart(offset);
-    this.checkpoints.startAdvanced();
-    this.epochs.truncateFromStart(offsets.start);
-    this.producers.replicatedUpTo(offsets.start);
+    this.#parts.checkpoints.startAdvanced();
+    this.#parts.epochs.truncateFromStart(offsets.start);
+    this.#parts.producers.replicatedUpTo(offsets.start);
   }
 
   /** Deletes segments by the topic's retention; returns how many. */
   applyRetention(nowMs: Timestamp): number {
-    if (!this.health.isUsable || this.compaction.isRunning) return 0;
+    if (!this.#parts.health.isUsable || this.#parts.compaction.isRunning) return 0;
     let deleted = 0;
     try {
-      for (const rule of retentionRules(this)) {
-        const count = countExpired(this, rule, nowMs);
+      for (const rule of retentionRules(this.#parts)) {
+        const count = countExpired(this.#parts, rule, nowMs);
         if (count > 0) this.#deleteOldest(count, rule.reason);
         deleted += count;
       }
       return deleted;
     } catch (error) {
-      this.health.noteError(error, 'delete old segments');
+      this.#parts.health.noteError(error, 'delete old segments');
       return 0;
     }
   }
 
   #deleteOldest(count: number, reason: string): void {
-    const { segments } = this;
-    if (count === segments.all.length) this.#roll(this.offsets.end);
+    const { segments } = this.#parts;
+    if (count === segments.all.length) this.#roll(this.endOffset);
     const deleted = segments.all.slice(0, count);
     segments.removeOldest(count);
+    // The segments have no other copy, so the partition starts where the local files do.
     this.#advanceStart(segments.firstOffset);
-    this.logger.info('Deleting segments', { reason, count, upTo: this.offsets.start });
+    this.#parts.logger.info('Deleting segments', { reason, count, upTo: this.#parts.offsets.start });
     segments.delete(deleted);
   }
 
   /** Resolves when everything appended until now is durable. Rejects with SluiceError STORAGE_FAILED. */
   flush(): Promise<void> {
-    return this.durability.flush();
+    return this.#parts.durability.flush();
   }
 
   /** Makes the batches durable before it returns. The recovery point stays. Throws SluiceError STORAGE_FAILED. */
   flushNow(): void {
-    this.#change('make the log durable', () => this.durability.flushNow());
+    this.#change('make the log durable', () => this.#parts.durability.flushNow());
   }
 
   /**
@@ -503,35 +562,44 @@ export class Log extends LogState {
    */
   beginVerification(request: VerificationRequest): { readonly guard: VerificationGuard | undefined } | AppendRefused {
     const { producerId, producerEpoch } = request;
-    const entry = this.producers.entries.get(producerId);
+    const entry = this.#parts.producers.entries.get(producerId);
     if (entry !== undefined && producerEpoch < entry.epoch) {
       const message = `epoch ${producerEpoch} of producer ${producerId} is older than ${entry.epoch}`;
       return refuseAppend(ErrorCode.INVALID_PRODUCER_EPOCH, message);
     }
     if (isInTransaction(entry, producerEpoch)) return { guard: undefined };
-    return { guard: this.verifications.begin(request, this.clock.wallMs()) };
+    return { guard: this.#parts.verifications.begin(request, this.#parts.clock.wallMs()) };
+  }
+
+  /** Whether `batches` repeat what their producer has appended before. */
+  hasAppended(batches: Buffer): boolean {
+    return this.#parts.producers.hasAppended(batches);
+  }
+
+  activeProducers(): ActiveProducer[] {
+    return this.#parts.producers.describe();
   }
 
   /** Forgets producers and verifications that were idle for producer.id.expiration.ms. */
-  expireProducers(nowMs: Timestamp, expirationMs = this.producers.expirationMs): void {
-    this.producers.expire(nowMs, expirationMs);
-    this.verifications.expire(nowMs, expirationMs);
+  expireProducers(nowMs: Timestamp, expirationMs = this.#parts.producers.expirationMs): void {
+    this.#parts.producers.expire(nowMs, expirationMs);
+    this.#parts.verifications.expire(nowMs, expirationMs);
   }
 
   /** Takes over everything but the batches from `other`, of which this log is a complete copy. */
   takeOver(other: Log): void {
     this.setConfig(other.config);
-    this.producers.takeOver(other.producers);
-    const { replicatedTo } = other.offsets;
+    this.#parts.producers.takeOver(other.#parts.producers);
+    const { replicatedTo } = other.#parts.offsets;
     if (replicatedTo !== undefined) this.updateHighWatermark(replicatedTo);
-    if (other.epochs.latest > this.epochs.latest) this.epochs.assign(other.epochs.latest, this.offsets.end);
-    this.advanceStartOffset(other.offsets.start);
+    if (other.latestEpoch > this.latestEpoch) this.beginEpoch(other.latestEpoch);
+    this.advanceStartOffset(other.#parts.offsets.start);
   }
 
   /** Closes the log because another one holds a durable copy. Pending flushes succeed. */
   supersede(): void {
-    this.health.supersede();
-    this.durability.flush().finally(() => this.abandon());
+    this.#parts.health.supersede();
+    this.#parts.durability.flush().finally(() => this.abandon());
   }
 
   /**
@@ -539,7 +607,7 @@ export class Log extends LogState {
    * the files are closed then too, but the next start must recover the log.
    */
   async close(): Promise<void> {
-    const { health, durability } = this;
+    const { health, durability } = this.#parts;
     if (health.isClosed) return;
     try {
       if (health.failure !== undefined) throw health.unusableError();
@@ -555,8 +623,8 @@ export class Log extends LogState {
 
   /** Closes the files without writing anything: for a log that is deleted, or whose disk failed. */
   abandon(): void {
-    if (!this.health.close()) return;
-    for (const segment of this.segments.all) segment.retire();
+    if (!this.#parts.health.close()) return;
+    for (const segment of this.#parts.segments.all) segment.retire();
   }
 }
 

@@ -4,23 +4,10 @@ import type { Offset } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { listLogFiles, recover } from '../recovery/recovery.ts';
 import { Log } from './log.ts';
-import type { LogConfig } from './log-config.ts';
-import type { LogDependencies } from './log-state.ts';
+import { type LogDependencies, type LogOptions, LogState } from './log-state.ts';
 import { readPartitionMetadata, writePartitionMetadata } from './partition-metadata.ts';
 
-export interface LogOptions {
-  /** The partition's own directory. */
-  readonly directory: string;
-  readonly topic: string;
-  readonly partition: number;
-  readonly config: LogConfig;
-  /** producer.id.expiration.ms; default one day. */
-  readonly producerIdExpirationMs?: number | undefined;
-  /** Everything below is compacted, according to the cleaner's checkpoint; undefined if the log was never compacted. */
-  readonly cleanedTo?: Offset | undefined;
-}
-
-export interface OpenLogOptions extends LogOptions {
+export interface OpenLogOptions extends Omit<LogOptions, 'topicId'> {
   /** From the checkpoints of the log directory; default 0. */
   readonly recoveryPoint?: Offset;
   readonly startOffset?: Offset;
@@ -35,7 +22,6 @@ export interface OpenLogOptions extends LogOptions {
 }
 
 export interface CreateLogOptions extends LogOptions {
-  readonly topicId?: Uuid | undefined;
   /** Offset of the first record; default 0. */
   readonly startOffset?: Offset;
 }
@@ -44,8 +30,8 @@ export interface CreateLogOptions extends LogOptions {
 export async function openLog(options: OpenLogOptions, dependencies: LogDependencies): Promise<Log> {
   const topicId = readTopicId(options, dependencies);
   const fileNames = listLogFiles(options.directory, dependencies.fileSystem);
-  const log = newLog(options, topicId, fileNames, dependencies);
-  await recover(log, {
+  const parts = new LogState({ ...options, topicId }, fileNames, dependencies);
+  await recover(parts, {
     recoveryPoint: options.recoveryPoint ?? 0,
     startOffset: options.startOffset ?? 0,
     cleanShutdown: options.cleanShutdown ?? false,
@@ -53,6 +39,7 @@ export async function openLog(options: OpenLogOptions, dependencies: LogDependen
     onProgress: options.onProgress,
     fileNames,
   });
+  const log = new Log(parts);
   if (options.cleanShutdown !== true && options.durableLater !== true) await makeDurable(log);
   return log;
 }
@@ -64,7 +51,7 @@ export async function openLog(options: OpenLogOptions, dependencies: LogDependen
 export async function makeDurable(log: Log): Promise<void> {
   try {
     await log.flush();
-    log.durability.writeRequestedSnapshot();
+    Log.partsOf(log).durability.writeRequestedSnapshot();
   } catch {
     if (log.failure !== undefined) throw log.failure;
   }
@@ -94,26 +81,15 @@ export function createLog(options: CreateLogOptions, dependencies: LogDependenci
   }
   try {
     if (topicId !== undefined) writePartitionMetadata(directory, topicId, fileSystem);
-    const log = newLog(options, topicId, [], dependencies);
+    const log = new LogState(options, [], dependencies);
     log.partitionDirectory.markUnsynced();
     log.epochs.initialize();
     log.segments.set([log.segments.create(startOffset)]);
     log.offsets.reset(startOffset);
     log.producers.reset(startOffset);
-    return log;
+    return new Log(log);
   } catch (error) {
     for (const { name } of fileSystem.list(directory)) fileSystem.remove(`${directory}/${name}`);
     throw error;
   }
-}
-
-function newLog(
-  options: LogOptions,
-  topicId: Uuid | undefined,
-  fileNames: readonly string[],
-  dependencies: LogDependencies,
-): Log {
-  const { directory, topic, partition, config, producerIdExpirationMs, cleanedTo } = options;
-  const state = { directory, topic, partition, topicId, config, producerIdExpirationMs, cleanedTo, fileNames };
-  return new Log(state, dependencies);
 }

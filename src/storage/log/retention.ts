@@ -19,7 +19,7 @@ const BELOW_START: RetentionRule = {
   isExpired:
     ({ offsets }) =>
     (_segment, next) =>
-      next !== undefined && next.baseOffset <= offsets.start,
+      next !== undefined && next.baseOffset <= offsets.localStart,
 };
 
 const SIZE: RetentionRule = {

@@ -31,7 +31,7 @@ export async function rebuildProducersAsync(log: LogState, upTo: Offset): Promis
 export async function producersAt(log: LogState, offset: Offset): Promise<ProducerStates> {
   const producers = new ProducerStates();
   const snapshot = log.snapshots.readAtMost(offset);
-  producers.reset(snapshot?.offset ?? Math.min(log.offsets.start, offset), snapshot?.entries ?? []);
+  producers.reset(snapshot?.offset ?? Math.min(log.offsets.localStart, offset), snapshot?.entries ?? []);
   await replayAll(log, producers, offset);
   return producers;
 }
@@ -54,7 +54,7 @@ function loadSnapshot({ snapshots, producers, offsets, clock }: LogState, upTo: 
   snapshots.removeWhere((offset) => offset > upTo || offset <= offsets.start);
   const snapshot = snapshots.readLatest();
   if (snapshot === undefined) {
-    producers.reset(Math.min(offsets.start, upTo));
+    producers.reset(Math.min(offsets.localStart, upTo));
     return false;
   }
   const nowMs = clock.wallMs();

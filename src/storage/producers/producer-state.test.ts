@@ -14,7 +14,7 @@ import {
   testDependencies,
   withDirectory,
 } from '../log/log.test-support.ts';
-import type { AppendOutcome, Log } from '../log/log.ts';
+import { type AppendOutcome, Log } from '../log/log.ts';
 import { openLog } from '../log/open-log.ts';
 import { isNextSequence, sequenceAfter, sequenceBefore } from './producer-entry.ts';
 import { ProducerStates } from './producer-state.ts';
@@ -130,7 +130,7 @@ test('sequence numbers wrap inside and between batches, also for duplicates', as
     const again = send(log, { sequence: MAX_SEQUENCE, count: 4 });
     assert.ok(again.ok && again.duplicate && again.firstOffset === 3);
     assert.ok(send(log, { sequence: 3 }).ok);
-    assert.equal(log.producers.describe()[0]?.lastSequence, 3);
+    assert.equal(log.activeProducers()[0]?.lastSequence, 3);
     await log.close();
   });
 });
@@ -172,7 +172,7 @@ test('without a snapshot the producers are rebuilt from the batches', async () =
     rmSync(`${directory}/00000000000000000010.snapshot`);
     const options = { directory, topic: 't', partition: 0, config: log.config, producerIdExpirationMs: 2 ** 52 };
     const again = await openLog({ ...options, cleanShutdown: true }, testDependencies());
-    assert.equal(again.producers.describe()[0]?.lastSequence, 9);
+    assert.equal(again.activeProducers()[0]?.lastSequence, 9);
     await again.close();
   });
 });
@@ -185,11 +185,11 @@ test('idle producers expire, except in a transaction', async () => {
     send(log, { sequence: 0, id: 2, transactional: true });
     clock.advance(86_400_000 - 1);
     log.expireProducers(clock.wallMs());
-    assert.equal(log.producers.describe().length, 2);
+    assert.equal(log.activeProducers().length, 2);
     clock.advance(1);
     log.expireProducers(clock.wallMs());
     assert.deepEqual(
-      log.producers.describe().map((producer) => producer.producerId),
+      log.activeProducers().map((producer) => producer.producerId),
       [2],
     );
     await log.close();
@@ -214,7 +214,7 @@ test('the last stable offset stays at the first open transaction until its marke
     log.updateHighWatermark(5);
     assert.equal(log.lastStableOffset, 5);
     assert.deepEqual(
-      log.producers.describe().map((producer) => producer.transactionStartOffset),
+      log.activeProducers().map((producer) => producer.transactionStartOffset),
       [-1, -1, -1],
     );
     await log.close();
@@ -228,7 +228,7 @@ test('in a log without replicas a transaction is stable as soon as its marker is
     assert.equal(log.lastStableOffset, 0);
     mark(log, ControlType.ABORT);
     assert.equal(log.lastStableOffset, 2);
-    assert.deepEqual(log.segments.abortedTransactions(0, 2), [
+    assert.deepEqual(Log.partsOf(log).segments.abortedTransactions(0, 2), [
       { producerId: 9, firstOffset: 0, lastOffset: 1, lastStableOffset: 2 },
     ]);
     await log.close();
@@ -292,7 +292,7 @@ test('a follower accepts what its leader accepted, and has the same producers', 
     mark(leader, ControlType.ABORT);
     const follower = newLog(directory);
     assert.ok(follower.appendAsFollower(readAll(leader, 0)).ok);
-    assert.deepEqual(follower.producers.describe(), leader.producers.describe());
+    assert.deepEqual(follower.activeProducers(), leader.activeProducers());
     assert.equal(follower.endOffset, leader.endOffset);
     assert.deepEqual(readAll(follower, 0), readAll(leader, 0));
     await leader.close();

@@ -17,7 +17,7 @@ import {
   testDependencies,
   withDirectory,
 } from '../log/log.test-support.ts';
-import type { AbortedTransaction, AppendOutcome, Log } from '../log/log.ts';
+import { type AbortedTransaction, type AppendOutcome, Log } from '../log/log.ts';
 import { openLog } from '../log/open-log.ts';
 
 const LEADER = { leaderEpoch: 0, origin: 'coordinator' } as const;
@@ -96,9 +96,10 @@ test('a transaction over many segments is found from each of them, and from no o
     log.roll();
     write(log, ['after']);
     const expected = [{ producerId: 1, firstOffset: 1, lastOffset: 4, lastStableOffset: 5 }];
-    for (const from of [0, 1, 2, 3, 4]) assert.deepEqual(log.segments.abortedTransactions(from, from + 2), expected);
-    assert.deepEqual(log.segments.abortedTransactions(0, 1), []);
-    assert.deepEqual(log.segments.abortedTransactions(5, 6), []);
+    for (const from of [0, 1, 2, 3, 4])
+      assert.deepEqual(Log.partsOf(log).segments.abortedTransactions(from, from + 2), expected);
+    assert.deepEqual(Log.partsOf(log).segments.abortedTransactions(0, 1), []);
+    assert.deepEqual(Log.partsOf(log).segments.abortedTransactions(5, 6), []);
     assert.equal(indexNames(log).length, 1, 'only the segment of the marker has an index');
     await log.close();
   });
@@ -150,12 +151,12 @@ test('a corrupt transaction index is rebuilt, even if the transaction began in a
         log.roll();
         write(log, ['c']);
         await log.flush();
-        const before = log.segments.abortedTransactions(0, log.endOffset);
+        const before = Log.partsOf(log).segments.abortedTransactions(0, log.endOffset);
         const path = `${directory}/${indexNames(log)[0]!}`;
         const good = readFileSync(path);
         writeFileSync(path, damage(Buffer.from(good)));
         const again = await reopen(log, cleanShutdown);
-        assert.deepEqual(again.segments.abortedTransactions(0, again.endOffset), before);
+        assert.deepEqual(Log.partsOf(again).segments.abortedTransactions(0, again.endOffset), before);
         assert.deepEqual(readFileSync(path), good);
         await again.close();
       });
@@ -172,18 +173,18 @@ test('truncation and deletion remove the entries of the transaction index', asyn
     mark(log, { type: ControlType.ABORT, producerId: 1 });
     log.truncateTo(3);
     assert.equal(log.lastStableOffset, 2, 'the transaction is open again');
-    assert.equal(log.segments.abortedTransactions(0, 3).length, 1);
+    assert.equal(Log.partsOf(log).segments.abortedTransactions(0, 3).length, 1);
     log = await reopen(log, false);
     assert.equal(log.lastStableOffset, 2);
     mark(log, { type: ControlType.COMMIT, producerId: 1 });
-    assert.equal(log.segments.abortedTransactions(0, 4).length, 1, 'the second transaction was committed');
+    assert.equal(Log.partsOf(log).segments.abortedTransactions(0, 4).length, 1, 'the second transaction was committed');
     log.roll();
     log.advanceStartOffset(4);
     log.applyRetention(FIRST_TIMESTAMP);
     assert.deepEqual(indexNames(log), []);
     assert.ok(existsSync(`${directory}/00000000000000000000.txnindex.deleted`));
     log.truncateFullyAndStartAt(100);
-    assert.deepEqual(log.segments.abortedTransactions(0, 100), []);
+    assert.deepEqual(Log.partsOf(log).segments.abortedTransactions(0, 100), []);
     await log.close();
   });
 });
@@ -209,14 +210,14 @@ test('a transaction stays open when retention or DeleteRecords removes its recor
       assert.equal(log.lastStableOffset, 4);
       const read = log.read(4, { maxBytes: 1000, minOneBatch: true, upTo: log.lastStableOffset });
       assert.ok(read.ok && read.region === undefined, 'the batch at the start offset is not committed');
-      const first = log.producers.describe().find(({ producerId }) => producerId === 1)?.transactionStartOffset;
+      const first = log.activeProducers().find(({ producerId }) => producerId === 1)?.transactionStartOffset;
       assert.equal(first, cleanShutdown ? 0 : 3, 'a recovery knows only the records that remain');
       mark(log, { type: ControlType.ABORT, producerId: 1 });
       assert.equal(log.lastStableOffset, 6);
       const expected = [{ producerId: 1, firstOffset: first, lastOffset: 5, lastStableOffset: 6 }];
-      assert.deepEqual(log.segments.abortedTransactions(4, 6), expected);
+      assert.deepEqual(Log.partsOf(log).segments.abortedTransactions(4, 6), expected);
       log = await reopen(log, true);
-      assert.deepEqual(log.segments.abortedTransactions(4, 6), expected);
+      assert.deepEqual(Log.partsOf(log).segments.abortedTransactions(4, 6), expected);
       await log.close();
     });
   }
@@ -229,11 +230,11 @@ test('a full disk does not lose an aborted transaction whose marker was written'
     write(log, ['a'], { producerId: 1, transactional: true });
     faults.push({ code: 'ENOSPC', suffix: '.txnindex', operation: 'write' });
     assert.ok(mark(log, { type: ControlType.ABORT, producerId: 1 }).ok);
-    assert.equal(log.segments.abortedTransactions(0, 2).length, 1);
+    assert.equal(Log.partsOf(log).segments.abortedTransactions(0, 2).length, 1);
     faults.length = 0;
     await log.flush();
     const again = await reopen(log, false);
-    assert.equal(again.segments.abortedTransactions(0, 2).length, 1);
+    assert.equal(Log.partsOf(again).segments.abortedTransactions(0, 2).length, 1);
     await again.close();
   });
 });
@@ -243,7 +244,7 @@ test('a marker without a transaction ends nothing, but updates the producer epoc
     const log = newLog(directory);
     write(log, ['a'], { producerId: 1 });
     assert.ok(mark(log, { type: ControlType.ABORT, producerId: 1, producerEpoch: 3, transactionVersion: 2 }).ok);
-    assert.deepEqual(log.segments.abortedTransactions(0, 2), []);
+    assert.deepEqual(Log.partsOf(log).segments.abortedTransactions(0, 2), []);
     const late = buildRecords({ values: ['late'], producerId: 1, producerEpoch: 2, transactional: true });
     const refused = log.appendAsLeader(late, LEADER);
     assert.equal(refused.ok ? ErrorCode.NONE : refused.errorCode, ErrorCode.INVALID_PRODUCER_EPOCH);
@@ -560,13 +561,13 @@ async function compareWithFollower(random: Random, log: Log): Promise<void> {
       }
       const open = (each: Log): Map<number, number> =>
         new Map(
-          each.producers
-            .describe()
+          Log.partsOf(each)
+            .producers.describe()
             .flatMap(({ producerId, transactionStartOffset: at }) => (at < 0 ? [] : [[producerId, at]])),
         );
       assert.deepEqual(
-        follower.segments.abortedTransactions(0, log.endOffset),
-        log.segments.abortedTransactions(0, log.endOffset),
+        Log.partsOf(follower).segments.abortedTransactions(0, log.endOffset),
+        Log.partsOf(log).segments.abortedTransactions(0, log.endOffset),
       );
       assert.deepEqual(open(follower), open(log));
     }

@@ -5,7 +5,7 @@ import { atDepth } from '../../base/random-tests.test-support.ts';
 import { batchBytes } from '../../records/batch.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
 import { appendEach, buildRecords, newLog, readAll, testDependencies, withDirectory } from '../log/log.test-support.ts';
-import type { Log } from '../log/log.ts';
+import { Log } from '../log/log.ts';
 import { defaultLogConfig } from '../log/log-config.ts';
 import { type OpenLogOptions, openLog } from '../log/open-log.ts';
 
@@ -59,7 +59,7 @@ test('after a crash everything that is in the files is restored: records, indexe
     assert.deepEqual(readAll(log, 0), bytes);
     assert.equal(log.endOffset, 40);
     assert.deepEqual(log.endOffsetForEpoch(1), { epoch: 1, endOffset: 20 });
-    assert.equal(log.producers.describe()[0]?.lastSequence, 39);
+    assert.equal(log.activeProducers()[0]?.lastSequence, 39);
     assert.equal(log.recoveryPoint, 40, 'the recovered log is durable');
     await log.close();
     assert.deepEqual(indexFiles(directory), indexes);
@@ -78,7 +78,7 @@ test('an incomplete batch of any length at the end is truncated, and the log con
       const log = await reopen(directory);
       assert.equal(log.endOffset, 39, `${length} of ${whole.length} bytes`);
       assert.deepEqual(readAll(log, 0), bytes.subarray(0, bytes.length - (whole.length - previousEnd)));
-      assert.equal(log.producers.describe()[0]?.lastSequence, 38);
+      assert.equal(log.activeProducers()[0]?.lastSequence, 38);
       appendEach(log, ['next']);
       assert.equal(log.endOffset, 40);
       log.abandon();
@@ -114,9 +114,9 @@ test('a flipped bit in a batch truncates the log before it and removes all later
       writeFileSync(`${directory}/${middle}`, broken);
       const log = await reopen(directory);
       assert.deepEqual(readAll(log, 0), bytes.subarray(0, kept), `byte ${at}`);
-      assert.equal(log.segments.all.length, 2);
+      assert.equal(Log.partsOf(log).segments.all.length, 2);
       assert.equal(log.endOffset, Number(bases[1]) + 1);
-      assert.equal(log.producers.describe()[0]?.lastSequence, log.endOffset - 1);
+      assert.equal(log.activeProducers()[0]?.lastSequence, log.endOffset - 1);
       assert.ok(!existsSync(`${directory}/${bases[2]}.log`));
       log.abandon();
     }
@@ -180,7 +180,7 @@ test('a corrupt epoch checkpoint is rebuilt from the batches', async () => {
     writeFileSync(`${directory}/leader-epoch-checkpoint`, 'x');
     const log = await reopen(directory, { cleanShutdown: true });
     assert.deepEqual(log.endOffsetForEpoch(1), { epoch: 1, endOffset: 20 });
-    assert.equal(log.epochs.latest, 4);
+    assert.equal(log.latestEpoch, 4);
     await log.close();
     assert.equal(readFileSync(`${directory}/leader-epoch-checkpoint`, 'utf8'), '0\n2\n1 0\n4 20\n');
   });
@@ -207,7 +207,7 @@ test('epochs without records are removed by recovery', async () => {
     writeFileSync(`${directory}/${bases[0]}.log`, first);
     const log = await reopen(directory);
     assert.ok(log.endOffset < 20);
-    assert.equal(log.epochs.latest, 1);
+    assert.equal(log.latestEpoch, 1);
     log.abandon();
   });
 });
@@ -236,7 +236,7 @@ test('an interrupted replacement of segments by a compacted one is completed', a
     writeFileSync(`${directory}/${bases[0]}.log.swap`, merged);
     for (const suffix of ['index', 'timeindex']) writeFileSync(`${directory}/${bases[0]}.${suffix}.swap`, '');
     const log = await reopen(directory, { cleanShutdown: true });
-    assert.equal(log.segments.all.length, bases.length - 1);
+    assert.equal(Log.partsOf(log).segments.all.length, bases.length - 1);
     assert.deepEqual(readAll(log, 0).subarray(0, merged.length), merged);
     const outcome = log.read(0, { maxBytes: 1000, minOneBatch: true, upTo: 40 });
     assert.ok(

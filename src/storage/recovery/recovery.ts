@@ -136,7 +136,7 @@ function removeOrphan(
 /** Whether the file is missing although there are batches that recovery does not check. A new log has no file yet. */
 function lacksEpochFile({ segments, offsets }: LogState, options: RecoveryOptions): boolean {
   if (options.fileNames.includes(LEADER_EPOCH_FILE)) return false;
-  const skipsBatches = options.cleanShutdown || options.recoveryPoint > offsets.start;
+  const skipsBatches = options.cleanShutdown || options.recoveryPoint > offsets.localStart;
   return skipsBatches && segments.all.some(({ size }) => size > 0);
 }
 
@@ -146,7 +146,7 @@ function lacksEpochFile({ segments, offsets }: LogState, options: RecoveryOption
  */
 function lacksFirstEpochs({ epochs, segments, offsets }: LogState): boolean {
   const [first] = epochs.entries;
-  return segments.all.length > 0 && first !== undefined && first.startOffset > offsets.start;
+  return segments.all.length > 0 && first !== undefined && first.startOffset > offsets.localStart;
 }
 
 async function readEpochs(log: LogState): Promise<void> {
@@ -256,7 +256,7 @@ interface ResumePoint {
  */
 function findResumePoint(log: LogState, segment: Segment, { recoveryPoint }: RecoveryOptions): ResumePoint | undefined {
   const offset = log.snapshots.offsets.findLast((candidate) => candidate <= recoveryPoint);
-  if (offset === undefined || offset <= segment.baseOffset || offset <= log.offsets.start) return undefined;
+  if (offset === undefined || offset <= segment.baseOffset || offset <= log.offsets.localStart) return undefined;
   const position = segment.positionToResume(offset);
   return position === undefined ? undefined : { offset, position };
 }

@@ -20,7 +20,7 @@ export const handleDescribeProducers = (services: BrokerServices) =>
       if (typeof found === 'number') {
         return { partitionIndex, errorCode: found, errorMessage: problem ?? errorMessage(found), activeProducers: [] };
       }
-      const activeProducers = found.log.producers.describe().map(({ transactionStartOffset, ...producer }) => ({
+      const activeProducers = found.activeProducers().map(({ transactionStartOffset, ...producer }) => ({
         ...producer,
         currentTxnStartOffset: transactionStartOffset,
       }));

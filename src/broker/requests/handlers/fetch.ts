@@ -5,9 +5,9 @@ import { type FetchRequest, type FetchResponse, fetch } from '../../../protocol/
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { encodeResponseFrame } from '../../../protocol/frames.ts';
 import { type FetchDependencies, fetchPartitions, releaseAll } from '../../../replication/fetch-partitions.ts';
-import type { Partition } from '../../../replication/partition.ts';
 import type { FetchParams, PartitionFetch, ReadResult } from '../../../replication/partition-fetch.ts';
 import { replicaSelectorOf, selectReplicaInRack } from '../../../replication/replica-selector.ts';
+import type { ServedPartition } from '../../../replication/served-partition.ts';
 import { FULL_ACCESS } from '../../../security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
@@ -105,7 +105,11 @@ function partitionFinder(
   };
 }
 
-function watchIdle(found: Partition | ErrorCode, position: PartitionFetch, wake: () => void): (() => void) | undefined {
+function watchIdle(
+  found: ServedPartition | ErrorCode,
+  position: PartitionFetch,
+  wake: () => void,
+): (() => void) | undefined {
   if (typeof found === 'number' || !found.isIdleAt(position)) return undefined;
   return found.onReadable(wake, { uncommitted: true });
 }
@@ -179,10 +183,10 @@ function countBytesSent(
   { topics, replicas: { statistics } }: BrokerServices,
 ): void {
   for (let index = 0; index < fetches.length; index++) {
-    const region = included[index] === true ? results[index]!.region : undefined;
-    if (region === undefined) continue;
+    const records = included[index] === true ? results[index]!.records : undefined;
+    if (records === undefined) continue;
     const { topic, topicId } = fetches[index]!;
-    statistics.topic(topic === '' ? (topics.topicName(topicId) ?? '') : topic).bytesOut += region.length;
+    statistics.topic(topic === '' ? (topics.topicName(topicId) ?? '') : topic).bytesOut += records.length;
   }
 }
 
@@ -237,7 +241,7 @@ function partitionResponse(
     snapshotId: {},
     abortedTransactions: result.abortedTransactions,
     preferredReadReplica: result.preferredReadReplica,
-    records: result.region ?? NO_RECORDS,
+    records: result.records ?? NO_RECORDS,
   };
 }
 

@@ -27,7 +27,7 @@ export const handleOffsetForLeaderEpoch = (services: BrokerServices) =>
         if (typeof found === 'number') return { partition, errorCode: found };
         const errorCode = found.checkLeaderEpoch(currentLeaderEpoch);
         if (errorCode !== ErrorCode.NONE) return { partition, errorCode };
-        const { epoch, endOffset } = found.log.endOffsetForEpoch(leaderEpoch);
+        const { epoch, endOffset } = found.endOffsetForEpoch(leaderEpoch);
         return { partition, errorCode: ErrorCode.NONE, leaderEpoch: epoch, endOffset };
       };
       return {

@@ -35,11 +35,9 @@ export const handleTxnOffsetCommit = (services: BrokerServices) =>
         quorum.image(),
         { topics: request.topics, usesTopicIds },
         async (topics) => {
-          const partition = groups.partitionFor(groupId);
-          const found = replicas.find(OFFSETS_TOPIC, partition);
+          const found = replicas.find(OFFSETS_TOPIC, groups.partitionFor(groupId));
           if (typeof found === 'number') return failAll(topics, ErrorCode.NOT_COORDINATOR);
-          const { log } = found;
-          const write = { topic: OFFSETS_TOPIC, partition, log, producerId, producerEpoch, baseSequence: NO_SEQUENCE };
+          const write = { target: found, producerId, producerEpoch, baseSequence: NO_SEQUENCE };
           const [verification] = await transactionVerifier.verify(transactionalId, [write], {
             addsPartitions: apiVersion >= txnOffsetCommit.since.addsPartitions,
             knowsAbortable: apiVersion >= txnOffsetCommit.since.abortable,

@@ -165,12 +165,12 @@ export class RaftLog implements RaftStorage {
   }
 
   #summary(): LogSummary {
-    const { startOffset, endOffset, recoveryPoint, epochs } = this.log;
+    const { startOffset, endOffset, recoveryPoint, epochStarts } = this.log;
     return {
       startOffset,
       endOffset,
       flushedOffset: Math.min(recoveryPoint, endOffset),
-      epochs: epochs.entries.filter((entry) => entry.startOffset < endOffset),
+      epochs: epochStarts.filter((entry) => entry.startOffset < endOffset),
       snapshots: this.snapshots(),
     };
   }
@@ -262,9 +262,9 @@ export class RaftLog implements RaftStorage {
     const loaded: LoadedSnapshot = decodeSnapshot(content, id, clusterId);
     const older = this.snapshots().filter(({ offset }) => offset < id.offset);
     await fileSystem.replaceFileAsync(join(directory, snapshotFileName(id)), content);
-    const { epochs, endOffset, highWatermark } = this.log;
-    const hasDiverged = id.offset > highWatermark && epochs.epochOf(id.offset - 1) !== id.epoch;
-    if (id.epoch <= epochs.latest && id.offset <= endOffset && !hasDiverged) return undefined;
+    const { latestEpoch, endOffset, highWatermark } = this.log;
+    const hasDiverged = id.offset > highWatermark && this.log.epochOf(id.offset - 1) !== id.epoch;
+    if (id.epoch <= latestEpoch && id.offset <= endOffset && !hasDiverged) return undefined;
     this.log.truncateFullyAndStartAt(id.offset);
     this.log.updateHighWatermark(id.offset);
     for (const old of older) removeSnapshot(directory, old, fileSystem);
@@ -320,7 +320,7 @@ export class RaftLog implements RaftStorage {
 
 /** Whether the last batch is from an earlier epoch. The batch decides, because the file with the epochs may be outdated. */
 async function endsBeforeEpoch(log: Log, epoch: LeaderEpoch): Promise<boolean> {
-  if (log.endOffset === log.startOffset || log.epochs.latest >= epoch) return false;
+  if (log.endOffset === log.startOffset || log.latestEpoch >= epoch) return false;
   const [last] = splitBatches(await readBatches(log, log.endOffset - 1, 1));
   return last !== undefined && last.epoch < epoch;
 }

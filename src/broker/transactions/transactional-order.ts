@@ -1,0 +1,33 @@
+/**
+ * Keeps the transactional Produce requests of a connection in order. The first records of a transaction wait for the
+ * transaction coordinator. A later request must not overtake them, because its sequence numbers would be refused.
+ */
+import { type SessionSlots, sessionKey } from '../../network/session-slots.ts';
+
+/** Resolves when the last request of the connection that had to wait has appended its records. */
+const LAST_WAITING = sessionKey<Promise<unknown>>('transactional produce');
+
+export interface TransactionalRequest<Verified, Response> {
+  verify(): Verified | Promise<Verified>;
+  /** Appends before it returns. The next request does not wait for the response. */
+  append(verified: Verified): Response | Promise<Response>;
+  /** Called at once if the request has to wait. */
+  onDelayed(response: Promise<Response>): void;
+}
+
+export function appendInOrder<Verified, Response>(
+  connection: SessionSlots,
+  { verify, append, onDelayed }: TransactionalRequest<Verified, Response>,
+): Response | Promise<Response> {
+  const verified = connection.get(LAST_WAITING)?.then(verify) ?? verify();
+  if (!(verified instanceof Promise)) return append(verified);
+  // Callbacks of one promise run in the order in which they were added, so `leave` runs right after `append`.
+  const response = verified.then(append);
+  const leave = (): void => {
+    if (connection.get(LAST_WAITING) === appended) connection.delete(LAST_WAITING);
+  };
+  const appended = verified.then(leave, leave);
+  connection.set(LAST_WAITING, appended);
+  onDelayed(response);
+  return response;
+}

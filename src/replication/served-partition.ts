@@ -1,0 +1,80 @@
+/**
+ * A partition as request handlers see it. They know neither its log nor where its records are, so an implementation may
+ * write after `append` has returned, and read from memory. Kafka's UnifiedLog and Redpanda's partition_proxy have this role.
+ */
+import type { Int64 } from '../base/int64.ts';
+import type { LeaderEpoch, Offset, TopicPartition } from '../base/units.ts';
+import type { Uuid } from '../base/uuid.ts';
+import type { ErrorCode } from '../protocol/error-codes.ts';
+import type { EpochEnd } from '../storage/log/leader-epochs.ts';
+import type { AppendOutcome, AppendRefused, LeaderAppendOptions } from '../storage/log/prepare-append.ts';
+import type { ActiveProducer } from '../storage/producers/producer-state.ts';
+import type { VerificationRequest } from '../storage/producers/transaction-verification.ts';
+import type { CommitWait } from './commit-waits.ts';
+import type { OffsetLookup } from './offset-lookup.ts';
+import type { FetchParams, Isolation, PartitionFetch, ReadLimits, ReadResult } from './partition-fetch.ts';
+
+export interface ServedPartition extends TopicPartition {
+  readonly startOffset: Offset;
+  /** The first offset that is not committed. Consumers read the records below it. */
+  readonly highWatermark: Offset;
+  /** The first offset of an open transaction, or the high watermark. `read_committed` consumers read the records below it. */
+  readonly lastStableOffset: Offset;
+
+  /**
+   * Checks the batches and assigns their offsets before it returns, so records are in the order of the calls. With
+   * `requiredAcks` -1 it fails if fewer than min.insync.replicas are in sync.
+   *
+   * Returns a promise only if the write finishes later. The partition uses `batches` until then. The promise resolves with
+   * an error if the write fails or this broker stops leading first; it rejects only because of a bug.
+   */
+  append(batches: Buffer, options: AppendOptions, requiredAcks: number): AppendOutcome | Promise<AppendOutcome>;
+  /** The response to a producer with acks=all for records below `requiredOffset`; undefined until they are committed. */
+  commitOutcome(requiredOffset: Offset): ErrorCode | undefined;
+  /** Settles `wait` when `commitOutcome`, which must be undefined now, has a result. */
+  awaitCommit(wait: CommitWait): void;
+  stopAwaiting(wait: CommitWait): void;
+  /** Call before a producer begins a transaction (KIP-890), and append with the result. */
+  beginVerification(request: VerificationRequest): Verified | AppendRefused;
+  activeProducers(): readonly ActiveProducer[];
+
+  /** Loads what a `read` at `offset` would have to wait for. Undefined if there is nothing to load. Never rejects. */
+  warm(offset: Offset): Promise<void> | undefined;
+  /** Finds the records that answer a fetch. */
+  read(fetch: PartitionFetch, params: FetchParams, limits: ReadLimits): ReadResult;
+  /** Whether a follower at this position has all records, and all of them are committed. */
+  isIdleAt(fetch: PartitionFetch): boolean;
+  /** Calls `listener` when records become readable or the leader changes, until the returned function is called. */
+  onReadable(listener: ReadableListener, options?: { readonly uncommitted?: boolean }): () => void;
+
+  /**
+   * Answers ListOffsets. `timestamp` may be one of `ListOffsetsTimestamp`. Followers read up to `log_end`. Returns
+   * OFFSET_NOT_AVAILABLE if the answer is above the high watermark of a new leader, whose true high watermark may be higher.
+   */
+  lookUpOffset(timestamp: Int64, isolation: Isolation | 'log_end'): Promise<OffsetLookup | ErrorCode>;
+  endOffsetForEpoch(epoch: LeaderEpoch): EpochEnd;
+  /**
+   * Moves the start up to `offset`, or to the high watermark if it is -1. Resolves when the new start is on disk and the
+   * followers have deleted the records, too.
+   */
+  deleteRecords(offset: Offset, timeoutMs: number): Promise<Deletion>;
+
+  /** Returns an error if the client expects another leader epoch (KIP-320), or if this broker may not respond. */
+  checkLeaderEpoch(currentLeaderEpoch: LeaderEpoch, options?: { readonly allowsFollowers?: boolean }): ErrorCode;
+  /** Calls `listener` after each new leader epoch, and when the partition is removed or goes offline. */
+  onLeadershipChange(listener: LeadershipListener): () => void;
+}
+
+export interface ServedPartitions {
+  /** Returns the partition, or the error to send to the client. */
+  find(topic: string, partition: number): ServedPartition | ErrorCode;
+  /** Like `find`, but does not confuse a deleted topic with a new one of the same name. */
+  findById(topicId: Uuid, partition: number): ServedPartition | ErrorCode;
+}
+
+export type AppendOptions = Omit<LeaderAppendOptions, 'leaderEpoch'>;
+export type Verified = NonNullable<AppendOptions['verification']>;
+/** Called with the number of bytes that became readable, or with infinity if it is unknown. */
+export type ReadableListener = (bytes: number) => void;
+export type LeadershipListener = (isLeader: boolean, leaderEpoch: LeaderEpoch) => void;
+export type Deletion = { readonly errorCode: ErrorCode; readonly lowWatermark: Offset };
