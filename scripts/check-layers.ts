@@ -16,7 +16,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['records', 'security'],
   ['storage', 'network'],
   ['client', 'zookeeper'],
-  ['metadata'],
+  ['metadata', 'http'],
   ['controller', 'replication'],
   ['coordinator'],
   ['broker'],

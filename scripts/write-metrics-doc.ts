@@ -1,5 +1,6 @@
 /** Generates docs/metrics.md from the declared metrics. */
-import { METRICS, type Metric } from '../src/console/metrics/catalogue.ts';
+import type { Metric } from '../src/http/metrics/exposition.ts';
+import { METRICS } from '../src/node/http/metrics/catalogue.ts';
 import { writeGenerated } from './generated-page.ts';
 
 const HEAD = `# Metrics

@@ -86,8 +86,8 @@ export interface BrokerServices {
   readonly nodes: ClusterNodes;
   readonly requestStatistics: RequestStatistics;
   readonly brokerLiveness: BrokerLiveness;
-  /** Encodes the last values for the charts of the web console, if this broker measures them. The other brokers copy them. */
-  consoleSample?: (() => Buffer) | undefined;
+  /** The last values for the charts of the web console, if this broker measures them. The other brokers copy them. */
+  readonly consoleSample: () => Buffer | undefined;
   readonly servingGate: ServingGate;
   /** Responds to a request that another broker has forwarded in an envelope. */
   readonly handleEnveloped: FrameHandler;

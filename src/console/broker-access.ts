@@ -8,14 +8,14 @@ import type { ClientDependencies } from '../client/dependencies.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { acceptsBrowsers } from '../config/http-rules.ts';
 import { clientAuthOf, type Endpoint, interBrokerListener, usesSasl, usesTls } from '../config/listeners.ts';
+import { type Access, findAccess, type Target } from '../http/login/access.ts';
+import { dependsOnHost, type HostAcls } from '../http/login/address-guard.ts';
+import { RequestError } from '../http/request-error.ts';
 import { scramKey } from '../metadata/security-image.ts';
+import type { BrokerStatus } from '../node/http/broker-status.ts';
 import { describeCluster } from '../protocol/apis/describe-cluster.ts';
 import { OAUTHBEARER } from '../security/sasl/oauthbearer.ts';
 import { isScramMechanism, scramCode } from '../security/sasl/scram-keys.ts';
-import { type Access, findAccess, type Target } from './api/access.ts';
-import { dependsOnHost, type HostAcls } from './api/address-guard.ts';
-import { RequestError } from './api/request-error.ts';
-import type { BrokerStatus } from './broker-status.ts';
 import { brokerTrust } from './broker-trust.ts';
 
 type Dependencies = Pick<ClientDependencies, 'connect' | 'clock'> & {

@@ -1,10 +1,15 @@
 /** The web console: its pages, and the API that they use. */
+
 import type { FileSystem } from '../base/file-system.ts';
-import type { Access } from './api/access.ts';
-import { ApiServer, type ApiServerDependencies } from './api/api-server.ts';
-import { CALLBACK_PATH } from './api/login-routes.ts';
+import type { Exchange } from '../http/listener.ts';
+import { CALLBACK_PATH, type LoginOptions, Logins } from '../http/login/logins.ts';
+import type { SessionDependencies } from '../http/login/sessions.ts';
+import { RequestError, requestErrorOf } from '../http/request-error.ts';
+import { sendPlainText } from '../http/responses.ts';
+import { type HttpRoute, serveRoutes } from '../http/routes.ts';
+import { ApiServer } from './api/api-server.ts';
+import { ConsoleConnection } from './api/console-connection.ts';
 import { recordRoutes } from './api/records/routes.ts';
-import { RequestError } from './api/request-error.ts';
 import type { Route } from './api/route.ts';
 import { brokerRoutes } from './api/views/brokers.ts';
 import { clusterClientRoutes } from './api/views/clients.ts';
@@ -18,24 +23,20 @@ import { topicRoutes } from './api/views/topics.ts';
 import { transactionRoutes } from './api/views/transactions.ts';
 import type { History } from './history/history.ts';
 import { historyRoutes } from './history/routes.ts';
-import { type Exchange, sendPlainText } from './http-server.ts';
-import type { ConsoleSettings } from './http-settings.ts';
 import { Pages } from './pages.ts';
 
-export interface WebConsoleOptions extends ConsoleSettings {
+export interface WebConsoleOptions extends LoginOptions {
   /** Version of the package. */
   readonly version: string;
   /** The directory with the built pages. */
   readonly pagesDirectory: string;
-  /** Finds out how the console connects to the cluster, and whether its users have to log in. */
-  readonly findAccess: () => Promise<Access>;
   /** Throughput and lag of the last 24 hours. */
   readonly history?: History | undefined;
   /** Routes that this console has instead of others with the same path. */
   readonly routes?: readonly Route[];
 }
 
-export interface WebConsoleDependencies extends ApiServerDependencies {
+export interface WebConsoleDependencies extends SessionDependencies {
   readonly fileSystem: Pick<FileSystem, 'exists' | 'list' | 'readFile'>;
 }
 
@@ -54,53 +55,77 @@ export const ROUTES: readonly Route[] = [
 ];
 
 export class WebConsole {
-  readonly #api: ApiServer;
+  readonly #logins: Logins<ConsoleConnection>;
   readonly #pages: Pages;
   readonly #basePath: string;
+  readonly #routes: readonly HttpRoute[];
 
   constructor(options: WebConsoleOptions, dependencies: WebConsoleDependencies) {
     const { pagesDirectory, history, routes = [], basePath = '' } = options;
+    const logins = new Logins(options, ConsoleConnection, dependencies);
     const all = [...routes, ...ROUTES, ...(history === undefined ? [] : historyRoutes(history))];
-    this.#api = new ApiServer({ ...options, routes: all, hasHistory: history !== undefined }, dependencies);
+    const api = new ApiServer({ ...options, routes: all, hasHistory: history !== undefined, logins }, dependencies);
+    this.#logins = logins;
     this.#pages = new Pages(pagesDirectory, basePath, dependencies.fileSystem);
     this.#basePath = basePath;
+    const table: HttpRoute[] = [
+      { method: '*', path: `${basePath}/api/*`, handle: (exchange) => api.handle(exchange) },
+      { method: 'GET', path: `${basePath}${CALLBACK_PATH}`, handle: (exchange) => this.#finishLogin(exchange) },
+      { method: 'GET', path: `${basePath}/*`, handle: (exchange) => this.#sendPage(exchange) },
+    ];
+    if (basePath !== '') table.push({ method: '*', path: '/*', handle: (exchange) => this.#redirect(exchange) });
+    // The routes call `checkClient` instead, because a console with a login may have any host name.
+    this.#routes = table.map((route) => ({ ...route, admit: () => undefined }));
   }
 
-  async handle(exchange: Exchange): Promise<void> {
-    const { request, response } = exchange;
-    const [fullPath = '/', query = ''] = (request.url ?? '/').split(/\?(.*)/s, 2);
-    if (!fullPath.startsWith(`${this.#basePath}/`)) {
-      const location = `${this.#basePath}/`;
-      const isEntry = fullPath === '/' || fullPath === this.#basePath;
-      sendPlainText(response, isEntry ? 302 : 404, `The console is at ${location}`, isEntry ? { location } : {});
-      return;
-    }
-    const path = fullPath.slice(this.#basePath.length);
-    if (path.startsWith('/api/')) {
-      await this.#api.handle(exchange, { path, query });
-      return;
-    }
-    if (request.method !== 'GET' && request.method !== 'HEAD') {
-      sendPlainText(response, 405, 'Only GET is possible here.', { allow: 'GET, HEAD' });
-      return;
-    }
-    if (path === CALLBACK_PATH) {
-      await this.#api.handleCallback(exchange, query);
-      return;
-    }
-    // If the cluster does not respond, the page shows that.
-    const refusal = await this.#api.checkClient(exchange).then(
-      (access) => {
-        // Prefetches the state of the cluster while the browser loads the page. That would delay a long list of groups.
-        if (request.method === 'GET' && !path.startsWith('/assets/') && path !== '/groups') this.#api.prepare(access);
-      },
-      (error: unknown) => (error instanceof RequestError && error.status === 403 ? error : undefined),
-    );
-    if (refusal === undefined) this.#pages.send(request, response, path);
-    else sendPlainText(response, refusal.status, `${refusal.message}\n${refusal.remedy ?? ''}`);
+  handle(exchange: Exchange): Promise<void> {
+    return serveRoutes(this.#routes, exchange);
   }
 
   close(): Promise<void> {
-    return this.#api.close();
+    return this.#logins.close();
+  }
+
+  async #finishLogin(exchange: Exchange): Promise<void> {
+    await this.#logins.finishOidc(exchange).catch((error: unknown) => {
+      const known = requestErrorOf(error);
+      if (known === undefined) throw error;
+      throw new RequestError(
+        known.status,
+        known.code,
+        known.message,
+        known.remedy ?? 'Open the console again to log in.',
+      );
+    });
+  }
+
+  async #sendPage(exchange: Exchange): Promise<void> {
+    const { request, response } = exchange;
+    const path = exchange.path.slice(this.#basePath.length);
+    const access = await this.#logins.checkClient(exchange).catch((error: unknown) => {
+      // If the cluster does not respond, the page shows that.
+      if (error instanceof RequestError && error.status === 403) throw error;
+    });
+    // Prefetches the state of the cluster while the browser loads the page. That would delay a long list of groups. With a
+    // login, `/api/session` does it.
+    if (
+      access?.needsLogin === false &&
+      request.method === 'GET' &&
+      !path.startsWith('/assets/') &&
+      path !== '/groups'
+    ) {
+      this.#logins
+        .sessionOf(exchange, { isChange: false })
+        .then((session) => session?.connection.snapshots.read())
+        .catch(() => undefined);
+    }
+    this.#pages.send(request, response, path);
+  }
+
+  #redirect({ response, path }: Exchange): void {
+    const location = `${this.#basePath}/`;
+    const isEntry = path === '/' || path === this.#basePath;
+    if (isEntry) response.setHeader('location', location);
+    sendPlainText(response, isEntry ? 302 : 404, `The console is at ${location}`);
   }
 }

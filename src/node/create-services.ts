@@ -69,6 +69,7 @@ export function createServices(
     config,
     dynamicConfigProblem: context.dynamicConfigProblem,
     auditLog: context.auditLog,
+    consoleSample: context.consoleSample,
     rolesOf: listenerRoles(context.staticConfig),
     accessControl: new AccessControl(context.staticConfig, { clock, logger, image: () => imageForLogins(quorum) }),
     clientQuotas: new ClientQuotas(context.staticConfig, { clock, image }),

@@ -9,7 +9,17 @@ import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
 import { sleep } from '../base/waiting.ts';
 import { createHandlers } from '../broker/requests/handlers.ts';
 import type { BrokerServices } from '../broker/services.ts';
-import { anObject, checked, checkOptions, either, listOf, oneOf, text, wholeNumber } from '../client/arguments.ts';
+import {
+  anObject,
+  checked,
+  checkOptions,
+  either,
+  flag,
+  listOf,
+  oneOf,
+  text,
+  wholeNumber,
+} from '../client/arguments.ts';
 import { Cluster } from '../client/cluster.ts';
 import { PartitionReader } from '../client/consumer/reader.ts';
 import type { Isolation } from '../client/list-offsets.ts';
@@ -43,6 +53,8 @@ export interface EmbeddedBrokerOptions {
    * consumer groups start at once.
    */
   readonly config?: EmbeddedBrokerConfig;
+  /** Serves `/metrics` and `/health/…` at `httpUrl`: on a free port of localhost, or at `sluice.http.listener`. Default: false. */
+  readonly http?: boolean;
   /** The minimum level of log messages on standard error. Default: no messages. */
   readonly logLevel?: LogLevel;
 }
@@ -64,6 +76,8 @@ export interface EmbeddedBroker extends AsyncDisposable {
   /** `host:port`, for the configuration of clients. */
   readonly bootstrapServers: string;
   readonly dataDir: string;
+  /** For example `http://localhost:41234`, if the option `http` is set. */
+  readonly httpUrl?: string;
   /** Reads all records of a topic, sorted by partition and offset. Keys and values are strings unless you pass deserializers. */
   records(topic: string): Promise<ReceivedRecord<string, string>[]>;
   records<K = string, V = string>(
@@ -97,6 +111,7 @@ export async function startBroker(options: EmbeddedBrokerOptions = {}): Promise<
     dataDir: text,
     topics: either('a list of names, or the number of partitions by name', listOf(text), anObject),
     config: anObject,
+    http: flag,
     logLevel: oneOf('debug', 'info', 'warn', 'error', 'silent'),
   });
   const process = new EmbeddedBrokerProcess(options);
@@ -124,6 +139,7 @@ class EmbeddedBrokerProcess {
   /** Aborted while the broker is stopped. */
   #running = new AbortController();
   #address: { readonly host: string; readonly port: number } | undefined;
+  #httpUrl: string | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(options: EmbeddedBrokerOptions) {
@@ -138,6 +154,7 @@ class EmbeddedBrokerProcess {
       ...this.#address!,
       bootstrapServers: this.#bootstrapServers,
       dataDir: this.#dataDir,
+      ...(this.#httpUrl === undefined ? {} : { httpUrl: this.#httpUrl }),
       // An implementation cannot repeat the two signatures of the interface.
       records: ((topic, deserializers) => this.#records(topic, deserializers)) as EmbeddedBroker['records'],
       waitForRecords: (topic, options) => this.#waitForRecords(topic, options),
@@ -163,11 +180,15 @@ class EmbeddedBrokerProcess {
         'log.dirs': this.#dataDir,
         'group.initial.rebalance.delay.ms': '0',
         ...(dataDir === undefined ? TEMPORARY_CONFIG : {}),
+        'sluice.http.listener': 'localhost:0',
         ...textsOf(config),
+        ...(this.#httpUrl === undefined ? {} : { 'sluice.http.listener': this.#httpUrl.split('//')[1]! }),
       },
     });
     const logger = logLevel === undefined ? silentLogger : createLogger(logLevel);
-    this.#broker = await startNode({ config: loaded }, { logger, interceptor: this.#faults.intercept });
+    const http = this.#options.http ? new (await import('./http/node-http.ts')).NodeHttp(loaded, logger) : undefined;
+    this.#broker = await startNode({ config: loaded }, { logger, interceptor: this.#faults.intercept, http });
+    this.#httpUrl = http?.url;
     this.#running = new AbortController();
     const { host: advertisedHost, port: openPort } = this.#broker.advertised[0]!;
     this.#address ??= { host: advertisedHost, port: openPort };

@@ -32,6 +32,7 @@ export interface NodeContext {
   readonly nodes: ClusterNodes;
   readonly logs: LogManager;
   readonly directories: NodeDirectories;
+  readonly consoleSample: BrokerServices['consoleSample'];
   /** Stops the node, because it cannot continue safely. */
   readonly fail: (error: Error) => void;
 }

@@ -24,6 +24,8 @@ import { checkConfiguration } from './check-start.ts';
 import { ControllerRole } from './controller-role.ts';
 import { createLogManager } from './create-log-manager.ts';
 import { createServices } from './create-services.ts';
+import type { StartedNode } from './http/broker-status.ts';
+import type { NodeHttp } from './http/node-http.ts';
 import { NodeDirectories } from './identity/node-directories.ts';
 import { nodeIdOf } from './identity/node-settings.ts';
 import { isStartCancelled, Lifecycle, startCancelled } from './lifecycle.ts';
@@ -47,16 +49,13 @@ export interface NodeDependencies {
   readonly interceptor?: RequestInterceptor;
   /** Called before the node joins its quorum. The simulation checks invariants of the services. */
   readonly onServices?: (services: BrokerServices) => void;
+  /** Default: nothing is served over HTTP. */
+  readonly http?: NodeHttp | undefined;
 }
 
-export interface RunningNode {
+export interface RunningNode extends StartedNode {
   readonly brokerId: BrokerId;
   readonly clusterId: string;
-  /** The endpoints that clients connect to, or those of the controller if the node is no broker. */
-  readonly advertised: readonly Endpoint[];
-  readonly dataDirectories: readonly string[];
-  /** The number of open connections by listener name. */
-  connections(): ReadonlyMap<string, number>;
   /** Moves leaderships to other brokers, finishes requests in flight, and writes everything to disk. */
   close(): Promise<void>;
   /** Makes `close` skip the controlled shutdown. Call it if the controller will not come back. */
@@ -100,11 +99,13 @@ export async function startNode(
   }
 }
 
+type Dependencies = Required<Omit<NodeDependencies, 'http'>> & Pick<NodeDependencies, 'http'>;
+
 class Node implements RunningNode {
   readonly brokerId: BrokerId;
   /** The error that made the node stop. */
   failure: Error | undefined;
-  readonly #dependencies: Required<NodeDependencies>;
+  readonly #dependencies: Dependencies;
   readonly #context: NodeContext;
   readonly #config: LiveConfig;
   #services: BrokerServices | undefined;
@@ -112,7 +113,7 @@ class Node implements RunningNode {
   #broker: BrokerRole | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(staticConfig: BrokerConfig, dependencies: Required<NodeDependencies>) {
+  constructor(staticConfig: BrokerConfig, dependencies: Dependencies) {
     const { clock, logger, random, fileSystem, transport } = dependencies;
     const nodeId = nodeIdOf(staticConfig);
     const config = (): BrokerConfig => this.#config.current;
@@ -150,6 +151,7 @@ class Node implements RunningNode {
       nodes: createClusterNodes(nodeId, { ...dependencies, config, image }),
       logs,
       directories: new NodeDirectories(staticConfig, nodeId, { logs, fileSystem, random }),
+      consoleSample: () => dependencies.http?.console?.sample(),
       fail: (error) => this.#fail(error),
     };
   }
@@ -187,12 +189,16 @@ class Node implements RunningNode {
   async #start(): Promise<void> {
     const node = this.#context;
     const { staticConfig, lifecycle, nodes, logs, directories, logger } = node;
+    const { http } = this.#dependencies;
     checkConfiguration(staticConfig);
+    lifecycle.onStop(() => http?.close());
     lifecycle.onStop(() => node.auditLog.close());
     lifecycle.onStop(() => nodes.client.close());
     lifecycle.onCancel(() => nodes.client.stopAttempts());
     lifecycle.onStop(() => directories.release());
     lifecycle.onStop(() => logs.close({ brokerEpoch: node.brokerEpoch() }));
+    await http?.start();
+    lifecycle.check();
     const quorum = await createQuorum(node);
     lifecycle.check();
     // The controller starts its tasks before `join` resolves.
@@ -202,6 +208,7 @@ class Node implements RunningNode {
     this.#controller = controller;
     this.#services = created.services;
     this.#dependencies.onServices(created.services);
+    if (http !== undefined) http.status.services = created.services;
     await quorum.join(controller.prepareListeners(created));
     lifecycle.check();
     this.#configure(quorum.quorum);
@@ -219,6 +226,7 @@ class Node implements RunningNode {
       created.services.servingGate.open();
       logger.info('Controller started', { nodeId: this.brokerId, clusterId: this.clusterId });
     }
+    http?.onReady(this);
   }
 
   #configure(quorum: MetadataQuorum): void {
@@ -256,6 +264,7 @@ class Node implements RunningNode {
     const { clock, logger, lifecycle } = this.#context;
     const startedMs = clock.monotonicMs();
     logger.info('Broker stopping', { brokerId: this.brokerId });
+    if (this.#dependencies.http !== undefined) this.#dependencies.http.status.isStopping = true;
     await lifecycle.stop();
     logger.info('Broker stopped', { brokerId: this.brokerId, tookMs: Math.round(clock.monotonicMs() - startedMs) });
   }

@@ -9,7 +9,7 @@ import { systemDependencies } from '../../src/client/dependencies.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { brokerAccess } from '../../src/console/broker-access.ts';
-import { BrokerStatus } from '../../src/console/broker-status.ts';
+import { BrokerStatus } from '../../src/node/http/broker-status.ts';
 import { startNode } from '../../src/node/node.ts';
 import { createAuthority, createCertificate } from '../../src/security/tls/certificate-authority.ts';
 

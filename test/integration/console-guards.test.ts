@@ -5,10 +5,10 @@ import { systemClock } from '../../src/base/clock.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';
-import { AddressGuard, type HostAcls } from '../../src/console/api/address-guard.ts';
 import type { Session } from '../../src/console/api/api-types.ts';
-import { describedHostAcls } from '../../src/console/api/described-acls.ts';
 import { ROUTES } from '../../src/console/web-console.ts';
+import { AddressGuard, type HostAcls } from '../../src/http/login/address-guard.ts';
+import { describedHostAcls } from '../../src/http/login/described-acls.ts';
 import { type ConsoleClient, consoleAt, openConsole } from '../harness/console/console-client.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

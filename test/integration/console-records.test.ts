@@ -1,4 +1,5 @@
 /** The records of the console: pages, searches, live view, sending, import and export. */
+
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { after, before, describe, it } from 'node:test';
@@ -11,9 +12,9 @@ import { PartitionReader } from '../../src/client/consumer/reader.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
 import type { BrowsedRecord, RecordsEvent } from '../../src/console/api/api-types.ts';
 import { recordRoutes } from '../../src/console/api/records/routes.ts';
-import type { Download } from '../../src/console/api/route.ts';
 import { SnapshotReader } from '../../src/console/api/snapshot/snapshot-reader.ts';
 import { Snapshots } from '../../src/console/api/snapshot/snapshots.ts';
+import type { Download } from '../../src/http/responses.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
 
 const PARTITIONS = 3;

@@ -11,12 +11,12 @@ import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { shownValue } from '../../src/config/hidden-values.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { BrokerStatus } from '../../src/console/broker-status.ts';
-import { MAX_CONNECTIONS, REQUEST_WAIT_MS } from '../../src/console/http-connections.ts';
-import { openHttpListener } from '../../src/console/http-listener.ts';
-import { type Exchange, openHttpServer } from '../../src/console/http-server.ts';
-import { httpSettings } from '../../src/console/http-settings.ts';
-import { RENEWAL_INTERVAL_MS } from '../../src/console/http-tls.ts';
+import { MAX_CONNECTIONS, REQUEST_WAIT_MS } from '../../src/http/connections.ts';
+import { type Exchange, openHttpServer } from '../../src/http/listener.ts';
+import { httpSettings } from '../../src/http/settings.ts';
+import { RENEWAL_INTERVAL_MS } from '../../src/http/tls.ts';
+import { BrokerStatus } from '../../src/node/http/broker-status.ts';
+import { openHttpListener } from '../../src/node/http/routes.ts';
 import { consoleAt } from '../harness/console/console-client.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 

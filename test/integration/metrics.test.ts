@@ -9,10 +9,10 @@ import { silentLogger } from '../../src/base/logger.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { BrokerStatus } from '../../src/console/broker-status.ts';
-import { openHttpListener } from '../../src/console/http-listener.ts';
-import type { HttpServer } from '../../src/console/http-server.ts';
-import { METRICS } from '../../src/console/metrics/catalogue.ts';
+import type { HttpServer } from '../../src/http/listener.ts';
+import { BrokerStatus } from '../../src/node/http/broker-status.ts';
+import { METRICS } from '../../src/node/http/metrics/catalogue.ts';
+import { openHttpListener } from '../../src/node/http/routes.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 

@@ -1,17 +1,16 @@
 /** Opens the history of a cluster: for `sluice console`, and for the console of a broker. */
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { outgoingSecurity } from '../../broker/authentication/outgoing-security.ts';
-import type { BrokerServices } from '../../broker/services.ts';
 import { Admin } from '../../client/admin/admin.ts';
 import { Cluster } from '../../client/cluster.ts';
 import type { ClientDependencies } from '../../client/dependencies.ts';
 import type { ClusterOptions } from '../../client/options.ts';
 import { interBrokerListener } from '../../config/listeners.ts';
+import type { BrokerStatus } from '../../node/http/broker-status.ts';
 import { describeLogDirs } from '../../protocol/apis/describe-log-dirs.ts';
-import type { BrokerStatus } from '../broker-status.ts';
 import { ClusterSampler } from './cluster-sampler.ts';
 import { History, type HistoryDependencies } from './history.ts';
-import { SharedSampler } from './shared-sampler.ts';
+import { SharedSampler, type SharedSamplerOptions } from './shared-sampler.ts';
 
 export interface ClusterHistoryDependencies extends ClientDependencies, Omit<HistoryDependencies, 'fileSystem'> {
   readonly fileSystem: HistoryDependencies['fileSystem'] & Parameters<typeof outgoingSecurity>[2]['fileSystem'];
@@ -34,6 +33,7 @@ export function clusterHistory(
  */
 export function brokerHistory(
   { broker, services }: Pick<BrokerStatus, 'broker' | 'services'>,
+  publish: SharedSamplerOptions['publish'],
   dependencies: ClusterHistoryDependencies,
 ): History | undefined {
   if (broker === undefined || services === undefined) return undefined;
@@ -47,14 +47,14 @@ export function brokerHistory(
   // The history files go directly into the log directory, because Kafka treats each subdirectory as a partition.
   const options = { clientId: 'sluice-history', bootstrapServers: formatEndpoint(endpoint) };
   const cluster = new Cluster(options, { ...dependencies, connect });
-  const sampler = sharedSampler(cluster, services);
+  const sampler = sharedSampler(cluster, services.brokerId, publish);
   return new History({ directory, readSample: () => sampler.read(), onClose: () => cluster.close(0) }, dependencies);
 }
 
 /** Brokers other than Sluice ignore the tagged field `wantsConsoleSample`, so this also works in a mixed cluster. */
-function sharedSampler(cluster: Cluster, services: BrokerServices): SharedSampler {
+function sharedSampler(cluster: Cluster, brokerId: number, publish: SharedSamplerOptions['publish']): SharedSampler {
   return new SharedSampler({
-    brokerId: services.brokerId,
+    brokerId,
     own: new ClusterSampler(cluster, new Admin(cluster)),
     clock: cluster.dependencies.clock,
     brokers: async () => (await cluster.fetchMetadata([])).brokers.map(({ nodeId }) => nodeId),
@@ -62,8 +62,6 @@ function sharedSampler(cluster: Cluster, services: BrokerServices): SharedSample
       const connection = await cluster.connection(broker);
       return (await connection.request(describeLogDirs, { topics: [], wantsConsoleSample: true })).consoleSample;
     },
-    publish: (encode) => {
-      services.consoleSample = encode;
-    },
+    publish,
   });
 }

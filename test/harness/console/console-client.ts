@@ -1,4 +1,5 @@
 /** A web console in this process, and requests to it as the pages send them. */
+
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { type Clock, systemClock } from '../../../src/base/clock.ts';
@@ -6,10 +7,11 @@ import { disk } from '../../../src/base/disk.ts';
 import { silentLogger } from '../../../src/base/logger.ts';
 import { systemDependencies } from '../../../src/client/dependencies.ts';
 import type { ClusterOptions } from '../../../src/client/options.ts';
-import { findAccess } from '../../../src/console/api/access.ts';
-import { BrokerStatus } from '../../../src/console/broker-status.ts';
-import { openHttpListener } from '../../../src/console/http-listener.ts';
 import { WebConsole, type WebConsoleOptions } from '../../../src/console/web-console.ts';
+import { findAccess } from '../../../src/http/login/access.ts';
+import type { HttpRoute } from '../../../src/http/routes.ts';
+import { BrokerStatus } from '../../../src/node/http/broker-status.ts';
+import { openHttpListener } from '../../../src/node/http/routes.ts';
 
 export interface Answer {
   readonly status: number;
@@ -39,9 +41,16 @@ export async function openConsole(
     { version: '1.2.3', pagesDirectory, findAccess: () => findAccess(options, dependencies), ...more },
     dependencies,
   );
+  const route: HttpRoute = {
+    method: '*',
+    path: '/*',
+    admit: () => undefined,
+    handle: (exchange) => console.handle(exchange),
+    close: () => console.close(),
+  };
   const listener = await openHttpListener(
     { host: 'localhost', port: 0 },
-    { clock: systemClock, logger: silentLogger, status: new BrokerStatus(), loadConsole: async () => console },
+    { clock: systemClock, logger: silentLogger, status: new BrokerStatus(), routes: [route] },
   );
   return Object.assign(consoleAt(listener.url), { [Symbol.asyncDispose]: () => listener.close() });
 }

@@ -7,7 +7,8 @@ import type { RequestContext } from '../handler.ts';
 import { handleDescribeLogDirs } from './describe-log-dirs.ts';
 
 it('another broker gets the latest metrics for the web console, or null if this broker collects none', async () => {
-  const services = { consoleSample: undefined } as unknown as BrokerServices;
+  let sample: Buffer | undefined;
+  const services = { consoleSample: () => sample } as unknown as BrokerServices;
   const { request, response } = describeLogDirs;
   const ask = async () => {
     const asked = decodeMessage(request, 5, encodeToBuffer(request, 5, { topics: [], wantsConsoleSample: true }));
@@ -15,6 +16,6 @@ it('another broker gets the latest metrics for the web console, or null if this 
     return decodeMessage(response, 5, encodeToBuffer(response, 5, reply as never)).consoleSample;
   };
   assert.equal(await ask(), null);
-  services.consoleSample = () => Buffer.from('sample');
+  sample = Buffer.from('sample');
   assert.equal(String(await ask()), 'sample');
 });

@@ -1,8 +1,8 @@
 /** Creates the web console with the files of this package. */
 import { disk } from '../../../base/disk.ts';
 import { systemDependencies } from '../../../client/dependencies.ts';
-import type { Access } from '../../../console/api/access.ts';
 import { WebConsole, type WebConsoleDependencies, type WebConsoleOptions } from '../../../console/web-console.ts';
+import type { Access } from '../../../http/login/access.ts';
 import { packageFile } from '../../package-file.ts';
 
 export function createConsole(

@@ -10,7 +10,7 @@ import {
   type ListenersResult,
   parseListeners,
 } from '../../../config/listeners.ts';
-import { httpAddress } from '../../../console/http-address.ts';
+import { httpAddress } from '../../../node/http/http-address.ts';
 
 /**
  * Returns `listeners`, and `advertised.listeners` if the first broker has them. `distance` is added to each port, except to 0, which

@@ -1,15 +1,17 @@
 /** Runs a broker in this process until a signal stops it. */
+
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { createLogger, type Logger, type LogLevel } from '../../../base/logger.ts';
 import { allowOptimizerPauses } from '../../../base/optimizer-pauses.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { controllerChoice, usesZooKeeper } from '../../../config/controller-quorum.ts';
+import { NodeHttp } from '../../../node/http/node-http.ts';
 import { type RunningNode, startNode } from '../../../node/node.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { colours } from '../../output/colours.ts';
 import { printMessage, reportError } from '../../output/output.ts';
 import { onStopSignal } from '../../stop-signals.ts';
-import { BrokerHttp } from './broker-http.ts';
+import { BrokerConsole } from './broker-console.ts';
 import { STOP_MESSAGE } from './broker-process.ts';
 import { type ConfigurationOptions, loadConfiguration } from './configuration.ts';
 import { letHeapGrow } from './heap-growth.ts';
@@ -38,7 +40,7 @@ export async function runBroker(
   const config = loadConfiguration(options);
   const onFailure = (): void => {
     process.exitCode = ExitCode.FAILED;
-    // The HTTP listener would keep the process alive, and no supervisor would restart it. The caller reports a failed start.
+    // A supervisor restarts the broker only if the process ends. The caller reports a failed start.
     void starting.then(
       () => exitAfter(stop),
       () => undefined,
@@ -47,31 +49,21 @@ export async function runBroker(
   const logger = loggerOf(config, options);
   exitOnUncaughtException();
   const start = new AbortController();
-  const http = new BrokerHttp(config, logger);
-  await http.start();
-  const { status } = http;
+  const http = new NodeHttp(config, logger, (status) => new BrokerConsole(status, config, logger));
   const starting = startNode(
     { config, signal: start.signal },
-    {
-      logger,
-      auditLogger: auditLoggerOf(options),
-      onFailure,
-      onServices: (services) => {
-        status.services = services;
-      },
-    },
+    { logger, auditLogger: auditLoggerOf(options), onFailure, http },
   );
   let stopping: Promise<void> | undefined;
   const stop = (): Promise<void> => {
     start.abort();
-    status.isStopping = true;
-    stopping ??= starting
-      .then(
-        (broker) => beforeStop().then(() => broker.close()),
-        // A broker that failed to start has closed everything. The caller of runBroker reports the failure.
-        () => undefined,
-      )
-      .finally(() => http.close());
+    // Health checks must fail during `beforeStop` already.
+    http.status.isStopping = true;
+    stopping ??= starting.then(
+      (broker) => beforeStop().then(() => broker.close()),
+      // A broker that failed to start has closed everything. The caller of runBroker reports the failure.
+      () => undefined,
+    );
     return stopping;
   };
   const ignoreSignals = stopOnSignals(stop, () => {
@@ -86,10 +78,8 @@ export async function runBroker(
     // After a signal, stopOnSignals ends the process.
     if (start.signal.aborted) await new Promise(() => undefined);
     ignoreSignals();
-    await http.close();
     throw error;
   });
-  http.onReady(broker);
   letHeapGrow();
   allowOptimizerPauses();
   return describeReady(broker, stop);

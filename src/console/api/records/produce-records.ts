@@ -1,15 +1,37 @@
 /** Sends the records of a request. */
-import { SluiceError } from '../../../base/errors.ts';
+
+import {
+  checked,
+  either,
+  fields,
+  listOf,
+  must,
+  oneOf,
+  optional,
+  text,
+  wholeNumber,
+} from '../../../client/arguments.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { Producer } from '../../../client/producer/producer.ts';
 import type { ProducerRecord } from '../../../client/producer/producer-record.ts';
 import { bytesFromBase64 } from '../../../client/record-text/json-record.ts';
-import type { ProducedRecord } from '../api-types.ts';
+import type { DataInput, NewRecord, ProducedRecord, ProduceRequest } from '../api-types.ts';
 
 /** So high that max.message.bytes of the topic limits the size of a record, and the broker's error names that limit. */
 export const MAX_REQUEST_BYTES = 64 * 1024 * 1024;
 
-type Fields = Readonly<Record<string, unknown>>;
+const DATA = either(
+  'a string, null or {"base64": ...}',
+  text,
+  oneOf(null),
+  fields<{ base64: string }>({ base64: text }, {}),
+);
+const HEADER = fields<{ key: string; value: DataInput }>({ key: text, value: optional(DATA) }, {});
+const RECORD = fields<NewRecord>(
+  { key: optional(DATA), value: DATA },
+  { partition: wholeNumber(0), headers: listOf(HEADER) },
+);
+const REQUEST = fields<ProduceRequest>({ records: listOf(RECORD) }, {});
 
 /** `body` is a `ProduceRequest`. Resolves when all records are acknowledged. Rejects with the first error. */
 export async function produceRecords(cluster: Cluster, topic: string, body: unknown): Promise<ProducedRecord[]> {
@@ -27,45 +49,21 @@ export async function produceRecords(cluster: Cluster, topic: string, body: unkn
 }
 
 function recordsIn(topic: string, body: unknown): ProducerRecord[] {
-  const records = fieldsOf(body, 'the body')['records'];
-  if (!Array.isArray(records) || records.length === 0) throw invalid('records is not a list with records');
-  return records.map((each: unknown) => {
-    const { partition, key, value, headers = [] } = fieldsOf(each, 'a record');
-    if (partition !== undefined && !isPartition(partition)) throw invalid('partition is not a partition number');
-    if (value === undefined) throw invalid('a record has no value');
-    if (!Array.isArray(headers)) throw invalid('headers is not a list');
-    return {
-      topic,
-      partition,
-      key: dataOf(key, 'key'),
-      value: dataOf(value, 'value'),
-      headers: headers.map((header: unknown) => {
-        const { key: name, value: text } = fieldsOf(header, 'a header');
-        if (typeof name !== 'string') throw invalid('the key of a header is not a text');
-        return { key: name, value: dataOf(text, 'value of a header') };
-      }),
-    };
-  });
+  const { records } = checked('body', body, REQUEST) as ProduceRequest;
+  checked(
+    'body.records',
+    records,
+    must('a list with records', () => records.length > 0),
+  );
+  return records.map(({ partition, key, value, headers }) => ({
+    topic,
+    partition: partition ?? undefined,
+    key: dataOf(key),
+    value: dataOf(value),
+    headers: (headers ?? []).map((header) => ({ key: header.key, value: dataOf(header.value) })),
+  }));
 }
 
-function fieldsOf(value: unknown, what: string): Fields {
-  if (typeof value === 'object' && value !== null) return value as Fields;
-  throw invalid(`${what} is not an object`);
-}
-
-function isPartition(value: unknown): value is number {
-  return Number.isInteger(value) && (value as number) >= 0;
-}
-
-/** `DataInput` */
-function dataOf(value: unknown, what: string): Buffer | string | null {
-  if (value === null || value === undefined) return null;
-  if (typeof value === 'string') return value;
-  const base64 = (value as { readonly base64?: unknown }).base64;
-  if (typeof base64 === 'string') return bytesFromBase64(base64);
-  throw invalid(`the ${what} is neither a text nor {"base64": ...}`);
-}
-
-function invalid(message: string): SluiceError {
-  return new SluiceError('INVALID_ARGUMENT', message);
+function dataOf(data: DataInput = null): Buffer | string | null {
+  return data === null || typeof data === 'string' ? data : bytesFromBase64(data.base64);
 }

@@ -1,9 +1,12 @@
 /** The routes of records: browse and search, send, import and export. */
+
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
 import { jsonLine } from '../../../client/record-text/json-line.ts';
+import { Download } from '../../../http/responses.ts';
+import { choiceParameter, numberParameter } from '../../../http/validation.ts';
 import type { BrowsedRecord, ErrorResponse, RecordsEvent } from '../api-types.ts';
-import { type ApiRequest, Download, type Route } from '../route.ts';
+import type { ApiRequest, Route } from '../route.ts';
 import { CSV_HEADER, csvLine } from './csv.ts';
 import { IMPORT_FORMATS, importRecords } from './import-records.ts';
 import { produceRecords } from './produce-records.ts';
@@ -37,7 +40,7 @@ let searches = 0;
 async function browseRecords(request: ApiRequest): Promise<Download> {
   const { query } = request;
   const isLive = query.get('live') === '1';
-  const limit = numberOf(query, 'limit', { byDefault: DEFAULT_LIMIT, max: MAX_LIMIT });
+  const limit = numberParameter(query, 'limit', MAX_LIMIT) ?? DEFAULT_LIMIT;
   const maxBytes = limit === 1 ? MAX_SINGLE_BYTES : MAX_SHOWN_BYTES;
   const from = query.get('from') ?? 'newest';
   const search = await searchOf(request, { limit, isLive, from }, (record) => browsedRecord(record, maxBytes));
@@ -66,8 +69,8 @@ function describeError(error: unknown): ErrorResponse['error'] {
 
 async function exportRecords(request: ApiRequest): Promise<Download> {
   const { query, params } = request;
-  const format = oneOf(query, 'format', ['jsonl', 'csv']);
-  const limit = numberOf(query, 'limit', { byDefault: Infinity, max: Infinity });
+  const format = choiceParameter(query, 'format', ['jsonl', 'csv'], 'jsonl');
+  const limit = numberParameter(query, 'limit') ?? Infinity;
   const asked = query.get('from') ?? 'oldest';
   // Without a limit both directions export every record, so read forward.
   const from = asked === 'newest' && limit === Infinity ? 'oldest' : asked;
@@ -97,7 +100,7 @@ async function* exportedLines(search: RecordSearch<string>, header: string): Asy
 
 async function importFile({ cluster, params, query, stream }: ApiRequest) {
   const topic = params['name']!;
-  const format = oneOf(query, 'format', IMPORT_FORMATS);
+  const format = choiceParameter(query, 'format', IMPORT_FORMATS, IMPORT_FORMATS[0]);
   await cluster.topic(topic);
   return importRecords(cluster, stream, { topic, format, keepsPartitions: query.get('partitions') === 'keep' });
 }
@@ -145,24 +148,4 @@ function partitionsOf(query: URLSearchParams, count: number): number[] {
   throw new SluiceError('INVALID_ARGUMENT', `partition=${text.slice(0, 100)}: there is no such partition`, {
     remedy: `The partitions are 0 to ${count - 1}.`,
   });
-}
-
-function numberOf(
-  query: URLSearchParams,
-  name: string,
-  { byDefault, max }: { byDefault: number; max: number },
-): number {
-  const text = query.get(name);
-  if (text === null || text === '') return byDefault;
-  const number = Number(text);
-  if (Number.isSafeInteger(number) && number >= 0 && number <= max) return number;
-  throw new SluiceError('INVALID_ARGUMENT', `${name}=${text.slice(0, 100)} is not a number from 0 to ${max}`);
-}
-
-/** The first value is the default. */
-function oneOf<T extends string>(query: URLSearchParams, name: string, values: readonly T[]): T {
-  const text = query.get(name) ?? values[0]!;
-  const found = values.find((value) => value === text);
-  if (found !== undefined) return found;
-  throw new SluiceError('INVALID_ARGUMENT', `${name}=${text.slice(0, 100)}: use ${values.join(' or ')}`);
 }

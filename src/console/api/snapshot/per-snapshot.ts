@@ -1,4 +1,4 @@
-import { JsonText } from '../route.ts';
+import { JsonText } from '../../../http/responses.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 
 /**

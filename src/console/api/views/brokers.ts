@@ -1,7 +1,7 @@
 /** The overview and the brokers. */
 import type { ClusterDescription } from '../../../client/admin/brokers.ts';
+import { RequestError } from '../../../http/request-error.ts';
 import type { Broker, BrokerDetails, BrokerDisk, BrokerReplica, Overview } from '../api-types.ts';
-import { RequestError } from '../request-error.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type ClusterSnapshot, sumOf } from '../snapshot/cluster-snapshot.ts';
 import { perSnapshot } from '../snapshot/per-snapshot.ts';

@@ -1,8 +1,10 @@
 /** Configs of topics, brokers and groups, with the source of each value. */
+
 import { allOrThrow } from '../../../client/admin/outcome.ts';
-import type { ConfigEntry, ConfigResourceType, Done } from '../api-types.ts';
-import { objectIn, optional, textsByNameIn, textsIn } from '../request-body.ts';
-import { invalidRequest, RequestError } from '../request-error.ts';
+import { listOf, mapOf, text } from '../../../client/arguments.ts';
+import { invalidRequest, RequestError } from '../../../http/request-error.ts';
+import { checkedBody } from '../../../http/validation.ts';
+import type { ChangeConfigsRequest, ConfigEntry, ConfigResourceType, Done } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 const TYPES: readonly string[] = ['topic', 'broker', 'group'] satisfies ConfigResourceType[];
@@ -42,9 +44,8 @@ async function describeConfigs(request: ApiRequest): Promise<ConfigEntry[]> {
 }
 
 async function changeConfigs(request: ApiRequest): Promise<Done> {
-  const body = objectIn(request.body);
-  const set = optional(textsByNameIn, body, 'set') ?? {};
-  const remove = optional(textsIn, body, 'reset') ?? [];
+  const checks = { set: mapOf(text), reset: listOf(text) };
+  const { set = {}, reset: remove = [] } = checkedBody<ChangeConfigsRequest>(request.body, {}, checks);
   if (Object.keys(set).length + remove.length === 0) throw invalidRequest('give set or reset');
   const both = remove.find((name) => Object.hasOwn(set, name));
   if (both !== undefined) throw invalidRequest(`${both} is in both set and reset`);

@@ -7,11 +7,20 @@ import type { PartitionLag } from '../../../client/admin/group-lag.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { recordTimes } from '../../../client/admin/record-times.ts';
 import { checkResettable, type OffsetTarget, planOffsetReset } from '../../../client/admin/reset-offsets.ts';
+import { fields, flag, listOf as list, text, wholeNumber } from '../../../client/arguments.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import type { Done, GroupDetails, GroupPartition, GroupSummary, OffsetReset } from '../api-types.ts';
-import { booleanIn, listIn, objectIn, optional, textIn, wholeNumbersIn } from '../request-body.ts';
-import { invalidRequest } from '../request-error.ts';
-import type { ApiRequest, JsonText, Route } from '../route.ts';
+import { invalidRequest } from '../../../http/request-error.ts';
+import type { JsonText } from '../../../http/responses.ts';
+import { checkedBody } from '../../../http/validation.ts';
+import type {
+  Done,
+  GroupDetails,
+  GroupPartition,
+  GroupSummary,
+  OffsetReset,
+  ResetOffsetsRequest,
+} from '../api-types.ts';
+import type { ApiRequest, Route } from '../route.ts';
 import { type GroupState, sumOf } from '../snapshot/cluster-snapshot.ts';
 import { perSnapshot } from '../snapshot/per-snapshot.ts';
 import { topicsOf } from './topics.ts';
@@ -116,13 +125,15 @@ async function lagSeconds(
   });
 }
 
+const SELECTION = fields<ResetOffsetsRequest['topics'][number]>({ topic: text }, { partitions: list(wholeNumber(0)) });
+
 async function resetOffsets({ params, body, admin, cluster }: ApiRequest): Promise<OffsetReset[]> {
-  const fields = objectIn(body);
-  const target = parseTarget(textIn(fields, 'to'));
-  const isDryRun = booleanIn(fields, 'dryRun');
+  const checks = { to: text, topics: list(SELECTION), dryRun: flag };
+  const { to, topics, dryRun: isDryRun } = checkedBody<ResetOffsetsRequest>(body, checks, {});
+  const target = parseTarget(to);
   const group = params['id']!;
   await checkResettable(cluster, group);
-  const partitions = await selectedPartitions(cluster, listIn(fields, 'topics'));
+  const partitions = await selectedPartitions(cluster, topics);
   const committed = await admin.groupOffsets(group);
   const planned = await planOffsetReset(cluster, partitions, { target, committed });
   if (!isDryRun) {
@@ -145,13 +156,11 @@ function parseTarget(text: string): OffsetTarget {
   throw invalidRequest('to must be earliest, latest, time:MS, offset:N or shift:N');
 }
 
-async function selectedPartitions(cluster: Cluster, topics: readonly unknown[]): Promise<TopicPartition[]> {
+async function selectedPartitions(cluster: Cluster, topics: ResetOffsetsRequest['topics']): Promise<TopicPartition[]> {
   const selected = new Map<string, TopicPartition>();
-  for (const each of topics) {
-    const fields = objectIn(each, 'each of topics');
-    const topic = textIn(fields, 'topic');
+  for (const { topic, partitions } of topics) {
     const known = (await cluster.topic(topic)).partitions.map(({ partition }) => partition);
-    const numbers = optional(wholeNumbersIn, fields, 'partitions') ?? known;
+    const numbers = partitions ?? known;
     const unknown = numbers.find((number) => !known.includes(number));
     if (unknown !== undefined) throw invalidRequest(`topic ${topic} has no partition ${unknown}`);
     for (const partition of numbers) selected.set(partitionName(topic, partition), { topic, partition });

@@ -1,9 +1,11 @@
 /** Reassignments: progress, start and cancel. */
+
 import { partitionName } from '../../../base/units.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
-import type { Done, Reassignment } from '../api-types.ts';
-import { listIn, objectIn, textIn, wholeNumberIn, wholeNumbersIn } from '../request-body.ts';
-import { invalidRequest } from '../request-error.ts';
+import { either, fields, listOf, oneOf, text, wholeNumber } from '../../../client/arguments.ts';
+import { invalidRequest } from '../../../http/request-error.ts';
+import { checkedBody } from '../../../http/validation.ts';
+import type { Done, Reassignment, ReassignRequest } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 export const reassignmentRoutes: readonly Route[] = [
@@ -40,12 +42,13 @@ async function listReassignments({ admin }: ApiRequest): Promise<Reassignment[]>
   });
 }
 
+const MOVE = fields<ReassignRequest['moves'][number]>(
+  { topic: text, partition: wholeNumber(0), replicas: either('a list or null', listOf(wholeNumber(0)), oneOf(null)) },
+  {},
+);
+
 async function reassign({ admin, body }: ApiRequest): Promise<Done> {
-  const moves = listIn(objectIn(body), 'moves').map((each) => {
-    const move = objectIn(each, 'each of moves');
-    const replicas = move['replicas'] === null ? null : wholeNumbersIn(move, 'replicas');
-    return { topic: textIn(move, 'topic'), partition: wholeNumberIn(move, 'partition'), replicas };
-  });
+  const { moves } = checkedBody<ReassignRequest>(body, { moves: listOf(MOVE) }, {});
   if (moves.length === 0) throw invalidRequest('moves must not be empty');
   allOrThrow(await admin.reassignPartitions(moves));
   return {};

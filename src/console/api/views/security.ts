@@ -1,13 +1,15 @@
 /** Users, ACLs and quotas. */
+
 import type { Acl as ClientAcl } from '../../../client/admin/acls.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import type { QuotaEntity as ClientEntity } from '../../../client/admin/quotas.ts';
+import { must, oneOf, text } from '../../../client/arguments.ts';
+import { invalidRequest, RequestError } from '../../../http/request-error.ts';
+import { checkedBody } from '../../../http/validation.ts';
 import { PatternType, Permission, ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
 import { SCRAM_MECHANISMS } from '../../../security/sasl/scram-keys.ts';
 import type { Acl, Done, Quota, QuotaEntity, User } from '../api-types.ts';
-import { type JsonObject, objectIn, oneOf, optional, textIn } from '../request-body.ts';
-import { invalidRequest, RequestError } from '../request-error.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 export const securityRoutes: readonly Route[] = [
@@ -26,23 +28,27 @@ function listUsers({ admin }: ApiRequest): Promise<User[]> {
   return admin.listUsers();
 }
 
-function credentialIn(body: JsonObject) {
-  const name = textIn(body, 'name');
-  if (name === '') throw invalidRequest('name must not be empty');
-  const mechanism = optional((from, field) => oneOf(from, field, SCRAM_MECHANISMS), body, 'mechanism');
-  return { name, ...(mechanism === undefined ? {} : { mechanism }) };
+type Credential = { readonly name: string; readonly mechanism?: (typeof SCRAM_MECHANISMS)[number] };
+
+const FILLED = must('a string that is not empty', (value) => typeof value === 'string' && value !== '');
+
+function credentialIn(body: unknown): Credential {
+  const { name, mechanism } = checkedBody<Credential>(
+    body,
+    { name: FILLED },
+    { mechanism: oneOf(...SCRAM_MECHANISMS) },
+  );
+  return mechanism === undefined ? { name } : { name, mechanism };
 }
 
 async function saveUser({ admin, body }: ApiRequest): Promise<Done> {
-  const fields = objectIn(body);
-  const password = textIn(fields, 'password');
-  if (password === '') throw invalidRequest('password must not be empty');
-  allOrThrow(await admin.createUsers([{ ...credentialIn(fields), password }]));
+  const { password } = checkedBody<{ readonly password: string }>(body, { password: FILLED }, {});
+  allOrThrow(await admin.createUsers([{ ...credentialIn(body), password }]));
   return {};
 }
 
 async function deleteUser({ admin, body }: ApiRequest): Promise<Done> {
-  allOrThrow(await admin.deleteUsers([credentialIn(objectIn(body))]));
+  allOrThrow(await admin.deleteUsers([credentialIn(body)]));
   return {};
 }
 
@@ -52,32 +58,28 @@ async function listAcls({ admin }: ApiRequest): Promise<Acl[]> {
   });
 }
 
-function aclIn(body: unknown): ClientAcl {
-  const fields = objectIn(body);
-  const acl: ClientAcl = {
-    principal: textIn(fields, 'principal'),
-    permission: oneOf(fields, 'permission', keysOf(Permission)),
-    operation: oneOf(fields, 'operation', keysOf(Operation)),
-    resourceType: oneOf(fields, 'resourceType', keysOf(ResourceType)),
-    patternType: oneOf(fields, 'patternType', keysOf(PatternType)),
-    resourceName: textIn(fields, 'resourceName'),
-    host: textIn(fields, 'host'),
-  };
-  if (!/^[A-Za-z]+:./.test(acl.principal)) throw invalidRequest('principal must have a type, as in User:alice');
-  return acl;
-}
-
-function keysOf<Names extends object>(names: Names): readonly (keyof Names & string)[] {
-  return Object.keys(names) as (keyof Names & string)[];
-}
+const ACL = {
+  principal: must(
+    'a string with a type, as in User:alice',
+    (value) => typeof value === 'string' && /^[A-Za-z]+:./.test(value),
+  ),
+  permission: oneOf(...Object.keys(Permission)),
+  operation: oneOf(...Object.keys(Operation)),
+  resourceType: oneOf(...Object.keys(ResourceType)),
+  patternType: oneOf(...Object.keys(PatternType)),
+  resourceName: text,
+  host: text,
+};
 
 async function createAcl({ admin, body }: ApiRequest): Promise<Done> {
-  allOrThrow(await admin.createAcls([aclIn(body)]));
+  allOrThrow(await admin.createAcls([checkedBody<ClientAcl>(body, ACL, {})]));
   return {};
 }
 
 async function deleteAcl({ admin, body }: ApiRequest): Promise<Done> {
-  const deleted = allOrThrow(await admin.deleteAcls([aclIn(body)])).flatMap((each) => each.deleted);
+  const deleted = allOrThrow(await admin.deleteAcls([checkedBody<ClientAcl>(body, ACL, {})])).flatMap(
+    (each) => each.deleted,
+  );
   if (deleted.length === 0) throw new RequestError(404, 'RESOURCE_NOT_FOUND', 'There is no such ACL any more.');
   return {};
 }
@@ -93,9 +95,10 @@ async function listQuotas({ admin }: ApiRequest): Promise<Quota[]> {
   });
 }
 
-function entityIn(body: JsonObject): ClientEntity {
+function entityIn(body: unknown): ClientEntity {
+  const names = checkedBody<Partial<QuotaEntity>>(body, {}, { user: text, clientId: text, ip: text });
   const parts = (['user', 'clientId', 'ip'] as const).flatMap((part) => {
-    const name = optional(textIn, body, part);
+    const name = names[part];
     return name === undefined ? [] : [[part, name === DEFAULT ? null : name] as const];
   });
   if (parts.length === 0) throw invalidRequest('give a user, a clientId or an ip');
@@ -103,15 +106,14 @@ function entityIn(body: JsonObject): ClientEntity {
 }
 
 async function setQuota({ admin, body }: ApiRequest): Promise<Done> {
-  const fields = objectIn(body);
-  const { value } = fields;
-  if (typeof value !== 'number' || !(value > 0)) throw invalidRequest('value must be a number above 0');
-  allOrThrow(await admin.alterQuotas([{ entity: entityIn(fields), set: { [textIn(fields, 'quota')]: value } }]));
+  const checks = { quota: text, value: must('a number above 0', (value) => typeof value === 'number' && value > 0) };
+  const { quota, value } = checkedBody<Pick<Quota, 'quota' | 'value'>>(body, checks, {});
+  allOrThrow(await admin.alterQuotas([{ entity: entityIn(body), set: { [quota]: value } }]));
   return {};
 }
 
 async function removeQuota({ admin, body }: ApiRequest): Promise<Done> {
-  const fields = objectIn(body);
-  allOrThrow(await admin.alterQuotas([{ entity: entityIn(fields), remove: [textIn(fields, 'quota')] }]));
+  const { quota } = checkedBody<Pick<Quota, 'quota'>>(body, { quota: text }, {});
+  allOrThrow(await admin.alterQuotas([{ entity: entityIn(body), remove: [quota] }]));
   return {};
 }

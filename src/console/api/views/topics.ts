@@ -1,11 +1,21 @@
 /** Topics: list, details, create, delete, add partitions, delete all records. */
+
 import { allOffsets } from '../../../client/admin/all-offsets.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
+import { mapOf, text, wholeNumber } from '../../../client/arguments.ts';
 import { permanentBrokerError } from '../../../client/errors.ts';
 import { type TopicInfo, topicInfo } from '../../../client/metadata-cache.ts';
+import { checkedBody } from '../../../http/validation.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
-import type { Done, PartitionDetails, TopicConsumer, TopicDetails, TopicSummary } from '../api-types.ts';
-import { objectIn, optional, textIn, textsByNameIn, wholeNumberIn } from '../request-body.ts';
+import type {
+  AddPartitionsRequest,
+  CreateTopicRequest,
+  Done,
+  PartitionDetails,
+  TopicConsumer,
+  TopicDetails,
+  TopicSummary,
+} from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type ClusterSnapshot, sumOf, type TopicState } from '../snapshot/cluster-snapshot.ts';
 import { perSnapshot } from '../snapshot/per-snapshot.ts';
@@ -141,11 +151,11 @@ function consumersOf(name: string, { groups }: ClusterSnapshot): TopicConsumer[]
 }
 
 async function createTopic({ body, admin, cluster }: ApiRequest): Promise<{ readonly name: string }> {
-  const fields = objectIn(body);
-  const name = textIn(fields, 'name');
-  const partitions = optional((from, field) => wholeNumberIn(from, field, 1), fields, 'partitions');
-  const replicationFactor = optional((from, field) => wholeNumberIn(from, field, 1), fields, 'replicationFactor');
-  const configs = optional(textsByNameIn, fields, 'configs');
+  const { name, partitions, replicationFactor, configs } = checkedBody<CreateTopicRequest>(
+    body,
+    { name: text },
+    { partitions: wholeNumber(1), replicationFactor: wholeNumber(1), configs: mapOf(text) },
+  );
   await admin.createTopic({
     name,
     ...(partitions === undefined ? {} : { partitions }),
@@ -163,7 +173,7 @@ async function deleteTopic({ params, admin }: ApiRequest): Promise<Done> {
 }
 
 async function addPartitions({ params, body, admin }: ApiRequest): Promise<Done> {
-  const count = wholeNumberIn(objectIn(body), 'count', 1);
+  const { count } = checkedBody<AddPartitionsRequest>(body, { count: wholeNumber(1) }, {});
   allOrThrow(await admin.createPartitions([{ name: params['name']!, count }]));
   return {};
 }

@@ -1,8 +1,15 @@
 /** Transactions: list, details, abort. */
 import * as transactions from '../../../client/admin/transactions.ts';
-import type { Done, HangingTransaction, TransactionDetails, TransactionSummary } from '../api-types.ts';
-import { objectIn, textIn, wholeNumberIn } from '../request-body.ts';
-import { invalidRequest } from '../request-error.ts';
+import { text, wholeNumber } from '../../../client/arguments.ts';
+import { invalidRequest } from '../../../http/request-error.ts';
+import { checkedBody } from '../../../http/validation.ts';
+import type {
+  AbortHangingRequest,
+  Done,
+  HangingTransaction,
+  TransactionDetails,
+  TransactionSummary,
+} from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 export const transactionRoutes: readonly Route[] = [
@@ -52,10 +59,13 @@ async function findHanging({ admin, cluster, clock, signal }: ApiRequest): Promi
 }
 
 async function abortHanging({ cluster, body }: ApiRequest): Promise<Done> {
-  const fields = objectIn(body);
-  const startOffset = Number(textIn(fields, 'startOffset') || Number.NaN);
+  const { topic, partition, ...given } = checkedBody<AbortHangingRequest>(
+    body,
+    { topic: text, partition: wholeNumber(0), startOffset: text },
+    {},
+  );
+  const startOffset = Number(given.startOffset || Number.NaN);
   if (!Number.isSafeInteger(startOffset) || startOffset < 0) throw invalidRequest('startOffset must be an offset');
-  const partition = { topic: textIn(fields, 'topic'), partition: wholeNumberIn(fields, 'partition') };
-  await transactions.abortTransaction(cluster, partition, startOffset);
+  await transactions.abortTransaction(cluster, { topic, partition }, startOffset);
   return {};
 }

@@ -1,0 +1,62 @@
+/** The lifecycle phase of a broker, for health checks. */
+
+import type { BrokerServices } from '../../broker/services.ts';
+import type { Endpoint } from '../../config/listeners.ts';
+
+export interface StartedNode {
+  /** The endpoints that clients connect to, or those of the controller if the node is no broker. */
+  readonly advertised: readonly Endpoint[];
+  readonly dataDirectories: readonly string[];
+  /** The number of open connections by listener name. */
+  connections(): ReadonlyMap<string, number>;
+}
+
+export type Phase = 'starting' | 'recovering' | 'ready' | 'isolated' | 'stopping';
+
+/** Kafka's BrokerState. */
+const KAFKA_STATES: Readonly<Record<Phase, number>> = {
+  starting: 1,
+  recovering: 2,
+  ready: 3,
+  isolated: 3,
+  stopping: 7,
+};
+
+const REASONS: Readonly<Record<Phase, string>> = {
+  starting: 'The broker is starting.',
+  recovering: 'The broker checks its logs and registers.',
+  ready: 'The broker serves clients.',
+  isolated: 'The broker cannot reach the controller, so clients use other brokers.',
+  stopping: 'The broker hands its partitions over and stops.',
+};
+
+/** The node sets each part as soon as it is known. */
+export class BrokerStatus {
+  services: BrokerServices | undefined;
+  broker: StartedNode | undefined;
+  isStopping = false;
+
+  get phase(): Phase {
+    if (this.isStopping) return 'stopping';
+    if (this.services?.quorum.isComplete !== true) return 'starting';
+    if (this.services.servingGate.isOpen) return 'ready';
+    return this.broker === undefined ? 'recovering' : 'isolated';
+  }
+
+  get reason(): string {
+    const { phase } = this;
+    const isolation = phase === 'isolated' ? this.services?.servingGate.reason : undefined;
+    if (isolation !== undefined) return `The broker serves no clients, because ${isolation}.`;
+    const problem = phase === 'stopping' ? undefined : this.services?.quorum.controllerProblem;
+    if (problem === undefined) return REASONS[phase];
+    return `${phase === 'starting' ? 'The node waits for the controllers.' : REASONS[phase]} The metadata cannot change: ${problem}.`;
+  }
+
+  get kafkaState(): number {
+    return KAFKA_STATES[this.phase];
+  }
+
+  connections(): ReadonlyMap<string, number> {
+    return this.broker?.connections() ?? new Map();
+  }
+}

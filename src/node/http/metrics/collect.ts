@@ -1,0 +1,228 @@
+/** Reads the values of all metrics from the state of a broker. */
+
+import { formatEndpoint } from '../../../base/endpoint.ts';
+import { eventLoopLoad } from '../../../base/event-loop.ts';
+import { readProcessStatistics } from '../../../base/process-statistics.ts';
+import type { BrokerServices } from '../../../broker/services.ts';
+import type { Metric } from '../../../http/metrics/exposition.ts';
+import {
+  type Family,
+  family,
+  type LabelledValue,
+  labelText,
+  mapped,
+  single,
+} from '../../../http/metrics/exposition.ts';
+import { changedPartitions } from '../../../metadata/delta.ts';
+import { LEADER_RECOVERY, NO_LEADER, type TopicImage } from '../../../metadata/image.ts';
+import type { Partition } from '../../../replication/partition.ts';
+import type { TopicStatistics } from '../../../replication/statistics.ts';
+import type { BrokerStatus } from '../broker-status.ts';
+import { METRICS } from './catalogue.ts';
+import { type GroupLag, GroupLags } from './group-lag.ts';
+import { quorumFamilies } from './quorum-metrics.ts';
+
+const QUANTILES = [0.5, 0.95, 0.99, 0.999];
+
+export class MetricsCollector {
+  readonly #services: BrokerServices;
+  readonly #status: BrokerStatus;
+  readonly #lags: GroupLags;
+  readonly #eventLoopLoad = eventLoopLoad();
+  readonly #unsubscribe: () => void;
+  #uncleanElections = 0;
+
+  constructor(services: BrokerServices, status: BrokerStatus) {
+    this.#services = services;
+    this.#status = status;
+    this.#lags = new GroupLags(services);
+    const { quorum } = services;
+    this.#unsubscribe = quorum.subscribe(({ changedTopics }) => {
+      if (!quorum.isActiveController()) return;
+      for (const change of changedTopics) {
+        for (const { now, before } of changedPartitions(change)) {
+          const isRecovering = now.leaderRecoveryState === LEADER_RECOVERY.RECOVERING;
+          if (isRecovering && before?.leaderRecoveryState === LEADER_RECOVERY.RECOVERED) this.#uncleanElections++;
+        }
+      }
+    });
+  }
+
+  close(): void {
+    this.#unsubscribe();
+  }
+
+  /** Most samples are lazy: their values are read while the response is written. */
+  async collect(): Promise<Iterable<Family>> {
+    const lags = await this.#lags.read();
+    return [
+      ...processFamilies(),
+      ...this.#brokerFamilies(),
+      ...quorumFamilies(this.#services),
+      ...this.#topicFamilies(),
+      ...this.#partitionFamilies(),
+      this.#clientFamily(),
+      ...groupFamilies(lags),
+    ];
+  }
+
+  #brokerFamilies(): Family[] {
+    const { brokerId, quorum, replicas, requestStatistics, clock } = this.#services;
+    const image = quorum.image();
+    const isController = quorum.isActiveController();
+    const idle = 1 - this.#eventLoopLoad();
+    const apis = requestStatistics.apis();
+    const led = [...replicas.partitions()].filter(({ isLeader }) => isLeader);
+    const address = image.brokers.get(brokerId)?.endpoints[0];
+    return [
+      single(METRICS.brokerState, this.#status.kafkaState),
+      single(METRICS.leaders, led.length),
+      single(METRICS.partitions, replicas.count),
+      single(METRICS.underReplicated, led.filter(isUnderReplicated).length),
+      single(METRICS.isrShrinks, replicas.statistics.isrShrinks),
+      single(METRICS.isrExpands, replicas.statistics.isrExpands),
+      single(METRICS.activeController, isController ? 1 : 0),
+      single(METRICS.offlinePartitions, isController ? countOffline(image.topics.byName.values()) : 0),
+      single(METRICS.uncleanElections, this.#uncleanElections),
+      single(METRICS.networkIdle, idle),
+      single(METRICS.handlerIdle, idle),
+      family(METRICS.connections, this.#status.connections(), ([listener, count]) => [[listener], count]),
+      family(METRICS.requests, apis, ({ name, latency }) => [[name], latency.count]),
+      family(
+        METRICS.requestTime,
+        apis.flatMap(({ name, latency }) =>
+          latency
+            .quantiles(QUANTILES, clock.monotonicMs())
+            .map((ms, index) => ({ name, ms, share: QUANTILES[index]! })),
+        ),
+        ({ name, ms, share }) => [[name, share], ms],
+      ),
+      family(METRICS.brokerInfo, address === undefined ? [] : [address], (each) => [
+        [brokerId, formatEndpoint(each)],
+        1,
+      ]),
+      ...(isController ? [single(METRICS.brokers, image.brokers.size)] : []),
+    ];
+  }
+
+  #topicFamilies(): Family[] {
+    const { brokerId, quorum, replicas } = this.#services;
+    const topics = [...replicas.statistics.topics];
+    const ofTopic = (metric: Metric, read: (statistics: TopicStatistics) => number): Family =>
+      family(metric, topics, ([topic, statistics]) => [[topic], read(statistics)]);
+    const isReportedHere = ({ partitions }: TopicImage): boolean => {
+      const leader = partitions[0]?.leader ?? NO_LEADER;
+      return leader === NO_LEADER ? quorum.isActiveController() : leader === brokerId;
+    };
+    const reported = [...quorum.image().topics.byName.values()].filter(isReportedHere);
+    return [
+      ofTopic(METRICS.recordsIn, ({ recordsIn }) => recordsIn),
+      ofTopic(METRICS.bytesIn, ({ bytesIn }) => bytesIn),
+      ofTopic(METRICS.bytesOut, ({ bytesOut }) => bytesOut),
+      ofTopic(METRICS.produceRequests, ({ produceRequests }) => produceRequests),
+      ofTopic(METRICS.failedProduceRequests, ({ failedProduceRequests }) => failedProduceRequests),
+      ofTopic(METRICS.fetchRequests, ({ fetchRequests }) => fetchRequests),
+      ofTopic(METRICS.failedFetchRequests, ({ failedFetchRequests }) => failedFetchRequests),
+      family(METRICS.topicPartitions, reported, ({ name, partitions }) => [[name], partitions.length]),
+    ];
+  }
+
+  /** Only the leader reports a partition, so that sums over all brokers are right. Each broker reports the size of its logs. */
+  #partitionFamilies(): Family[] {
+    const all = Array.from(this.#services.replicas.partitions(), (partition) => ({
+      partition,
+      labels: labelText(METRICS.logSize.labels, [partition.topic, partition.partition]),
+    }));
+    const led = all.filter(({ partition }) => partition.isLeader);
+    const of = (metric: Metric, partitions: typeof all, read: (partition: Partition) => number): Family => ({
+      metric,
+      samples: mapped(partitions, ({ partition, labels }) => [labels, read(partition)]),
+    });
+    const flag = (metric: Metric, isSet: (partition: Partition) => boolean): Family =>
+      of(metric, led, (partition) => (isSet(partition) ? 1 : 0));
+    const inSync = ({ state }: Partition): number => state.inSyncReplicas.length;
+    return [
+      of(METRICS.logSize, all, ({ log }) => log.size),
+      flag(METRICS.underMinIsr, (partition) => inSync(partition) < partition.effectiveMinIsr),
+      flag(METRICS.atMinIsr, (partition) => inSync(partition) === partition.effectiveMinIsr),
+      of(METRICS.replicas, led, ({ state }) => state.replicas.length),
+      of(METRICS.endOffset, led, ({ highWatermark }) => highWatermark),
+      of(METRICS.startOffset, led, ({ log }) => log.startOffset),
+      of(METRICS.leader, led, ({ state }) => state.leader),
+      of(METRICS.replicaCount, led, ({ state }) => state.replicas.length),
+      of(METRICS.inSync, led, inSync),
+      flag(METRICS.leaderIsPreferred, ({ state }) => state.leader === state.replicas[0]),
+      flag(METRICS.partitionUnderReplicated, isUnderReplicated),
+    ];
+  }
+
+  #clientFamily(): Family {
+    const values = this.#services.clientMetrics
+      .clients()
+      .flatMap(({ clientId, instanceId, metrics }) =>
+        Array.from(metrics, ([name, value]) => ({ labels: [clientId, instanceId, name], value })),
+      );
+    return family(METRICS.clientMetric, values, ({ labels, value }) => [labels, value]);
+  }
+}
+
+function isUnderReplicated({ state }: Partition): boolean {
+  return state.inSyncReplicas.length < state.replicas.length;
+}
+
+function countOffline(topics: Iterable<TopicImage>): number {
+  let count = 0;
+  for (const { partitions } of topics) {
+    for (const { leader } of partitions) if (leader === NO_LEADER) count++;
+  }
+  return count;
+}
+
+function processFamilies(): Family[] {
+  const statistics = readProcessStatistics();
+  const known = (metric: Metric, value: number | undefined): Family[] =>
+    value === undefined ? [] : [single(metric, value)];
+  return [
+    single(METRICS.cpuSeconds, statistics.cpuSeconds),
+    single(METRICS.residentMemory, statistics.residentBytes),
+    single(METRICS.startTime, statistics.startSeconds),
+    ...known(METRICS.openFiles, statistics.openFiles),
+    ...known(METRICS.diskRead, statistics.diskReadBytes),
+    ...known(METRICS.diskWritten, statistics.diskWrittenBytes),
+  ];
+}
+
+function groupFamilies(groups: readonly GroupLag[]): Family[] {
+  const partitions = groups.flatMap(({ groupId, partitions: each }) =>
+    each.map((lag) => ({ ...lag, labels: [groupId, lag.topic, lag.partition] })),
+  );
+  const withRecords = partitions.filter(({ records }) => records !== undefined);
+  const withSeconds = partitions.filter(({ seconds }) => seconds !== undefined);
+  return [
+    family(METRICS.members, groups, ({ groupId, members }) => [[groupId], members]),
+    family(METRICS.committed, partitions, ({ labels, committed }) => [labels, committed]),
+    family(
+      METRICS.committedSum,
+      sumsByTopic(groups, ({ committed }) => committed),
+      (sum) => sum,
+    ),
+    family(METRICS.lag, withRecords, ({ labels, records }) => [labels, records!]),
+    family(
+      METRICS.lagSum,
+      sumsByTopic(groups, ({ records }) => records),
+      (sum) => sum,
+    ),
+    family(METRICS.lagSeconds, withSeconds, ({ labels, seconds }) => [labels, seconds!]),
+  ];
+}
+
+function sumsByTopic(
+  groups: readonly GroupLag[],
+  read: (lag: GroupLag['partitions'][number]) => number | undefined,
+): LabelledValue[] {
+  return groups.flatMap(({ groupId, partitions }) => {
+    const sums = new Map<string, number>();
+    for (const lag of partitions) sums.set(lag.topic, (sums.get(lag.topic) ?? 0) + (read(lag) ?? 0));
+    return Array.from(sums, ([topic, sum]): LabelledValue => [[groupId, topic], sum]);
+  });
+}
