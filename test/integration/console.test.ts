@@ -86,6 +86,15 @@ describe('the API of the console', () => {
     assert.equal(await page.failure('POST', '/api/reassignments', { moves }), 'INVALID_REPLICA_ASSIGNMENT');
   });
 
+  it('plans the replicas of a topic, and refuses a plan that is impossible', async () => {
+    const plan = '/api/topics/orders/replica-plan';
+    assert.deepEqual(await page.call('GET', `${plan}?replicas=1&partitions=0-1`), []);
+    for (const query of ['', 'replicas=2', 'replicas=1&brokers=77', 'replicas=1&partitions=some']) {
+      assert.equal(await page.failure('GET', `${plan}?${query}`), 'INVALID_REQUEST', query);
+    }
+    assert.equal(await page.failure('GET', '/api/topics/none/replica-plan?replicas=1'), 'UNKNOWN_TOPIC_OR_PARTITION');
+  });
+
   it('creates, extends, empties and deletes a topic', async () => {
     const configs = { 'retention.ms': '1000000' };
     await page.call('POST', '/api/topics', { name: 'new', partitions: 1, configs });

@@ -238,3 +238,29 @@ test('partitions with too few replicas get more, in other racks, and then broker
   assert.equal(after[3]!.replicas.length, 4, 'no replica is removed');
   assert.deepEqual(planRebalance(brokers, after, { minReplicas: 3 }).moves, []);
 });
+
+test('gives every partition the requested number of replicas on the chosen brokers, and spreads them evenly', () => {
+  fc.assert(
+    fc.property(clusterOf(fc.constant(null)), fc.nat(7), fc.nat(7), ({ brokers, replicas }, left, wanted) => {
+      const chosen = brokers.slice(left % brokers.length);
+      const count = 1 + (wanted % chosen.length);
+      const limits = { minReplicas: count, maxReplicas: count };
+      const partitions = partitionsOf(...replicas);
+      const after = carriedOut(partitions, planRebalance(chosen, partitions, limits));
+      for (const { replicas: now } of after) {
+        assert.deepEqual([now.length, chosen.filter(({ id }) => now.includes(id)).length], [count, count]);
+      }
+      assert.ok(spread(chosen.map(({ id }) => replicasOn(after, id))) <= 1);
+      assert.deepEqual(planRebalance(chosen, after, limits).moves, []);
+    }),
+  );
+});
+
+test('removes the replicas on other brokers and on shared hosts first, and copies none', () => {
+  const brokers = [broker(1, null, 'a'), broker(2, null, 'a'), broker(3, null, 'b')];
+  const { moves } = planRebalance(brokers, partitionsOf([9, 1, 2, 3]), { maxReplicas: 2 });
+  assert.deepEqual(
+    moves.map(({ target }) => target),
+    [[1, 3]],
+  );
+});

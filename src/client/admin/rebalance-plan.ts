@@ -37,14 +37,15 @@ export interface RebalancePlan {
 
 /**
  * Only `brokers` are allowed to hold replicas, so replicas on other brokers move to them. Partitions with fewer than
- * `minReplicas` get more, if there are enough brokers.
+ * `minReplicas` get more, if there are enough brokers, and those with more than `maxReplicas` lose some.
  */
 export function planRebalance(
   brokers: readonly PlannedBroker[],
   partitions: readonly PlannedPartition[],
-  { minReplicas = 1 }: { readonly minReplicas?: number } = {},
+  { minReplicas = 1, maxReplicas = Infinity }: { readonly minReplicas?: number; readonly maxReplicas?: number } = {},
 ): RebalancePlan {
   const plan = new Plan(brokers, partitions);
+  plan.removeReplicas(maxReplicas);
   plan.clearOtherBrokers();
   plan.addReplicas(minReplicas);
   plan.spreadReplicas();
@@ -180,15 +181,16 @@ class Plan {
     this.#counts.set(id, this.#total(id) + change);
   }
 
-  /** Without `from`, the partition gets another replica. */
-  #move(draft: Draft, from: BrokerId | undefined, to: BrokerId): void {
+  /** Without `from`, the partition gets another replica. Without `to`, it loses one. */
+  #move(draft: Draft, from: BrokerId | undefined, to: BrokerId | undefined): void {
     // After a move within a rack, the partition stays in the same groups on its other brokers.
-    const keepsSpread = from !== undefined && this.#locationOf(from) === this.#locationOf(to);
+    const keepsSpread = from !== undefined && to !== undefined && this.#locationOf(from) === this.#locationOf(to);
     for (const id of keepsSpread ? [from] : draft.target) {
       const group = this.#groupOf(draft, id);
       group?.splice(positionOf(draft, group), 1);
     }
-    if (from === undefined) draft.target.push(to);
+    if (from === undefined) draft.target.push(to!);
+    else if (to === undefined) draft.target.splice(draft.target.indexOf(from), 1);
     else draft.target[draft.target.indexOf(from)] = to;
     if (!keepsSpread) draft.spread = this.#spreadOf(draft.target);
     for (const id of keepsSpread ? [to] : draft.target) {
@@ -196,7 +198,7 @@ class Plan {
       group?.splice(positionOf(draft, group), 0, draft);
     }
     if (from !== undefined) this.#count(draft, from, -1);
-    this.#count(draft, to, 1);
+    if (to !== undefined) this.#count(draft, to, 1);
   }
 
   /** Broker ids by number of replicas, then by id. */
@@ -206,6 +208,23 @@ class Plan {
 
   #total(id: BrokerId): number {
     return this.#counts.get(id)!;
+  }
+
+  /**
+   * The replica to remove is the one on a broker that should have none, then the one that leaves the best spread, then the one
+   * on the fullest broker. Among equals the preferred leader stays.
+   */
+  removeReplicas(maxReplicas: number): void {
+    for (const draft of this.#drafts) {
+      const rankOf = (id: BrokerId): number[] => {
+        if (!this.#locations.has(id)) return [Infinity];
+        return [this.#spreadOf(draft.target.filter((other) => other !== id)).score, this.#total(id)];
+      };
+      while (draft.target.length > maxReplicas) {
+        const from = draft.target.reduce((best, id) => (isLess(rankOf(id), rankOf(best)) ? best : id));
+        this.#move(draft, from, undefined);
+      }
+    }
   }
 
   clearOtherBrokers(): void {
@@ -374,7 +393,9 @@ class Plan {
   }
 
   result(): RebalancePlan {
-    const changed = this.#drafts.filter(({ replicas, target }) => target.some((id, at) => id !== replicas[at]));
+    const changed = this.#drafts.filter(
+      ({ replicas, target }) => target.length !== replicas.length || target.some((id, at) => id !== replicas[at]),
+    );
     return {
       moves: changed.map(({ topic, partition, replicas, bytes, target }) => ({
         topic,

@@ -438,6 +438,19 @@ export interface Reassignment extends TopicPartition {
   readonly totalBytes: number | null;
 }
 
+/**
+ * `GET /api/topics/:name/replica-plan?brokers=1,2,3&replicas=2&partitions=0-3,7` responds with the partitions that must change, so
+ * that each has this many replicas, spread over these brokers. Without `partitions` it plans all.
+ */
+export interface PlannedMove {
+  readonly partition: number;
+  readonly replicas: readonly number[];
+  /** Broker ids after the move, starting with the preferred leader. */
+  readonly target: readonly number[];
+  /** Null if the size of the partition is unknown. */
+  readonly bytesToCopy: number | null;
+}
+
 /** `POST /api/reassignments` */
 export interface ReassignRequest {
   readonly moves: readonly (TopicPartition & {

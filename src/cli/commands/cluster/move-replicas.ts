@@ -5,16 +5,21 @@
 import { SluiceError } from '../../../base/errors.ts';
 import { type BrokerId, partitionName } from '../../../base/units.ts';
 import { Admin } from '../../../client/admin/admin.ts';
-import type { ReplicaMove } from '../../../client/admin/brokers.ts';
 import { type ClusterState, readClusterState } from '../../../client/admin/cluster-state.ts';
 import type { PlannedMove, RebalancePlan } from '../../../client/admin/rebalance-plan.ts';
+import {
+  cancelMoves,
+  type MovePlan,
+  newReplicas,
+  removeThrottle,
+  startMoves,
+} from '../../../client/admin/replica-moves.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { byteCount } from '../../input/arguments.ts';
 import { printOutcomes, reportFailures } from '../../output/outcomes.ts';
 import { PLAN_MESSAGE, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';
-import { removeThrottle, setThrottle } from './replication-throttle.ts';
 import { watchReassignments } from './watch-reassignments.ts';
 
 export interface MoveOptions extends ClientOptions {
@@ -24,14 +29,6 @@ export interface MoveOptions extends ClientOptions {
   /** Bytes per second for each broker, with an optional unit. */
   readonly throttle?: string;
 }
-
-export interface MovePlan extends RebalancePlan {
-  /** The log directories in which brokers put the new replicas. */
-  readonly directories?: readonly ReplicaMove[];
-}
-
-/** Larger requests could exceed `socket.request.max.bytes` of the broker. */
-const MAX_PARTITIONS_PER_REQUEST = 1000;
 
 /** `drainedId` is the broker that has no replicas at the end, if the command drains one. */
 export async function moveReplicas(
@@ -57,9 +54,7 @@ export async function moveReplicas(
     if (moves.length + directories.length > 0) printMessage(PLAN_MESSAGE);
     return;
   }
-  if (directories.length > 0) await assignDirectories(admin, directories);
-  if (throttle !== undefined) await setThrottle(admin, { throttle, moves, brokers: state.brokers });
-  await startReassignment(admin, moves);
+  await startMoves(admin, plan, { throttle, brokers: state.brokers, onOutcomes: reportFailures });
   if (options.watch) await watchUntilMoved(admin, drainedId);
   else if (moves.length > 0) printMessage('The reassignment has started. Run the command with --watch to follow it.');
   else if (drainedId !== undefined) await checkDrained(admin, drainedId);
@@ -124,31 +119,8 @@ function printPlan({ moves }: RebalancePlan, { json }: MoveOptions): void {
   printMessage(`${copying}, ${moves.length - copied} to change without copying`);
 }
 
-function newReplicas({ replicas, target }: PlannedMove): readonly BrokerId[] {
-  return target.filter((id) => !replicas.includes(id));
-}
-
 function bytesToCopy(move: PlannedMove): number {
   return move.bytes * newReplicas(move).length;
-}
-
-async function startReassignment(admin: Admin, moves: readonly PlannedMove[]): Promise<void> {
-  for (let at = 0; at < moves.length; at += MAX_PARTITIONS_PER_REQUEST) {
-    const request = moves.slice(at, at + MAX_PARTITIONS_PER_REQUEST);
-    const outcomes = await admin.reassignPartitions(
-      request.map(({ topic, partition, target }) => ({ topic, partition, replicas: target })),
-    );
-    reportFailures(outcomes);
-  }
-}
-
-/**
- * Runs before the reassignment: a broker remembers the directory for a replica that it does not have yet, although it
- * answers REPLICA_NOT_AVAILABLE.
- */
-async function assignDirectories(admin: Admin, directories: readonly ReplicaMove[]): Promise<void> {
-  const outcomes = await admin.moveReplicas(directories);
-  reportFailures(outcomes.filter((outcome) => outcome.ok || outcome.error.code !== 'REPLICA_NOT_AVAILABLE'));
 }
 
 /** Waits for the reassignment, then removes the throttle and elects the preferred leaders. */
@@ -182,11 +154,7 @@ async function checkDrained(admin: Admin, id: BrokerId): Promise<void> {
 }
 
 async function cancelReassignments(admin: Admin, { json }: MoveOptions): Promise<void> {
-  const ongoing = await admin.ongoingReassignments();
-  const outcomes = await admin.reassignPartitions(
-    ongoing.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
-  );
-  await removeThrottle(admin);
+  const outcomes = await cancelMoves(admin);
   if (outcomes.length === 0 && !json) printMessage('no reassignment is in progress');
   else {
     const columns = ['topic', 'partition', 'cancelled'];

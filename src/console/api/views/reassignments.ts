@@ -1,16 +1,20 @@
-/** Reassignments: progress, start and cancel. */
+/** Reassignments: plan, progress, start and cancel. */
 
 import { partitionName } from '../../../base/units.ts';
+import type { LogDirectory } from '../../../client/admin/brokers.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
+import { planRebalance } from '../../../client/admin/rebalance-plan.ts';
+import { newReplicas } from '../../../client/admin/replica-moves.ts';
 import { either, fields, listOf, oneOf, text, wholeNumber } from '../../../client/arguments.ts';
 import { invalidRequest } from '../../../http/request-error.ts';
 import { checkedBody } from '../../../http/validation.ts';
-import type { Done, Reassignment, ReassignRequest } from '../api-types.ts';
+import type { Done, PlannedMove, Reassignment, ReassignRequest } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 export const reassignmentRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/reassignments', handle: listReassignments },
   { method: 'POST', path: '/api/reassignments', handle: reassign },
+  { method: 'GET', path: '/api/topics/:name/replica-plan', handle: planReplicas },
 ];
 
 async function listReassignments({ admin }: ApiRequest): Promise<Reassignment[]> {
@@ -18,17 +22,10 @@ async function listReassignments({ admin }: ApiRequest): Promise<Reassignment[]>
   if (ongoing.length === 0) return [];
   const topics = [...new Set(ongoing.map(({ topic }) => topic))];
   const directories = await admin.describeLogDirectories({ topics }).catch(() => []);
-  const bytes = new Map<string, number>();
-  for (const { broker, replicas } of directories) {
-    for (const { topic, partition, bytes: size, future } of replicas) {
-      if (!future) bytes.set(`${broker} ${partitionName(topic, partition)}`, size);
-    }
-  }
+  const sizes = replicaSizes(directories);
   return ongoing.map(({ topic, partition, replicas, adding, removing }) => {
-    const sizesOf = (ids: readonly number[]): number[] =>
-      ids.map((id) => bytes.get(`${id} ${partitionName(topic, partition)}`) ?? 0);
-    const size = Math.max(0, ...sizesOf(replicas));
-    const copiedBytes = sizesOf(adding).reduce((sum, each) => sum + each, 0);
+    const size = Math.max(0, ...sizes(topic, partition, replicas));
+    const copiedBytes = sizes(topic, partition, adding).reduce((sum, each) => sum + each, 0);
     const isKnown = directories.length > 0;
     return {
       topic,
@@ -52,4 +49,64 @@ async function reassign({ admin, body }: ApiRequest): Promise<Done> {
   if (moves.length === 0) throw invalidRequest('moves must not be empty');
   allOrThrow(await admin.reassignPartitions(moves));
   return {};
+}
+
+async function planReplicas({ params, query, admin }: ApiRequest): Promise<PlannedMove[]> {
+  const topic = params['name']!;
+  const [described, { brokers }, directories] = await Promise.all([
+    admin.describeTopics([topic]),
+    admin.describeCluster(),
+    admin.describeLogDirectories({ topics: [topic] }).catch(() => []),
+  ]);
+  const sizes = replicaSizes(directories);
+  const all = allOrThrow(described)[0]!.partitions;
+  const chosen = selected(query, 'brokers', brokers, ({ id }) => id);
+  const count = Number(query.get('replicas'));
+  if (!Number.isInteger(count) || count < 1 || count > chosen.length) {
+    throw invalidRequest(`replicas must be from 1 to the number of chosen brokers, ${chosen.length}`);
+  }
+  const partitions = selected(query, 'partitions', all, ({ partition }) => partition).map(({ partition, replicas }) => {
+    return { topic, partition, replicas, bytes: Math.max(0, ...sizes(topic, partition, replicas)) };
+  });
+  return planRebalance(chosen, partitions, { minReplicas: count, maxReplicas: count }).moves.map((move) => {
+    const { partition, replicas, target, bytes } = move;
+    return {
+      partition,
+      replicas,
+      target,
+      bytesToCopy: directories.length === 0 ? null : bytes * newReplicas(move).length,
+    };
+  });
+}
+
+/** Those of `all` whose numbers a parameter such as `0-3,7` names. Without the parameter, all. */
+function selected<T>(
+  query: URLSearchParams,
+  name: string,
+  all: readonly T[],
+  numberOf: (each: T) => number,
+): readonly T[] {
+  const ranges = query
+    .get(name)
+    ?.split(',')
+    .map((part) => {
+      const [, first, last = first] = /^ *(\d+)(?:[-–](\d+))?$/.exec(part) ?? [];
+      if (first === undefined) throw invalidRequest(`${name} must be numbers such as 0-3,7`);
+      return { first: Number(first), last: Number(last) };
+    });
+  return all.filter(
+    (each) => ranges?.some(({ first, last }) => numberOf(each) >= first && numberOf(each) <= last) ?? true,
+  );
+}
+
+/** Returns a function that looks up the size of a partition on each of some brokers: 0 if it is unknown. */
+function replicaSizes(directories: readonly LogDirectory[]) {
+  const bytes = new Map<string, number>();
+  for (const { broker, replicas } of directories) {
+    for (const { topic, partition, bytes: size, future } of replicas) {
+      if (!future) bytes.set(`${broker} ${partitionName(topic, partition)}`, size);
+    }
+  }
+  return (topic: string, partition: number, ids: readonly number[]): number[] =>
+    ids.map((id) => bytes.get(`${id} ${partitionName(topic, partition)}`) ?? 0);
 }

@@ -13,6 +13,8 @@ export interface Resource<T> {
 
 type State = Omit<Resource<unknown>, 'reload'>;
 
+const NOT_LOADED: State = { data: undefined, error: undefined, loadedAt: undefined };
+
 /** Keeps data of views that were left, so that going back shows them at once. */
 const MAX_ENTRIES = 40;
 const DEFAULT_REFRESH_MS = 5000;
@@ -21,7 +23,7 @@ const PAUSE_FACTOR = 100;
 const MAX_REFRESH_MS = 60_000;
 
 class Entry {
-  readonly state: Signal<State> = signal({ data: undefined, error: undefined, loadedAt: undefined });
+  readonly state: Signal<State> = signal(NOT_LOADED);
   readonly #url: string;
   /** The intervals that the components on the page ask for. */
   readonly #intervals: number[] = [];
@@ -116,12 +118,15 @@ export function preload(url: string): void {
   entryOf(url).preload();
 }
 
-/** Loads data from the API and refreshes it while the component is on a visible page. `Infinity` loads it once. */
-export function useResource<T>(url: string, refreshMs = DEFAULT_REFRESH_MS): Resource<T> {
-  const entry = entryOf(url);
+/**
+ * Loads data from the API and refreshes it while the component is on a visible page. `Infinity` loads it once. Without a URL
+ * there is no data.
+ */
+export function useResource<T>(url: string | undefined, refreshMs = DEFAULT_REFRESH_MS): Resource<T> {
+  const entry = url === undefined ? undefined : entryOf(url);
   // With useEffect, the request would wait until the browser has painted the empty page.
-  useLayoutEffect(() => entry.use(refreshMs), [entry, refreshMs]);
-  return { ...(entry.state.value as Omit<Resource<T>, 'reload'>), reload: () => entry.load() };
+  useLayoutEffect(() => entry?.use(refreshMs), [entry, refreshMs]);
+  return { ...((entry?.state.value ?? NOT_LOADED) as Omit<Resource<T>, 'reload'>), reload: async () => entry?.load() };
 }
 
 /** How many changes this page has made. */

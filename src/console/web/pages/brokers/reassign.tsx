@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { Broker, PartitionDetails, ReassignRequest, TopicDetails } from '../../../api/api-types.ts';
+import type { Broker, PlannedMove, ReassignRequest, TopicDetails } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { useResource } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
@@ -9,7 +9,6 @@ import { Loaded } from '../../components/messages.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { formatBytes, plural } from '../../model/format.ts';
 import { formatNumbers, parseNumbers } from '../../model/partitions.ts';
-import { planReplicas } from '../../model/replica-plan.ts';
 import { buildUrl } from '../../model/url.ts';
 
 interface ReassignDialogProps {
@@ -31,21 +30,16 @@ interface Draft {
 
 type Proposal = { readonly [Name in keyof Draft]: Exclude<Draft[Name], undefined> };
 
-interface Move extends PartitionDetails {
-  readonly target: readonly number[];
+/** Where the server plans the moves. Undefined until the draft is complete. */
+function planUrl(draft: Proposal, topic: TopicDetails): string | undefined {
+  const numbers = selectedPartitions(draft, topic);
+  if (numbers === undefined || !isPossible(draft)) return undefined;
+  const query = { brokers: draft.brokers.join(), replicas: draft.replicas, partitions: formatNumbers(numbers) };
+  return buildUrl(['api', 'topics', topic.name, 'replica-plan'], query);
 }
 
-/** The partitions whose replicas change. Undefined until the draft is complete. */
-function movesOf(draft: Proposal, topic: TopicDetails, brokers: readonly Broker[]): Move[] | undefined {
-  const numbers = selectedPartitions(draft, topic);
-  const chosen = brokers.filter(({ id }) => draft.brokers.includes(id));
-  const count = Number(draft.replicas);
-  if (numbers === undefined || !Number.isInteger(count) || count < 1 || count > chosen.length) return undefined;
-  const partitions = topic.partitionList.filter(({ partition }) => numbers.includes(partition));
-  const plan = planReplicas(partitions, chosen, count);
-  return partitions
-    .map((partition, index) => ({ ...partition, target: plan[index]!.replicas }))
-    .filter(({ replicas, target }) => replicas.join() !== target.join());
+function isPossible({ brokers, replicas }: Proposal): boolean {
+  return /^\d+$/.test(replicas) && Number(replicas) >= 1 && Number(replicas) <= brokers.length;
 }
 
 /** All brokers, but not the one to leave if the others are enough. */
@@ -74,7 +68,9 @@ export function ReassignDialog({ topic, partition, from, onClose }: ReassignDial
       brokers: draft.brokers ?? proposedBrokers(details.data, brokers.data, from),
       replicas: draft.replicas ?? String(details.data.replicationFactor),
     };
-  const moves = proposal && movesOf(proposal, details.data!, brokers.data!);
+  const url = proposal && planUrl(proposal, details.data!);
+  const plan = useResource<PlannedMove[]>(url, Number.POSITIVE_INFINITY);
+  const moves = plan.data;
   const body: ReassignRequest | undefined =
     moves === undefined || moves.length === 0
       ? undefined
@@ -103,7 +99,7 @@ export function ReassignDialog({ topic, partition, from, onClose }: ReassignDial
           </Loaded>
         )}
       </Loaded>
-      {moves !== undefined && <MovePreview moves={moves} />}
+      {url !== undefined && <Loaded resource={plan}>{(planned) => <MovePreview moves={planned} />}</Loaded>}
     </ChangeDialog>
   );
 }
@@ -117,7 +113,6 @@ interface ReassignFieldsProps {
 
 function ReassignFields({ topic, brokers, draft, onChange }: ReassignFieldsProps) {
   const { brokers: chosen, replicas } = draft;
-  const isPossible = /^\d+$/.test(replicas) && Number(replicas) >= 1 && Number(replicas) <= chosen.length;
   const toggle = (id: number, isChosen: boolean): void =>
     onChange({ brokers: isChosen ? [...chosen, id] : chosen.filter((each) => each !== id) });
   return (
@@ -151,7 +146,7 @@ function ReassignFields({ topic, brokers, draft, onChange }: ReassignFieldsProps
           min={1}
           value={replicas}
           onInput={(text) => onChange({ replicas: text })}
-          fault={isPossible ? undefined : 'Each replica needs a broker of its own.'}
+          fault={isPossible(draft) ? undefined : 'Each replica needs a broker of its own.'}
         />
       </div>
     </>
@@ -161,12 +156,7 @@ function ReassignFields({ topic, brokers, draft, onChange }: ReassignFieldsProps
 /** The summary covers all partitions; the table is there to check some. */
 const MAX_ROWS = 50;
 
-/** What has to be copied for new replicas; null if the size is unknown. */
-function copiedBytes({ replicas, target, bytes }: Move): number | null {
-  return bytes === null ? null : bytes * target.filter((id) => !replicas.includes(id)).length;
-}
-
-const COLUMNS: readonly Column<Move>[] = [
+const COLUMNS: readonly Column<PlannedMove>[] = [
   { id: 'move-partition', title: 'Partition', width: '6rem', render: ({ partition }) => partition },
   { id: 'move-from', title: 'Replicas now', render: ({ replicas }) => replicas.join(', ') },
   { id: 'move-to', title: 'After', render: ({ target }) => target.join(', ') },
@@ -176,13 +166,13 @@ const COLUMNS: readonly Column<Move>[] = [
     width: '7rem',
     isNumber: true,
     from: 'tablet',
-    render: (move) => formatBytes(copiedBytes(move)),
+    render: ({ bytesToCopy }) => formatBytes(bytesToCopy),
   },
 ];
 
-function MovePreview({ moves }: { moves: readonly Move[] }) {
+function MovePreview({ moves }: { moves: readonly PlannedMove[] }) {
   if (moves.length === 0) return <p role="status">The replicas are already spread like this.</p>;
-  const bytes = moves.reduce((sum, move) => sum + (copiedBytes(move) ?? 0), 0);
+  const bytes = moves.reduce((sum, move) => sum + (move.bytesToCopy ?? 0), 0);
   return (
     <>
       <p role="status">
