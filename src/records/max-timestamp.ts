@@ -35,6 +35,18 @@ export function largestTimestamp(bytes: Buffer, at: number): Int64 {
   return largest;
 }
 
+/** For the lag of a group, from the header alone: when the first record of the batch was written. */
+export function firstTimestamp(bytes: Buffer, at: number): Timestamp {
+  // If the cleaner has set a delete horizon, the base timestamp holds that instead of the time of a record.
+  const isCompacted = batch.hasDeleteHorizon(batch.attributes(bytes, at));
+  return isCompacted ? batch.maxTimestamp(bytes, at) : batch.baseTimestamp(bytes, at);
+}
+
+/** Never negative, although the clock of a producer can be ahead. */
+export function ageSeconds(timestamp: Timestamp | undefined, nowMs: Timestamp): number | undefined {
+  return timestamp === undefined ? undefined : Math.max(0, (nowMs - timestamp) / 1000);
+}
+
 /** For ages, from the header alone: the maximum timestamp, or that of the first record if the header lacks it. */
 export function headerTimestamp(bytes: Buffer, at: number): Timestamp {
   const usesBase = lacksMaxTimestamp(bytes, at) && !batch.hasDeleteHorizon(batch.attributes(bytes, at));

@@ -2,10 +2,10 @@
 import type { Admin } from '../../client/admin/admin.ts';
 import { allGroups } from '../../client/admin/all-groups.ts';
 import { allOffsets } from '../../client/admin/all-offsets.ts';
+import { LagTimes } from '../../client/admin/lag-times.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
-import type { GroupState } from '../api/snapshot/cluster-snapshot.ts';
-import { LagTimes } from '../api/snapshot/lag-times.ts';
+import { type GroupState, groupStates } from '../api/snapshot/cluster-snapshot.ts';
 import { CLUSTER, emptyRow, groupSeries, type Row, type Sample, SERIES, topicSeries } from './frames.ts';
 
 interface TopicCounts {
@@ -61,7 +61,7 @@ export class ClusterSampler {
     }
     this.#before = counts;
     this.#beforeMs = nowMs;
-    addLags(rows, await this.#lagTimes.addLags(groups, counts));
+    addLags(rows, await groupStates(groups, counts, this.#lagTimes));
     return rows;
   }
 

@@ -1,7 +1,8 @@
 /** What the console knows about a cluster at one time. Lists and the overview are computed from it. */
-import type { BrokerId, Offset, Timestamp, TopicPartition } from '../../../base/units.ts';
+import type { BrokerId, Offset, Timestamp } from '../../../base/units.ts';
 import type { GroupOverview } from '../../../client/admin/all-groups.ts';
 import type { ClusterDescription, LogDirectory } from '../../../client/admin/brokers.ts';
+import type { Lag, LagTimes } from '../../../client/admin/lag-times.ts';
 import type { Outcome } from '../../../client/admin/outcome.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
 
@@ -18,10 +19,7 @@ export interface TopicState {
   readonly lastRecordAt: Timestamp | undefined;
 }
 
-export interface PartitionProgress extends TopicPartition {
-  readonly committed: Offset;
-  /** Undefined if the partition does not exist any more, or if its leader did not respond. */
-  readonly lag: number | undefined;
+export interface PartitionProgress extends Lag {
   readonly lagSeconds: number | undefined;
 }
 
@@ -40,6 +38,26 @@ export interface ClusterSnapshot {
   readonly disks: ReadonlyMap<BrokerId, readonly Outcome<LogDirectory>[]>;
   /** On a clock that does not jump. */
   readonly readAtMs: number;
+}
+
+/** How far the groups are behind, by id. The lag is unknown if a partition is gone, or if its leader did not respond. */
+export async function groupStates(
+  groups: readonly GroupOverview[],
+  topics: ReadonlyMap<string, Pick<TopicState, 'ends'>>,
+  lagTimes: LagTimes,
+): Promise<Map<string, GroupState>> {
+  const lags = groups.map(({ offsets }) =>
+    offsets.map(({ topic, partition, offset: committed }): Lag => {
+      const end = topics.get(topic)?.ends[partition];
+      return { topic, partition, committed, lag: end === undefined ? undefined : Math.max(0, end - committed) };
+    }),
+  );
+  const secondsOf = await lagTimes.read(lags.flat());
+  const progressOf = (each: Lag): PartitionProgress => {
+    const { topic, partition, committed, lag } = each;
+    return { topic, partition, committed, lag, lagSeconds: secondsOf(each) };
+  };
+  return new Map(groups.map((group, index) => [group.id, { ...group, partitions: lags[index]!.map(progressOf) }]));
 }
 
 /** The sum of the known values; undefined if there is none. */

@@ -4,11 +4,11 @@ import type { Admin } from '../../../client/admin/admin.ts';
 import { allGroups } from '../../../client/admin/all-groups.ts';
 import { allOffsets, type OffsetsByTopic } from '../../../client/admin/all-offsets.ts';
 import type { ClusterDescription } from '../../../client/admin/brokers.ts';
+import { LagTimes } from '../../../client/admin/lag-times.ts';
 import { formatEndpoint } from '../../../client/bootstrap.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
-import type { ClusterSnapshot, TopicState } from './cluster-snapshot.ts';
-import { LagTimes } from './lag-times.ts';
+import { type ClusterSnapshot, groupStates, type TopicState } from './cluster-snapshot.ts';
 import { NewestRecords } from './newest-records.ts';
 
 /** Only retention and DeleteRecords move the start of a log. */
@@ -77,7 +77,7 @@ export class SnapshotReader {
         bytesPerSecond: isSame ? ratePerSecond(before.bytes, now.bytes, seconds) : undefined,
       });
     }
-    const states = groups === undefined ? undefined : await this.#lagTimes.addLags(groups, topics);
+    const states = groups === undefined ? undefined : await groupStates(groups, topics, this.#lagTimes);
     return { cluster: listed.cluster, bootstrap: listed.bootstrap, topics, groups: states, disks, readAtMs };
   }
 

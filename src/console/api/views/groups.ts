@@ -3,9 +3,8 @@
 import { partitionName, type TopicPartition } from '../../../base/units.ts';
 import { allGroups, listedGroups } from '../../../client/admin/all-groups.ts';
 import { hasPartitions } from '../../../client/admin/describe-groups.ts';
-import type { PartitionLag } from '../../../client/admin/group-lag.ts';
+import { LagTimes } from '../../../client/admin/lag-times.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
-import { recordTimes } from '../../../client/admin/record-times.ts';
 import { checkResettable, type OffsetTarget, planOffsetReset } from '../../../client/admin/reset-offsets.ts';
 import { fields, flag, listOf as list, text, wholeNumber } from '../../../client/arguments.ts';
 import type { Cluster } from '../../../client/cluster.ts';
@@ -71,11 +70,14 @@ function longest(seconds: readonly (number | null | undefined)[]): number | null
   return known.length === 0 ? null : Math.max(...known);
 }
 
-async function describeGroup({ params, admin, cluster, clock }: ApiRequest): Promise<GroupDetails> {
+/** Each time costs the transfer of a batch. */
+const MAX_READ_TIMES = 100;
+
+async function describeGroup({ params, admin, cluster }: ApiRequest): Promise<GroupDetails> {
   const group = await admin.describeGroup(params['id']!);
   const { id, type, state, coordinator, assignor, members, lastRebalance } = group;
-  const lags = await admin.groupLag(group);
-  const seconds = await lagSeconds(cluster, lags, clock.wallMs());
+  const lags = (await admin.groupLag(group)).map((each) => ({ ...each, committed: Number(each.current ?? -1) }));
+  const seconds = lags.map(await new LagTimes(cluster, MAX_READ_TIMES).read(lags));
   const partitionList = lags.map((each, index): GroupPartition => {
     const { topic, partition, current, end, lag, member } = each;
     return {
@@ -103,26 +105,6 @@ async function describeGroup({ params, admin, cluster, clock }: ApiRequest): Pro
     partitionList,
     lastRebalance,
   };
-}
-
-/** Each time costs the transfer of a batch. */
-const MAX_READ_TIMES = 100;
-
-async function lagSeconds(
-  cluster: Cluster,
-  lags: readonly PartitionLag[],
-  nowMs: number,
-): Promise<(number | undefined)[]> {
-  const behind = lags.filter(({ lag = 0 }) => lag > 0).slice(0, MAX_READ_TIMES);
-  const times = await recordTimes(
-    cluster,
-    behind.map(({ topic, partition, current }) => ({ topic, partition, offset: Number(current) })),
-  );
-  return lags.map((each) => {
-    if (each.lag === undefined || each.lag === 0) return each.lag;
-    const timestamp = times[behind.indexOf(each)];
-    return timestamp === undefined ? undefined : Math.max(0, (nowMs - timestamp) / 1000);
-  });
 }
 
 const SELECTION = fields<ResetOffsetsRequest['topics'][number]>({ topic: text }, { partitions: list(wholeNumber(0)) });

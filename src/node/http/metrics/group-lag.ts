@@ -5,7 +5,8 @@ import type { GroupProgress } from '../../../coordinator/group/group-progress.ts
 import { NO_LEADER } from '../../../metadata/image.ts';
 import { listOffsets } from '../../../protocol/apis/list-offsets.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
-import * as batch from '../../../records/batch.ts';
+import { BATCH_HEADER_BYTES } from '../../../records/batch.ts';
+import { ageSeconds, firstTimestamp } from '../../../records/max-timestamp.ts';
 import { ListOffsetsTimestamp } from '../../../replication/offset-lookup.ts';
 import { Partition } from '../../../replication/partition.ts';
 import { EndOffsetHistory } from './end-offset-history.ts';
@@ -61,9 +62,7 @@ export class GroupLags {
     }
     const records = Math.max(0, replica.highWatermark - offset);
     if (records === 0) return { ...committed, records, seconds: 0 };
-    const timestamp = await timestampAt(replica, offset);
-    const seconds = timestamp === undefined ? undefined : Math.max(0, (clock.wallMs() - timestamp) / 1000);
-    return { ...committed, records, seconds };
+    return { ...committed, records, seconds: ageSeconds(await timestampAt(replica, offset), clock.wallMs()) };
   }
 
   /** Asks the leaders of partitions without a replica here. */
@@ -104,15 +103,14 @@ export class GroupLags {
 /** The time of the batch that contains `offset` or the next one after it. */
 async function timestampAt({ log }: Partition, offset: Offset): Promise<Timestamp | undefined> {
   const from = Math.max(offset, log.localStartOffset);
-  const limits = { maxBytes: batch.BATCH_HEADER_BYTES, minOneBatch: true, upTo: log.highWatermark };
+  const limits = { maxBytes: BATCH_HEADER_BYTES, minOneBatch: true, upTo: log.highWatermark };
   const outcome = log.read(from, limits);
   if (!outcome.ok || outcome.region === undefined) return undefined;
   const { region } = outcome;
   try {
-    const header = Buffer.alloc(batch.BATCH_HEADER_BYTES);
+    const header = Buffer.alloc(BATCH_HEADER_BYTES);
     if ((await region.file.read(header, region.position)) < header.length) return undefined;
-    const isCompacted = batch.hasDeleteHorizon(batch.attributes(header, 0));
-    return isCompacted ? batch.maxTimestamp(header, 0) : batch.baseTimestamp(header, 0);
+    return firstTimestamp(header, 0);
   } catch {
     // The segment may have been deleted, or its disk has failed, which the broker reports by itself.
     return undefined;
