@@ -113,6 +113,28 @@ describe('sluice groups', () => {
     ]);
   });
 
+  it('changes nothing if the file lists a partition that --topic does not select', async () => {
+    const file = join(home, 'selected.csv');
+    writeFileSync(file, `${TOPIC},0,3\n${TOPIC},1,4\n`);
+    await reset('selected', '--topic', TOPIC, '--to-earliest');
+    const args = ['reset-offsets', 'selected', '--from-file', file, '--execute'];
+    for (const topic of ['other', `${TOPIC}:0`]) {
+      const { code, stderr } = await sluice(...args, '--topic', topic);
+      assert.equal(code, 2);
+      assert.match(stderr, /--from-file lists orders-[01], which --topic does not select/);
+    }
+    assert.deepEqual(await offsetsOf('selected'), [
+      [0, 0, 10],
+      [1, 0, 10],
+    ]);
+    await reset('selected', '--topic', TOPIC, '--from-file', file);
+    assert.deepEqual(await offsetsOf('selected'), [
+      [0, 3, 7],
+      [1, 4, 6],
+    ]);
+    await sluice('delete', 'selected');
+  });
+
   it('replaces an offset outside the log by the nearest one, with a message', async () => {
     const { stdout, stderr } = await sluice('reset-offsets', 'g', '--topic', TOPIC, '--to-offset', '99', '--json');
     assert.deepEqual(

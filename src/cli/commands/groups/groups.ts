@@ -60,7 +60,7 @@ function addOffsetCommands(command: AddCommand): void {
     .option('--shift-by <count>', 'move the committed offset by this many records; negative numbers move it back')
     .option(
       '--from-file <file>',
-      'to the offsets in a CSV file: lines of [GROUP,]TOPIC,PARTITION,OFFSET, or any columns that its first row names; - is standard input',
+      'to the offsets in a CSV file: lines of [GROUP,]TOPIC,PARTITION,OFFSET, or any columns that its first row names; - is standard input. With --topic, every row must be of those topics',
     )
     .option('--export', 'print the new offsets in the format of --from-file, and change nothing', false)
     .action(async (group: string, options: ResetOffsetsOptions) => {

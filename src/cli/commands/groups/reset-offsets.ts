@@ -13,7 +13,7 @@ import {
 import type { Cluster } from '../../../client/cluster.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { parseTopicSelection, selectedPartitions } from '../../input/topic-selection.ts';
+import { isSelected, parseTopicSelection, selectedPartitions } from '../../input/topic-selection.ts';
 import { reportFailures } from '../../output/outcomes.ts';
 import { PLAN_MESSAGE, printLine, printMessage, printRows } from '../../output/output.ts';
 import { parseResetTarget, type ResetTargetOptions } from './reset-target.ts';
@@ -34,6 +34,7 @@ export async function resetOffsets(group: string, options: ResetOffsetsOptions):
   if (target.to !== 'listed' && options.topic.length === 0 && !options.allTopics) {
     throw new SluiceError('INVALID_ARGUMENT', 'no topic given: name one with --topic, or use --all-topics');
   }
+  if (target.to === 'listed' && !options.allTopics) checkListedTopics(target.offsets, options.topic);
   await using cluster = await openCluster(options, 'sluice-groups');
   const admin = new Admin(cluster);
   await checkResettable(cluster, group);
@@ -52,6 +53,15 @@ export async function resetOffsets(group: string, options: ResetOffsetsOptions):
     printRows(changeRows(group, changes), { json, columns: COLUMNS });
     printMessage(PLAN_MESSAGE);
   }
+}
+
+/** Kafka's tool ignores --topic next to --from-file. This refuses to change a partition that the user has left out. */
+function checkListedTopics(listed: readonly TopicPartition[], topics: readonly string[]): void {
+  const selections = topics.map(parseTopicSelection);
+  const other = listed.find((each) => !isSelected(selections, each));
+  if (topics.length === 0 || other === undefined) return;
+  const message = `--from-file lists ${partitionName(other.topic, other.partition)}, which --topic does not select`;
+  throw new SluiceError('INVALID_ARGUMENT', message, { remedy: 'Leave out --topic, or remove the row from the file.' });
 }
 
 async function partitionsToReset(
