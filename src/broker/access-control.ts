@@ -10,7 +10,7 @@ import type { Connection } from '../network/connection.ts';
 import { sessionKey } from '../network/session-slots.ts';
 import { type Access, AclAccess, FULL_ACCESS } from '../security/access.ts';
 import { AclAuthorizer, type AclAuthorizerOptions } from '../security/acl-authorizer.ts';
-import { ResourceType } from '../security/acl-types.ts';
+import { nameOfCode, ResourceType } from '../security/acl-types.ts';
 import { Operation } from '../security/operations.ts';
 import { formatPrincipal, type Principal } from '../security/principal.ts';
 import { clientAddressOf, principalOf } from './requests/connection-principal.ts';
@@ -68,17 +68,13 @@ export class AccessControl {
       this.#logger.warn('Access denied', {
         user: formatPrincipal(principal),
         host,
-        operation: nameOf(Operation, operation),
-        resource: `${nameOf(ResourceType, resourceType)} ${clipText(resourceName)}`,
+        operation: nameOfCode(Operation, operation),
+        resource: `${nameOfCode(ResourceType, resourceType)} ${clipText(resourceName)}`,
       });
     });
     connection.state.set(ACCESS, { principal, host, access });
     return access;
   }
-}
-
-function nameOf(codes: Readonly<Record<string, number>>, code: number): string {
-  return Object.keys(codes).find((name) => codes[name] === code) ?? String(code);
 }
 
 /** Distinguished names contain commas, so semicolons separate the users. */

@@ -16,6 +16,11 @@ export type PatternType = (typeof PatternType)[keyof typeof PatternType];
 export const Permission = { deny: 2, allow: 3 } as const;
 export type Permission = (typeof Permission)[keyof typeof Permission];
 
+/** The name of a code in a table such as these. A peer can send codes that have no name here, which become their digits. */
+export function nameOfCode<Name extends string>(codes: Readonly<Record<Name, number>>, code: number): Name {
+  return (Object.keys(codes) as Name[]).find((name) => codes[name] === code) ?? (String(code) as Name);
+}
+
 /** In a filter, matches every type, operation or permission. */
 export const ANY = 1;
 /** In a filter, matches all patterns that apply to a resource name. */

@@ -31,7 +31,15 @@ import { unregisterController } from '../../protocol/apis/unregister-controller.
 import { updateFeatures } from '../../protocol/apis/update-features.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Api, DecodedFields, Fields } from '../../protocol/schema.ts';
-import { ANY, CLUSTER_NAME, MATCH, PatternType, Permission, ResourceType } from '../../security/acl-types.ts';
+import {
+  ANY,
+  CLUSTER_NAME,
+  MATCH,
+  nameOfCode,
+  PatternType,
+  Permission,
+  ResourceType,
+} from '../../security/acl-types.ts';
 import { Operation } from '../../security/operations.ts';
 
 export interface Change {
@@ -280,7 +288,7 @@ function configChanges(
   return resources.map((resource) => {
     const { resourceType, resourceName, configs } = resource;
     const errorCode = errorOf(keyOf(resource));
-    const type = nameIn(RESOURCE_TYPE, resourceType)
+    const type = nameOfCode(RESOURCE_TYPE, resourceType)
       .toLowerCase()
       .replace(/_(.)/, (_, letter: string) => letter.toUpperCase());
     return change(type, resourceName, errorCode, () => ({ configs: shownConfigs(resourceType, configs, errorCode) }));
@@ -295,7 +303,7 @@ function shownConfigs(resourceType: number, configs: readonly Config[], errorCod
     const text = isKnown || errorCode === ErrorCode.NONE ? shownValue(name, value) : HIDDEN;
     return configOperation === ALTER_OPERATION.SET
       ? text
-      : { [nameIn(ALTER_OPERATION, configOperation).toLowerCase()]: text };
+      : { [nameOfCode(ALTER_OPERATION, configOperation).toLowerCase()]: text };
   };
   return Object.fromEntries(configs.map((config) => [config.name, shown(config)]));
 }
@@ -312,7 +320,7 @@ interface AclFields {
 
 function aclChange(acl: AclFields, errorCode: number): Change {
   const nameOf = (codes: Readonly<Record<string, number>>, code: number): string =>
-    nameIn({ any: ANY, ...codes }, code);
+    nameOfCode({ any: ANY, ...codes }, code);
   return change(nameOf(ResourceType, acl.resourceType), acl.resourceName, errorCode, () => ({
     pattern: nameOf({ match: MATCH, ...PatternType }, acl.patternType),
     principal: acl.principal,
@@ -320,10 +328,6 @@ function aclChange(acl: AclFields, errorCode: number): Change {
     operation: nameOf(Operation, acl.operation),
     permission: nameOf(Permission, acl.permissionType),
   }));
-}
-
-function nameIn(codes: Readonly<Record<string, number>>, code: number): string {
-  return Object.keys(codes).find((name) => codes[name] === code) ?? String(code);
 }
 
 function entityText(entity: readonly { readonly entityType: string; readonly entityName: string | null }[]): string {

@@ -3,6 +3,7 @@
  * After a handshake of version 0, they arrive without a request header.
  */
 
+import { clipText } from '../../base/clip-text.ts';
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import type { FileSystem } from '../../base/file-system.ts';
@@ -81,9 +82,6 @@ export interface SaslAuthenticatorOptions {
   /** By listener name. */
   readonly protocols: ReadonlyMap<string, SecurityProtocol>;
 }
-
-/** Anybody can send a name of 64 KiB. */
-const MAX_LOGGED_NAME_LENGTH = 256;
 
 export class SaslAuthenticator {
   readonly #options: SaslAuthenticatorOptions;
@@ -277,7 +275,7 @@ export class SaslAuthenticator {
       { method: mechanism, reason },
     );
     this.#logger.warn('Authentication failed', {
-      user: user?.slice(0, MAX_LOGGED_NAME_LENGTH),
+      user: user && clipText(user),
       peer: formatEndpoint({ host, port }),
       listener,
       mechanism,

@@ -3,7 +3,7 @@ import { createAcls as createAclsApi } from '../../protocol/apis/create-acls.ts'
 import { deleteAcls as deleteAclsApi } from '../../protocol/apis/delete-acls.ts';
 import { describeAcls as describeAclsApi } from '../../protocol/apis/describe-acls.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import { ANY, MATCH, PatternType, Permission, ResourceType } from '../../security/acl-types.ts';
+import { ANY, MATCH, nameOfCode, PatternType, Permission, ResourceType } from '../../security/acl-types.ts';
 import { Operation } from '../../security/operations.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
@@ -59,20 +59,14 @@ export function encodeAcl({ resourceType, patternType, operation, permission, ..
 
 export function decodeAcl(codes: AclCodes): Acl {
   return {
-    resourceType: nameOf(ResourceType, codes.resourceType),
+    resourceType: nameOfCode(ResourceType, codes.resourceType),
     resourceName: codes.resourceName,
-    patternType: nameOf(PatternType, codes.patternType),
+    patternType: nameOfCode(PatternType, codes.patternType),
     principal: codes.principal,
     host: codes.host,
-    operation: nameOf(Operation, codes.operation),
-    permission: nameOf(Permission, codes.permissionType),
+    operation: nameOfCode(Operation, codes.operation),
+    permission: nameOfCode(Permission, codes.permissionType),
   };
-}
-
-/** A newer broker can return codes that have no name here. */
-function nameOf<Name extends string>(codes: Readonly<Record<Name, number>>, code: number): Name {
-  const found = (Object.entries(codes) as [Name, number][]).find(([, each]) => each === code);
-  return found?.[0] ?? (String(code) as Name);
 }
 
 function encodeFilter({ resourceType, patternType, operation, permission, ...texts }: AclFilter) {

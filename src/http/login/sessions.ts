@@ -1,5 +1,7 @@
 /** Sessions of users who have logged in. Each has its own connection to the cluster, so the cluster checks the user's ACLs. */
+
 import { createHash } from 'node:crypto';
+import { clipText } from '../../base/clip-text.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { limitLines } from '../../base/limited-logger.ts';
@@ -76,7 +78,6 @@ const MAX_UNCHECKED_READ_MS = 10_000;
 const TOKEN_BYTES = 32;
 /** A browser may alternate between IPv4 and IPv6. */
 const MAX_ADDRESSES_OF_SESSION = 2;
-const MAX_LOGGED_NAME_LENGTH = 256;
 
 export class Sessions<Connection extends UserConnection> {
   readonly #access: Access;
@@ -171,7 +172,7 @@ export class Sessions<Connection extends UserConnection> {
     this.#dependencies.onFailedLogin?.(failure);
     const fields = {
       method,
-      user: user?.slice(0, MAX_LOGGED_NAME_LENGTH),
+      user: user && clipText(user),
       address: sender.address ?? sender.peer,
       reason,
     };
