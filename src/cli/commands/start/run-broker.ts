@@ -1,5 +1,6 @@
 /** Runs a broker in this process until a signal stops it. */
 
+import { setFlagsFromString } from 'node:v8';
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { createLogger, type Logger, type LogLevel } from '../../../base/logger.ts';
 import { allowOptimizerPauses } from '../../../base/optimizer-pauses.ts';
@@ -14,7 +15,6 @@ import { onStopSignal } from '../../stop-signals.ts';
 import { BrokerConsole } from './broker-console.ts';
 import { STOP_MESSAGE } from './broker-process.ts';
 import { type ConfigurationOptions, loadConfiguration } from './configuration.ts';
-import { letHeapGrow } from './heap-growth.ts';
 import { processAgeMs, type ReadyBrokers } from './ready-brokers.ts';
 
 export interface RunBrokerOptions extends ConfigurationOptions {
@@ -158,4 +158,19 @@ function exitAfter(stop: () => Promise<void>): void {
       process.exit(ExitCode.FAILED);
     },
   );
+}
+
+/** Lets the heap grow to four times the size of its live objects before a full collection, which is V8's upper bound. */
+const GROWTH_PERCENT = 300;
+
+/**
+ * Makes full garbage collections rarer. V8 counts the buffers of received requests against the heap limit, which is low
+ * for a broker with few live objects. By default it then runs a full collection every ten megabytes received, which takes a
+ * third of a busy broker's CPU time, although collections of the young generation free these buffers too.
+ *
+ * Affects the whole process, so only the command line calls it, not a broker embedded in another program. Call it after the
+ * start: with a changed flag, V8 rejects the code cache of Node's own modules.
+ */
+function letHeapGrow(): void {
+  setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
 }

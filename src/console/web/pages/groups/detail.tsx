@@ -7,8 +7,8 @@ import { Age, Badge, Link, Name } from '../../components/text.tsx';
 import { formatCount, formatDuration, formatShort, plural } from '../../model/format.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 import { ConfigView } from '../config-view.tsx';
-import { stateTone } from '../topics/detail.tsx';
 import { GroupActions } from './actions.tsx';
+import { stateTone } from './columns.tsx';
 import { Members } from './members.tsx';
 import { GroupPartitions } from './partitions.tsx';
 

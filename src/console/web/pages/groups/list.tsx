@@ -5,11 +5,11 @@ import { Check, SearchInput } from '../../components/controls.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { Page, Toolbar } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
-import { Badge, Link, Name } from '../../components/text.tsx';
-import { formatCount, formatDuration, plural } from '../../model/format.ts';
+import { Link, Name } from '../../components/text.tsx';
+import { formatCount, plural } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { buildUrl } from '../../model/url.ts';
-import { stateTone } from '../topics/detail.tsx';
+import { LAG_COLUMN, LAG_TIME_COLUMN, STATE_COLUMN } from './columns.tsx';
 
 const MAX_TOPIC_NAMES = 3;
 
@@ -35,14 +35,7 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
       </Link>
     ),
   },
-  {
-    id: 'state',
-    title: 'State',
-    width: '12rem',
-    from: 'tablet',
-    sortBy: ({ state }) => state,
-    render: ({ state }) => <Badge tone={stateTone(state)}>{state}</Badge>,
-  },
+  STATE_COLUMN,
   {
     id: 'members',
     title: 'Members',
@@ -59,23 +52,8 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
     sortBy: ({ topics }) => topics[0] ?? null,
     render: ({ topics }) => <Topics names={topics} />,
   },
-  {
-    id: 'lag',
-    title: 'Lag',
-    width: '7rem',
-    isNumber: true,
-    sortBy: ({ lag }) => lag,
-    render: ({ lag }) => formatCount(lag),
-  },
-  {
-    id: 'time',
-    title: 'Behind by',
-    width: '7rem',
-    isNumber: true,
-    from: 'tablet',
-    sortBy: ({ lagSeconds }) => lagSeconds,
-    render: ({ lagSeconds }) => formatDuration(lagSeconds),
-  },
+  LAG_COLUMN,
+  LAG_TIME_COLUMN,
 ];
 
 export function GroupsPage() {

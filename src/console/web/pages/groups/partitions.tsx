@@ -6,9 +6,10 @@ import { Toolbar } from '../../components/page.tsx';
 import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Link, Name } from '../../components/text.tsx';
-import { formatCount, formatDuration, plural, UNKNOWN } from '../../model/format.ts';
+import { plural, UNKNOWN } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { buildUrl } from '../../model/url.ts';
+import { LAG_COLUMN, LAG_TIME_COLUMN } from './columns.tsx';
 
 /** With fewer partitions a filter helps nobody. */
 const MIN_ROWS_FOR_FILTER = 10;
@@ -43,23 +44,8 @@ const COLUMNS: readonly Column<GroupPartition>[] = [
     from: 'desktop',
     render: ({ endOffset }) => formatOffset(endOffset),
   },
-  {
-    id: 'lag',
-    title: 'Lag',
-    width: '6.5rem',
-    isNumber: true,
-    sortBy: ({ lag }) => lag,
-    render: ({ lag }) => formatCount(lag),
-  },
-  {
-    id: 'time',
-    title: 'Behind by',
-    width: '7rem',
-    isNumber: true,
-    from: 'tablet',
-    sortBy: ({ lagSeconds }) => lagSeconds,
-    render: ({ lagSeconds }) => formatDuration(lagSeconds),
-  },
+  LAG_COLUMN,
+  LAG_TIME_COLUMN,
 ];
 
 /** Where the group is in each partition, and who reads it. */

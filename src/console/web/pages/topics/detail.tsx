@@ -4,10 +4,11 @@ import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx'
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { Facts, Figures, Page, Tabs } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
-import { Age, Badge, Link, Name, type Tone } from '../../components/text.tsx';
-import { formatByteRate, formatBytes, formatCount, formatDuration, formatRate } from '../../model/format.ts';
+import { Age, Badge, Link, Name } from '../../components/text.tsx';
+import { formatByteRate, formatBytes, formatCount, formatRate } from '../../model/format.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 import { ConfigView } from '../config-view.tsx';
+import { LAG_COLUMN, LAG_TIME_COLUMN, STATE_COLUMN } from '../groups/columns.tsx';
 import { RecordBrowser } from '../records/browser.tsx';
 import { TopicActions } from './actions.tsx';
 
@@ -158,12 +159,6 @@ function Partitions({ topic: { name, partitionList } }: { topic: TopicDetails })
   );
 }
 
-/** Colour of a group's state. */
-export function stateTone(state: string): Tone {
-  if (state === 'Stable') return 'good';
-  return state === 'Empty' || state === 'Dead' ? 'quiet' : 'warning';
-}
-
 const CONSUMER_COLUMNS: readonly Column<TopicConsumer>[] = [
   {
     id: 'group',
@@ -175,30 +170,9 @@ const CONSUMER_COLUMNS: readonly Column<TopicConsumer>[] = [
       </Link>
     ),
   },
-  {
-    id: 'state',
-    title: 'State',
-    width: '12rem',
-    from: 'tablet',
-    sortBy: ({ state }) => state,
-    render: ({ state }) => <Badge tone={stateTone(state)}>{state}</Badge>,
-  },
-  {
-    id: 'lag',
-    title: 'Lag',
-    width: '7rem',
-    isNumber: true,
-    sortBy: ({ lag }) => lag,
-    render: ({ lag }) => formatCount(lag),
-  },
-  {
-    id: 'time',
-    title: 'Behind by',
-    width: '7rem',
-    isNumber: true,
-    sortBy: ({ lagSeconds }) => lagSeconds,
-    render: ({ lagSeconds }) => formatDuration(lagSeconds),
-  },
+  STATE_COLUMN,
+  LAG_COLUMN,
+  { ...LAG_TIME_COLUMN, from: undefined },
 ];
 
 function Consumers({ consumers }: { consumers: readonly TopicConsumer[] }) {
