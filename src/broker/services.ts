@@ -4,18 +4,16 @@ import type { BrokerConfig, DynamicValues } from '../config/broker-config.ts';
 import type { Controller } from '../controller/controller.ts';
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
-import type { MetadataDelta } from '../metadata/delta.ts';
-import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { Replicas, TopicLookup } from '../replication/replicas.ts';
 import type { ServedPartitions } from '../replication/served-partition.ts';
-import type { ResourceType } from '../security/acl-types.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { AccessControl } from './access-control.ts';
 import type { AuditLog } from './audit/audit-log.ts';
 import type { AddressTickets } from './authentication/address-tickets.ts';
 import type { SaslAuthenticator } from './authentication/sasl-authenticator.ts';
 import type { ClientMetrics } from './client-metrics/client-metrics.ts';
+import type { CoordinatorEntry } from './coordinators.ts';
 import type { InternalTopics } from './internal-topics.ts';
 import type { BrokerLiveness } from './membership/broker-liveness.ts';
 import type { ClusterNodes } from './membership/cluster-nodes.ts';
@@ -30,27 +28,6 @@ import type { ServingGate } from './requests/serving-gate.ts';
 import type { TopicCreation } from './topic-creation.ts';
 import type { MarkerWriter } from './transactions/marker-writer.ts';
 import type { TransactionVerifier } from './transactions/transaction-verifier.ts';
-
-/** A coordinator keeps the state of its keys in the partitions of an internal topic that this broker leads. */
-export interface Coordinator {
-  /** Loads the partitions that the broker leads, and starts periodic tasks. */
-  start(): void;
-  /** Loads partitions whose logs were created late. */
-  loadPartitions(): void;
-  /** The hosted partitions must have applied the change before. */
-  onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void;
-  partitionFor(key: string): number;
-  close(): void;
-}
-
-export interface CoordinatorEntry {
-  /** Its number in FindCoordinator. */
-  readonly keyType: number;
-  /** What a key is for ACLs. */
-  readonly resourceType: ResourceType;
-  readonly topic: string;
-  readonly coordinator: Coordinator;
-}
 
 /** The services that request handlers use. `node/create-services.ts` builds them. */
 export interface BrokerServices {

@@ -27,59 +27,13 @@ import { incrementalAlterConfigs } from './configs.ts';
 import { countHosts, placeReplicas, type UsableBroker } from './placement.ts';
 import { alterPartitionReassignments } from './reassignments.ts';
 import { withHost } from './replica-hosts.ts';
-import { INTERNAL_TOPICS, OFFSETS_TOPIC, SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC } from './topic-names.ts';
+import { INTERNAL_TOPICS, type InternalTopicSettings } from './topic-names.ts';
 
 type NewTopic = CreateTopicsRequest['topics'][number];
 
-interface InternalTopicSettings {
-  readonly partitions: number;
-  readonly replicationFactor: number;
-  readonly configs: Readonly<Record<string, string>>;
-}
-
-/** Kafka's defaults of `share.coordinator.state.topic.*`: there are no such options here yet. */
-const SHARE_GROUP_STATE = { partitions: 50, replicationFactor: 3, minInSyncReplicas: 2, segmentBytes: 104_857_600 };
-
-/** The settings of an internal topic, as Kafka's coordinators define them; undefined for any other topic. */
+/** Undefined if the topic is not internal. */
 export function internalTopicSettings(name: string, config: BrokerConfig): InternalTopicSettings | undefined {
-  switch (name) {
-    case OFFSETS_TOPIC:
-      return {
-        partitions: config.get('offsets.topic.num.partitions'),
-        replicationFactor: config.get('offsets.topic.replication.factor'),
-        configs: {
-          'cleanup.policy': 'compact',
-          'compression.type': 'producer',
-          'segment.bytes': String(config.get('offsets.topic.segment.bytes')),
-        },
-      };
-    case TRANSACTION_STATE_TOPIC:
-      return {
-        partitions: config.get('transaction.state.log.num.partitions'),
-        replicationFactor: config.get('transaction.state.log.replication.factor'),
-        configs: {
-          'cleanup.policy': 'compact',
-          'compression.type': 'uncompressed',
-          'segment.bytes': String(config.get('transaction.state.log.segment.bytes')),
-          'min.insync.replicas': String(config.get('transaction.state.log.min.isr')),
-          'unclean.leader.election.enable': 'false',
-        },
-      };
-    case SHARE_GROUP_STATE_TOPIC:
-      return {
-        partitions: SHARE_GROUP_STATE.partitions,
-        replicationFactor: SHARE_GROUP_STATE.replicationFactor,
-        configs: {
-          'cleanup.policy': 'delete',
-          'compression.type': 'producer',
-          'segment.bytes': String(SHARE_GROUP_STATE.segmentBytes),
-          'min.insync.replicas': String(SHARE_GROUP_STATE.minInSyncReplicas),
-          'retention.ms': '-1',
-        },
-      };
-    default:
-      return undefined;
-  }
+  return INTERNAL_TOPICS.get(name)?.(config);
 }
 
 /**
@@ -136,7 +90,7 @@ function mayHoldReplicas({ inControlledShutdown, logDirs, cordonedLogDirs }: Bro
  */
 export function repairInternalTopics(image: MetadataImage, config: BrokerConfig, random: Random): MetadataRecord[] {
   const records: MetadataRecord[] = [];
-  for (const name of INTERNAL_TOPICS) {
+  for (const name of INTERNAL_TOPICS.keys()) {
     const topic = image.topics.byName.get(name);
     const settings = internalTopicSettings(name, config);
     if (topic === undefined || settings === undefined) continue;

@@ -1,4 +1,5 @@
-/** Valid topic names (Kafka's Topic.validate) and the names of internal topics. */
+/** Valid topic names (Kafka's Topic.validate) and the internal topics. */
+import type { BrokerConfig } from '../config/broker-config.ts';
 
 const MAX_NAME_LENGTH = 249;
 /** The name of the metadata log, which no topic may have. */
@@ -6,10 +7,56 @@ export const METADATA_TOPIC_NAME = '__cluster_metadata';
 export const OFFSETS_TOPIC = '__consumer_offsets';
 export const TRANSACTION_STATE_TOPIC = '__transaction_state';
 export const SHARE_GROUP_STATE_TOPIC = '__share_group_state';
-export const INTERNAL_TOPICS: ReadonlySet<string> = new Set([
-  OFFSETS_TOPIC,
-  TRANSACTION_STATE_TOPIC,
-  SHARE_GROUP_STATE_TOPIC,
+
+export interface InternalTopicSettings {
+  readonly partitions: number;
+  readonly replicationFactor: number;
+  readonly configs: Readonly<Record<string, string>>;
+}
+
+/** The topics of coordinators, with the settings that Kafka gives them. */
+export const INTERNAL_TOPICS = new Map<string, (config: BrokerConfig) => InternalTopicSettings>([
+  [
+    OFFSETS_TOPIC,
+    (config) => ({
+      partitions: config.get('offsets.topic.num.partitions'),
+      replicationFactor: config.get('offsets.topic.replication.factor'),
+      configs: {
+        'cleanup.policy': 'compact',
+        'compression.type': 'producer',
+        'segment.bytes': String(config.get('offsets.topic.segment.bytes')),
+      },
+    }),
+  ],
+  [
+    TRANSACTION_STATE_TOPIC,
+    (config) => ({
+      partitions: config.get('transaction.state.log.num.partitions'),
+      replicationFactor: config.get('transaction.state.log.replication.factor'),
+      configs: {
+        'cleanup.policy': 'compact',
+        'compression.type': 'uncompressed',
+        'segment.bytes': String(config.get('transaction.state.log.segment.bytes')),
+        'min.insync.replicas': String(config.get('transaction.state.log.min.isr')),
+        'unclean.leader.election.enable': 'false',
+      },
+    }),
+  ],
+  // Kafka's defaults of `share.coordinator.state.topic.*`: there are no such options here yet.
+  [
+    SHARE_GROUP_STATE_TOPIC,
+    () => ({
+      partitions: 50,
+      replicationFactor: 3,
+      configs: {
+        'cleanup.policy': 'delete',
+        'compression.type': 'producer',
+        'segment.bytes': '104857600',
+        'min.insync.replicas': '2',
+        'retention.ms': '-1',
+      },
+    }),
+  ],
 ]);
 
 /** Why a topic name is invalid. Undefined if it is valid. */

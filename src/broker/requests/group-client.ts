@@ -1,5 +1,5 @@
 import { javaAddressText } from '../../base/ip-address.ts';
-import type { GroupClient } from '../../coordinator/group/classic/context.ts';
+import type { GroupClient } from '../../coordinator/group/group-type.ts';
 import { ResourceType } from '../../security/acl-types.ts';
 import { Operation } from '../../security/operations.ts';
 import type { RequestContext } from './handler.ts';

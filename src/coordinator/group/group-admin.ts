@@ -1,4 +1,6 @@
-/** ListGroups, DescribeGroups (classic groups only) and DeleteGroups. */
+/** ListGroups, DescribeGroups (classic groups only), DeleteGroups, and the progress of groups. */
+
+import type { Offset } from '../../base/units.ts';
 import type { DeleteGroupsResponse } from '../../protocol/apis/delete-groups.ts';
 import { type DescribeGroupsResponse, describeGroups } from '../../protocol/apis/describe-groups.ts';
 import type { ListGroupsResponse } from '../../protocol/apis/list-groups.ts';
@@ -6,9 +8,8 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { ClassicGroup } from './classic/classic-group.ts';
 import { metadataOf } from './classic/member.ts';
 import { CLASSIC_STATE_NAMES } from './classic/states.ts';
-import type { GroupShard } from './group-shard.ts';
+import type { GroupContext, GroupResult } from './group-type.ts';
 import { deleteGroupOffsets } from './offsets/expiry.ts';
-import type { GroupResult } from './records.ts';
 
 export type ListedGroup = ListGroupsResponse['groups'][number];
 export type DescribedGroup = DescribeGroupsResponse['groups'][number];
@@ -18,7 +19,7 @@ const NO_METADATA = Buffer.alloc(0);
 
 /** Filters ignore case. An empty filter matches every group. */
 export function listGroups(
-  { groups }: GroupShard,
+  { groups }: GroupContext,
   filters: { readonly states: readonly string[]; readonly types: readonly string[] },
 ): ListedGroup[] {
   const states = new Set(filters.states.map((state) => state.trim().toLowerCase()));
@@ -33,7 +34,7 @@ export function listGroups(
 }
 
 export function describeClassicGroup(
-  { groups, rebalances }: GroupShard,
+  { groups, rebalances }: GroupContext,
   groupId: string,
   apiVersion: number,
 ): DescribedGroup {
@@ -71,11 +72,28 @@ function describeGroup(group: ClassicGroup): DescribedGroup {
   };
 }
 
-export function deleteGroup(shard: GroupShard, groupId: string): GroupResult<DeletedGroup> {
+export function deleteGroup(shard: GroupContext, groupId: string): GroupResult<DeletedGroup> {
   const group = shard.groups.get(groupId);
   const errorCode = group?.checkDelete() ?? ErrorCode.GROUP_ID_NOT_FOUND;
   const reply = { groupId, errorCode };
   if (group === undefined || errorCode !== ErrorCode.NONE) return { records: [], reply };
   shard.rebalances.forget(groupId);
-  return { records: [...deleteGroupOffsets(shard.offsetContext, groupId), ...group.tombstones()], reply };
+  return { records: [...deleteGroupOffsets(shard, groupId), ...group.tombstones()], reply };
+}
+
+/** How far a group has read, for its lag. */
+export interface GroupProgress {
+  readonly groupId: string;
+  readonly members: number;
+  readonly partitions: readonly { readonly topic: string; readonly partition: number; readonly offset: Offset }[];
+}
+
+export function groupProgress({ groups, offsets }: GroupContext): GroupProgress[] {
+  return Array.from(groups.values(), ({ groupId, members }) => ({
+    groupId,
+    members: members.size,
+    partitions: [...(offsets.topics(groupId) ?? [])].flatMap(([topic, partitions]) =>
+      Array.from(partitions, ([partition, { offset }]) => ({ topic, partition, offset: Number(offset) })),
+    ),
+  }));
 }

@@ -2,13 +2,11 @@
  * The interface that offset commits and group administration use for groups of every protocol. A group id belongs to
  * one group of one type at a time.
  */
+
 import type { Timestamp } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { ErrorCode } from '../../protocol/error-codes.ts';
-import type { GroupRecord } from './records.ts';
-
-/** Group type as in ListGroups responses. */
-export type GroupType = 'classic' | 'consumer';
+import type { CoordinatorRecord } from '../runtime/record-kind.ts';
 
 /** The client that commits offsets, as its request describes it. */
 export interface OffsetCommitter {
@@ -30,7 +28,8 @@ export interface CommitDecision {
 }
 
 export interface Group {
-  readonly type: GroupType;
+  /** As in ListGroups responses, in lower case. */
+  readonly type: string;
   readonly groupId: string;
   /** State as clients see it: `Empty`, `Stable`, ... */
   readonly stateName: string;
@@ -38,6 +37,8 @@ export interface Group {
   readonly protocolType: string;
   /** An empty group can be deleted, and any client may commit offsets to it. */
   readonly isEmpty: boolean;
+  /** If not, an empty group expires with its offsets, and a member of another group type can take its id. */
+  readonly isKeptWhenEmpty: boolean;
   readonly members: ReadonlyMap<string, unknown>;
   checkOffsetCommit(committer: OffsetCommitter): CommitDecision;
   /** `memberId` is null and `memberEpoch` -1 if the client is not a member. */
@@ -51,5 +52,9 @@ export interface Group {
    */
   retentionStart(commitTimestamp: Timestamp): Timestamp | undefined;
   /** Tombstones for the group's own records, without its offsets. */
-  tombstones(): readonly GroupRecord[];
+  tombstones(): readonly CoordinatorRecord[];
+}
+
+export function canBeReplaced(group: Group): boolean {
+  return group.isEmpty && !group.isKeptWhenEmpty;
 }

@@ -1,13 +1,9 @@
 import { ClassicGroup } from './classic/classic-group.ts';
 import type { Group } from './group.ts';
 
-/** All groups of a shard by id, classic groups and consumer groups. */
+/** All groups of a shard by id, of every type. */
 export class Groups {
   readonly #byId = new Map<string, Group>();
-
-  get size(): number {
-    return this.#byId.size;
-  }
 
   get(groupId: string): Group | undefined {
     return this.#byId.get(groupId);
@@ -17,6 +13,10 @@ export class Groups {
   classic(groupId: string): ClassicGroup | undefined {
     const group = this.#byId.get(groupId);
     return group instanceof ClassicGroup ? group : undefined;
+  }
+
+  ofType<G extends Group>(type: new (...args: never[]) => G): G[] {
+    return [...this.#byId.values()].filter((group): group is G => group instanceof type);
   }
 
   set(group: Group): void {

@@ -1,6 +1,7 @@
 /** Why a group last rebalanced, as DescribeGroups and ConsumerGroupDescribe report it. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { describeConsumerGroup } from './modern/consumer/describe.ts';
 import { SimulatedShard } from './modern/simulated-shard.test-support.ts';
 import {
   CLIENT,
@@ -56,7 +57,7 @@ it('the reason of a classic rebalance names the member that joined, changed, lef
 
 it('a consumer group also reports a change of its subscribed topics as the reason', () => {
   const shard = new SimulatedShard();
-  const last = () => shard.shard.consumerGroups.describe(['g'])[0]!.lastRebalance;
+  const last = () => describeConsumerGroup(shard.consumers, 'g').lastRebalance;
   shard.createTopic('read', 1);
   const { memberEpoch } = shard.join('a', ['read']);
   assert.equal(last()?.reason, 'member a joined');

@@ -8,6 +8,7 @@ import { silentLogger } from '../../base/logger.ts';
 import { type Random, seededRandom } from '../../base/random.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
 import { loadBrokerConfig } from '../../config/load-broker-config.ts';
 import { OFFSETS_TOPIC } from '../../controller/topic-names.ts';
 import { emptyImage, type MetadataImage } from '../../metadata/image.ts';
@@ -21,34 +22,21 @@ import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
 import type { Log } from '../../storage/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts';
 import { createLog, openLog } from '../../storage/log/open-log.ts';
-import type { GroupClient } from './classic/context.ts';
 import { GroupCoordinator } from './group-coordinator.ts';
-import { consumerGroupSettings } from './modern/consumer/settings.ts';
-import type { GroupSettings } from './settings.ts';
+import type { GroupClient } from './group-type.ts';
 
 const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
 /** A topic for test consumers. */
 export const TEST_TOPIC = 'read';
 export const TEST_TOPIC_ID = 'qqqqqqqqqqqqqqqqqqqqqg';
-const BROKER_CONFIG = loadBrokerConfig({});
 const DIRECTORY = '/data/__consumer_offsets-0';
-
-export const TEST_SETTINGS: GroupSettings = {
-  minSessionTimeoutMs: 6000,
-  maxSessionTimeoutMs: 1_800_000,
-  initialRebalanceDelayMs: 3000,
-  maxMembers: 2 ** 31 - 1,
-  offsetMetadataMaxLength: 4096,
-  offsetsRetentionMs: 7 * 24 * 3_600_000,
-  offsetsRetentionCheckMs: 600_000,
-};
 
 /** What happens to the broker before it loads the partition again. */
 export type Restart = 'unload' | 'kill' | 'losePower';
 
 export interface SimulatedGroupBrokerOptions {
   readonly seed?: number;
-  readonly settings?: Partial<GroupSettings>;
+  readonly config?: Readonly<Record<string, string>>;
   readonly log?: Partial<LogConfig>;
   /** Asynchronous disk operations complete only when the test calls `disk.completePending()`. */
   readonly holdsDisk?: boolean;
@@ -57,7 +45,7 @@ export interface SimulatedGroupBrokerOptions {
 export class SimulatedGroupBroker {
   readonly clock = new SimulatedClock();
   readonly random: Random;
-  settings: GroupSettings;
+  readonly config: BrokerConfig;
   coordinator!: GroupCoordinator;
   log!: Log;
   partition!: Partition;
@@ -74,7 +62,12 @@ export class SimulatedGroupBroker {
 
   constructor(options: SimulatedGroupBrokerOptions) {
     this.random = seededRandom(options.seed ?? 1);
-    this.settings = { ...TEST_SETTINGS, ...options.settings };
+    const overrides = {
+      'group.initial.rebalance.delay.ms': '3000',
+      'offsets.load.buffer.size': '4096',
+      ...options.config,
+    };
+    this.config = loadBrokerConfig({ overrides });
     this.#config = { ...defaultLogConfig, compactPolicy: true, deletePolicy: false, ...options.log };
     this.disk = new SimulatedDisk({
       random: seededRandom((options.seed ?? 1) + 1),
@@ -101,24 +94,16 @@ export class SimulatedGroupBroker {
   }
 
   #lead(): void {
-    this.coordinator = new GroupCoordinator(
-      {
-        brokerId: 1,
-        settings: () => this.settings,
-        consumerSettings: (own) => consumerGroupSettings(BROKER_CONFIG, own),
-        partitions: () => 1,
-        codec: () => 0,
-        loadChunkBytes: () => 4096,
-        commitTimeoutMs: () => 5000,
-      },
-      {
-        clock: this.clock,
-        random: this.random,
-        logger: silentLogger,
-        image: () => this.image,
-        findPartition: () => this.partition,
-      },
-    );
+    this.coordinator = new GroupCoordinator({
+      brokerId: 1,
+      topic: OFFSETS_TOPIC,
+      config: () => this.config,
+      clock: this.clock,
+      random: this.random,
+      logger: silentLogger,
+      image: () => this.image,
+      findPartition: () => this.partition,
+    });
     this.coordinator.loadPartitions();
   }
 

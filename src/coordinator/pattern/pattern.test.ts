@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { atDepth, fc, freshSeed } from '../../base/random-tests.test-support.ts';
-import { Pattern, PatternSyntaxError } from './pattern.ts';
+import { Pattern } from './pattern.ts';
+import { PatternSyntaxError } from './syntax.ts';
 
 const matching = (pattern: string, names: readonly string[]): string[] =>
   names.filter((name) => new Pattern(pattern).matches(name));

@@ -2,6 +2,7 @@
  * Queue of coordinator requests whose records are written but not committed yet. Records are committed when they are
  * below the high watermark and, if the topic sets `flush.messages`, flushed. Requests complete in write order.
  */
+
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { Offset } from '../../base/units.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';

@@ -1,99 +1,130 @@
 /**
- * The shards of one coordinator on this broker: one for each partition of its topic that this broker leads
- * according to the cluster metadata.
+ * The base of every coordinator on this broker. It has one shard for each partition of its topic that this broker leads
+ * according to the cluster metadata, and passes a request to the shard of its key.
  */
+
+import type { Random } from '../../base/random.ts';
 import type { BrokerId } from '../../base/units.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { INTERNAL_TOPICS } from '../../controller/topic-names.ts';
 import type { MetadataDelta } from '../../metadata/delta.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import type { ErrorCode } from '../../protocol/error-codes.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { ReplayBudget } from './replay-budget.ts';
-import { Shard, type ShardDependencies, type ShardOptions } from './shard.ts';
-import type { RecordFormat, ShardState, ShardTimers } from './shard-state.ts';
+import { type ClientTransaction, Shard, type ShardDependencies, type ShardOptions } from './shard.ts';
+import type { CoordinatorResult, ShardState } from './shard-state.ts';
 
-export interface RuntimeOptions<State extends ShardState<Rec>, Rec> extends Omit<ShardOptions, 'partition'> {
+export interface CoordinatorContext extends ShardDependencies {
   readonly brokerId: BrokerId;
-  /** The topic that stores the coordinator's state. */
+  /** The internal topic that stores the coordinator's state. */
   readonly topic: string;
-  readonly format: RecordFormat<Rec>;
-  readonly createState: (timers: ShardTimers<Rec>) => State;
-}
-
-export interface RuntimeDependencies extends ShardDependencies {
+  /** Read it for each use, because some options can change at run time. */
+  readonly config: () => BrokerConfig;
+  readonly random: Random;
+  readonly image: () => MetadataImage;
   /** The partition of the topic if this broker hosts it, otherwise an error code. */
   readonly findPartition: (partition: number) => Partition | ErrorCode;
 }
 
-export class CoordinatorRuntime<State extends ShardState<Rec>, Rec> {
-  readonly #options: RuntimeOptions<State, Rec>;
-  readonly #dependencies: RuntimeDependencies;
+export abstract class Coordinator<State extends ShardState<Rec>, Rec> {
+  protected readonly context: CoordinatorContext;
+  protected abstract readonly shardOptions: ShardOptions<State, Rec>;
   readonly #shards = new Map<number, Shard<State, Rec>>();
   readonly #replayBudget: ReplayBudget;
   #closed = false;
 
-  constructor(options: RuntimeOptions<State, Rec>, dependencies: RuntimeDependencies) {
-    this.#options = options;
-    this.#dependencies = dependencies;
-    this.#replayBudget = new ReplayBudget(dependencies.clock);
+  constructor(context: CoordinatorContext) {
+    this.context = context;
+    this.#replayBudget = new ReplayBudget(context.clock);
   }
 
-  /** Loads the partitions that this broker leads from now on, and unloads the others. */
-  followTopic(image: MetadataImage): void {
-    const { topic, brokerId } = this.#options;
+  /** Called once, when the broker is registered. A coordinator with periodic tasks also starts them here. */
+  start(): void {
+    this.loadPartitions();
+  }
+
+  /** Loads the partitions that this broker leads unless they are loaded already, and unloads the others. */
+  loadPartitions(image: MetadataImage = this.context.image()): void {
+    const { topic, brokerId, findPartition } = this.context;
     const partitions = image.topics.byName.get(topic)?.partitions ?? [];
-    for (const index of this.partitions()) if (index >= partitions.length) this.unload(index);
+    for (const index of this.#shards.keys()) if (index >= partitions.length) this.#unload(index);
     partitions.forEach(({ leader }, index) => {
-      const found = leader === brokerId ? this.#dependencies.findPartition(index) : undefined;
-      if (typeof found === 'object') void this.load(found);
-      else this.unload(index);
+      const found = leader === brokerId ? findPartition(index) : undefined;
+      if (typeof found === 'object') this.#load(found);
+      else this.#unload(index);
     });
   }
 
   /** Applies a change of the cluster metadata. The hosted partitions must have applied it before. */
   onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
-    const isOwnTopic = ({ name }: { readonly name: string }): boolean => name === this.#options.topic;
+    const isOwnTopic = ({ name }: { readonly name: string }): boolean => name === this.context.topic;
     const isChanged =
       delta.createdTopics.some(isOwnTopic) ||
       delta.deletedTopics.some(isOwnTopic) ||
       delta.changedTopics.some(({ topic }) => isOwnTopic(topic));
-    if (isChanged) this.followTopic(image);
-  }
-
-  /** Loads a partition that this broker leads, unless its shard exists already. */
-  load(partition: Partition): Promise<void> {
-    const known = this.#shards.get(partition.partition);
-    if (this.#closed || (known !== undefined && known.partition === partition && known.phase !== 'closed')) {
-      return Promise.resolve();
-    }
-    known?.close();
-    const { format, createState, brokerId: _, topic: __, ...options } = this.#options;
-    const shard = new Shard({ ...options, partition }, format, createState, this.#dependencies);
-    this.#shards.set(partition.partition, shard);
-    return shard.load(this.#replayBudget);
-  }
-
-  /** Closes the shard of a partition that this broker does not lead any more. */
-  unload(partition: number): void {
-    this.#shards.get(partition)?.close();
-    this.#shards.delete(partition);
-  }
-
-  shard(partition: number): Shard<State, Rec> | undefined {
-    return this.#shards.get(partition);
-  }
-
-  /** The partitions that have a shard on this broker. */
-  partitions(): number[] {
-    return [...this.#shards.keys()];
-  }
-
-  shards(): Iterable<Shard<State, Rec>> {
-    return this.#shards.values();
+    if (isChanged) this.loadPartitions(image);
   }
 
   close(): void {
     this.#closed = true;
-    for (const shard of this.#shards.values()) shard.close();
-    this.#shards.clear();
+    for (const partition of this.#shards.keys()) this.#unload(partition);
   }
+
+  /** The partition of the topic that stores a key. */
+  partitionFor(key: string): number {
+    const { topic, image, config } = this.context;
+    const partitions = image().topics.byName.get(topic)?.partitions.length;
+    return partitionOfKey(key, partitions ?? INTERNAL_TOPICS.get(topic)!(config()).partitions);
+  }
+
+  /** Runs a request in the shard of a key, as `Shard.write` does. The error is NOT_COORDINATOR if there is no shard. */
+  write<Reply>(
+    key: string,
+    operation: (state: State) => CoordinatorResult<Reply, Rec>,
+    errorReply: (errorCode: ErrorCode) => Reply,
+    transaction?: ClientTransaction,
+  ): Promise<Reply> {
+    const shard = this.shard(this.partitionFor(key));
+    return shard?.write(operation, errorReply, transaction) ?? Promise.resolve(errorReply(ErrorCode.NOT_COORDINATOR));
+  }
+
+  /** Like `write`, for a request without records. */
+  read<Reply>(
+    key: string,
+    operation: (state: State) => Reply,
+    errorReply: (errorCode: ErrorCode) => Reply,
+  ): Promise<Reply> {
+    return this.write(key, (state) => ({ records: [], reply: operation(state) }), errorReply);
+  }
+
+  protected shard(partition: number): Shard<State, Rec> | undefined {
+    return this.#shards.get(partition);
+  }
+
+  protected shards(): Shard<State, Rec>[] {
+    return [...this.#shards.values()];
+  }
+
+  #load(partition: Partition): void {
+    const known = this.#shards.get(partition.partition);
+    if (this.#closed || (known?.partition === partition && known.phase !== 'closed')) return;
+    known?.close();
+    const shard = new Shard(partition, this.shardOptions, this.context);
+    this.#shards.set(partition.partition, shard);
+    void shard.load(this.#replayBudget);
+  }
+
+  #unload(partition: number): void {
+    this.#shards.get(partition)?.close();
+    this.#shards.delete(partition);
+  }
+}
+
+/** The key's Java hash modulo the partition count, as in Kafka. */
+export function partitionOfKey(key: string, partitions: number): number {
+  let hash = 0;
+  for (let at = 0; at < key.length; at++) hash = (Math.imul(hash, 31) + key.charCodeAt(at)) | 0;
+  // As in Kafka's Utils.abs, the smallest integer becomes 0 because it has no positive counterpart.
+  return (hash === -(2 ** 31) ? 0 : Math.abs(hash)) % partitions;
 }

@@ -1,6 +1,5 @@
 import type { Clock, Timer } from '../../base/clock.ts';
-import type { CoordinatorResult } from './coordinator-result.ts';
-import type { ShardTimers } from './shard-state.ts';
+import type { CoordinatorResult, ShardTimers } from './shard-state.ts';
 
 /** The timers of one shard by key. `run` executes the operation of an expired timer as a request of the shard. */
 export class KeyedTimers<Rec> implements ShardTimers<Rec> {

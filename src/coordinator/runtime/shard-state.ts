@@ -1,6 +1,18 @@
 /** The interfaces that a coordinator implements for the runtime: its state and the format of its records. */
+
 import type { Offset, ProducerId } from '../../base/units.ts';
-import type { CoordinatorResult } from './coordinator-result.ts';
+import type { ErrorCode } from '../../protocol/error-codes.ts';
+
+/** The outcome of a coordinator request. Lasting state changes only when the records are replayed. */
+export interface CoordinatorResult<Reply, Rec> {
+  readonly records: readonly Rec[];
+  readonly reply: Reply;
+  /**
+   * For state that changes before its record is written, as in a classic group between two generations. If set, the
+   * records are not replayed. Instead this is called with NONE when they are committed, or with the reason why not.
+   */
+  readonly onWriteCompleted?: (errorCode: ErrorCode) => void;
+}
 
 /** Offset of a replayed record and the transaction that it belongs to. */
 export interface RecordPosition {
@@ -14,11 +26,11 @@ export interface ShardState<Rec> {
   /** Applies one record. Its buffers may be views of a large read buffer: copy what is kept. */
   replay(record: Rec, position: RecordPosition): void;
   /** Applies or drops the records of a producer's transaction when its marker is read. */
-  endTransaction(producerId: ProducerId, committed: boolean): void;
+  endTransaction?(producerId: ProducerId, committed: boolean): void;
   /** Called when the whole log has been replayed, before the first request. */
-  onLoaded(): void;
+  onLoaded?(): void;
   /** Called when this broker stops being the coordinator. Pending requests must be answered; no other call follows. */
-  onUnloaded(): void;
+  onUnloaded?(): void;
 }
 
 /** Converts a coordinator's records to and from the key and value of log records. */

@@ -19,17 +19,16 @@ import { buildMarker, type TransactionMarker } from '../../records/transaction-m
 import type { Partition } from '../../replication/partition.ts';
 import type { VerificationGuard } from '../../storage/producers/transaction-verification.ts';
 import { CommitQueue } from './commit-queue.ts';
-import { toCoordinatorError } from './coordinator-error.ts';
-import type { CoordinatorResult } from './coordinator-result.ts';
 import { KeyedTimers } from './keyed-timers.ts';
 import type { ReplayBudget } from './replay-budget.ts';
 import { replayLog } from './replay-log.ts';
-import type { RecordFormat, ShardState, ShardTimers } from './shard-state.ts';
+import type { CoordinatorResult, RecordFormat, ShardState, ShardTimers } from './shard-state.ts';
 
 export type ShardPhase = 'loading' | 'active' | 'closed';
 
-export interface ShardOptions {
-  readonly partition: Partition;
+export interface ShardOptions<State, Rec> {
+  readonly format: RecordFormat<Rec>;
+  readonly createState: (timers: ShardTimers<Rec>) => State;
   /** Codec number of the batches; see CODECS. */
   readonly codec: () => number;
   readonly loadChunkBytes: () => number;
@@ -56,8 +55,7 @@ const BATCH_TARGET_BYTES = 512 * 1024;
 export class Shard<State extends ShardState<Rec>, Rec> {
   readonly partition: Partition;
   readonly state: State;
-  readonly #options: ShardOptions;
-  readonly #format: RecordFormat<Rec>;
+  readonly #options: ShardOptions<State, Rec>;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #timers: KeyedTimers<Rec>;
@@ -67,20 +65,13 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   /** End offset of the last write. Replies wait until all records below it are committed. */
   #writtenTo: Offset = 0;
 
-  constructor(
-    options: ShardOptions,
-    format: RecordFormat<Rec>,
-    createState: (timers: ShardTimers<Rec>) => State,
-    dependencies: ShardDependencies,
-  ) {
+  constructor(partition: Partition, options: ShardOptions<State, Rec>, dependencies: ShardDependencies) {
     this.#options = options;
-    this.#format = format;
     this.#clock = dependencies.clock;
-    this.partition = options.partition;
-    const { topic, partition } = options.partition;
-    this.#logger = dependencies.logger.with({ topic, partition });
+    this.partition = partition;
+    this.#logger = dependencies.logger.with({ topic: partition.topic, partition: partition.partition });
     this.#timers = new KeyedTimers(dependencies.clock, (operation) => this.#runTimer(operation));
-    this.state = createState(this.#timers);
+    this.state = options.createState(this.#timers);
     this.#commits = new CommitQueue(
       { timeoutMs: options.commitTimeoutMs, highWatermark: () => this.partition.highWatermark },
       dependencies,
@@ -100,10 +91,10 @@ export class Shard<State extends ShardState<Rec>, Rec> {
         this.partition.log,
         {
           record: (key, value, position) => {
-            const record = this.#format.decode(key, value);
+            const record = this.#options.format.decode(key, value);
             if (record !== undefined) this.state.replay(record, position);
           },
-          endTransaction: (producerId, committed) => this.state.endTransaction(producerId, committed),
+          endTransaction: (producerId, committed) => this.state.endTransaction?.(producerId, committed),
         },
         {
           chunkBytes: this.#options.loadChunkBytes(),
@@ -114,7 +105,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
       if (records === undefined) return;
       this.#writtenTo = this.partition.log.endOffset;
       this.#phase = 'active';
-      this.state.onLoaded();
+      this.state.onLoaded?.();
       const ms = Math.round(this.#clock.monotonicMs() - startedMs);
       if (records > 0) this.#logger.info('Coordinator partition loaded', { records, ms });
     } catch (error) {
@@ -157,7 +148,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     if (!outcome.ok) return Promise.resolve(outcome.errorCode);
     this.#writtenTo = outcome.lastOffset + 1;
     try {
-      this.state.endTransaction(marker.producerId, marker.committed);
+      this.state.endTransaction?.(marker.producerId, marker.committed);
     } catch (error) {
       this.#fail('Cannot end a transaction', error);
       return Promise.resolve(ErrorCode.NOT_COORDINATOR);
@@ -178,7 +169,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     this.#stopListening();
     this.#timers.cancelAll();
     this.#commits.failAll(ErrorCode.NOT_COORDINATOR);
-    if (wasActive) this.state.onUnloaded();
+    if (wasActive) this.state.onUnloaded?.();
   }
 
   #phaseError(): Code {
@@ -216,7 +207,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
       this.#commits.add(this.#writtenTo, undefined, complete);
       return;
     }
-    const bytes = encodeBatches(result.records, this.#format, {
+    const bytes = encodeBatches(result.records, this.#options.format, {
       timestamp: this.#clock.wallMs(),
       header: {
         codec: this.#options.codec(),
@@ -293,6 +284,31 @@ function encodeBatches<Rec>(
   }
   batches.push(writer.finish(header));
   return batches.length === 1 ? batches[0]! : Buffer.concat(batches);
+}
+
+/**
+ * Translates the error of a failed append into the error that a client of a coordinator understands, as Kafka's
+ * CoordinatorOperationExceptionHelper does.
+ */
+function toCoordinatorError(appendError: Code): Code {
+  switch (appendError) {
+    case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+    case ErrorCode.NOT_ENOUGH_REPLICAS:
+    case ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+    case ErrorCode.REQUEST_TIMED_OUT:
+      return ErrorCode.COORDINATOR_NOT_AVAILABLE;
+    case ErrorCode.NOT_LEADER_OR_FOLLOWER:
+    case ErrorCode.KAFKA_STORAGE_ERROR:
+      return ErrorCode.NOT_COORDINATOR;
+    case ErrorCode.MESSAGE_TOO_LARGE:
+    case ErrorCode.RECORD_LIST_TOO_LARGE:
+    case ErrorCode.INVALID_FETCH_SIZE:
+      return ErrorCode.UNKNOWN_SERVER_ERROR;
+    case ErrorCode.NETWORK_EXCEPTION:
+      return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+    default:
+      return appendError;
+  }
 }
 
 function stackOf(error: unknown): string | undefined {

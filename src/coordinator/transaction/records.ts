@@ -1,9 +1,8 @@
 /** The records of `__transaction_state` in Kafka's format: the latest one of a transactional id is its state. */
-import { MalformedMessage } from '../../protocol/codec.ts';
 import { transactionLogKey, transactionLogValue } from '../../protocol/state/transaction-records.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
+import { type CoordinatorRecord, formatOf, recordKind } from '../runtime/record-kind.ts';
 import type { RecordFormat } from '../runtime/shard-state.ts';
-import { decodeTagged, encodeTagged, tagOf } from '../runtime/tagged-message.ts';
 import { partitionsByTopic } from './partitions-by-topic.ts';
 import { TRANSACTION_STATUSES, type Transaction, type TransactionStatus } from './transaction.ts';
 
@@ -13,23 +12,24 @@ export interface TransactionRecord {
   readonly transaction: Transaction | null;
 }
 
-const KEY_VERSION = 0;
+const TRANSACTION_LOG = recordKind(transactionLogKey, transactionLogValue);
+const FORMAT = formatOf([TRANSACTION_LOG]);
 const UNKNOWN_EPOCH = -1;
 
 /** `valueVersion` is 1 if `transaction.version` is at least 1, otherwise 0. */
 export function transactionFormat(valueVersion: () => 0 | 1): RecordFormat<TransactionRecord> {
   return {
-    encode: ({ transactionalId, transaction }) => ({
-      key: encodeTagged(transactionLogKey.type, transactionLogKey, KEY_VERSION, { transactionalId }),
-      value: transaction === null ? null : encodeValue(transaction, valueVersion()),
-    }),
+    encode: ({ transactionalId, transaction }) =>
+      FORMAT.encode(
+        transaction === null ? TRANSACTION_LOG.tombstone({ transactionalId }) : recordOf(transaction, valueVersion()),
+      ),
     decode,
   };
 }
 
-function encodeValue(transaction: Transaction, version: 0 | 1): Buffer {
-  const { status, partitions } = transaction;
-  return encodeTagged(version, transactionLogValue, version, {
+function recordOf(transaction: Transaction, version: 0 | 1): CoordinatorRecord {
+  const { transactionalId, status, partitions } = transaction;
+  const value = {
     producerId: transaction.producerId,
     producerEpoch: transaction.producerEpoch,
     transactionTimeoutMs: transaction.timeoutMs,
@@ -44,40 +44,34 @@ function encodeValue(transaction: Transaction, version: 0 | 1): Buffer {
       nextProducerId: transaction.nextProducerId,
       clientTransactionVersion: transaction.clientVersion,
     }),
-  });
+  };
+  return TRANSACTION_LOG.record({ transactionalId }, value, version);
 }
 
 function decode(key: Buffer | null, value: Buffer | null): TransactionRecord | undefined {
-  const type = tagOf(key, 'the key of a transaction record');
-  if (key === null || type !== transactionLogKey.type) return undefined;
-  try {
-    const { transactionalId } = decodeTagged(transactionLogKey, KEY_VERSION, key);
-    if (value === null) return { transactionalId, transaction: null };
-    const version = tagOf(value, 'the value of a transaction record');
-    if (version < 0 || version > transactionLogValue.versions.to) return undefined;
-    const fields = decodeTagged(transactionLogValue, version, value);
-    const partitions = (fields.transactionPartitions ?? []).map(({ topic, partitionIds }) => {
-      return { topic, partitions: partitionIds };
-    });
-    const transaction: Transaction = {
-      transactionalId,
-      status: statusOf(fields.transactionStatus),
-      producerId: fields.producerId,
-      producerEpoch: fields.producerEpoch,
-      previousProducerId: fields.previousProducerId,
-      nextProducerId: fields.nextProducerId,
-      lastProducerEpoch: UNKNOWN_EPOCH,
-      timeoutMs: fields.transactionTimeoutMs,
-      partitions: partitionsByTopic(partitions),
-      startMs: fields.transactionStartTimestampMs,
-      updateMs: fields.transactionLastUpdateTimestampMs,
-      clientVersion: fields.clientTransactionVersion,
-    };
-    return { transactionalId, transaction };
-  } catch (error) {
-    if (!(error instanceof MalformedMessage)) throw error;
-    throw new CorruptRecords(`cannot decode a transaction record: ${error.message}`, { cause: error });
-  }
+  const record = FORMAT.decode(key, value);
+  if (record === undefined || !TRANSACTION_LOG.has(record)) return undefined;
+  const { transactionalId } = record.key;
+  const fields = record.value;
+  if (fields === null) return { transactionalId, transaction: null };
+  const partitions = (fields.transactionPartitions ?? []).map(({ topic, partitionIds }) => {
+    return { topic, partitions: partitionIds };
+  });
+  const transaction: Transaction = {
+    transactionalId,
+    status: statusOf(fields.transactionStatus),
+    producerId: fields.producerId,
+    producerEpoch: fields.producerEpoch,
+    previousProducerId: fields.previousProducerId,
+    nextProducerId: fields.nextProducerId,
+    lastProducerEpoch: UNKNOWN_EPOCH,
+    timeoutMs: fields.transactionTimeoutMs,
+    partitions: partitionsByTopic(partitions),
+    startMs: fields.transactionStartTimestampMs,
+    updateMs: fields.transactionLastUpdateTimestampMs,
+    clientVersion: fields.clientTransactionVersion,
+  };
+  return { transactionalId, transaction };
 }
 
 function statusOf(number: number): TransactionStatus {

@@ -2,12 +2,14 @@
  * A simulated broker that leads the only partition of `__transaction_state`, for tests of the transaction coordinator. The test
  * answers the markers. Time and disk are simulated.
  */
+
 import assert from 'node:assert/strict';
 import { silentLogger } from '../../base/logger.ts';
 import { seededRandom } from '../../base/random.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import type { BrokerId } from '../../base/units.ts';
+import { loadBrokerConfig } from '../../config/load-broker-config.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../controller/topic-names.ts';
 import { emptyImage, type MetadataImage } from '../../metadata/image.ts';
 import { applyRecords } from '../../metadata/image-builder.ts';
@@ -27,6 +29,14 @@ const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
 /** Has the partitions 0 to 2: the first two are led by the brokers 1 and 2, and the last one has no leader. */
 export const TEST_TOPIC = 'orders';
 const TEST_TOPIC_ID = 'qqqqqqqqqqqqqqqqqqqqqg';
+const CONFIG = loadBrokerConfig({
+  overrides: {
+    'transactional.id.expiration.ms': '3600000',
+    'transaction.remove.expired.transaction.cleanup.interval.ms': '600000',
+    'transaction.state.log.load.buffer.size': '4096',
+    'request.timeout.ms': '5000',
+  },
+});
 
 export class SimulatedTransactionBroker {
   readonly clock = new SimulatedClock();
@@ -74,28 +84,21 @@ export class SimulatedTransactionBroker {
     const { partitionEpoch } = this.partition.state;
     const state = { leader: 1, leaderEpoch: ++this.#epoch, partitionEpoch: partitionEpoch + 1 };
     this.partition.update({ ...state, replicas: [1], inSyncReplicas: [1] });
-    this.coordinator = new TransactionCoordinator(
-      {
-        brokerId: 1,
-        settings: () => ({ maxTimeoutMs: 900_000, idExpirationMs: 3_600_000 }),
-        timeoutCheckMs: 10_000,
-        expiryCheckMs: 600_000,
-        partitions: () => 1,
-        loadChunkBytes: () => 4096,
-        commitTimeoutMs: () => 5000,
+    this.coordinator = new TransactionCoordinator({
+      brokerId: 1,
+      topic: TRANSACTION_STATE_TOPIC,
+      config: () => CONFIG,
+      random: seededRandom(3),
+      clock: this.clock,
+      logger: silentLogger,
+      image: () => this.image,
+      findPartition: () => this.partition,
+      nextProducerId: async () => this.#producerIds++,
+      writeMarkers: async (broker, markers) => {
+        this.requests.push({ broker, markers });
+        return { markers: markers.map((marker) => this.#respond(marker)) };
       },
-      {
-        clock: this.clock,
-        logger: silentLogger,
-        image: () => this.image,
-        findPartition: () => this.partition,
-        nextProducerId: async () => this.#producerIds++,
-        writeMarkers: async (broker, markers) => {
-          this.requests.push({ broker, markers });
-          return { markers: markers.map((marker) => this.#respond(marker)) };
-        },
-      },
-    );
+    });
     this.coordinator.start();
     await this.settle();
   }

@@ -5,21 +5,16 @@
  * committed. Then every partition of the transaction gets a marker, and the second record completes the transaction. After
  * a crash, the next coordinator finds the decision in the log and writes the markers again, which is harmless.
  */
-import type { Clock, Timer } from '../../base/clock.ts';
+
+import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
 import { pushAll } from '../../base/push-all.ts';
-import type { BrokerId, ProducerId } from '../../base/units.ts';
+import type { ProducerId } from '../../base/units.ts';
 import { sleep, withTimeout } from '../../base/waiting.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../controller/topic-names.ts';
-import type { MetadataDelta } from '../../metadata/delta.ts';
-import type { MetadataImage } from '../../metadata/image.ts';
 import { TRANSACTION_VERSION_FEATURE } from '../../metadata/records.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';
-import type { Partition } from '../../replication/partition.ts';
-import { CoordinatorRuntime, type RuntimeOptions } from '../runtime/coordinator.ts';
-import { partitionOfKey } from '../runtime/partition-of-key.ts';
-import type { Shard } from '../runtime/shard.ts';
+import { Coordinator, type CoordinatorContext } from '../runtime/coordinator.ts';
+import type { Shard, ShardOptions } from '../runtime/shard.ts';
 import { MarkerSender, type MarkerSenderDependencies } from './marker-sender.ts';
 import type { PartitionsByTopic } from './partitions-by-topic.ts';
 import { type TransactionRecord, transactionFormat } from './records.ts';
@@ -40,28 +35,7 @@ import {
 } from './transaction.ts';
 import { TransactionShard } from './transaction-shard.ts';
 
-/** Broker configs of the transaction coordinator. They are read for each use because some can change at run time. */
-export interface TransactionSettings {
-  readonly maxTimeoutMs: number;
-  readonly idExpirationMs: number;
-}
-
-export interface TransactionCoordinatorOptions
-  extends Pick<RuntimeOptions<TransactionShard, TransactionRecord>, 'loadChunkBytes' | 'commitTimeoutMs'> {
-  readonly brokerId: BrokerId;
-  readonly settings: () => TransactionSettings;
-  /** Interval at which transactions are checked for their timeout, and transactional ids for their expiry. */
-  readonly timeoutCheckMs: number;
-  readonly expiryCheckMs: number;
-  /** Number of partitions that the topic will have; used only until it exists. */
-  readonly partitions: () => number;
-}
-
-export interface TransactionCoordinatorDependencies extends MarkerSenderDependencies {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /** The partition of the topic if this broker hosts it, otherwise an error code. */
-  readonly findPartition: (partition: number) => Partition | Code;
+export interface TransactionContext extends CoordinatorContext, Pick<MarkerSenderDependencies, 'writeMarkers'> {
   /** Rejects with a SluiceError if no producer id can be allocated. */
   readonly nextProducerId: () => Promise<ProducerId>;
 }
@@ -95,54 +69,42 @@ interface Outcome {
   readonly transaction?: Transaction | undefined;
 }
 
-export class TransactionCoordinator {
-  readonly #options: TransactionCoordinatorOptions;
-  readonly #dependencies: TransactionCoordinatorDependencies;
-  readonly #runtime: CoordinatorRuntime<TransactionShard, TransactionRecord>;
+export class TransactionCoordinator extends Coordinator<TransactionShard, TransactionRecord> {
+  protected readonly shardOptions: ShardOptions<TransactionShard, TransactionRecord> = {
+    format: transactionFormat(() => (this.#version > 0 ? 1 : 0)),
+    createState: () => new TransactionShard((prepared) => this.#complete(prepared)),
+    codec: () => UNCOMPRESSED,
+    loadChunkBytes: () => this.context.config().get('transaction.state.log.load.buffer.size'),
+    commitTimeoutMs: () => this.context.config().get('request.timeout.ms'),
+  };
+  readonly #allocateProducerId: () => Promise<ProducerId>;
   readonly #markers: MarkerSender;
   readonly #unchangedSinceMs = new WeakMap<Transaction, number>();
   /** Transactions whose markers are being written, by transactional id. */
   readonly #completing = new Map<string, Promise<void>>();
   #timers: Timer[] = [];
 
-  constructor(options: TransactionCoordinatorOptions, dependencies: TransactionCoordinatorDependencies) {
-    this.#options = options;
-    this.#dependencies = dependencies;
-    this.#markers = new MarkerSender(dependencies);
-    const { brokerId, loadChunkBytes, commitTimeoutMs } = options;
-    this.#runtime = new CoordinatorRuntime(
-      {
-        topic: TRANSACTION_STATE_TOPIC,
-        brokerId,
-        codec: () => UNCOMPRESSED,
-        loadChunkBytes,
-        commitTimeoutMs,
-        format: transactionFormat(() => (this.#version > 0 ? 1 : 0)),
-        createState: () => new TransactionShard((prepared) => this.#complete(prepared)),
-      },
-      dependencies,
-    );
+  constructor(context: TransactionContext) {
+    super(context);
+    this.#allocateProducerId = context.nextProducerId;
+    this.#markers = new MarkerSender(context);
   }
 
   /** The finalized level of `transaction.version`. */
   get #version(): number {
-    return this.#dependencies.image().features.get(TRANSACTION_VERSION_FEATURE) ?? 0;
+    return this.context.image().features.get(TRANSACTION_VERSION_FEATURE) ?? 0;
   }
 
   get #nowMs(): number {
-    return this.#dependencies.clock.wallMs();
+    return this.context.clock.wallMs();
   }
 
-  /** Loads the partitions that this broker leads, unless they are loaded already. */
-  loadPartitions(): void {
-    this.#runtime.followTopic(this.#dependencies.image());
-  }
-
-  /** Loads the partitions, and starts the periodic checks of transactions. */
-  start(): void {
-    const { clock } = this.#dependencies;
-    const { timeoutCheckMs, expiryCheckMs } = this.#options;
-    this.loadPartitions();
+  override start(): void {
+    super.start();
+    const { clock } = this.context;
+    const config = this.context.config();
+    const timeoutCheckMs = config.get('transaction.abort.timed.out.transaction.cleanup.interval.ms');
+    const expiryCheckMs = config.get('transaction.remove.expired.transaction.cleanup.interval.ms');
     const options = { keepsProcessAlive: false };
     this.#timers = [
       clock.every(timeoutCheckMs, () => this.#abortTimedOut(), options),
@@ -150,30 +112,19 @@ export class TransactionCoordinator {
     ];
   }
 
-  /** Applies a change of the cluster metadata. The hosted partitions must have applied it before. */
-  onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
-    this.#runtime.onMetadataUpdate(delta, image);
-  }
-
-  close(): void {
+  override close(): void {
     for (const timer of this.#timers) timer.cancel();
-    this.#runtime.close();
-  }
-
-  /** The partition of `__transaction_state` that stores a transactional id. */
-  partitionFor(transactionalId: string): number {
-    const topic = this.#dependencies.image().topics.byName.get(TRANSACTION_STATE_TOPIC);
-    return partitionOfKey(transactionalId, topic?.partitions.length ?? this.#options.partitions());
+    super.close();
   }
 
   #shardOf(transactionalId: string): TransactionsShard | undefined {
-    return this.#runtime.shard(this.partitionFor(transactionalId));
+    return this.shard(this.partitionFor(transactionalId));
   }
 
   /** InitProducerId: gives the producer an id and an epoch. An open transaction of its predecessor is aborted first. */
   async initProducer(transactionalId: string, options: InitProducerOptions): Promise<ProducerResult> {
     const { timeoutMs, expected } = options;
-    if (timeoutMs <= 0 || timeoutMs > this.#options.settings().maxTimeoutMs) {
+    if (timeoutMs <= 0 || timeoutMs > this.context.config().get('transaction.max.timeout.ms')) {
       return { errorCode: ErrorCode.INVALID_TRANSACTION_TIMEOUT, ...NO_PRODUCER };
     }
     const deadlineMs = this.#completionDeadlineMs();
@@ -263,7 +214,7 @@ export class TransactionCoordinator {
   /** Lists the transactional ids of this broker. Returns an error code if a partition is still being loaded. */
   async list(isIncluded: (transaction: Transaction) => boolean): Promise<Transaction[] | Code> {
     const lists = await Promise.all(
-      [...this.#runtime.shards()].map((shard) =>
+      this.shards().map((shard) =>
         shard.read<Transaction[] | Code>(
           ({ transactions }) => [...transactions.values()].filter(isIncluded),
           (errorCode) => errorCode,
@@ -315,7 +266,7 @@ export class TransactionCoordinator {
   /** Undefined if no producer id can be allocated now. As in Kafka, the client retries later. */
   async #nextProducerId(): Promise<ProducerId | undefined> {
     try {
-      return await this.#dependencies.nextProducerId();
+      return await this.#allocateProducerId();
     } catch (error) {
       if (error instanceof SluiceError) return undefined;
       throw error;
@@ -323,12 +274,12 @@ export class TransactionCoordinator {
   }
 
   #completionDeadlineMs(): number {
-    return this.#dependencies.clock.monotonicMs() + MAX_COMPLETION_WAIT_MS;
+    return this.context.clock.monotonicMs() + MAX_COMPLETION_WAIT_MS;
   }
 
   /** Resolves with false after the deadline. */
   async #waitForCompletion(transactionalId: string, deadlineMs: number): Promise<boolean> {
-    const { clock } = this.#dependencies;
+    const { clock } = this.context;
     const waitMs = deadlineMs - clock.monotonicMs();
     if (waitMs <= 0) return false;
     await withTimeout(clock, waitMs, Promise.resolve(this.#completionOf(transactionalId)));
@@ -356,7 +307,7 @@ export class TransactionCoordinator {
   async #writeMarkers(prepared: Transaction): Promise<void> {
     const { transactionalId, producerId, producerEpoch, clientVersion: transactionVersion } = prepared;
     // The shard calls this while it writes the decision. In the next turn of the event loop, the producer has its answer.
-    await new Promise<void>((resolve) => this.#dependencies.clock.afterTurn(resolve));
+    await new Promise<void>((resolve) => this.context.clock.afterTurn(resolve));
     // `read` waits until the decision is committed.
     const shard = this.#shardOf(transactionalId);
     if (shard === undefined) return;
@@ -389,12 +340,12 @@ export class TransactionCoordinator {
   }
 
   #pause(): Promise<void> {
-    return sleep(this.#dependencies.clock, RETRY_MS, { keepsProcessAlive: false });
+    return sleep(this.context.clock, RETRY_MS, { keepsProcessAlive: false });
   }
 
   #abortTimedOut(): void {
     const nowMs = this.#nowMs;
-    for (const shard of this.#runtime.shards()) {
+    for (const shard of this.shards()) {
       if (shard.phase !== 'active') continue;
       for (const transaction of shard.state.transactions.values()) {
         if (hasTimedOut(transaction, nowMs) || this.#isAbandoned(transaction)) void this.#abort(transaction);
@@ -408,7 +359,7 @@ export class TransactionCoordinator {
    */
   #isAbandoned(transaction: Transaction): boolean {
     if (transaction.status !== 'Ongoing') return false;
-    const nowMs = this.#dependencies.clock.monotonicMs();
+    const nowMs = this.context.clock.monotonicMs();
     const sinceMs = this.#unchangedSinceMs.get(transaction) ?? nowMs;
     this.#unchangedSinceMs.set(transaction, sinceMs);
     return nowMs - sinceMs > transaction.timeoutMs;
@@ -423,13 +374,13 @@ export class TransactionCoordinator {
     );
     if (errorCode !== ErrorCode.NONE) return;
     const fields = { transactionalId, producerId, producerEpoch, timeoutMs };
-    this.#dependencies.logger.info('A transaction exceeded its timeout and is aborted', fields);
+    this.context.logger.info('A transaction exceeded its timeout and is aborted', fields);
   }
 
   #forgetExpired(): void {
     const nowMs = this.#nowMs;
-    const { idExpirationMs } = this.#options.settings();
-    for (const shard of this.#runtime.shards()) {
+    const idExpirationMs = this.context.config().get('transactional.id.expiration.ms');
+    for (const shard of this.shards()) {
       void shard.write<void>(
         ({ transactions }) => ({
           records: [...transactions.values()]

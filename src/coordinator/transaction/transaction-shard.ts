@@ -22,16 +22,8 @@ export class TransactionShard implements ShardState<TransactionRecord> {
     if (this.#isLoaded && isPrepared(transaction)) this.#onPrepared(transaction);
   }
 
-  endTransaction(): void {
-    // The coordinator writes its own records outside of transactions.
-  }
-
   onLoaded(): void {
     this.#isLoaded = true;
     for (const transaction of this.transactions.values()) if (isPrepared(transaction)) this.#onPrepared(transaction);
-  }
-
-  onUnloaded(): void {
-    // No client waits for a response from this shard.
   }
 }

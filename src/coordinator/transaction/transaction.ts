@@ -13,6 +13,7 @@
  * In the prepared states a producer already has the response to its EndTxn, with its next epoch and possibly another
  * producer id. So requests wait with CONCURRENT_TRANSACTIONS and are judged by the complete state, as in Kafka.
  */
+
 import type { ProducerId, Timestamp } from '../../base/units.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';
 import { NO_PRODUCER_ID } from '../../records/batch.ts';

@@ -1,9 +1,10 @@
 /** FindCoordinator (10), versions 0-6: the brokers that coordinate groups and transactions. */
 import { type FindCoordinatorResponse, findCoordinator } from '../../../protocol/apis/find-coordinator.ts';
 import { type ErrorCode as Code, ErrorCode, errorMessage } from '../../../protocol/error-codes.ts';
-import { Operation } from '../../../security/operations.ts';
+import { CLUSTER_NAME, ResourceType } from '../../../security/acl-types.ts';
+import type { CoordinatorEntry } from '../../coordinators.ts';
 import { type BrokerAddress, brokersOf } from '../../membership/cluster-view.ts';
-import type { BrokerServices, CoordinatorEntry } from '../../services.ts';
+import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { deniedError } from '../rights.ts';
 
@@ -15,13 +16,14 @@ type Coordinator = Pick<BrokerAddress, 'id' | 'host' | 'port'> & {
 export const handleFindCoordinator = (services: BrokerServices) =>
   handler(findCoordinator, 'checked by the handler', async (request, context): Promise<FindCoordinatorResponse> => {
     const version = context.header.apiVersion;
-    const entry = services.coordinators.find(({ keyType }) => keyType === request.keyType);
+    const entry = services.coordinators.find(({ lookup }) => lookup?.keyType === request.keyType);
     if (entry !== undefined) await services.internalTopics.ensure(entry.topic);
     const find = (key: string): Coordinator => {
-      if (entry === undefined) return noCoordinator(ErrorCode.INVALID_REQUEST);
-      return context.access.allows(Operation.describe, entry.resourceType, key)
+      if (entry?.lookup === undefined) return noCoordinator(ErrorCode.INVALID_REQUEST);
+      const { operation, resourceType } = entry.lookup;
+      return context.access.allows(operation, resourceType, resourceType === ResourceType.cluster ? CLUSTER_NAME : key)
         ? findLeader(services, entry, key, context.connection.listenerName)
-        : noCoordinator(deniedError(entry.resourceType));
+        : noCoordinator(deniedError(resourceType));
     };
     if (version >= findCoordinator.since.keyList) {
       return {
@@ -43,7 +45,7 @@ export const handleFindCoordinator = (services: BrokerServices) =>
     return { nodeId, ...coordinator, errorMessage: message, coordinators: [] };
   });
 
-/** The coordinator is the leader of the partition that stores the group or transactional id. */
+/** The coordinator is the leader of the partition that stores the key. */
 function findLeader(
   { quorum }: BrokerServices,
   { topic, coordinator }: CoordinatorEntry,

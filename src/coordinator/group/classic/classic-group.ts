@@ -2,6 +2,7 @@
  * The state of a classic group: members, generation, leader, protocol and pending requests. Timers and records are
  * handled by the other files of this folder.
  */
+
 import { assert } from '../../../base/assert.ts';
 import type { Timestamp } from '../../../base/units.ts';
 import type { JoinGroupResponse } from '../../../protocol/apis/join-group.ts';
@@ -9,11 +10,15 @@ import type { SyncGroupResponse } from '../../../protocol/apis/sync-group.ts';
 import { subscribedTopicsIn } from '../../../protocol/consumer-protocol.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
 import { CONSUMER_PROTOCOL_TYPE } from '../../../protocol/state/consumer-protocol.ts';
+import { groupMetadataKey, groupMetadataValue } from '../../../protocol/state/group-records.ts';
+import { type CoordinatorRecord, recordKind } from '../../runtime/record-kind.ts';
 import type { CommitDecision, Group, OffsetCommitter } from '../group.ts';
-import { type GroupRecord, groupTombstone } from '../records.ts';
 import { joinErrorResponse, syncErrorResponse } from './error-responses.ts';
 import { type ClassicMember, metadataOf, preferredProtocol, type SupportedProtocol } from './member.ts';
 import { CLASSIC_STATE_NAMES, type ClassicEvent, type ClassicState, COMMIT_ERRORS, nextState } from './states.ts';
+
+/** Version 3 is the one that Kafka 4.4 writes. */
+export const GROUP_METADATA = recordKind(groupMetadataKey, groupMetadataValue, 3);
 
 /** The fields of a group that its record stores. */
 export interface ClassicGroupMetadata {
@@ -36,6 +41,7 @@ const NEW_GROUP: ClassicGroupMetadata = {
 
 export class ClassicGroup implements Group {
   readonly type = 'classic';
+  readonly isKeptWhenEmpty = false;
   readonly groupId: string;
   /** By member id, in the order in which they joined. */
   readonly members = new Map<string, ClassicMember>();
@@ -345,7 +351,7 @@ export class ClassicGroup implements Group {
     return knowsTopics && this.#state === 'stable' ? commitTimestamp : undefined;
   }
 
-  tombstones(): readonly GroupRecord[] {
-    return [groupTombstone('groupMetadata', { group: this.groupId })];
+  tombstones(): readonly CoordinatorRecord[] {
+    return [GROUP_METADATA.tombstone({ group: this.groupId })];
   }
 }

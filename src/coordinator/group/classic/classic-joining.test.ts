@@ -136,7 +136,7 @@ describe('a group', () => {
   });
 
   it('counts pending joins towards its maximum size, and lets a pending member send its request again', async () => {
-    const broker = await SimulatedGroupBroker.create({ settings: { maxMembers: 2 } });
+    const broker = await SimulatedGroupBroker.create({ config: { 'group.max.size': '2' } });
     const ids = [];
     for (let at = 0; at < 2; at++) ids.push((await broker.immediately(join(broker))).memberId);
     const waiting = ids.map((memberId) => join(broker, { memberId }));

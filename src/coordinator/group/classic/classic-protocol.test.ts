@@ -31,7 +31,7 @@ async function join(broker: SimulatedGroupBroker, change: Change = {}) {
 async function stableGroup(broker: SimulatedGroupBroker, size: number, change: Change = {}) {
   const joining = [];
   for (let at = 0; at < size; at++) joining.push(await join(broker, change));
-  await broker.advance(broker.settings.initialRebalanceDelayMs * 2 + 500);
+  await broker.advance(broker.config.get('group.initial.rebalance.delay.ms') * 2 + 500);
   const answers = await Promise.all(joining.map(({ reply }) => broker.immediately(reply)));
   const { generationId } = answers[0]!;
   const members = answers.map(({ memberId }) => memberId);
@@ -214,7 +214,7 @@ describe('a classic group', () => {
   });
 
   it('rejects members above its maximum size', async () => {
-    const broker = await SimulatedGroupBroker.create({ settings: { maxMembers: 2 } });
+    const broker = await SimulatedGroupBroker.create({ config: { 'group.max.size': '2' } });
     await stableGroup(broker, 2);
     const third = await join(broker, { memberId: '' });
     assert.equal(nameOf(await broker.immediately(third.reply)), 'GROUP_MAX_SIZE_REACHED');

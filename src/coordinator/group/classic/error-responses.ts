@@ -1,4 +1,5 @@
 /** Error responses for JoinGroup and SyncGroup. */
+
 import type { JoinGroupResponse } from '../../../protocol/apis/join-group.ts';
 import type { SyncGroupResponse } from '../../../protocol/apis/sync-group.ts';
 import type { ErrorCode } from '../../../protocol/error-codes.ts';

@@ -2,15 +2,16 @@
  * Converts a classic group to and from its record, which has the members and assignment of the last stable generation.
  */
 import { assert } from '../../../base/assert.ts';
-import { type GroupRecord, type GroupRecordOf, groupRecord } from '../records.ts';
-import { ClassicGroup } from './classic-group.ts';
+import type { Decoded } from '../../../protocol/schema.ts';
+import type { groupMetadataValue } from '../../../protocol/state/group-records.ts';
+import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
+import { ClassicGroup, GROUP_METADATA } from './classic-group.ts';
 import { metadataOf, NO_ASSIGNMENT } from './member.ts';
 import { PendingRequests } from './pending-requests.ts';
 
 /** The record of the group in its current state with the given assignments by member id. */
-export function classicGroupRecord(group: ClassicGroup, assignments: ReadonlyMap<string, Buffer>): GroupRecord {
-  return groupRecord(
-    'groupMetadata',
+export function classicGroupRecord(group: ClassicGroup, assignments: ReadonlyMap<string, Buffer>): CoordinatorRecord {
+  return GROUP_METADATA.record(
     { group: group.groupId },
     {
       protocolType: group.protocolType,
@@ -37,10 +38,9 @@ export function classicGroupRecord(group: ClassicGroup, assignments: ReadonlyMap
 }
 
 /** The record of a new group without members, written when the first member joins. */
-export function newGroupRecord(group: ClassicGroup): GroupRecord {
+export function newGroupRecord(group: ClassicGroup): CoordinatorRecord {
   const { groupId, stateTimestamp } = group;
-  return groupRecord(
-    'groupMetadata',
+  return GROUP_METADATA.record(
     { group: groupId },
     {
       protocolType: '',
@@ -54,10 +54,9 @@ export function newGroupRecord(group: ClassicGroup): GroupRecord {
 }
 
 /** Restores a group from its record. */
-export function groupFromRecord({ key, value }: GroupRecordOf<'groupMetadata'>): ClassicGroup {
-  assert(value !== null, 'a tombstone does not describe a group');
+export function groupFromRecord(groupId: string, value: Readonly<Decoded<typeof groupMetadataValue>>): ClassicGroup {
   const { protocolType, protocol } = value;
-  const group = new ClassicGroup(key.group, value.members.length === 0 ? 'empty' : 'stable', {
+  const group = new ClassicGroup(groupId, value.members.length === 0 ? 'empty' : 'stable', {
     generation: value.generation,
     protocolType: protocolType === '' ? undefined : protocolType,
     protocol,

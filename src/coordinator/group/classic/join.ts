@@ -1,4 +1,5 @@
 /** JoinGroup requests for classic groups: new, existing and static members. */
+
 import type { Random } from '../../../base/random.ts';
 import {
   type JoinGroupRequest,
@@ -7,14 +8,13 @@ import {
 } from '../../../protocol/apis/join-group.ts';
 import { subscribedTopicsIn } from '../../../protocol/consumer-protocol.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
-import type { Group } from '../group.ts';
+import { canBeReplaced, type Group } from '../group.ts';
+import { EMPTY_RESULT, type GroupClient, type GroupContext, type GroupResult } from '../group-type.ts';
 import { withClientReason } from '../rebalances.ts';
-import { EMPTY_RESULT, type GroupResult } from '../records.ts';
 import { ClassicGroup } from './classic-group.ts';
-import type { ClassicContext, GroupClient } from './context.ts';
 import { joinErrorResponse } from './error-responses.ts';
 import { classicGroupRecord, newGroupRecord } from './group-record.ts';
-import { type ClassicMember, NO_ASSIGNMENT, type SupportedProtocol, sameProtocols } from './member.ts';
+import { type ClassicMember, copyOfProtocols, NO_ASSIGNMENT, type SupportedProtocol, sameProtocols } from './member.ts';
 import { PendingRequests } from './pending-requests.ts';
 import {
   joinResponse,
@@ -29,7 +29,7 @@ import { REJOIN_ACTIONS } from './states.ts';
 
 /** A JoinGroup request and what its handling needs. */
 interface JoinContext {
-  readonly context: ClassicContext;
+  readonly context: GroupContext;
   readonly group: ClassicGroup;
   readonly client: GroupClient;
   readonly memberId: string;
@@ -47,7 +47,7 @@ interface JoinContext {
  * Calls `respond` immediately or when the next generation starts. `respond` must ignore calls after the first.
  */
 export function joinGroup(
-  context: ClassicContext,
+  context: GroupContext,
   request: JoinGroupRequest,
   client: GroupClient,
   respond: (response: JoinGroupResponse) => void,
@@ -58,8 +58,11 @@ export function joinGroup(
     respond(joinErrorResponse(ErrorCode.UNKNOWN_MEMBER_ID, memberId));
     return EMPTY_RESULT;
   }
-  // An empty consumer group is replaced by a classic one.
   const replaced = known === undefined ? context.groups.get(groupId) : undefined;
+  if (replaced !== undefined && !canBeReplaced(replaced)) {
+    respond(joinErrorResponse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, memberId));
+    return EMPTY_RESULT;
+  }
   const group = known ?? createGroup(context, groupId);
   const held = known === undefined ? new HeldResponse(respond) : undefined;
   const join: JoinContext = {
@@ -69,8 +72,7 @@ export function joinGroup(
     memberId,
     groupInstanceId: request.groupInstanceId,
     protocolType: request.protocolType,
-    // Copied, because a view would keep the whole request frame in memory.
-    protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) })),
+    protocols: copyOfProtocols(request.protocols),
     sessionTimeoutMs: request.sessionTimeoutMs,
     // Version 0 has one timeout for both.
     rebalanceTimeoutMs: client.apiVersion === 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs,
@@ -110,7 +112,7 @@ class HeldResponse {
   }
 }
 
-function createGroup(context: ClassicContext, groupId: string): ClassicGroup {
+function createGroup(context: GroupContext, groupId: string): ClassicGroup {
   const group = new ClassicGroup(groupId, 'empty');
   group.stateTimestamp = context.clock.wallMs();
   context.groups.set(group);
@@ -165,7 +167,7 @@ function processJoin(join: JoinContext): GroupResult<void> {
  * been lowered below the size of the group, the last members to join are rejected.
  */
 function hasRoom({ context, group, memberId }: JoinContext): boolean {
-  const { maxMembers } = context.settings();
+  const maxMembers = context.config().get('group.max.size');
   switch (group.state) {
     case 'empty':
     case 'dead':

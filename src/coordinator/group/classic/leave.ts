@@ -1,10 +1,10 @@
 /** LeaveGroup requests for classic groups, from members or from administration tools that remove static members. */
+
 import type { LeaveGroupResponse } from '../../../protocol/apis/leave-group.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
+import type { GroupContext, GroupResult } from '../group-type.ts';
 import { withClientReason } from '../rebalances.ts';
-import type { GroupResult } from '../records.ts';
 import type { ClassicGroup } from './classic-group.ts';
-import type { ClassicContext } from './context.ts';
 import { endSession, maybeCompleteJoin, prepareRebalance } from './rebalance.ts';
 
 export interface LeavingMember {
@@ -16,7 +16,7 @@ export interface LeavingMember {
 }
 
 export function leaveGroup(
-  context: ClassicContext,
+  context: GroupContext,
   group: ClassicGroup,
   members: readonly LeavingMember[],
 ): GroupResult<LeaveGroupResponse> {
@@ -40,12 +40,12 @@ export function leaveReason(left: readonly LeavingMember[]): string {
   return withClientReason(`${who} left`, left[0]?.reason);
 }
 
-function rebalanceAfterLeave(context: ClassicContext, group: ClassicGroup, reason: string): GroupResult<void> {
+function rebalanceAfterLeave(context: GroupContext, group: ClassicGroup, reason: string): GroupResult<void> {
   const hasGeneration = group.state === 'stable' || group.state === 'completingRebalance';
   return hasGeneration ? prepareRebalance(context, group, reason) : maybeCompleteJoin(context, group);
 }
 
-function leave(context: ClassicContext, group: ClassicGroup, memberId: string, groupInstanceId: string | null): Code {
+function leave(context: GroupContext, group: ClassicGroup, memberId: string, groupInstanceId: string | null): Code {
   const { groupId } = group;
   if (memberId !== '' && group.pendingJoinMembers.has(memberId)) {
     group.remove(memberId);

@@ -36,6 +36,11 @@ export function metadataOf(member: ClassicMember, protocol: string | null): Buff
   return member.protocols.find(({ name }) => name === protocol)?.metadata;
 }
 
+/** A view would keep the whole request frame or read buffer in memory. */
+export function copyOfProtocols(protocols: readonly SupportedProtocol[]): SupportedProtocol[] {
+  return protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) }));
+}
+
 /** Whether the protocols, their order and their metadata are equal. */
 export function sameProtocols(left: readonly SupportedProtocol[], right: readonly SupportedProtocol[]): boolean {
   return (

@@ -2,6 +2,7 @@
  * Consumers for random tests on simulated time. They join, lead, commit and leave, and may hang, die, or come back as a
  * new or as the same static member. A `GroupInvariantChecker` checks all responses.
  */
+
 import type { Random } from '../../../base/random.ts';
 import type { JoinGroupResponse } from '../../../protocol/apis/join-group.ts';
 import type { SyncGroupResponse } from '../../../protocol/apis/sync-group.ts';

@@ -93,7 +93,7 @@ it('a group has one owner per partition, keeps every commit and becomes stable w
     const broker = await SimulatedGroupBroker.create({
       seed,
       log: { flushMessages: 1 },
-      settings: { initialRebalanceDelayMs: 1000 },
+      config: { 'group.initial.rebalance.delay.ms': '1000' },
     });
     const run = new GroupRun(broker);
     await run.runRandomSteps();

@@ -2,11 +2,11 @@
  * Rebalances of a classic group: members join again or are removed after the rebalance timeout, then the leader sends
  * the assignment, which all members receive. Also has the timers for joins, SyncGroup requests and sessions.
  */
+
 import type { JoinGroupResponse } from '../../../protocol/apis/join-group.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
-import { EMPTY_RESULT, type GroupResult } from '../records.ts';
+import { EMPTY_RESULT, type GroupContext, type GroupResult } from '../group-type.ts';
 import type { ClassicGroup } from './classic-group.ts';
-import type { ClassicContext } from './context.ts';
 import { classicGroupRecord } from './group-record.ts';
 import { type ClassicMember, NO_ASSIGNMENT } from './member.ts';
 import { canRebalance } from './states.ts';
@@ -37,20 +37,20 @@ export function joinResponse(group: ClassicGroup, memberId: string): JoinGroupRe
 }
 
 /** Starts or restarts the session timeout of a member, or of a member id that has not joined yet. */
-export function startSession(context: ClassicContext, groupId: string, memberId: string, timeoutMs: number): void {
+export function startSession(context: GroupContext, groupId: string, memberId: string, timeoutMs: number): void {
   context.timers.schedule(heartbeatKey(groupId, memberId), timeoutMs, () => expireSession(context, groupId, memberId));
 }
 
-export function endSession(context: ClassicContext, groupId: string, memberId: string): void {
+export function endSession(context: GroupContext, groupId: string, memberId: string): void {
   context.timers.cancel(heartbeatKey(groupId, memberId));
 }
 
 /** Restarts the session timeout of a member that sent a request. */
-export function renewSession(context: ClassicContext, group: ClassicGroup, member: ClassicMember): void {
+export function renewSession(context: GroupContext, group: ClassicGroup, member: ClassicMember): void {
   startSession(context, group.groupId, member.memberId, member.sessionTimeoutMs);
 }
 
-function expireSession(context: ClassicContext, groupId: string, memberId: string): GroupResult<void> {
+function expireSession(context: GroupContext, groupId: string, memberId: string): GroupResult<void> {
   const group = context.groups.classic(groupId);
   if (group === undefined || group.state === 'dead') return EMPTY_RESULT;
   if (group.pendingJoinMembers.has(memberId)) {
@@ -70,7 +70,7 @@ function expireSession(context: ClassicContext, groupId: string, memberId: strin
 }
 
 /** Completes the join phase if all members have joined, even during the initial rebalance delay. */
-function completeJoinIfAllJoined(context: ClassicContext, group: ClassicGroup): GroupResult<void> {
+function completeJoinIfAllJoined(context: GroupContext, group: ClassicGroup): GroupResult<void> {
   return group.state === 'preparingRebalance' && group.allJoined ? completeJoin(context, group) : EMPTY_RESULT;
 }
 
@@ -79,15 +79,11 @@ function isWaiting(member: ClassicMember): boolean {
 }
 
 /** Starts a rebalance after a change of the members, or completes the current one if all have joined. */
-export function rebalanceOrCompleteJoin(
-  context: ClassicContext,
-  group: ClassicGroup,
-  reason: string,
-): GroupResult<void> {
+export function rebalanceOrCompleteJoin(context: GroupContext, group: ClassicGroup, reason: string): GroupResult<void> {
   return canRebalance(group.state) ? prepareRebalance(context, group, reason) : maybeCompleteJoin(context, group);
 }
 
-export function prepareRebalance(context: ClassicContext, group: ClassicGroup, reason: string): GroupResult<void> {
+export function prepareRebalance(context: GroupContext, group: ClassicGroup, reason: string): GroupResult<void> {
   context.rebalances.started(group.groupId, reason);
   if (group.state === 'completingRebalance') completeAllSyncRequests(context, group, ErrorCode.REBALANCE_IN_PROGRESS);
   group.pendingSyncMembers.clear();
@@ -95,7 +91,7 @@ export function prepareRebalance(context: ClassicContext, group: ClassicGroup, r
   const isFirst = group.state === 'empty';
   group.transition('rebalance', context.clock.wallMs());
   if (isFirst) {
-    const delayMs = context.settings().initialRebalanceDelayMs;
+    const delayMs = context.config().get('group.initial.rebalance.delay.ms');
     awaitMoreMembers(context, group, { delayMs, leftMs: Math.max(group.rebalanceTimeoutMs - delayMs, 0) });
     return EMPTY_RESULT;
   }
@@ -103,14 +99,14 @@ export function prepareRebalance(context: ClassicContext, group: ClassicGroup, r
 }
 
 /** Completes the join phase if all members have joined, except during the initial rebalance delay of an empty group. */
-export function maybeCompleteJoin(context: ClassicContext, group: ClassicGroup): GroupResult<void> {
+export function maybeCompleteJoin(context: GroupContext, group: ClassicGroup): GroupResult<void> {
   const isOver = group.state === 'preparingRebalance' && group.previousState !== 'empty' && group.allJoined;
   return isOver ? completeJoin(context, group) : EMPTY_RESULT;
 }
 
 /** Delays the first generation while new members keep joining, up to the rebalance timeout. */
 function awaitMoreMembers(
-  context: ClassicContext,
+  context: GroupContext,
   group: ClassicGroup,
   { delayMs, leftMs }: { readonly delayMs: number; readonly leftMs: number },
 ): void {
@@ -120,13 +116,13 @@ function awaitMoreMembers(
     if (current === undefined || current.state !== 'preparingRebalance') return EMPTY_RESULT;
     if (!current.newMemberAdded || leftMs === 0) return completeJoin(context, current);
     current.newMemberAdded = false;
-    const nextMs = Math.min(context.settings().initialRebalanceDelayMs, leftMs);
+    const nextMs = Math.min(context.config().get('group.initial.rebalance.delay.ms'), leftMs);
     awaitMoreMembers(context, current, { delayMs: nextMs, leftMs: Math.max(leftMs - delayMs, 0) });
     return EMPTY_RESULT;
   });
 }
 
-function awaitJoins(context: ClassicContext, group: ClassicGroup): GroupResult<void> {
+function awaitJoins(context: GroupContext, group: ClassicGroup): GroupResult<void> {
   const { groupId } = group;
   context.timers.schedule(joinKey(groupId), group.rebalanceTimeoutMs, () => {
     const current = context.groups.classic(groupId);
@@ -137,7 +133,7 @@ function awaitJoins(context: ClassicContext, group: ClassicGroup): GroupResult<v
 }
 
 /** Ends the join phase: removes dynamic members that have not joined, and starts the next generation. */
-function completeJoin(context: ClassicContext, group: ClassicGroup): GroupResult<void> {
+function completeJoin(context: GroupContext, group: ClassicGroup): GroupResult<void> {
   context.timers.cancel(joinKey(group.groupId));
   for (const member of [...group.members.values()]) {
     if (!member.joinRequests.isEmpty || member.groupInstanceId !== null) continue;
@@ -166,7 +162,7 @@ function completeJoin(context: ClassicContext, group: ClassicGroup): GroupResult
 }
 
 /** Removes members that have joined but not sent a SyncGroup request within the rebalance timeout. */
-function awaitSyncs(context: ClassicContext, group: ClassicGroup): void {
+function awaitSyncs(context: GroupContext, group: ClassicGroup): void {
   const { groupId, generation } = group;
   context.timers.schedule(syncKey(groupId), group.rebalanceTimeoutMs, () => {
     const current = context.groups.classic(groupId);
@@ -183,13 +179,13 @@ function awaitSyncs(context: ClassicContext, group: ClassicGroup): void {
 }
 
 /** Notes that a member has sent its SyncGroup request for this generation. */
-export function removePendingSync(context: ClassicContext, group: ClassicGroup, memberId: string): void {
+export function removePendingSync(context: GroupContext, group: ClassicGroup, memberId: string): void {
   group.pendingSyncMembers.delete(memberId);
   if (group.pendingSyncMembers.size === 0) context.timers.cancel(syncKey(group.groupId));
 }
 
 /** Answers all pending SyncGroup requests, with the assignment or with an error. */
-export function completeAllSyncRequests(context: ClassicContext, group: ClassicGroup, errorCode: Code): void {
+export function completeAllSyncRequests(context: GroupContext, group: ClassicGroup, errorCode: Code): void {
   const isAssigned = errorCode === ErrorCode.NONE;
   for (const member of group.members.values()) {
     if (!isAssigned) member.assignment = NO_ASSIGNMENT;

@@ -14,6 +14,7 @@
  * completingRebalance: members are in the new generation and wait for the leader's assignment.
  * dead: the group was deleted or its partition has moved to another broker.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 

@@ -1,10 +1,10 @@
 /** SyncGroup and Heartbeat requests for classic groups. */
+
 import type { HeartbeatRequest } from '../../../protocol/apis/heartbeat.ts';
 import type { SyncGroupRequest, SyncGroupResponse } from '../../../protocol/apis/sync-group.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
-import { EMPTY_RESULT, type GroupResult } from '../records.ts';
+import { EMPTY_RESULT, type GroupContext, type GroupResult } from '../group-type.ts';
 import type { ClassicGroup } from './classic-group.ts';
-import type { ClassicContext } from './context.ts';
 import { syncErrorResponse } from './error-responses.ts';
 import { classicGroupRecord } from './group-record.ts';
 import { NO_ASSIGNMENT } from './member.ts';
@@ -15,7 +15,7 @@ import { HEARTBEAT_ERRORS, SYNC_ACTIONS } from './states.ts';
  * Calls `respond` immediately or when the assignment is committed. `respond` must ignore calls after the first.
  */
 export function syncGroup(
-  context: ClassicContext,
+  context: GroupContext,
   group: ClassicGroup,
   request: SyncGroupRequest,
   respond: (response: SyncGroupResponse) => void,
@@ -75,7 +75,7 @@ function isDifferent(requested: string | null, current: string | null): boolean 
  * Writes the leader's assignment. When it is committed, the group becomes stable and the members get their assignment.
  */
 function writeAssignment(
-  context: ClassicContext,
+  context: GroupContext,
   group: ClassicGroup,
   { generationId, assignments }: SyncGroupRequest,
 ): GroupResult<void> {
@@ -101,7 +101,7 @@ function writeAssignment(
 }
 
 /** A heartbeat restarts the session timeout only if it has the current generation. */
-export function heartbeat(context: ClassicContext, group: ClassicGroup, request: HeartbeatRequest): Code {
+export function heartbeat(context: GroupContext, group: ClassicGroup, request: HeartbeatRequest): Code {
   if (group.state === 'dead') return ErrorCode.COORDINATOR_NOT_AVAILABLE;
   const memberError = group.checkMember(request.memberId, request.groupInstanceId);
   if (memberError !== ErrorCode.NONE) return memberError;

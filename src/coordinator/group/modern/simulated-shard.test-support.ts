@@ -10,17 +10,21 @@ import { applyRecords } from '../../../metadata/image-builder.ts';
 import { type MetadataRecord, newRecord } from '../../../metadata/records.ts';
 import type { ConsumerGroupHeartbeatRequest } from '../../../protocol/apis/consumer-group-heartbeat.ts';
 import { KeyedTimers } from '../../runtime/keyed-timers.ts';
-import type { GroupClient } from '../classic/context.ts';
-import { GroupShard } from '../group-shard.ts';
-import { decodeGroupRecord, encodeGroupRecord, type GroupRecord, type GroupResult } from '../records.ts';
+import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
+import { GroupShard, groupFormat } from '../group-shard.ts';
+import type { GroupClient, GroupResult } from '../group-type.ts';
 import type { ConsumerGroup } from './consumer/consumer-group.ts';
-import { consumerGroupSettings } from './consumer/settings.ts';
+import { ConsumerGroups } from './consumer/consumer-groups.ts';
+import { describeConsumerGroup } from './consumer/describe.ts';
+import { consumerHeartbeat } from './consumer/heartbeat.ts';
 
 export const CLIENT: GroupClient = { clientId: 'client', clientHost: '/127.0.0.1', apiVersion: 1 };
 
 export type Beat = Partial<ConsumerGroupHeartbeatRequest> & { readonly memberId: string };
 
 const BROKER = { brokerId: 1, brokerEpoch: 0, incarnationId: 'AAAAAAAAAAAAAAAAAAAAEA', endPoints: [], features: [] };
+
+const DEFAULTS = { 'group.initial.rebalance.delay.ms': '0', 'offsets.retention.check.interval.ms': '2000000000' };
 
 export class SimulatedShard {
   readonly clock = new SimulatedClock();
@@ -40,30 +44,21 @@ export class SimulatedShard {
   }
 
   #open(): GroupShard {
-    const config = loadBrokerConfig({ overrides: this.#config });
-    const timers = new KeyedTimers<GroupRecord>(this.clock, (operation) => void this.run(operation()));
-    const settings = {
-      minSessionTimeoutMs: 0,
-      maxSessionTimeoutMs: 1_800_000,
-      initialRebalanceDelayMs: 0,
-      maxMembers: 1000,
-      offsetMetadataMaxLength: 4096,
-      offsetsRetentionMs: 10_000_000_000,
-      offsetsRetentionCheckMs: 10_000_000_000,
-    };
+    const config = loadBrokerConfig({ overrides: { ...DEFAULTS, ...this.#config } });
+    const timers = new KeyedTimers<CoordinatorRecord>(this.clock, (operation) => void this.run(operation()));
+    const { clock, random } = this;
     return new GroupShard(
-      { settings: () => settings, consumerSettings: (own) => consumerGroupSettings(config, own) },
+      { config: () => config, clock, random, logger: silentLogger, image: () => this.image },
       timers,
-      { clock: this.clock, random: this.random, logger: silentLogger, image: () => this.image },
     );
   }
 
   /** Writes and commits the records of a request immediately and returns its reply. */
   run<Reply>(result: GroupResult<Reply>): Reply {
     for (const record of result.records) {
-      const bytes = encodeGroupRecord(record);
+      const bytes = groupFormat().encode(record);
       this.log.push(bytes);
-      const read = decodeGroupRecord(bytes.key, bytes.value)!;
+      const read = groupFormat().decode(bytes.key, bytes.value)!;
       if (result.onWriteCompleted === undefined)
         this.shard.replay(read, { offset: this.log.length - 1, producerId: -1 });
     }
@@ -76,7 +71,7 @@ export class SimulatedShard {
     this.clock.clear();
     this.shard = this.#open();
     this.log.forEach(({ key, value }, offset) => {
-      this.shard.replay(decodeGroupRecord(key, value)!, { offset, producerId: -1 });
+      this.shard.replay(groupFormat().decode(key, value)!, { offset, producerId: -1 });
     });
     this.shard.onLoaded();
   }
@@ -109,7 +104,8 @@ export class SimulatedShard {
   /** Sends a heartbeat of group `g`. Omitted fields get the value that means "unchanged". */
   beat(beat: Beat, client: GroupClient = CLIENT) {
     return this.run(
-      this.shard.consumerGroups.heartbeat(
+      consumerHeartbeat(
+        this.consumers,
         {
           groupId: 'g',
           memberEpoch: 0,
@@ -135,11 +131,16 @@ export class SimulatedShard {
 
   /** The group as clients see it, without the last rebalance, which a restart forgets. */
   describe() {
-    return this.shard.consumerGroups.describe(['g']).map(({ lastRebalance: _, ...group }) => group);
+    const { lastRebalance: _, ...group } = describeConsumerGroup(this.consumers, 'g');
+    return [group];
+  }
+
+  get consumers(): ConsumerGroups {
+    return this.shard.of(ConsumerGroups);
   }
 
   get group(): ConsumerGroup | undefined {
-    return this.shard.consumerGroups.find('g');
+    return this.consumers.find('g');
   }
 }
 

@@ -2,9 +2,7 @@
  * Counts the subscriptions of a group by topic and pattern. The group keeps one instance; a request that changes a
  * member works on a copy.
  */
-import type { Uuid } from '../../../base/uuid.ts';
-import type { MetadataImage } from '../../../metadata/image.ts';
-import { type ConsumerMember, patternOf } from './consumer/member.ts';
+import { type ModernMember, patternOf } from './member.ts';
 
 /** The topics that match a pattern. */
 export interface ResolvedPattern {
@@ -51,7 +49,7 @@ export class Subscriptions {
   }
 
   /** Updates the counts when a member joins (`before` is undefined), changes, or leaves (`after` is undefined). */
-  replace(before: ConsumerMember | undefined, after: ConsumerMember | undefined): void {
+  replace(before: ModernMember | undefined, after: ModernMember | undefined): void {
     for (const topic of before?.subscribedTopicNames ?? []) this.#count(topic, -1, 0);
     for (const topic of after?.subscribedTopicNames ?? []) this.#count(topic, 1, 0);
     const old = patternOf(before);
@@ -90,21 +88,4 @@ export class Subscriptions {
     if (count <= 0) this.#patterns.delete(pattern);
     else this.#patterns.set(pattern, count);
   }
-}
-
-/** Ids of the existing topics that a member subscribes to. An unresolved pattern matches no topics. */
-export function subscribedTopicIds(
-  member: ConsumerMember,
-  resolved: ReadonlyMap<string, ResolvedPattern>,
-  image: MetadataImage,
-): ReadonlySet<Uuid> {
-  const ids = new Set<Uuid>();
-  const add = (name: string): void => {
-    const topic = image.topics.byName.get(name);
-    if (topic !== undefined) ids.add(topic.id);
-  };
-  for (const name of member.subscribedTopicNames) add(name);
-  const pattern = patternOf(member);
-  if (pattern !== undefined) for (const name of resolved.get(pattern)?.topics ?? []) add(name);
-  return ids;
 }

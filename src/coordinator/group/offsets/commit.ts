@@ -1,4 +1,5 @@
 /** OffsetCommit, TxnOffsetCommit and OffsetDelete: checks whether the client may change the offsets, and creates the records. */
+
 import {
   type OffsetCommitRequest,
   type OffsetCommitResponse,
@@ -7,9 +8,12 @@ import {
 import type { OffsetDeleteRequest, OffsetDeleteResponse } from '../../../protocol/apis/offset-delete.ts';
 import { txnOffsetCommit } from '../../../protocol/apis/txn-offset-commit.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
-import type { CommitDecision } from '../group.ts';
-import { type GroupRecord, type GroupResult, groupRecord, groupTombstone } from '../records.ts';
-import type { OffsetContext } from './context.ts';
+import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
+import { ClassicGroup } from '../classic/classic-group.ts';
+import { renewSession } from '../classic/rebalance.ts';
+import type { CommitDecision, Group } from '../group.ts';
+import type { GroupContext, GroupResult } from '../group-type.ts';
+import { OFFSET_COMMIT } from './committed-offsets.ts';
 
 type CommitTopic = OffsetCommitRequest['topics'][number];
 type CommitPartition = CommitTopic['partitions'][number];
@@ -37,13 +41,13 @@ export function commitErrorResponse(request: OffsetCommitRequest, errorCode: Cod
 
 /** Topics must have both their name and their id, whatever the request's version contains. */
 export function commitOffsets(
-  context: OffsetContext,
+  context: GroupContext,
   request: OffsetCommitRequest,
   method: CommitMethod,
 ): GroupResult<OffsetCommitResponse> {
   const decision = checkCommit(context, request, method);
   if (decision.errorCode !== ErrorCode.NONE) return rejectCommit(request, errorFor(method, decision.errorCode));
-  const records: GroupRecord[] = [];
+  const records: CoordinatorRecord[] = [];
   const topics: OffsetCommitResponse['topics'][number][] = [];
   for (const topic of request.topics) {
     const partitions: OffsetCommitResponse['topics'][number]['partitions'][number][] = [];
@@ -73,7 +77,7 @@ function errorFor({ transactional, apiVersion }: CommitMethod, errorCode: Code):
 }
 
 function checkCommit(
-  context: OffsetContext,
+  context: GroupContext,
   request: OffsetCommitRequest,
   { transactional, apiVersion }: CommitMethod,
 ): CommitDecision {
@@ -89,20 +93,27 @@ function checkCommit(
   }
   const committer = { memberId, groupInstanceId, generationOrEpoch, transactional, apiVersion };
   const decision = group.checkOffsetCommit(committer);
-  if (decision.errorCode === ErrorCode.NONE) context.renewSession(group, memberId);
+  if (decision.errorCode === ErrorCode.NONE) renewClassicSession(context, group, memberId);
   return decision;
 }
 
-function isTooLong({ settings }: OffsetContext, { committedMetadata }: CommitPartition): boolean {
-  return committedMetadata !== null && committedMetadata.length > settings().offsetMetadataMaxLength;
+function renewClassicSession(context: GroupContext, group: Group, memberId: string): void {
+  if (!(group instanceof ClassicGroup)) return;
+  const member = group.members.get(memberId);
+  const canRenew = group.state === 'stable' || group.state === 'preparingRebalance';
+  if (canRenew && member !== undefined) renewSession(context, group, member);
+}
+
+function isTooLong({ config }: GroupContext, { committedMetadata }: CommitPartition): boolean {
+  return committedMetadata !== null && committedMetadata.length > config().get('offset.metadata.max.bytes');
 }
 
 function commitRecord(
-  { clock }: OffsetContext,
+  { clock }: GroupContext,
   { groupId, retentionTimeMs }: OffsetCommitRequest,
   topic: CommitTopic,
   partition: CommitPartition,
-): GroupRecord {
+): CoordinatorRecord {
   const commitTimestamp = clock.wallMs();
   const hasRetention = retentionTimeMs !== -1;
   const key = { group: groupId, topic: topic.name, partition: partition.partitionIndex };
@@ -115,23 +126,23 @@ function commitRecord(
     expireTimestamp: hasRetention ? Math.min(commitTimestamp + retentionTimeMs, Number.MAX_SAFE_INTEGER) : -1,
     topicId: topic.topicId,
   };
-  return groupRecord('offsetCommit', key, value, hasRetention ? EXPIRE_TIMESTAMP_VERSION : undefined);
+  return OFFSET_COMMIT.record(key, value, hasRetention ? EXPIRE_TIMESTAMP_VERSION : undefined);
 }
 
 export function deleteOffsets(
-  { groups, offsets }: OffsetContext,
+  { groups, offsets }: GroupContext,
   { groupId, topics }: OffsetDeleteRequest,
 ): GroupResult<OffsetDeleteResponse> {
   const group = groups.get(groupId);
   const errorCode = group?.checkOffsetDelete() ?? ErrorCode.GROUP_ID_NOT_FOUND;
   if (group === undefined || errorCode !== ErrorCode.NONE) return { records: [], reply: { errorCode, topics: [] } };
-  const records: GroupRecord[] = [];
+  const records: CoordinatorRecord[] = [];
   const deleteTopic = ({ name, partitions }: OffsetDeleteRequest['topics'][number]) => {
     const inUse = group.isSubscribedTo(name);
     for (const { partitionIndex } of inUse ? [] : partitions) {
       const exists = offsets.get(groupId, name, partitionIndex) !== undefined;
       if (!exists && !offsets.hasPendingTransactions(groupId, name, partitionIndex)) continue;
-      records.push(groupTombstone('offsetCommit', { group: groupId, topic: name, partition: partitionIndex }));
+      records.push(OFFSET_COMMIT.tombstone({ group: groupId, topic: name, partition: partitionIndex }));
     }
     const partitionError = inUse ? ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC : ErrorCode.NONE;
     return {

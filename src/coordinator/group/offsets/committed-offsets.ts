@@ -5,9 +5,11 @@
 import type { Int64 } from '../../../base/int64.ts';
 import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
+import type { Decoded } from '../../../protocol/schema.ts';
+import * as schemas from '../../../protocol/state/group-records.ts';
 import * as batch from '../../../records/batch.ts';
+import { recordKind } from '../../runtime/record-kind.ts';
 import type { RecordPosition } from '../../runtime/shard-state.ts';
-import type { GroupRecordOf } from '../records.ts';
 import { PartitionMap } from './partition-map.ts';
 
 export interface CommittedOffset {
@@ -25,8 +27,13 @@ export interface CommittedOffset {
   readonly recordOffset: Offset;
 }
 
-type OffsetKey = GroupRecordOf<'offsetCommit'>['key'];
-type OffsetValue = GroupRecordOf<'offsetCommit'>['value'];
+/** Version 4 is the one that Kafka 4.4 writes. */
+export const OFFSET_COMMIT = recordKind(schemas.offsetCommitKey, schemas.offsetCommitValue, 4);
+/** The format of Kafka versions before 0.9. */
+export const LEGACY_OFFSET_COMMIT = recordKind(schemas.legacyOffsetCommitKey, schemas.legacyOffsetCommitValue);
+
+export type OffsetKey = Readonly<Decoded<typeof schemas.offsetCommitKey>>;
+export type OffsetValue = Readonly<Decoded<typeof schemas.offsetCommitValue>>;
 
 export class CommittedOffsets {
   readonly #offsets = new PartitionMap<CommittedOffset>();
@@ -74,7 +81,7 @@ export class CommittedOffsets {
     }
   }
 
-  replay(key: OffsetKey, value: OffsetValue, position: RecordPosition): void {
+  replay(key: OffsetKey, value: OffsetValue | null, position: RecordPosition): void {
     const { group, topic, partition } = key;
     if (value === null) {
       this.#remove(group, topic, partition);

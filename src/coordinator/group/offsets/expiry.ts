@@ -3,30 +3,30 @@
 import { pushAll } from '../../../base/push-all.ts';
 import type { Timestamp } from '../../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
-import type { Group } from '../group.ts';
-import { type GroupRecord, groupTombstone } from '../records.ts';
-import type { CommittedOffset } from './committed-offsets.ts';
-import type { OffsetContext } from './context.ts';
+import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
+import { canBeReplaced, type Group } from '../group.ts';
+import type { GroupContext } from '../group-type.ts';
+import { type CommittedOffset, OFFSET_COMMIT } from './committed-offsets.ts';
 
 /**
  * Creates tombstones for expired offsets, and for empty groups that have no offsets left. The retention time counts
  * from the commit or, for a group that had members, from the time when it became empty (KIP-211).
  */
-export function expireOffsets(context: OffsetContext): GroupRecord[] {
-  const records: GroupRecord[] = [];
+export function expireOffsets(context: GroupContext): CoordinatorRecord[] {
+  const records: CoordinatorRecord[] = [];
   for (const group of context.groups.values()) {
     const isWithoutOffsets = expireGroupOffsets(context, group, records);
-    if (isWithoutOffsets && group.isEmpty) pushAll(records, group.tombstones());
+    if (isWithoutOffsets && canBeReplaced(group)) pushAll(records, group.tombstones());
   }
   return records;
 }
 
 /** Adds tombstones for the group's expired offsets. Returns whether the group has no offsets left. */
-function expireGroupOffsets(context: OffsetContext, group: Group, records: GroupRecord[]): boolean {
-  const { offsets, settings, clock } = context;
+function expireGroupOffsets(context: GroupContext, group: Group, records: CoordinatorRecord[]): boolean {
+  const { offsets, config, clock } = context;
   const { groupId } = group;
   const nowMs = clock.wallMs();
-  const { offsetsRetentionMs } = settings();
+  const offsetsRetentionMs = config().get('offsets.retention.minutes') * 60_000;
   let isWithoutOffsets = !offsets.hasPendingTransactions(groupId);
   for (const [topic, partitions] of offsets.topics(groupId) ?? []) {
     const inUse = group.isSubscribedTo(topic);
@@ -36,7 +36,7 @@ function expireGroupOffsets(context: OffsetContext, group: Group, records: Group
         !inUse &&
         isExpired(committed, retentionStart, { nowMs, offsetsRetentionMs }) &&
         !offsets.hasPendingTransactions(groupId, topic, partition);
-      if (canDelete) records.push(groupTombstone('offsetCommit', { group: groupId, topic, partition }));
+      if (canDelete) records.push(OFFSET_COMMIT.tombstone({ group: groupId, topic, partition }));
       else isWithoutOffsets = false;
     }
   }
@@ -54,24 +54,24 @@ function isExpired(
 
 /** Creates tombstones for the offsets of deleted topics. Offsets of a new topic with the same name are kept. */
 export function deleteTopicOffsets(
-  { offsets }: OffsetContext,
+  { offsets }: GroupContext,
   topics: readonly { readonly name: string; readonly id: Uuid }[],
-): GroupRecord[] {
-  const records: GroupRecord[] = [];
+): CoordinatorRecord[] {
+  const records: CoordinatorRecord[] = [];
   for (const { name, id } of topics) {
     offsets.forEachOffsetOfTopic(name, (group, partition, { topicId }) => {
       if (topicId !== ZERO_UUID && topicId !== id) return;
-      records.push(groupTombstone('offsetCommit', { group, topic: name, partition }));
+      records.push(OFFSET_COMMIT.tombstone({ group, topic: name, partition }));
     });
   }
   return records;
 }
 
 /** Creates tombstones for all offsets of a group, including those of open transactions. */
-export function deleteGroupOffsets({ offsets }: OffsetContext, group: string): GroupRecord[] {
-  const records: GroupRecord[] = [];
+export function deleteGroupOffsets({ offsets }: GroupContext, group: string): CoordinatorRecord[] {
+  const records: CoordinatorRecord[] = [];
   offsets.forEachPartition(group, (topic, partition) => {
-    records.push(groupTombstone('offsetCommit', { group, topic, partition }));
+    records.push(OFFSET_COMMIT.tombstone({ group, topic, partition }));
   });
   return records;
 }

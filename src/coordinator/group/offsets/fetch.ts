@@ -1,9 +1,10 @@
 /** OffsetFetch for one group. */
+
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import type { OffsetFetchRequest, OffsetFetchResponse } from '../../../protocol/apis/offset-fetch.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
+import type { GroupContext } from '../group-type.ts';
 import type { CommittedOffset } from './committed-offsets.ts';
-import type { OffsetContext } from './context.ts';
 
 export type FetchGroup = OffsetFetchRequest['groups'][number];
 export type FetchedGroup = NonNullable<OffsetFetchResponse['groups']>[number];
@@ -19,7 +20,7 @@ export function fetchErrorResponse({ groupId }: FetchGroup, errorCode: Code): Fe
  * must have their name, and their id if the request's version contains it.
  */
 export function fetchOffsets(
-  context: OffsetContext,
+  context: GroupContext,
   request: FetchGroup,
   { requireStable }: { readonly requireStable: boolean },
 ): FetchedGroup {

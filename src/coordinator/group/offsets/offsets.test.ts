@@ -7,7 +7,8 @@ import { ErrorCode, errorName } from '../../../protocol/error-codes.ts';
 import { buildBatch } from '../../../records/builder.ts';
 import { ControlType, controlKey, endTransactionValue } from '../../../records/control.ts';
 import { compactOnce } from '../../../storage/cleaner/compaction.test-support.ts';
-import { encodeGroupRecord, type GroupRecord, groupRecord, groupTombstone } from '../records.ts';
+import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
+import { groupFormat } from '../group-shard.ts';
 import {
   CLIENT,
   commitRequest,
@@ -19,9 +20,9 @@ import {
   TEST_TOPIC,
   TEST_TOPIC_ID,
 } from '../simulated-group-broker.test-support.ts';
+import { LEGACY_OFFSET_COMMIT, OFFSET_COMMIT } from './committed-offsets.ts';
 
 const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 type Change = Parameters<typeof commitRequest>[1];
 
 async function commit(broker: SimulatedGroupBroker, offset: number, change: Change = {}): Promise<string> {
@@ -88,7 +89,7 @@ describe('committed offsets', () => {
   });
 
   it('have metadata of limited length', async () => {
-    const broker = await SimulatedGroupBroker.create({ settings: { offsetMetadataMaxLength: 10 } });
+    const broker = await SimulatedGroupBroker.create({ config: { 'offset.metadata.max.bytes': '10' } });
     const withMetadata = (length: number): Change => {
       const [topic] = commitRequest(1).topics;
       const partitions = [{ ...topic!.partitions[0]!, committedMetadata: 'n'.repeat(length) }];
@@ -99,7 +100,7 @@ describe('committed offsets', () => {
   });
 
   it('of a group without members expire counting from the commit, and the group is deleted with them', async () => {
-    const broker = await SimulatedGroupBroker.create({ settings: { offsetsRetentionMs: DAY_MS } });
+    const broker = await SimulatedGroupBroker.create({ config: { 'offsets.retention.minutes': '1440' } });
     await commit(broker, 1);
     await passHours(broker, 20);
     await broker.reload('kill');
@@ -113,7 +114,7 @@ describe('committed offsets', () => {
   });
 
   it('do not expire while a member is subscribed to the topic', async () => {
-    const broker = await SimulatedGroupBroker.create({ settings: { offsetsRetentionMs: DAY_MS } });
+    const broker = await SimulatedGroupBroker.create({ config: { 'offsets.retention.minutes': '1440' } });
     const { memberId, generationId } = await consumer(broker);
     const committer = { memberId, generationIdOrMemberEpoch: generationId };
     assert.equal(await commit(broker, 1, committer), 'NONE');
@@ -203,13 +204,13 @@ describe('committed offsets', () => {
 });
 
 const offsetKey = { group: 'g', topic: TEST_TOPIC, partition: 0 };
-const offsetRecord = (offset: number): GroupRecord =>
-  groupRecord('offsetCommit', offsetKey, { offset, metadata: '', commitTimestamp: 1, topicId: ZERO_UUID });
+const offsetRecord = (offset: number): CoordinatorRecord =>
+  OFFSET_COMMIT.record(offsetKey, { offset, metadata: '', commitTimestamp: 1, topicId: ZERO_UUID });
 
 const TRANSACTIONAL = { producerId: 9, producerEpoch: 0, transactional: true };
 
 function appendTransactional(broker: SimulatedGroupBroker, offset: number): void {
-  const { key, value } = encodeGroupRecord(offsetRecord(offset));
+  const { key, value } = groupFormat().encode(offsetRecord(offset));
   const bytes = buildBatch({ ...TRANSACTIONAL, baseSequence: 0, records: [{ key, value, timestamp: 1 }] });
   assert.ok(broker.partition.append(bytes, { origin: 'coordinator' }, -1).ok);
 }
@@ -295,15 +296,15 @@ describe('offsets of a topic without subscribers', () => {
 describe('loading a partition', () => {
   it('ends at the end of the log even if compaction has removed the last records', async () => {
     const broker = await SimulatedGroupBroker.create();
-    const append = (record: GroupRecord, baseOffset: number, lastOffsetDelta: number): void => {
-      const { key, value } = encodeGroupRecord(record);
+    const append = (record: CoordinatorRecord, baseOffset: number, lastOffsetDelta: number): void => {
+      const { key, value } = groupFormat().encode(record);
       const records = [{ key, value, timestamp: 1, offsetDelta: lastOffsetDelta }];
       assert.ok(broker.log.appendAsFollower(buildBatch({ baseOffset, leaderEpoch: 0, records })).ok);
     };
     append(offsetRecord(1), 5, 2);
     append(offsetRecord(2), 100, 0);
     // A batch at the end of the log whose last records were removed by compaction.
-    const { key, value } = encodeGroupRecord(offsetRecord(3));
+    const { key, value } = groupFormat().encode(offsetRecord(3));
     const last = { baseOffset: 200, leaderEpoch: 0, lastOffsetDelta: 9 };
     const bytes = buildBatch({ ...last, records: [{ key, value, timestamp: 1 }] });
     assert.ok(broker.log.appendAsFollower(bytes).ok);
@@ -326,14 +327,14 @@ describe('loading a partition', () => {
 
   it('reads offset records in the format used before Kafka 0.9', async () => {
     const broker = await SimulatedGroupBroker.create();
-    const { key, value } = encodeGroupRecord(
-      groupRecord('legacyOffsetCommit', offsetKey, { offset: 6, metadata: 'm', commitTimestamp: 1 }),
+    const { key, value } = groupFormat().encode(
+      LEGACY_OFFSET_COMMIT.record(offsetKey, { offset: 6, metadata: 'm', commitTimestamp: 1 }),
     );
     const bytes = buildBatch({ records: [{ key, value, timestamp: 1 }] });
     assert.ok(broker.partition.append(bytes, { origin: 'coordinator' }, -1).ok);
     await broker.reload();
     assert.equal(await committedOffset(broker), 6);
-    const gone = encodeGroupRecord(groupTombstone('offsetCommit', offsetKey));
+    const gone = groupFormat().encode(OFFSET_COMMIT.tombstone(offsetKey));
     const tombstone = buildBatch({ records: [{ ...gone, timestamp: 1 }] });
     assert.ok(broker.partition.append(tombstone, { origin: 'coordinator' }, -1).ok);
     await broker.reload();

@@ -1,7 +1,7 @@
 /** How far the groups of this broker's coordinator are behind, in records and in seconds. */
 import type { BrokerId, Offset, Timestamp } from '../../../base/units.ts';
 import type { BrokerServices } from '../../../broker/services.ts';
-import type { GroupProgress } from '../../../coordinator/group/group-progress.ts';
+import type { GroupProgress } from '../../../coordinator/group/group-admin.ts';
 import { NO_LEADER } from '../../../metadata/image.ts';
 import { listOffsets } from '../../../protocol/apis/list-offsets.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';

@@ -3,6 +3,7 @@
  * the member one step, SyncGroup returns the assignment of that step, and Heartbeat returns
  * REBALANCE_IN_PROGRESS when the next step is due.
  */
+
 import { newUuid } from '../../../../base/uuid.ts';
 import type { HeartbeatRequest } from '../../../../protocol/apis/heartbeat.ts';
 import { type JoinGroupRequest, type JoinGroupResponse, joinGroup } from '../../../../protocol/apis/join-group.ts';
@@ -14,40 +15,32 @@ import {
   CONSUMER_PROTOCOL_TYPE,
   type ConsumerProtocolSubscription,
 } from '../../../../protocol/state/consumer-protocol.ts';
-import type { ClassicContext, GroupClient } from '../../classic/context.ts';
 import { joinErrorResponse, syncErrorResponse } from '../../classic/error-responses.ts';
 import { type LeavingMember, leaveReason } from '../../classic/leave.ts';
-import type { GroupResult } from '../../records.ts';
-import { admit, checkSize } from '../admission.ts';
+import { copyOfProtocols } from '../../classic/member.ts';
+import type { GroupClient, GroupResult } from '../../group-type.ts';
+import { admit, checkSize, findMember } from '../admission.ts';
+import { JOINING_EPOCH, MEMBER_STATE } from '../member.ts';
 import { isRequestError, type RequestError, requestError } from '../request-error.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
-import type { ConsumerGroupContext } from './context.ts';
-import { fenceMembers } from './fence.ts';
-import { type ClassicMemberMetadata, type ConsumerMember, MEMBER_STATE, newMember } from './member.ts';
-import { startJoinTimer, startSession, startSyncTimer } from './member-timers.ts';
+import { type ConsumerGroups, JOIN_TIMEOUT, SYNC_TIMEOUT } from './consumer-groups.ts';
+import { type ClassicMemberMetadata, type ConsumerMember, newMember } from './member.ts';
 import { applyMemberUpdate, type MemberUpdate } from './member-update.ts';
 import { type TopicPartitionList, withoutEpochs } from './partitions.ts';
 import { canDowngrade, downgrade, encodeAssignment } from './protocol-change.ts';
-import { cancelSyncTimer } from './timer-keys.ts';
-
-export interface GroupContexts {
-  readonly context: ConsumerGroupContext;
-  readonly classic: ClassicContext;
-}
 
 type JoinResult = GroupResult<JoinGroupResponse>;
 
 export function joinClassicMember(
-  contexts: GroupContexts,
+  consumers: ConsumerGroups,
   group: ConsumerGroup,
   request: JoinGroupRequest,
   client: GroupClient,
 ): JoinResult {
-  const { context } = contexts;
   const isNew = request.memberId === '';
-  const memberId = isNew ? newUuid(context.random) : request.memberId;
+  const memberId = isNew ? newUuid(consumers.shard.random) : request.memberId;
   const subscription = readSubscription(request.protocols[0]?.metadata ?? Buffer.alloc(0));
-  const error = checkJoin(context, group, request);
+  const error = checkJoin(consumers, group, request);
   if (error !== undefined) return errorResult(error);
   if (isNew && request.groupInstanceId === null && client.apiVersion >= joinGroup.since.memberIdRequired) {
     return { records: [], reply: joinErrorResponse(ErrorCode.MEMBER_ID_REQUIRED, memberId) };
@@ -56,7 +49,7 @@ export function joinClassicMember(
     const message = 'The subscription in the protocol metadata cannot be decoded.';
     return errorResult(requestError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, message));
   }
-  const outcome = join(contexts, group, { request, client, memberId, isNew, subscription });
+  const outcome = join(consumers, group, { request, client, memberId, isNew, subscription });
   return isRequestError(outcome) ? errorResult(outcome) : outcome;
 }
 
@@ -66,16 +59,16 @@ function errorResult({ errorCode }: RequestError): JoinResult {
 }
 
 function checkJoin(
-  context: ConsumerGroupContext,
+  consumers: ConsumerGroups,
   group: ConsumerGroup,
   request: JoinGroupRequest,
 ): RequestError | undefined {
   const { groupId, memberId, groupInstanceId, protocolType, protocols } = request;
-  const { allowsUpgrade, allowsDowngrade, maxMembers } = context.settings(groupId);
+  const { allowsUpgrade, allowsDowngrade, maxMembers } = consumers.settings(groupId);
   if (!allowsUpgrade && !allowsDowngrade) {
     return requestError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, 'group.consumer.migration.policy does not allow it.');
   }
-  const sizeError = checkSize(group, memberId, groupInstanceId, maxMembers);
+  const sizeError = checkSize(group, { memberId, instanceId: groupInstanceId }, maxMembers);
   if (sizeError !== undefined) return sizeError;
   const isSupported = group.supportsClassic(
     protocolType,
@@ -94,58 +87,58 @@ interface ClassicJoin {
   readonly subscription: ConsumerProtocolSubscription;
 }
 
-function join(contexts: GroupContexts, group: ConsumerGroup, joining: ClassicJoin): JoinResult | RequestError {
-  const { context } = contexts;
+function join(consumers: ConsumerGroups, group: ConsumerGroup, joining: ClassicJoin): JoinResult | RequestError {
   const { request, memberId, isNew, subscription } = joining;
   const { groupId, groupInstanceId: instanceId } = request;
   const canCreate = instanceId === null || isNew;
-  const admission = admit(group, { memberId, instanceId, memberEpoch: -1, owned: [], canCreate, classic: true });
+  // JoinGroup has no epoch, and a static member always replaces its predecessor.
+  const admission = admit(group, {
+    memberId,
+    instanceId,
+    memberEpoch: JOINING_EPOCH,
+    canCreate,
+    mayReplace: () => true,
+  });
   if (isRequestError(admission)) return admission;
   const before = admission.member ?? newMember(memberId);
-  const owned = ownedPartitions(context, subscription);
+  const owned = ownedPartitions(consumers, subscription);
   const update: MemberUpdate = { group, before, updated: applyRequest(before, joining), owned, client: joining.client };
   const previous = group.staticMember(instanceId);
-  const needsDowngrade = previous !== undefined && isLastConsumerProtocolMember(contexts, group, previous);
-  const result = applyMemberUpdate(context, update);
+  const needsDowngrade = previous !== undefined && isLastConsumerProtocolMember(consumers, group, previous);
+  const result = applyMemberUpdate(consumers, update);
   if (isRequestError(result)) return result;
   const { member } = result;
   const reply = joinResponse(member);
   const records = [...admission.records, ...result.records];
   if (needsDowngrade) {
     const remaining = [...group.members.values()].filter((one) => one.memberId !== previous.memberId);
-    const downgraded = downgrade({
-      ...contexts,
-      group,
-      members: [...remaining, member],
-      // In a classic group a member cannot wait for single partitions, so all members start with a rebalance.
-      rebalance: true,
-      replaced: { memberId: previous.memberId, by: member.memberId },
-    });
+    const replaced = { memberId: previous.memberId, by: member.memberId };
+    const downgraded = downgrade(consumers.shard, group, [...remaining, member], replaced);
     return { records: [...records, ...downgraded.records], reply, onWriteCompleted: downgraded.onWriteCompleted };
   }
-  startSession(context, groupId, member);
-  startSyncTimer(context, groupId, member);
+  consumers.startSession(groupId, member);
+  consumers.cancelTimer(JOIN_TIMEOUT, groupId, member.memberId);
+  consumers.startTimer(SYNC_TIMEOUT, groupId, member.memberId, member.rebalanceTimeoutMs);
   return { records, reply };
 }
 
 /** Whether a static member that comes back with the classic protocol was the last member with the consumer protocol. */
 function isLastConsumerProtocolMember(
-  { context, classic }: GroupContexts,
+  consumers: ConsumerGroups,
   group: ConsumerGroup,
   previous: ConsumerMember,
 ): boolean {
   if (previous.classic !== null) return false;
   const others = [...group.members.values()].filter(({ memberId }) => memberId !== previous.memberId);
   // If there are no others, the group is downgraded with this member alone.
-  if (others.length === 0) return context.settings(group.groupId).allowsDowngrade;
-  return canDowngrade(context, classic, group, others);
+  if (others.length === 0) return consumers.settings(group.groupId).allowsDowngrade;
+  return canDowngrade(consumers, group, others);
 }
 
 function applyRequest(member: ConsumerMember, { request, client, subscription }: ClassicJoin): ConsumerMember {
   const classic: ClassicMemberMetadata = {
     sessionTimeoutMs: request.sessionTimeoutMs,
-    // Copied, because a view would keep the whole request frame in memory.
-    supportedProtocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) })),
+    supportedProtocols: copyOfProtocols(request.protocols),
   };
   const rackId = subscription.rackId === '' ? null : subscription.rackId;
   return {
@@ -162,11 +155,8 @@ function applyRequest(member: ConsumerMember, { request, client, subscription }:
   };
 }
 
-function ownedPartitions(
-  context: ConsumerGroupContext,
-  subscription: ConsumerProtocolSubscription,
-): TopicPartitionList[] {
-  const { byName } = context.image().topics;
+function ownedPartitions(consumers: ConsumerGroups, subscription: ConsumerProtocolSubscription): TopicPartitionList[] {
+  const { byName } = consumers.shard.image().topics;
   return subscription.ownedPartitions.flatMap(({ topic, partitions }) => {
     const topicId = byName.get(topic)?.id;
     return topicId === undefined ? [] : [{ topicId, partitions }];
@@ -186,28 +176,28 @@ function joinResponse(member: ConsumerMember): JoinGroupResponse {
 }
 
 export function syncClassicMember(
-  { context }: GroupContexts,
+  consumers: ConsumerGroups,
   group: ConsumerGroup,
   request: SyncGroupRequest,
 ): GroupResult<SyncGroupResponse> {
   const member = classicMember(group, request.memberId, request.groupInstanceId);
-  const errorCode = typeof member === 'number' ? member : checkSync(context, group, member, request);
+  const errorCode = typeof member === 'number' ? member : checkSync(consumers, group, member, request);
   if (typeof member === 'number' || errorCode !== ErrorCode.NONE)
     return { records: [], reply: syncErrorResponse(errorCode) };
-  cancelSyncTimer(context, group.groupId, member.memberId);
-  startSession(context, group.groupId, member);
+  consumers.cancelTimer(SYNC_TIMEOUT, group.groupId, member.memberId);
+  consumers.startSession(group.groupId, member);
   const { metadata } = member.classic!.supportedProtocols[0]!;
   const reply: SyncGroupResponse = {
     errorCode,
     protocolType: request.protocolType,
     protocolName: request.protocolName,
-    assignment: encodeAssignment(context, metadata, withoutEpochs(member.assigned)),
+    assignment: encodeAssignment(consumers.shard.image(), metadata, withoutEpochs(member.assigned)),
   };
   return { records: [], reply };
 }
 
 function checkSync(
-  context: ConsumerGroupContext,
+  consumers: ConsumerGroups,
   group: ConsumerGroup,
   member: ConsumerMember,
   request: SyncGroupRequest,
@@ -219,14 +209,14 @@ function checkSync(
   if (hasOtherType || hasOtherName) return ErrorCode.INCONSISTENT_GROUP_PROTOCOL;
   // A member that must revoke partitions first needs the assignment without them, so it does not join again yet.
   if (group.assignmentEpoch > member.memberEpoch && member.state !== MEMBER_STATE.UNREVOKED_PARTITIONS) {
-    startJoinTimer(context, group.groupId, member);
+    startJoinTimer(consumers, group.groupId, member);
     return ErrorCode.REBALANCE_IN_PROGRESS;
   }
   return ErrorCode.NONE;
 }
 
 export function heartbeatClassicMember(
-  { context }: GroupContexts,
+  consumers: ConsumerGroups,
   group: ConsumerGroup,
   request: HeartbeatRequest,
 ): GroupResult<{ readonly errorCode: Code }> {
@@ -235,17 +225,17 @@ export function heartbeatClassicMember(
   if (member.memberEpoch !== request.generationId) {
     return { records: [], reply: { errorCode: ErrorCode.ILLEGAL_GENERATION } };
   }
-  startSession(context, group.groupId, member);
+  consumers.startSession(group.groupId, member);
   const mustJoin =
     member.memberEpoch < group.assignmentEpoch ||
     member.state === MEMBER_STATE.UNREVOKED_PARTITIONS ||
     (member.state === MEMBER_STATE.UNRELEASED_PARTITIONS && !group.hasUnreleasedPartitions(member));
-  if (mustJoin) startJoinTimer(context, group.groupId, member);
+  if (mustJoin) startJoinTimer(consumers, group.groupId, member);
   return { records: [], reply: { errorCode: mustJoin ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE } };
 }
 
 export function leaveClassicMembers(
-  { context }: GroupContexts,
+  consumers: ConsumerGroups,
   group: ConsumerGroup,
   leaving: readonly LeavingMember[],
 ): GroupResult<LeaveGroupResponse> {
@@ -260,13 +250,18 @@ export function leaveClassicMembers(
   });
   const reply = { errorCode: ErrorCode.NONE, members: answers };
   const removed = leaving.filter((_, index) => answers[index]!.errorCode === ErrorCode.NONE);
-  return fenceMembers(context, group, [...left.values()], { reason: leaveReason(removed), reply });
+  return consumers.fence(group, [...left.values()], leaveReason(removed), reply);
+}
+
+/** Starts the time within which the member must join again, unless it is already running. */
+function startJoinTimer(consumers: ConsumerGroups, groupId: string, member: ConsumerMember): void {
+  if (consumers.hasTimer(JOIN_TIMEOUT, groupId, member.memberId)) return;
+  consumers.startTimer(JOIN_TIMEOUT, groupId, member.memberId, member.rebalanceTimeoutMs);
 }
 
 /** Finds the classic member that sent a request, or the error to answer. */
 function classicMember(group: ConsumerGroup, memberId: string, instanceId: string | null): ConsumerMember | Code {
-  const member = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId);
-  if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
-  if (member.memberId !== memberId) return ErrorCode.FENCED_INSTANCE_ID;
+  const member = findMember(group, { memberId, instanceId });
+  if (isRequestError(member)) return member.errorCode;
   return member.classic === null ? ErrorCode.UNKNOWN_MEMBER_ID : member;
 }

@@ -1,99 +1,71 @@
-/**
- * The state of a consumer group: members, epochs, target assignment, partition owners and resolved patterns. Only
- * replayed records change it, except for `metadataStale`.
- */
-import type { Timestamp } from '../../../../base/units.ts';
+/** A consumer group: what it has beyond a modern group are the owners of partitions and resolved patterns. */
+
 import type { Uuid } from '../../../../base/uuid.ts';
+import type { MetadataImage } from '../../../../metadata/image.ts';
 import { offsetCommit } from '../../../../protocol/apis/offset-commit.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../../protocol/error-codes.ts';
 import { CONSUMER_PROTOCOL_TYPE } from '../../../../protocol/state/consumer-protocol.ts';
+import * as schemas from '../../../../protocol/state/group-records.ts';
+import { type CoordinatorRecord, recordKind } from '../../../runtime/record-kind.ts';
 import { NO_PARTITIONS, type TopicPartitions } from '../../assignors/assignor.ts';
-import type { CommitDecision, Group, OffsetCommitter } from '../../group.ts';
-import type { GroupRecord } from '../../records.ts';
-import { type ResolvedPattern, Subscriptions } from '../subscriptions.ts';
-import { type ConsumerMember, isReconciled, MEMBER_STATE } from './member.ts';
-import { groupTombstones } from './records.ts';
+import type { CommitDecision, OffsetCommitter } from '../../group.ts';
+import { MEMBER_STATE, patternOf } from '../member.ts';
+import { ModernGroup } from '../modern-group.ts';
+import type { ResolvedPattern, Subscriptions } from '../subscriptions.ts';
+import { type ConsumerMember, newMember, withCurrentAssignment, withMetadata, withoutAssignment } from './member.ts';
+import { assignedToRecord, samePartitions, targetFromRecord, targetToRecord } from './partitions.ts';
 
-const FIRST_EPOCH = 1;
-/** Epoch of a deleted target assignment. */
-export const NO_EPOCH = -1;
+export const CONSUMER_RECORDS = {
+  group: recordKind(schemas.consumerGroupMetadataKey, schemas.consumerGroupMetadataValue),
+  /** Kafka releases before 4.1 used this record instead of the metadata hash. */
+  partitionMetadata: recordKind(schemas.consumerGroupPartitionMetadataKey, schemas.consumerGroupPartitionMetadataValue),
+  member: recordKind(schemas.consumerGroupMemberMetadataKey, schemas.consumerGroupMemberMetadataValue),
+  targetEpoch: recordKind(
+    schemas.consumerGroupTargetAssignmentMetadataKey,
+    schemas.consumerGroupTargetAssignmentMetadataValue,
+  ),
+  target: recordKind(schemas.consumerGroupTargetAssignmentMemberKey, schemas.consumerGroupTargetAssignmentMemberValue),
+  assignment: recordKind(
+    schemas.consumerGroupCurrentMemberAssignmentKey,
+    schemas.consumerGroupCurrentMemberAssignmentValue,
+  ),
+  pattern: recordKind(schemas.consumerGroupRegularExpressionKey, schemas.consumerGroupRegularExpressionValue),
+};
 
-export class ConsumerGroup implements Group {
+export class ConsumerGroup extends ModernGroup<ConsumerMember, TopicPartitions> {
   readonly type = 'consumer';
   readonly protocolType = CONSUMER_PROTOCOL_TYPE;
-  readonly groupId: string;
-  groupEpoch = FIRST_EPOCH;
-  /** Hash of the subscribed topics when the group epoch was last increased. */
-  metadataHash = 0n;
-  assignmentEpoch = FIRST_EPOCH;
-  /** Wall-clock time when the target assignment was computed; 0 if unknown. */
-  assignmentTimestamp: Timestamp = 0;
-  /** Whether the log has the partition metadata record of Kafka releases before 4.1, which the next change deletes. */
+  readonly isKeptWhenEmpty = false;
+  readonly kinds = CONSUMER_RECORDS;
+  readonly emptyTarget = NO_PARTITIONS;
+  readonly sameTarget = samePartitions;
+  /** Whether the log has a partition metadata record, which the next change deletes. */
   hasPartitionMetadata = false;
-  /** Whether the metadata may have changed since the hash was computed. Not stored: true after loading. */
-  metadataStale = true;
-  readonly #members = new Map<string, ConsumerMember>();
-  readonly #staticMembers = new Map<string, string>();
-  readonly #targets = new Map<string, TopicPartitions>();
   /** Member id by partition of the target assignment. */
-  readonly #targetOwners = new Map<Uuid, Map<number, string>>();
+  readonly #targetOwners: Owners = new Map();
   /** Member id by partition that the member owns or has not revoked yet. */
-  readonly #owners = new Map<Uuid, Map<number, string>>();
-  readonly #subscriptions = new Subscriptions();
+  readonly #owners: Owners = new Map();
   readonly #resolved = new Map<string, ResolvedPattern>();
-  #classicMembers = 0;
-
-  constructor(groupId: string) {
-    this.groupId = groupId;
-  }
-
-  get members(): ReadonlyMap<string, ConsumerMember> {
-    return this.#members;
-  }
-
-  get subscriptions(): Subscriptions {
-    return this.#subscriptions;
-  }
 
   get resolved(): ReadonlyMap<string, ResolvedPattern> {
     return this.#resolved;
   }
 
-  get targets(): ReadonlyMap<string, TopicPartitions> {
-    return this.#targets;
+  /** Ids of the existing topics that a member subscribes to. An unresolved pattern matches no topics. */
+  subscribedTopicIds(member: ConsumerMember, { topics }: MetadataImage): ReadonlySet<Uuid> {
+    const pattern = patternOf(member);
+    const matched = pattern === undefined ? undefined : this.#resolved.get(pattern)?.topics;
+    const names = [...member.subscribedTopicNames, ...(matched ?? [])];
+    return new Set(names.flatMap((name) => topics.byName.get(name)?.id ?? []));
   }
 
-  /** Number of members that use the classic protocol. */
-  get classicMembers(): number {
-    return this.#classicMembers;
-  }
-
-  get isEmpty(): boolean {
-    return this.#members.size === 0;
-  }
-
-  get stateName(): string {
-    if (this.isEmpty) return 'Empty';
-    if (this.groupEpoch > this.assignmentEpoch) return 'Assigning';
-    for (const member of this.#members.values()) {
-      if (!isReconciled(member, this.assignmentEpoch)) return 'Reconciling';
+  /** The topics of a pattern do not count once it has no subscribers. */
+  override subscriptionsAfter(removed: readonly ConsumerMember[], added?: ConsumerMember): Subscriptions {
+    const subscriptions = super.subscriptionsAfter(removed, added);
+    for (const pattern of unusedPatterns(removed, subscriptions)) {
+      subscriptions.resolve(this.#resolved.get(pattern), undefined);
     }
-    return 'Stable';
-  }
-
-  staticMemberId(instanceId: string | null): string | undefined {
-    return instanceId === null ? undefined : this.#staticMembers.get(instanceId);
-  }
-
-  staticMember(instanceId: string | null): ConsumerMember | undefined {
-    const memberId = this.staticMemberId(instanceId);
-    return memberId === undefined ? undefined : this.#members.get(memberId);
-  }
-
-  /** The target assignment of a member, or of the static member that it replaces. */
-  targetOf(memberId: string, instanceId: string | null): TopicPartitions {
-    const owner = instanceId === null ? memberId : this.staticMemberId(instanceId);
-    return (owner === undefined ? undefined : this.#targets.get(owner)) ?? NO_PARTITIONS;
+    return subscriptions;
   }
 
   isInTargetAssignment(topicId: Uuid, partition: number): boolean {
@@ -107,7 +79,7 @@ export class ConsumerGroup implements Group {
   /** Whether another member still owns a partition of the member's target assignment. */
   hasUnreleasedPartitions(member: ConsumerMember): boolean {
     if (member.state !== MEMBER_STATE.UNRELEASED_PARTITIONS) return false;
-    for (const [topicId, partitions] of this.#targets.get(member.memberId) ?? NO_PARTITIONS) {
+    for (const [topicId, partitions] of this.targets.get(member.memberId) ?? NO_PARTITIONS) {
       for (const partition of partitions) {
         if (!member.assigned.get(topicId)?.has(partition) && this.isOwned(topicId, partition)) return true;
       }
@@ -123,8 +95,8 @@ export class ConsumerGroup implements Group {
       if (name !== null) votes.set(name, (votes.get(name) ?? 0) + 1);
     };
     // A static member that comes back is still stored under its previous member id.
-    const previousId = this.staticMemberId(before?.instanceId ?? null);
-    for (const member of this.#members.values()) {
+    const previousId = this.staticMember(before?.instanceId ?? null)?.memberId;
+    for (const member of this.members.values()) {
       if (member.memberId !== before?.memberId && member.memberId !== previousId) vote(member);
     }
     vote(after);
@@ -140,69 +112,12 @@ export class ConsumerGroup implements Group {
     if (protocolType !== CONSUMER_PROTOCOL_TYPE) return false;
     if (this.isEmpty) return names.length > 0;
     return names.some((name) => {
-      for (const { classic } of this.#members.values()) {
+      for (const { classic } of this.members.values()) {
         if (classic !== null && !classic.supportedProtocols.some((protocol) => protocol.name === name)) return false;
       }
       return true;
     });
   }
-
-  // State changes, called only when records are replayed.
-
-  putMember(member: ConsumerMember): void {
-    const before = this.#members.get(member.memberId);
-    this.#members.set(member.memberId, member);
-    this.#subscriptions.replace(before, member);
-    if (before !== undefined) this.#removeOwnership(before);
-    this.#addOwnership(member);
-    if (member.instanceId !== null) this.#staticMembers.set(member.instanceId, member.memberId);
-    this.#classicMembers += Number(member.classic !== null) - Number((before?.classic ?? null) !== null);
-  }
-
-  removeMember(memberId: string): void {
-    const member = this.#members.get(memberId);
-    if (member === undefined) return;
-    this.#members.delete(memberId);
-    this.#subscriptions.replace(member, undefined);
-    this.#removeOwnership(member);
-    if (member.instanceId !== null && this.#staticMembers.get(member.instanceId) === memberId) {
-      this.#staticMembers.delete(member.instanceId);
-    }
-    this.#classicMembers -= Number(member.classic !== null);
-  }
-
-  /** Undefined deletes the target. If two members have the same partition, the later record counts. */
-  setTarget(memberId: string, target: TopicPartitions | undefined): void {
-    for (const [topicId, partitions] of this.#targets.get(memberId) ?? NO_PARTITIONS) {
-      dropOwner(this.#targetOwners, topicId, partitions, memberId);
-    }
-    if (target === undefined) {
-      this.#targets.delete(memberId);
-      return;
-    }
-    this.#targets.set(memberId, target);
-    for (const [topicId, partitions] of target) addOwner(this.#targetOwners, topicId, partitions, memberId);
-  }
-
-  resolvePattern(pattern: string, resolved: ResolvedPattern | undefined): void {
-    this.#subscriptions.resolve(this.#resolved.get(pattern), resolved);
-    if (resolved === undefined) this.#resolved.delete(pattern);
-    else this.#resolved.set(pattern, resolved);
-  }
-
-  #addOwnership({ memberId, assigned, pendingRevocation }: ConsumerMember): void {
-    for (const partitions of [assigned, pendingRevocation]) {
-      for (const [topicId, epochs] of partitions) addOwner(this.#owners, topicId, epochs.keys(), memberId);
-    }
-  }
-
-  #removeOwnership({ memberId, assigned, pendingRevocation }: ConsumerMember): void {
-    for (const partitions of [assigned, pendingRevocation]) {
-      for (const [topicId, epochs] of partitions) dropOwner(this.#owners, topicId, epochs.keys(), memberId);
-    }
-  }
-
-  // The group interface for offset commits and administration.
 
   checkOffsetCommit(committer: OffsetCommitter): CommitDecision {
     const { memberId, groupInstanceId, generationOrEpoch: epoch, transactional, apiVersion } = committer;
@@ -211,7 +126,7 @@ export class ConsumerGroup implements Group {
     if (transactional && epoch === -1 && memberId === '' && groupInstanceId === null) {
       return { errorCode: ErrorCode.NONE };
     }
-    const member = this.#members.get(memberId);
+    const member = this.members.get(memberId);
     if (member === undefined) return { errorCode: ErrorCode.UNKNOWN_MEMBER_ID };
     if (!transactional && member.classic === null && apiVersion < offsetCommit.since.memberEpoch) {
       return { errorCode: ErrorCode.UNSUPPORTED_VERSION };
@@ -233,7 +148,7 @@ export class ConsumerGroup implements Group {
 
   checkOffsetFetch(memberId: string | null, memberEpoch: number): Code {
     if (memberId === null && memberEpoch < 0) return ErrorCode.NONE;
-    const member = memberId === null ? undefined : this.#members.get(memberId);
+    const member = memberId === null ? undefined : this.members.get(memberId);
     if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
     return memberEpoch === member.memberEpoch ? ErrorCode.NONE : staleEpochError(member);
   }
@@ -242,21 +157,119 @@ export class ConsumerGroup implements Group {
     return ErrorCode.NONE;
   }
 
-  checkDelete(): Code {
-    return this.isEmpty ? ErrorCode.NONE : ErrorCode.NON_EMPTY_GROUP;
+  // Records.
+
+  memberRecord(member: ConsumerMember): CoordinatorRecord {
+    return this.kinds.member.record(
+      { groupId: this.groupId, memberId: member.memberId },
+      {
+        instanceId: member.instanceId,
+        rackId: member.rackId,
+        clientId: member.clientId,
+        clientHost: member.clientHost,
+        subscribedTopicNames: [...member.subscribedTopicNames].sort(),
+        subscribedTopicRegex: member.subscribedTopicRegex,
+        rebalanceTimeoutMs: member.rebalanceTimeoutMs,
+        serverAssignor: member.serverAssignor,
+        classicMemberMetadata: member.classic,
+      },
+    );
   }
 
-  isSubscribedTo(topic: string): boolean {
-    return this.#subscriptions.has(topic);
+  targetRecord(memberId: string, target: TopicPartitions): CoordinatorRecord {
+    return this.kinds.target.record({ groupId: this.groupId, memberId }, { topicPartitions: targetToRecord(target) });
   }
 
-  retentionStart(commitTimestamp: Timestamp): Timestamp {
-    return commitTimestamp;
+  assignmentRecord(member: ConsumerMember): CoordinatorRecord {
+    return this.kinds.assignment.record(
+      { groupId: this.groupId, memberId: member.memberId },
+      {
+        memberEpoch: member.memberEpoch,
+        previousMemberEpoch: member.previousMemberEpoch,
+        state: member.state,
+        assignedPartitions: assignedToRecord(member.assigned),
+        partitionsPendingRevocation: assignedToRecord(member.pendingRevocation),
+      },
+    );
   }
 
-  tombstones(): readonly GroupRecord[] {
-    return groupTombstones(this.groupId, [...this.#members.keys()], [...this.#resolved.keys()]);
+  patternRecord(regularExpression: string, resolved: ResolvedPattern): CoordinatorRecord {
+    const value = { ...resolved, topics: [...resolved.topics].sort() };
+    return this.kinds.pattern.record({ groupId: this.groupId, regularExpression }, value);
   }
+
+  patternTombstone(regularExpression: string): CoordinatorRecord {
+    return this.kinds.pattern.tombstone({ groupId: this.groupId, regularExpression });
+  }
+
+  partitionMetadataTombstone(): CoordinatorRecord {
+    return this.kinds.partitionMetadata.tombstone({ groupId: this.groupId });
+  }
+
+  override unusedTombstones(leaving: readonly ConsumerMember[]): CoordinatorRecord[] {
+    return unusedPatterns(leaving, super.subscriptionsAfter(leaving)).map((pattern) => this.patternTombstone(pattern));
+  }
+
+  protected override otherTombstones(): CoordinatorRecord[] {
+    const patterns = Array.from(this.#resolved.keys(), (pattern) => this.patternTombstone(pattern));
+    return [...patterns, this.partitionMetadataTombstone()];
+  }
+
+  // State changes, only when records are replayed.
+
+  protected replayOwn(record: CoordinatorRecord): void {
+    const { kinds, members } = this;
+    if (kinds.member.has(record)) {
+      const { memberId } = record.key;
+      const member = members.get(memberId) ?? newMember(memberId);
+      this.setMember(memberId, record.value === null ? undefined : withMetadata(member, record.value));
+    } else if (kinds.assignment.has(record)) {
+      const { memberId } = record.key;
+      const member = members.get(memberId);
+      if (record.value === null) this.setMember(memberId, member && withoutAssignment(member));
+      else this.setMember(memberId, withCurrentAssignment(member ?? newMember(memberId), record.value));
+    } else if (kinds.target.has(record)) {
+      const { key, value } = record;
+      this.setTarget(key.memberId, value === null ? undefined : targetFromRecord(value.topicPartitions));
+    } else if (kinds.pattern.has(record)) {
+      const { key, value } = record;
+      this.#setPattern(key.regularExpression, value === null ? undefined : { ...value, topics: new Set(value.topics) });
+    } else if (kinds.partitionMetadata.has(record)) {
+      this.hasPartitionMetadata = record.value !== null;
+    }
+  }
+
+  protected override setMember(memberId: string, member: ConsumerMember | undefined): void {
+    for (const [topicId, epochs] of heldBy(this.members.get(memberId)))
+      dropOwner(this.#owners, topicId, epochs.keys(), memberId);
+    for (const [topicId, epochs] of heldBy(member)) addOwner(this.#owners, topicId, epochs.keys(), memberId);
+    super.setMember(memberId, member);
+  }
+
+  /** If two members have the same partition, the later record counts. */
+  protected override setTarget(memberId: string, target: TopicPartitions | undefined): void {
+    for (const [topicId, partitions] of this.targets.get(memberId) ?? []) {
+      dropOwner(this.#targetOwners, topicId, partitions, memberId);
+    }
+    for (const [topicId, partitions] of target ?? []) addOwner(this.#targetOwners, topicId, partitions, memberId);
+    super.setTarget(memberId, target);
+  }
+
+  #setPattern(pattern: string, resolved: ResolvedPattern | undefined): void {
+    this.subscriptions.resolve(this.#resolved.get(pattern), resolved);
+    if (resolved === undefined) this.#resolved.delete(pattern);
+    else this.#resolved.set(pattern, resolved);
+  }
+}
+
+function heldBy(member: ConsumerMember | undefined) {
+  return member === undefined ? [] : [...member.assigned, ...member.pendingRevocation];
+}
+
+/** The patterns of these members that have no subscribers. */
+function unusedPatterns(members: readonly ConsumerMember[], subscriptions: Subscriptions): string[] {
+  const patterns = new Set(members.flatMap((member) => patternOf(member) ?? []));
+  return [...patterns].filter((pattern) => subscriptions.subscribers(pattern) === 0);
 }
 
 function staleEpochError(member: ConsumerMember): Code {

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import type { ConsumerGroupHeartbeatResponse } from '../../../../protocol/apis/consumer-group-heartbeat.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
 import { CLIENT, SimulatedShard } from '../simulated-shard.test-support.ts';
+import { describeConsumerGroup } from './describe.ts';
 
 function partitionsOf(reply: ConsumerGroupHeartbeatResponse): number[] | undefined {
   return reply.assignment?.topicPartitions.flatMap(({ partitions }) => [...partitions]);
@@ -163,8 +164,8 @@ test('the group uses the assignor that most members request', () => {
   const shard = new SimulatedShard();
   shard.createTopic('t', 4);
   shard.join('m1', ['t'], { serverAssignor: 'range' });
-  assert.equal(shard.shard.consumerGroups.describe(['g'])[0]!.assignorName, 'range');
-  assert.equal(shard.shard.consumerGroups.describe(['none'])[0]!.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
+  assert.equal(describeConsumerGroup(shard.consumers, 'g').assignorName, 'range');
+  assert.equal(describeConsumerGroup(shard.consumers, 'none').errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
 });
 
 test('created, extended and deleted topics change the assignment with the next heartbeat', () => {

@@ -1,110 +1,81 @@
-/**
- * The consumer protocol (KIP-848) for the groups of one shard. Requests return records, and only replaying them changes
- * lasting state.
- */
+/** The consumer groups (KIP-848) of one shard. Their requests are in heartbeat.ts, classic-members.ts and describe.ts. */
 import type { MetadataDelta } from '../../../../metadata/delta.ts';
-import type { MetadataImage } from '../../../../metadata/image.ts';
-import type {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
-} from '../../../../protocol/apis/consumer-group-heartbeat.ts';
-import type { HeartbeatRequest } from '../../../../protocol/apis/heartbeat.ts';
-import type { JoinGroupRequest, JoinGroupResponse } from '../../../../protocol/apis/join-group.ts';
-import type { LeaveGroupResponse } from '../../../../protocol/apis/leave-group.ts';
-import type { SyncGroupRequest, SyncGroupResponse } from '../../../../protocol/apis/sync-group.ts';
-import type { ErrorCode } from '../../../../protocol/error-codes.ts';
-import type { ClassicContext, GroupClient } from '../../classic/context.ts';
-import type { LeavingMember } from '../../classic/leave.ts';
-import type { Group } from '../../group.ts';
-import type { GroupResult } from '../../records.ts';
-import {
-  type GroupContexts,
-  heartbeatClassicMember,
-  joinClassicMember,
-  leaveClassicMembers,
-  syncClassicMember,
-} from './classic-members.ts';
-import { ConsumerGroup } from './consumer-group.ts';
-import type { ConsumerGroupContext } from './context.ts';
-import { type DescribedConsumerGroup, describeConsumerGroup } from './describe.ts';
-import { heartbeat } from './heartbeat.ts';
-import { startAllTimers } from './member-timers.ts';
-import { protocolChange } from './protocol-change.ts';
-import { type ConsumerGroupRecord, replayConsumerGroup } from './replay.ts';
+import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../../../../metadata/image.ts';
+import type { TopicPartitions } from '../../assignors/assignor.ts';
+import type { GroupResult } from '../../group-type.ts';
+import { MEMBER_STATE } from '../member.ts';
+import { type FoundGroup, type MemberTimeout, ModernGroups, SESSION_TIMEOUT } from '../modern-groups.ts';
+import type { RequestError } from '../request-error.ts';
+import { CONSUMER_RECORDS, ConsumerGroup } from './consumer-group.ts';
+import type { ConsumerMember } from './member.ts';
+import { canDowngrade, downgrade, upgrade } from './protocol-change.ts';
+import { type ConsumerGroupSettings, consumerGroupSettings } from './settings.ts';
 
-export class ConsumerGroups {
-  readonly #context: ConsumerGroupContext;
-  readonly #contexts: GroupContexts;
+const REBALANCE_TIMEOUT: MemberTimeout = { name: 'rebalance', failure: 'did not hand over its partitions' };
+/** Only members with the classic protocol have these two. */
+export const JOIN_TIMEOUT: MemberTimeout = { name: 'join', failure: 'did not join again' };
+export const SYNC_TIMEOUT: MemberTimeout = { name: 'sync', failure: 'did not ask for its assignment' };
 
-  constructor(
-    dependencies: Omit<ConsumerGroupContext, 'protocolChange' | 'newTopicsVersion'>,
-    classic: ClassicContext,
-  ) {
-    this.#context = {
-      ...dependencies,
-      protocolChange: protocolChange({ context: () => this.#context, classic }),
-      newTopicsVersion: -1,
-    };
-    this.#contexts = { context: this.#context, classic };
+export class ConsumerGroups extends ModernGroups<ConsumerGroup, ConsumerMember, TopicPartitions> {
+  static readonly records = Object.values(CONSUMER_RECORDS);
+  protected readonly type = 'consumer';
+  protected readonly groupClass = ConsumerGroup;
+  protected override readonly timeouts = [SESSION_TIMEOUT, REBALANCE_TIMEOUT, JOIN_TIMEOUT, SYNC_TIMEOUT];
+  /** Offset of the last metadata record that created a topic. */
+  newTopicsVersion = -1;
+
+  settings(groupId: string): ConsumerGroupSettings {
+    const { config, image } = this.shard;
+    return consumerGroupSettings(config(), configsOf(image(), RESOURCE_TYPE.GROUP, groupId));
   }
 
-  heartbeat(request: ConsumerGroupHeartbeatRequest, client: GroupClient): GroupResult<ConsumerGroupHeartbeatResponse> {
-    return heartbeat(this.#context, request, client);
+  /** A joining member converts a classic group that has members. */
+  override findOrCreate(groupId: string, isJoining: boolean): FoundGroup<ConsumerGroup> | RequestError {
+    const classic = isJoining ? this.shard.groups.classic(groupId) : undefined;
+    return classic?.isEmpty === false ? upgrade(this, classic) : super.findOrCreate(groupId, isJoining);
   }
 
-  /** Returns the group if it is a consumer group. */
-  find(groupId: string): ConsumerGroup | undefined {
-    const group = this.#context.groups.get(groupId);
-    return group instanceof ConsumerGroup ? group : undefined;
+  /** Converts the group if only members with the classic protocol stay and the policy allows it. */
+  protected override removeMembers(
+    group: ConsumerGroup,
+    members: readonly ConsumerMember[],
+    reason: string,
+  ): Omit<GroupResult<void>, 'reply'> {
+    const leaving = new Set(members.map(({ memberId }) => memberId));
+    const remaining = [...group.members.values()].filter(({ memberId }) => !leaving.has(memberId));
+    return canDowngrade(this, group, remaining)
+      ? downgrade(this.shard, group, remaining)
+      : super.removeMembers(group, members, reason);
   }
 
-  // Requests of members that use the classic protocol.
-
-  join(group: ConsumerGroup, request: JoinGroupRequest, client: GroupClient): GroupResult<JoinGroupResponse> {
-    return joinClassicMember(this.#contexts, group, request, client);
+  override startSession(groupId: string, member: ConsumerMember): void {
+    super.startSession(groupId, member, member.classic?.sessionTimeoutMs);
   }
 
-  sync(group: ConsumerGroup, request: SyncGroupRequest): GroupResult<SyncGroupResponse> {
-    return syncClassicMember(this.#contexts, group, request);
-  }
-
-  classicHeartbeat(group: ConsumerGroup, request: HeartbeatRequest): GroupResult<{ readonly errorCode: ErrorCode }> {
-    return heartbeatClassicMember(this.#contexts, group, request);
-  }
-
-  leave(group: ConsumerGroup, leaving: readonly LeavingMember[]): GroupResult<LeaveGroupResponse> {
-    return leaveClassicMembers(this.#contexts, group, leaving);
-  }
-
-  describe(groupIds: readonly string[]): DescribedConsumerGroup[] {
-    const { groups, rebalances, settings, image } = this.#context;
-    return groupIds.map((groupId) =>
-      describeConsumerGroup(groupId, groups.get(groupId), {
-        defaultAssignor: settings(groupId).assignors[0]!.name,
-        image: image(),
-        lastRebalance: rebalances.last(groupId),
-      }),
-    );
-  }
-
-  replay(record: ConsumerGroupRecord): void {
-    replayConsumerGroup(this.#context.groups, record);
-  }
-
-  /** Starts the session timeouts of all members when the shard is loaded. */
-  onLoaded(groups: Iterable<Group>): void {
-    this.#context.newTopicsVersion = this.#context.image().offset;
-    for (const group of groups) if (group instanceof ConsumerGroup) startAllTimers(this.#context, group);
-  }
-
-  /** Marks the groups whose topics changed. They check the metadata with the next heartbeat of any member. */
-  onMetadataUpdate(delta: MetadataDelta, image: MetadataImage, groups: Iterable<Group>): void {
-    const topics = [...delta.createdTopics, ...delta.deletedTopics, ...delta.changedTopics.map(({ topic }) => topic)];
-    if (delta.createdTopics.length > 0) this.#context.newTopicsVersion = image.offset;
-    if (topics.length === 0) return;
-    for (const group of groups) {
-      if (!(group instanceof ConsumerGroup) || group.metadataStale) continue;
-      group.metadataStale = topics.some(({ name }) => group.isSubscribedTo(name));
+  /** Starts the rebalance timeout of a member that must revoke partitions, and cancels it otherwise. */
+  updateRevocationTimer(groupId: string, member: ConsumerMember): void {
+    const { memberId, memberEpoch, rebalanceTimeoutMs } = member;
+    if (member.classic !== null) return;
+    if (member.state === MEMBER_STATE.UNREVOKED_PARTITIONS) {
+      const isInSameEpoch = (current: ConsumerMember): boolean => current.memberEpoch === memberEpoch;
+      this.startTimer(REBALANCE_TIMEOUT, groupId, memberId, rebalanceTimeoutMs, isInSameEpoch);
+    } else {
+      this.cancelTimer(REBALANCE_TIMEOUT, groupId, memberId);
     }
+  }
+
+  override onLoaded(): void {
+    this.newTopicsVersion = this.shard.image().offset;
+    super.onLoaded();
+  }
+
+  protected override onMemberLoaded(groupId: string, member: ConsumerMember): void {
+    super.onMemberLoaded(groupId, member);
+    this.updateRevocationTimer(groupId, member);
+  }
+
+  override onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
+    if (delta.createdTopics.length > 0) this.newTopicsVersion = image.offset;
+    super.onMetadataUpdate(delta, image);
   }
 }

@@ -1,11 +1,10 @@
 /** ConsumerGroupDescribe: a consumer group with the current and the target assignment of its members. */
+
 import type { MetadataImage } from '../../../../metadata/image.ts';
 import type { ConsumerGroupDescribeResponse } from '../../../../protocol/apis/consumer-group-describe.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
-import { NO_PARTITIONS, type TopicPartitions } from '../../assignors/assignor.ts';
-import type { Group } from '../../group.ts';
-import type { Rebalance } from '../../rebalances.ts';
-import { ConsumerGroup } from './consumer-group.ts';
+import type { TopicPartitions } from '../../assignors/assignor.ts';
+import type { ConsumerGroups } from './consumer-groups.ts';
 import type { ConsumerMember } from './member.ts';
 import { withoutEpochs } from './partitions.ts';
 
@@ -15,32 +14,19 @@ type DescribedAssignment = DescribedMember['assignment'];
 
 const MEMBER_TYPE = { CLASSIC: 0, CONSUMER: 1 } as const;
 
-export interface DescribeOptions {
-  readonly defaultAssignor: string;
-  readonly image: MetadataImage;
-  readonly lastRebalance: Rebalance | undefined;
-}
-
-/** Returns GROUP_ID_NOT_FOUND if `group` is undefined or not a consumer group. */
-export function describeConsumerGroup(
-  groupId: string,
-  group: Group | undefined,
-  { defaultAssignor, image, lastRebalance }: DescribeOptions,
-): DescribedConsumerGroup {
-  if (!(group instanceof ConsumerGroup)) {
-    const problem = group === undefined ? 'not found' : 'is not a consumer group';
-    return { ...EMPTY, groupId, errorCode: ErrorCode.GROUP_ID_NOT_FOUND, errorMessage: `Group ${groupId} ${problem}.` };
-  }
+export function describeConsumerGroup(consumers: ConsumerGroups, groupId: string): DescribedConsumerGroup {
+  const group = consumers.find(groupId);
+  if (group === undefined) return { ...EMPTY, groupId, ...consumers.notFound(groupId) };
   return {
     ...EMPTY,
     groupId,
     groupState: group.stateName,
     groupEpoch: group.groupEpoch,
     assignmentEpoch: group.assignmentEpoch,
-    assignorName: group.preferredAssignor() ?? defaultAssignor,
-    lastRebalance: lastRebalance ?? null,
+    assignorName: group.preferredAssignor() ?? consumers.settings(groupId).assignors[0]!.name,
+    lastRebalance: consumers.shard.rebalances.last(groupId) ?? null,
     members: [...group.members.values()].map((member) =>
-      describeMember(member, group.targets.get(member.memberId) ?? NO_PARTITIONS, image),
+      describeMember(member, group.targetOf(member), consumers.shard.image()),
     ),
   };
 }

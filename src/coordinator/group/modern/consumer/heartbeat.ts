@@ -2,41 +2,45 @@
  * ConsumerGroupHeartbeat: joins, updates and removes a member, computes the target assignment if the group epoch has
  * increased, and reconciles the member with it. Error codes are the same as in Kafka 4.4.
  */
+
 import { newUuid } from '../../../../base/uuid.ts';
 import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
 } from '../../../../protocol/apis/consumer-group-heartbeat.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
-import type { GroupClient } from '../../classic/context.ts';
-import type { GroupRecord, GroupResult } from '../../records.ts';
-import { type AdmissionRequest, admit, checkSize } from '../admission.ts';
-import { isRequestError, type RequestError, requestError } from '../request-error.ts';
-import { ConsumerGroup } from './consumer-group.ts';
-import type { ConsumerGroupContext } from './context.ts';
-import { fenceMembers } from './fence.ts';
-import { type ConsumerMember, JOINING_EPOCH, LEAVING_EPOCH, newMember, STATIC_LEAVING_EPOCH } from './member.ts';
-import { startSession } from './member-timers.ts';
+import type { GroupClient, GroupResult } from '../../group-type.ts';
+import { admit, checkSize, findMember } from '../admission.ts';
+import { JOINING_EPOCH, LEAVING_EPOCH, STATIC_LEAVING_EPOCH } from '../member.ts';
+import { isRequestError, type RequestError } from '../request-error.ts';
+import type { ConsumerGroups } from './consumer-groups.ts';
+import { type ConsumerMember, newMember } from './member.ts';
 import { applyMemberUpdate } from './member-update.ts';
-import { NO_ASSIGNED_PARTITIONS, sameAssigned, toTopicPartitionList, withEpoch, withoutEpochs } from './partitions.ts';
-import { assignmentRecord } from './records.ts';
+import {
+  NO_ASSIGNED_PARTITIONS,
+  ownsOnly,
+  sameAssigned,
+  toTopicPartitionList,
+  withEpoch,
+  withoutEpochs,
+} from './partitions.ts';
 import { checkHeartbeat } from './validation.ts';
 
 type Reply = GroupResult<ConsumerGroupHeartbeatResponse>;
 
-export function heartbeat(
-  context: ConsumerGroupContext,
+export function consumerHeartbeat(
+  consumers: ConsumerGroups,
   request: ConsumerGroupHeartbeatRequest,
   client: GroupClient,
 ): Reply {
-  const settings = context.settings(request.groupId);
+  const settings = consumers.settings(request.groupId);
   const error = checkHeartbeat(request, client.apiVersion, settings.assignors);
   if (error !== undefined) return errorResult(error);
   const { memberEpoch } = request;
   const outcome =
     memberEpoch === LEAVING_EPOCH || memberEpoch === STATIC_LEAVING_EPOCH
-      ? leave(context, request)
-      : updateMember(context, request, client);
+      ? leave(consumers, request)
+      : updateMember(consumers, request, client);
   return isRequestError(outcome) ? errorResult(outcome) : outcome;
 }
 
@@ -48,36 +52,36 @@ function errorResult({ errorCode, errorMessage }: RequestError): Reply {
 }
 
 function updateMember(
-  context: ConsumerGroupContext,
+  consumers: ConsumerGroups,
   request: ConsumerGroupHeartbeatRequest,
   client: GroupClient,
 ): Reply | RequestError {
   const { groupId, instanceId, memberEpoch, topicPartitions: owned } = request;
-  const found = findOrCreateGroup(context, groupId, memberEpoch === JOINING_EPOCH);
+  const found = consumers.findOrCreate(groupId, memberEpoch === JOINING_EPOCH);
   if (isRequestError(found)) return found;
   const { group } = found;
-  const sizeError = checkSize(group, request.memberId, instanceId, context.settings(groupId).maxMembers);
+  const sizeError = checkSize(group, request, consumers.settings(groupId).maxMembers);
   if (sizeError !== undefined) return sizeError;
-  const memberId = request.memberId === '' ? newUuid(context.random) : request.memberId;
-  const admissionRequest: AdmissionRequest = {
+  const memberId = request.memberId === '' ? newUuid(consumers.shard.random) : request.memberId;
+  const admission = admit(group, {
     memberId,
     instanceId,
     memberEpoch,
-    owned,
     canCreate: memberEpoch === JOINING_EPOCH,
-    classic: false,
-  };
-  const admission = admit(group, admissionRequest);
+    ownsOnlyAssigned: ({ assigned }) => ownsOnly(owned, assigned),
+    // A member with the classic protocol does not announce that it leaves.
+    mayReplace: ({ classic }) => classic !== null,
+  });
   if (isRequestError(admission)) return admission;
   const before = admission.member ?? newMember(memberId);
   const updated = applyRequest(before, request, client);
-  const result = applyMemberUpdate(context, { group, before, updated, owned, client });
+  const result = applyMemberUpdate(consumers, { group, before, updated, owned, client });
   if (isRequestError(result)) return result;
   found.onAccepted?.();
-  startSession(context, groupId, result.member);
+  consumers.startSession(groupId, result.member);
   return {
     records: [...found.records, ...admission.records, ...result.records],
-    reply: replyTo(request, before, result.member, context.settings(groupId).heartbeatIntervalMs),
+    reply: replyTo(request, before, result.member, consumers.settings(groupId).heartbeatIntervalMs),
   };
 }
 
@@ -124,47 +128,12 @@ function replyTo(
   };
 }
 
-interface FoundGroup {
-  readonly group: ConsumerGroup;
-  /** Records that replace an empty or classic group by this one. */
-  readonly records: readonly GroupRecord[];
-  /** Called when the member is accepted. */
-  readonly onAccepted?: () => void;
-}
-
-/** Returns the consumer group. For a joining member it may be new, or converted from a classic group. */
-function findOrCreateGroup(
-  context: ConsumerGroupContext,
-  groupId: string,
-  canCreate: boolean,
-): FoundGroup | RequestError {
-  const group = context.groups.get(groupId);
-  if (group instanceof ConsumerGroup) return { group, records: [] };
-  if (!canCreate) {
-    const problem = group === undefined ? 'not found' : 'is not a consumer group';
-    return requestError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} ${problem}.`);
-  }
-  if (group === undefined) return { group: new ConsumerGroup(groupId), records: [] };
-  if (group.isEmpty) return { group: new ConsumerGroup(groupId), records: group.tombstones() };
-  return context.protocolChange.upgrade(group);
-}
-
-function leave(context: ConsumerGroupContext, request: ConsumerGroupHeartbeatRequest): Reply | RequestError {
+function leave(consumers: ConsumerGroups, request: ConsumerGroupHeartbeatRequest): Reply | RequestError {
   const { groupId, memberId, memberEpoch, instanceId } = request;
-  const group = context.groups.get(groupId);
-  if (!(group instanceof ConsumerGroup)) {
-    return requestError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a consumer group.`);
-  }
-  const member = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId);
-  if (member === undefined) {
-    return requestError(ErrorCode.UNKNOWN_MEMBER_ID, `Member ${instanceId ?? memberId} is not in group ${groupId}.`);
-  }
-  if (member.memberId !== memberId) {
-    return requestError(
-      ErrorCode.FENCED_INSTANCE_ID,
-      `Instance id ${instanceId} belongs to member ${member.memberId}, not to ${memberId}.`,
-    );
-  }
+  const group = consumers.find(groupId);
+  if (group === undefined) return consumers.notFound(groupId);
+  const member = findMember(group, request);
+  if (isRequestError(member)) return member;
   const reply: ConsumerGroupHeartbeatResponse = {
     errorCode: ErrorCode.NONE,
     memberId,
@@ -173,7 +142,7 @@ function leave(context: ConsumerGroupContext, request: ConsumerGroupHeartbeatReq
     assignment: null,
   };
   if (instanceId === null || memberEpoch !== STATIC_LEAVING_EPOCH) {
-    return fenceMembers(context, group, [member], { reason: `member ${memberId} left`, reply });
+    return consumers.fence(group, [member], `member ${memberId} left`, reply);
   }
   // The partitions stay assigned until the session expires. Their assignment epoch becomes 0, so that the member can
   // commit offsets for them when it comes back.
@@ -183,5 +152,5 @@ function leave(context: ConsumerGroupContext, request: ConsumerGroupHeartbeatReq
     assigned: withEpoch(withoutEpochs(member.assigned), 0),
     pendingRevocation: NO_ASSIGNED_PARTITIONS,
   };
-  return { records: [assignmentRecord(groupId, away)], reply };
+  return { records: [group.assignmentRecord(away)], reply };
 }

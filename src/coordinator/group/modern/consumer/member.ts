@@ -4,47 +4,25 @@ import type {
   consumerGroupCurrentMemberAssignmentValue,
   consumerGroupMemberMetadataValue,
 } from '../../../../protocol/state/group-records.ts';
+import { copyOfProtocols, sameProtocols } from '../../classic/member.ts';
+import {
+  LEAVING_EPOCH,
+  MEMBER_STATE,
+  type MemberState,
+  type ModernMember,
+  newModernMember,
+  sameTopics,
+} from '../member.ts';
 import { type AssignedPartitions, assignedFromRecord, NO_ASSIGNED_PARTITIONS, sameAssigned } from './partitions.ts';
 
-/** Reconciliation states with their numbers in records. */
-export const MEMBER_STATE = {
-  /** Owns its target assignment. */
-  STABLE: 0,
-  /** Must revoke partitions before it can advance to the next epoch. */
-  UNREVOKED_PARTITIONS: 1,
-  /** In the latest epoch, but waits for partitions that other members have not revoked yet. */
-  UNRELEASED_PARTITIONS: 2,
-  /** A state that this version does not know. */
-  UNKNOWN: 127,
-} as const;
-export type MemberState = (typeof MEMBER_STATE)[keyof typeof MEMBER_STATE];
-
 const STATES = new Set<number>(Object.values(MEMBER_STATE));
-
-/** Member epochs with a meaning of their own. */
-export const JOINING_EPOCH = 0;
-export const LEAVING_EPOCH = -1;
-/** A static member leaves temporarily and keeps its partitions. */
-export const STATIC_LEAVING_EPOCH = -2;
 
 type Metadata = Decoded<typeof consumerGroupMemberMetadataValue>;
 /** Data that a member with the classic protocol sent in its JoinGroup request. */
 export type ClassicMemberMetadata = NonNullable<Metadata['classicMemberMetadata']>;
 
-export interface ConsumerMember {
-  readonly memberId: string;
-  readonly memberEpoch: number;
-  /** Accepted as well as the current epoch, because the reply with the current one may have been lost. */
-  readonly previousMemberEpoch: number;
-  readonly state: MemberState;
-  readonly instanceId: string | null;
-  readonly rackId: string | null;
+export interface ConsumerMember extends ModernMember {
   readonly rebalanceTimeoutMs: number;
-  readonly clientId: string;
-  readonly clientHost: string;
-  readonly subscribedTopicNames: ReadonlySet<string>;
-  /** Empty or null if the member has no pattern. */
-  readonly subscribedTopicRegex: string | null;
   readonly serverAssignor: string | null;
   readonly assigned: AssignedPartitions;
   /** Partitions that the member must revoke and may still own. */
@@ -55,27 +33,13 @@ export interface ConsumerMember {
 
 export function newMember(memberId: string): ConsumerMember {
   return {
-    memberId,
-    memberEpoch: 0,
-    previousMemberEpoch: -1,
-    state: MEMBER_STATE.STABLE,
-    instanceId: null,
-    rackId: null,
+    ...newModernMember(memberId),
     rebalanceTimeoutMs: -1,
-    clientId: '',
-    clientHost: '',
-    subscribedTopicNames: new Set(),
-    subscribedTopicRegex: '',
     serverAssignor: null,
     assigned: NO_ASSIGNED_PARTITIONS,
     pendingRevocation: NO_ASSIGNED_PARTITIONS,
     classic: null,
   };
-}
-
-/** Sets the member epoch and keeps the current one as the previous epoch. */
-export function inEpoch(member: ConsumerMember, memberEpoch: number): ConsumerMember {
-  return { ...member, memberEpoch, previousMemberEpoch: member.memberEpoch };
 }
 
 export function withMetadata(member: ConsumerMember, value: Readonly<Metadata>): ConsumerMember {
@@ -93,14 +57,12 @@ export function withMetadata(member: ConsumerMember, value: Readonly<Metadata>):
   };
 }
 
-/** Copies the metadata, because decoded buffers are views of a large read buffer. */
 function copyOfClassic(classic: ClassicMemberMetadata | null): ClassicMemberMetadata | null {
   if (classic === null) return null;
-  const supportedProtocols = classic.supportedProtocols.map(({ name, metadata }) => ({
-    name,
-    metadata: Buffer.from(metadata),
-  }));
-  return { sessionTimeoutMs: classic.sessionTimeoutMs, supportedProtocols };
+  return {
+    sessionTimeoutMs: classic.sessionTimeoutMs,
+    supportedProtocols: copyOfProtocols(classic.supportedProtocols),
+  };
 }
 
 export function withCurrentAssignment(
@@ -154,31 +116,9 @@ export function sameAssignment(left: ConsumerMember, right: ConsumerMember): boo
   );
 }
 
-export function sameTopics(left: ReadonlySet<string>, right: ReadonlySet<string>): boolean {
-  if (left.size !== right.size) return false;
-  for (const topic of left) if (!right.has(topic)) return false;
-  return true;
-}
-
 function sameClassic(left: ClassicMemberMetadata | null, right: ClassicMemberMetadata | null): boolean {
   if (left === null || right === null) return left === right;
   return (
-    left.sessionTimeoutMs === right.sessionTimeoutMs &&
-    left.supportedProtocols.length === right.supportedProtocols.length &&
-    left.supportedProtocols.every(({ name, metadata }, at) => {
-      const other = right.supportedProtocols[at]!;
-      return name === other.name && Buffer.compare(metadata, other.metadata) === 0;
-    })
+    left.sessionTimeoutMs === right.sessionTimeoutMs && sameProtocols(left.supportedProtocols, right.supportedProtocols)
   );
-}
-
-/** Whether the member owns its whole assignment of the target epoch. */
-export function isReconciled(member: ConsumerMember, targetEpoch: number): boolean {
-  return member.state === MEMBER_STATE.STABLE && member.memberEpoch === targetEpoch;
-}
-
-/** The member's subscription pattern, if it has one. */
-export function patternOf(member: ConsumerMember | undefined): string | undefined {
-  const pattern = member?.subscribedTopicRegex;
-  return pattern === null || pattern === undefined || pattern === '' ? undefined : pattern;
 }

@@ -6,16 +6,16 @@
 
 import type { MetadataImage } from '../../../../metadata/image.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
-import { Pattern, PatternSyntaxError } from '../../../pattern/pattern.ts';
-import type { GroupClient } from '../../classic/context.ts';
-import { EMPTY_RESULT, type GroupRecord, type GroupResult } from '../../records.ts';
-import { metadataHash } from '../metadata-hash.ts';
+import { Pattern } from '../../../pattern/pattern.ts';
+import { PatternSyntaxError } from '../../../pattern/syntax.ts';
+import type { CoordinatorRecord } from '../../../runtime/record-kind.ts';
+import { EMPTY_RESULT, type GroupClient, type GroupResult } from '../../group-type.ts';
+import { patternOf, sameTopics } from '../member.ts';
 import { isRequestError, type RequestError, requestError } from '../request-error.ts';
 import { type ResolvedPattern, Subscriptions } from '../subscriptions.ts';
-import { ConsumerGroup } from './consumer-group.ts';
-import type { ConsumerGroupContext } from './context.ts';
-import { type ConsumerMember, patternOf, sameTopics } from './member.ts';
-import { epochRecord, patternRecord, patternTombstone } from './records.ts';
+import type { ConsumerGroup } from './consumer-group.ts';
+import type { ConsumerGroups } from './consumer-groups.ts';
+import type { ConsumerMember } from './member.ts';
 
 /** Members of a starting group bring new patterns one after the other. This delay lets them be resolved together. */
 const MIN_REFRESH_MS = 10_000;
@@ -30,7 +30,7 @@ export type PatternChange = 'none' | 'changed' | 'resolved';
 
 export interface PatternUpdate {
   readonly change: PatternChange;
-  readonly records: readonly GroupRecord[];
+  readonly records: readonly CoordinatorRecord[];
 }
 
 export interface PatternRequest {
@@ -45,7 +45,7 @@ export interface PatternRequest {
  * Handles the change of a member's pattern, and starts to resolve patterns if necessary. Rejects an invalid pattern.
  */
 export function updatePatterns(
-  context: ConsumerGroupContext,
+  consumers: ConsumerGroups,
   { group, before, updated, client }: PatternRequest,
 ): PatternUpdate | RequestError {
   const old = patternOf(before);
@@ -57,8 +57,8 @@ export function updatePatterns(
     addCount(patterns, old, -1);
     addCount(patterns, current, 1);
   }
-  if (mustResolve(context, group, patterns)) {
-    startMatching(context, group.groupId, new PatternMatcher([...patterns.keys()], context.image(), client));
+  if (mustResolve(consumers, group, patterns)) {
+    startMatching(consumers, group.groupId, new PatternMatcher([...patterns.keys()], consumers.shard.image(), client));
   }
   return update;
 }
@@ -72,7 +72,7 @@ function patternChange(
   const current = patternOf(updated);
   if (before.subscribedTopicRegex === updated.subscribedTopicRegex) return { change: 'none', records: [] };
   const isLast = old !== undefined && group.subscriptions.subscribers(old) === 1;
-  const records = isLast ? [patternTombstone(group.groupId, old)] : [];
+  const records = isLast ? [group.patternTombstone(old)] : [];
   if (current === undefined) return { change: old === undefined ? 'changed' : 'resolved', records };
   if (group.subscriptions.subscribers(current) > 0) {
     return { change: group.resolved.has(current) ? 'resolved' : 'changed', records };
@@ -102,21 +102,17 @@ function addCount(patterns: Map<string, number>, pattern: string | undefined, ch
   else patterns.delete(pattern);
 }
 
-function mustResolve(
-  context: ConsumerGroupContext,
-  group: ConsumerGroup,
-  patterns: ReadonlyMap<string, number>,
-): boolean {
-  if (patterns.size === 0 || context.timers.has(timerKey(group.groupId))) return false;
+function mustResolve(consumers: ConsumerGroups, group: ConsumerGroup, patterns: ReadonlyMap<string, number>): boolean {
+  if (patterns.size === 0 || consumers.shard.timers.has(timerKey(group.groupId))) return false;
   const [last] = group.resolved.values();
   if (last === undefined) return true;
-  const ageMs = context.clock.wallMs() - last.timestamp;
+  const ageMs = consumers.shard.clock.wallMs() - last.timestamp;
   if (ageMs >= 0 && ageMs <= MIN_REFRESH_MS) return false;
   return (
     patterns.size !== group.resolved.size ||
-    last.version < context.newTopicsVersion ||
+    last.version < consumers.newTopicsVersion ||
     ageMs < 0 ||
-    ageMs > context.settings(group.groupId).patternRefreshMs
+    ageMs > consumers.settings(group.groupId).patternRefreshMs
   );
 }
 
@@ -125,14 +121,14 @@ function timerKey(groupId: string): string {
 }
 
 /** Each slice is a timer, which runs as a request of the shard. The last slice writes the resolved patterns. */
-function startMatching(context: ConsumerGroupContext, groupId: string, matcher: PatternMatcher): void {
-  const timestamp = context.clock.wallMs();
+function startMatching(consumers: ConsumerGroups, groupId: string, matcher: PatternMatcher): void {
+  const timestamp = consumers.shard.clock.wallMs();
   const runSlice = (): GroupResult<void> => {
-    if (matcher.runSlice()) return writeResolvedPatterns(context, groupId, matcher.result(timestamp));
-    context.timers.schedule(timerKey(groupId), 0, runSlice);
+    if (matcher.runSlice()) return writeResolvedPatterns(consumers, groupId, matcher.result(timestamp));
+    consumers.shard.timers.schedule(timerKey(groupId), 0, runSlice);
     return EMPTY_RESULT;
   };
-  context.timers.schedule(timerKey(groupId), 0, runSlice);
+  consumers.shard.timers.schedule(timerKey(groupId), 0, runSlice);
 }
 
 /** Matches patterns against the topics of one metadata image. */
@@ -177,14 +173,14 @@ class PatternMatcher {
 }
 
 function writeResolvedPatterns(
-  context: ConsumerGroupContext,
+  consumers: ConsumerGroups,
   groupId: string,
   found: ReadonlyMap<string, ResolvedPattern>,
 ): GroupResult<void> {
-  const group = context.groups.get(groupId);
-  if (!(group instanceof ConsumerGroup)) return EMPTY_RESULT;
+  const group = consumers.find(groupId);
+  if (group === undefined) return EMPTY_RESULT;
   const subscriptions = new Subscriptions(group.subscriptions);
-  const records: GroupRecord[] = [];
+  const records: CoordinatorRecord[] = [];
   let changed = false;
   for (const [pattern, resolved] of found) {
     // The last member with this pattern may have left meanwhile.
@@ -196,12 +192,13 @@ function writeResolvedPatterns(
       subscriptions.resolve(before, resolved);
       changed = true;
     }
-    records.push(patternRecord(groupId, pattern, resolved));
+    records.push(group.patternRecord(pattern, resolved));
   }
-  const hash = metadataHash(subscriptions.topics(), context.image());
-  if (changed || hash !== group.metadataHash) {
-    context.rebalances.started(groupId, 'other topics match the pattern of a subscription');
-    records.push(epochRecord(groupId, group.groupEpoch + 1, hash));
+  // A change of racks does not mark the metadata as stale, but it changes the hash.
+  group.metadataStale = true;
+  const groupEpoch = consumers.updateGroupEpoch(group, () => subscriptions, changed);
+  if (groupEpoch.epoch > group.groupEpoch) {
+    consumers.shard.rebalances.started(groupId, 'other topics match the pattern of a subscription');
   }
-  return { records, reply: undefined };
+  return { records: [...records, ...groupEpoch.records], reply: undefined };
 }

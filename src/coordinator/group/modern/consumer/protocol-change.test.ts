@@ -9,6 +9,8 @@ import { consumerProtocolSubscription } from '../../../../protocol/state/consume
 import { joinGroup } from '../../classic/join.ts';
 import { heartbeat, syncGroup } from '../../classic/sync.ts';
 import { CLIENT, SimulatedShard } from '../simulated-shard.test-support.ts';
+import { heartbeatClassicMember, joinClassicMember, syncClassicMember } from './classic-members.ts';
+import { describeConsumerGroup } from './describe.ts';
 
 const VERSION = 3;
 
@@ -51,8 +53,9 @@ class ClassicClient {
     };
     const client = { ...CLIENT, apiVersion: 9 };
     const group = this.#shard.group;
-    if (group?.isEmpty === false) take(this.#shard.run(shard.consumerGroups.join(group, request, client)));
-    else this.#shard.run(joinGroup(shard.classicContext, request, client, take));
+    if (group?.isEmpty === false)
+      take(this.#shard.run(joinClassicMember(this.#shard.consumers, group, request, client)));
+    else this.#shard.run(joinGroup(shard.context, request, client, take));
     if (this.joined !== undefined && this.#errorOfJoin() === ErrorCode.MEMBER_ID_REQUIRED) this.join();
   }
 
@@ -81,8 +84,8 @@ class ClassicClient {
       this.owned = assignedPartitions.flatMap(({ partitions }) => partitions);
     };
     const group = this.#shard.group;
-    if (group !== undefined) take(this.#shard.run(shard.consumerGroups.sync(group, request)));
-    else this.#shard.run(syncGroup(shard.classicContext, shard.groups.classic('g')!, request, take));
+    if (group !== undefined) take(this.#shard.run(syncClassicMember(this.#shard.consumers, group, request)));
+    else this.#shard.run(syncGroup(shard.context, shard.context.groups.classic('g')!, request, take));
   }
 
   beat(): number {
@@ -90,8 +93,8 @@ class ClassicClient {
     const { memberId, generation: generationId } = this;
     const request = { groupId: 'g', generationId, memberId, groupInstanceId: null };
     const group = this.#shard.group;
-    if (group === undefined) return heartbeat(shard.classicContext, shard.groups.classic('g')!, request);
-    return this.#shard.run(shard.consumerGroups.classicHeartbeat(group, request)).errorCode;
+    if (group === undefined) return heartbeat(shard.context, shard.context.groups.classic('g')!, request);
+    return this.#shard.run(heartbeatClassicMember(this.#shard.consumers, group, request)).errorCode;
   }
 
   /** Sends a heartbeat and joins again if the group rebalances. */
@@ -137,7 +140,7 @@ test('a classic group is converted online when a member with the consumer protoc
   const joined = shard.join('new', ['t']);
   assert.equal(joined.errorCode, ErrorCode.NONE, String(joined.errorMessage));
   assert.equal(shard.group!.groupEpoch, generation + 1);
-  assert.equal(shard.group!.classicMembers, 2);
+  assert.equal([...shard.group!.members.values()].filter(({ classic }) => classic !== null).length, 2);
   let epoch = joined.memberEpoch!;
   let owned = 0;
   for (let turn = 0; turn < 6; turn++) {
@@ -152,7 +155,7 @@ test('a classic group is converted online when a member with the consumer protoc
   }
   assert.deepEqual([first.owned.length + second.owned.length, owned], [3, 1]);
   assert.equal(shard.group!.stateName, 'Stable');
-  const types = shard.shard.consumerGroups.describe(['g'])[0]!.members.map(({ memberType }) => memberType);
+  const types = describeConsumerGroup(shard.consumers, 'g').members.map(({ memberType }) => memberType);
   assert.deepEqual(types.sort(), [0, 0, 1]);
   const before = shard.describe();
   shard.restart();
@@ -169,7 +172,7 @@ test('a group is converted back when its last member with the consumer protocol 
   }
   shard.beat({ memberId: 'new', memberEpoch: -1 });
   assert.equal(shard.group, undefined);
-  const group = shard.shard.groups.classic('g')!;
+  const group = shard.shard.context.groups.classic('g')!;
   assert.deepEqual([group.state, group.members.size], ['preparingRebalance', 2]);
   assert.equal(first.beat(), ErrorCode.REBALANCE_IN_PROGRESS);
   first.join();
@@ -177,7 +180,7 @@ test('a group is converted back when its last member with the consumer protocol 
   assert.deepEqual([first.joined!.errorCode, second.joined!.errorCode], [ErrorCode.NONE, ErrorCode.NONE]);
   assert.equal(group.state, 'completingRebalance');
   shard.restart();
-  assert.equal(shard.shard.groups.classic('g')!.members.size, 2);
+  assert.equal(shard.shard.context.groups.classic('g')!.members.size, 2);
 });
 
 test('groups are converted only if group.consumer.migration.policy allows it', () => {
@@ -226,7 +229,7 @@ test('an empty group is replaced by a group of the other protocol', () => {
   assert.deepEqual([client.joined!.errorCode, client.generation, shard.group], [ErrorCode.NONE, 1, undefined]);
   const { shard: other } = classicPair();
   other.clock.advance(120_000);
-  assert.equal(other.shard.groups.classic('g')!.isEmpty, true);
+  assert.equal(other.shard.context.groups.classic('g')!.isEmpty, true);
   assert.equal(other.join('new', ['t']).errorCode, ErrorCode.NONE);
   assert.equal(other.group!.members.size, 1);
 });

@@ -5,6 +5,7 @@
  * rebalance.
  */
 
+import type { MetadataImage } from '../../../../metadata/image.ts';
 import {
   consumerProtocolVersion,
   readAssignment,
@@ -15,52 +16,25 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts';
 import { CONSUMER_PROTOCOL_TYPE } from '../../../../protocol/state/consumer-protocol.ts';
 import type { TopicPartitions } from '../../assignors/assignor.ts';
 import { ClassicGroup } from '../../classic/classic-group.ts';
-import type { ClassicContext } from '../../classic/context.ts';
 import { classicGroupRecord } from '../../classic/group-record.ts';
 import { type ClassicMember, metadataOf } from '../../classic/member.ts';
 import { PendingRequests } from '../../classic/pending-requests.ts';
 import { prepareRebalance, renewSession } from '../../classic/rebalance.ts';
-import type { Group } from '../../group.ts';
-import type { GroupRecord } from '../../records.ts';
+import type { GroupContext, GroupResult } from '../../group-type.ts';
 import { metadataHash } from '../metadata-hash.ts';
+import type { FoundGroup } from '../modern-groups.ts';
 import { isRequestError, type RequestError, requestError } from '../request-error.ts';
 import { ConsumerGroup } from './consumer-group.ts';
-import type { ConsumerGroupContext, Downgrade, ProtocolChange, Upgrade } from './context.ts';
+import type { ConsumerGroups } from './consumer-groups.ts';
 import { type ConsumerMember, newMember } from './member.ts';
-import { startSession } from './member-timers.ts';
 import { withEpoch } from './partitions.ts';
-import {
-  assignmentRecord,
-  epochRecord,
-  groupTombstones,
-  memberRecord,
-  targetEpochRecord,
-  targetRecord,
-} from './records.ts';
-import { applyRecord, isConsumerGroupRecord } from './replay.ts';
 
-export interface ChangeDependencies {
-  readonly context: () => ConsumerGroupContext;
-  readonly classic: ClassicContext;
-}
-
-export function protocolChange({ context, classic }: ChangeDependencies): ProtocolChange {
-  return {
-    upgrade: (group) => upgrade(context(), group),
-    downgrade: (group, leaving) => {
-      const remaining = [...group.members.values()].filter(({ memberId }) => !leaving.has(memberId));
-      if (!canDowngrade(context(), classic, group, remaining)) return undefined;
-      return downgrade({ context: context(), classic, group, members: remaining, rebalance: true });
-    },
-  };
-}
-
-function upgrade(context: ConsumerGroupContext, group: Group): Upgrade | RequestError {
+/** Converts a classic group that has members. Once the joining member is accepted, the others must join again. */
+export function upgrade(consumers: ConsumerGroups, group: ClassicGroup): FoundGroup<ConsumerGroup> | RequestError {
   const { groupId } = group;
   const cannotUpgrade = (reason: string): RequestError =>
     requestError(ErrorCode.GROUP_ID_NOT_FOUND, `Classic group ${groupId} cannot become a consumer group: ${reason}.`);
-  const settings = context.settings(groupId);
-  if (!(group instanceof ClassicGroup)) return cannotUpgrade('it is not a classic group');
+  const settings = consumers.settings(groupId);
   if (!settings.allowsUpgrade) return cannotUpgrade('group.consumer.migration.policy does not allow it');
   if (group.protocolType !== CONSUMER_PROTOCOL_TYPE) return cannotUpgrade('its members are not consumers');
   if (group.members.size > settings.maxMembers) {
@@ -68,31 +42,34 @@ function upgrade(context: ConsumerGroupContext, group: Group): Upgrade | Request
   }
   const members: { readonly member: ConsumerMember; readonly target: TopicPartitions }[] = [];
   for (const classic of group.members.values()) {
-    const read = toConsumerMember(context, group, classic);
+    const read = toConsumerMember(consumers, group, classic);
     if (isRequestError(read)) return cannotUpgrade(read.errorMessage);
     members.push(read);
   }
   const topics = new Set(members.flatMap(({ member }) => [...member.subscribedTopicNames]));
-  const records: GroupRecord[] = [
-    ...members.map(({ member }) => memberRecord(groupId, member)),
-    epochRecord(groupId, group.generation, metadataHash(topics, context.image())),
-    ...members.map(({ member, target }) => targetRecord(groupId, member.memberId, target)),
-    targetEpochRecord(groupId, group.generation, 0),
-    ...members.map(({ member }) => assignmentRecord(groupId, member)),
-  ];
   const upgraded = new ConsumerGroup(groupId);
-  for (const record of records) if (isConsumerGroupRecord(record)) applyRecord(upgraded, record);
+  const records = [
+    ...members.map(({ member }) => upgraded.memberRecord(member)),
+    upgraded.epochRecord(group.generation, metadataHash(topics, consumers.shard.image())),
+    ...members.map(({ member, target }) => upgraded.targetRecord(member.memberId, target)),
+    upgraded.targetEpochRecord(group.generation, 0),
+    ...members.map(({ member }) => upgraded.assignmentRecord(member)),
+  ];
+  for (const record of records) upgraded.replay(record);
   const onAccepted = (): void => {
     group.failPendingRequests(ErrorCode.REBALANCE_IN_PROGRESS);
-    for (const { member } of members) startSession(context, groupId, member);
-    context.logger.info('Classic group converted to a consumer group', { group: groupId, members: members.length });
+    for (const { member } of members) consumers.startSession(groupId, member);
+    consumers.shard.logger.info('Classic group converted to a consumer group', {
+      group: groupId,
+      members: members.length,
+    });
   };
   return { group: upgraded, records: [...group.tombstones(), ...records], onAccepted };
 }
 
 /** Converts a classic member. Its assignment becomes both its current and its target assignment. */
 function toConsumerMember(
-  context: ConsumerGroupContext,
+  consumers: ConsumerGroups,
   group: ClassicGroup,
   classic: ClassicMember,
 ): { readonly member: ConsumerMember; readonly target: TopicPartitions } | RequestError {
@@ -104,7 +81,7 @@ function toConsumerMember(
   const metadata = metadataOf(classic, group.protocol) ?? classic.protocols[0]?.metadata;
   const subscription = metadata === undefined ? undefined : readSubscription(metadata);
   if (subscription === undefined) return malformed;
-  const target = readTargetAssignment(context, classic);
+  const target = readTargetAssignment(consumers, classic);
   if (target === undefined) return malformed;
   if (target === 'has user data') {
     return requestError(ErrorCode.GROUP_ID_NOT_FOUND, 'its assignor uses custom user data, which would be lost');
@@ -127,14 +104,14 @@ function toConsumerMember(
 }
 
 function readTargetAssignment(
-  context: ConsumerGroupContext,
+  consumers: ConsumerGroups,
   { assignment }: ClassicMember,
 ): TopicPartitions | 'has user data' | undefined {
   if (assignment.length === 0) return new Map();
   const read = readAssignment(assignment);
   if (read === undefined) return undefined;
   if (read.userData !== null && read.userData.length > 0) return 'has user data';
-  const { byName } = context.image().topics;
+  const { byName } = consumers.shard.image().topics;
   return new Map(
     read.assignedPartitions.flatMap(({ topic, partitions }) => {
       const id = byName.get(topic)?.id;
@@ -145,29 +122,29 @@ function readTargetAssignment(
 
 /** Whether the remaining members can form a classic group. */
 export function canDowngrade(
-  context: ConsumerGroupContext,
-  classic: ClassicContext,
+  consumers: ConsumerGroups,
   group: ConsumerGroup,
   remaining: readonly ConsumerMember[],
 ): boolean {
   if (remaining.length === 0 || remaining.some((member) => member.classic === null)) return false;
-  return context.settings(group.groupId).allowsDowngrade && remaining.length <= classic.settings().maxMembers;
+  return (
+    consumers.settings(group.groupId).allowsDowngrade &&
+    remaining.length <= consumers.shard.config().get('group.max.size')
+  );
 }
 
-export interface DowngradeRequest {
-  readonly context: ConsumerGroupContext;
-  readonly classic: ClassicContext;
-  readonly group: ConsumerGroup;
-  readonly members: readonly ConsumerMember[];
-  readonly rebalance: boolean;
-  /** A static member that came back, and the previous member id that it replaces. */
-  readonly replaced?: { readonly memberId: string; readonly by: string };
-}
-
-export function downgrade(request: DowngradeRequest): Downgrade {
-  const { context, classic, group, members, rebalance, replaced } = request;
+/**
+ * The classic group exists immediately, and is removed if the write fails. `replaced` is the previous member id of a
+ * static member that came back, with its new id.
+ */
+export function downgrade(
+  shard: GroupContext,
+  group: ConsumerGroup,
+  members: readonly ConsumerMember[],
+  replaced?: { readonly memberId: string; readonly by: string },
+): Omit<GroupResult<void>, 'reply'> {
   const { groupId } = group;
-  const nowMs = context.clock.wallMs();
+  const nowMs = shard.clock.wallMs();
   const groupMetadata = {
     generation: group.groupEpoch,
     protocolType: CONSUMER_PROTOCOL_TYPE,
@@ -183,23 +160,21 @@ export function downgrade(request: DowngradeRequest): Downgrade {
   for (const member of downgraded.members.values()) {
     const targetOf = member.memberId === replaced?.by ? replaced.memberId : member.memberId;
     const metadata = metadataOf(member, downgraded.protocol) ?? member.protocols[0]!.metadata;
-    member.assignment = encodeAssignment(context, metadata, group.targets.get(targetOf));
+    member.assignment = encodeAssignment(shard.image(), metadata, group.targets.get(targetOf));
     assignments.set(member.memberId, member.assignment);
   }
   const memberIds = [...group.members.keys()].map((memberId) =>
     memberId === replaced?.memberId ? replaced.by : memberId,
   );
-  const records = [
-    ...groupTombstones(groupId, memberIds, [...group.resolved.keys()]),
-    classicGroupRecord(downgraded, assignments),
-  ];
-  context.groups.set(downgraded);
-  for (const member of downgraded.members.values()) renewSession(classic, downgraded, member);
-  if (rebalance) prepareRebalance(classic, downgraded, 'the last member with the consumer protocol left');
-  context.logger.info('Consumer group converted to a classic group', { group: groupId, members: members.length });
+  const records = [...group.tombstones(memberIds), classicGroupRecord(downgraded, assignments)];
+  shard.groups.set(downgraded);
+  for (const member of downgraded.members.values()) renewSession(shard, downgraded, member);
+  // In a classic group a member cannot wait for single partitions, so all members start with a rebalance.
+  prepareRebalance(shard, downgraded, 'the last member with the consumer protocol left');
+  shard.logger.info('Consumer group converted to a classic group', { group: groupId, members: members.length });
   const onWriteCompleted = (errorCode: ErrorCode): void => {
-    if (errorCode === ErrorCode.NONE || context.groups.get(groupId) !== downgraded) return;
-    context.groups.set(group);
+    if (errorCode === ErrorCode.NONE || shard.groups.get(groupId) !== downgraded) return;
+    shard.groups.set(group);
     downgraded.failPendingRequests(errorCode);
   };
   return { records, onWriteCompleted };
@@ -223,12 +198,8 @@ function toClassicMember(member: ConsumerMember): ClassicMember {
 }
 
 /** Encodes an assignment for a classic member in the version of the member's own metadata. */
-export function encodeAssignment(
-  context: ConsumerGroupContext,
-  metadata: Buffer,
-  target: TopicPartitions | undefined,
-): Buffer {
-  const { byId } = context.image().topics;
+export function encodeAssignment(image: MetadataImage, metadata: Buffer, target: TopicPartitions | undefined): Buffer {
+  const { byId } = image.topics;
   const topics = [...(target ?? [])].flatMap(([topicId, partitions]) => {
     const topic = byId.get(topicId)?.name;
     return topic === undefined ? [] : [{ topic, partitions: [...partitions].sort((left, right) => left - right) }];

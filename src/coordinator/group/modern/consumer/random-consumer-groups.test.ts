@@ -2,6 +2,7 @@
  * Runs a consumer group on simulated time with random joins, leaves, failures, subscription changes, topic changes and
  * broker restarts. The members behave as KIP-848 requires.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, seededRandom } from '../../../../base/random.ts';

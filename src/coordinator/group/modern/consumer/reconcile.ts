@@ -10,11 +10,13 @@
  *
  * A partition gets a new owner only when the previous owner has revoked it, so that no two members own it.
  */
+
 import type { Uuid } from '../../../../base/uuid.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
 import type { TopicPartitions } from '../../assignors/assignor.ts';
+import { inEpoch, MEMBER_STATE } from '../member.ts';
 import { type RequestError, requestError } from '../request-error.ts';
-import { type ConsumerMember, inEpoch, MEMBER_STATE } from './member.ts';
+import type { ConsumerMember } from './member.ts';
 import { mayOwnAny, NO_ASSIGNED_PARTITIONS, type TopicPartitionList } from './partitions.ts';
 
 export interface Reconciliation {

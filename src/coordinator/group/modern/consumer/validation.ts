@@ -1,12 +1,13 @@
 /** Validates the fields of a ConsumerGroupHeartbeat request independently of the group. */
+
 import {
   type ConsumerGroupHeartbeatRequest,
   consumerGroupHeartbeat,
 } from '../../../../protocol/apis/consumer-group-heartbeat.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
 import type { Assignor } from '../../assignors/assignor.ts';
+import { JOINING_EPOCH, LEAVING_EPOCH, STATIC_LEAVING_EPOCH } from '../member.ts';
 import { type RequestError, requestError } from '../request-error.ts';
-import { JOINING_EPOCH, LEAVING_EPOCH, STATIC_LEAVING_EPOCH } from './member.ts';
 
 export function checkHeartbeat(
   request: ConsumerGroupHeartbeatRequest,

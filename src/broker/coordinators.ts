@@ -1,0 +1,28 @@
+/** The coordinators that run on a broker. The table in `node/coordinators.ts` lists them. */
+import { assert } from '../base/assert.ts';
+import type { Coordinator } from '../coordinator/runtime/coordinator.ts';
+import type { ResourceType } from '../security/acl-types.ts';
+import type { Operation } from '../security/operations.ts';
+
+export type RunningCoordinator = Pick<
+  Coordinator<never, never>,
+  'start' | 'loadPartitions' | 'onMetadataUpdate' | 'partitionFor' | 'close'
+>;
+
+export interface CoordinatorEntry {
+  readonly coordinator: RunningCoordinator;
+  /** One of `INTERNAL_TOPICS`. */
+  readonly topic: string;
+  /**
+   * Its number in FindCoordinator, and the right that a client needs for it: on the key, or on the cluster. Undefined if
+   * clients do not look for this coordinator.
+   */
+  readonly lookup?: { readonly keyType: number; readonly operation: Operation; readonly resourceType: ResourceType };
+}
+
+/** The coordinator of a class, for the handlers of its requests. */
+export function coordinatorOf<C>(entries: readonly CoordinatorEntry[], type: new (context: never) => C): C {
+  const found = entries.find(({ coordinator }) => coordinator instanceof type)?.coordinator;
+  assert(found instanceof type, 'the coordinator is in the table');
+  return found;
+}

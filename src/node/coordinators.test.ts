@@ -1,0 +1,103 @@
+/** A coordinator that consists of this file and its entries in the tables of coordinators and of internal topics. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { until } from '../../test/harness/waiting.ts';
+import { Cluster } from '../client/cluster.ts';
+import { Client } from '../client/public/client.ts';
+import { INTERNAL_TOPICS } from '../controller/topic-names.ts';
+import { Coordinator, type CoordinatorContext } from '../coordinator/runtime/coordinator.ts';
+import { type CoordinatorRecord, formatOf, recordKind } from '../coordinator/runtime/record-kind.ts';
+import type { ShardOptions } from '../coordinator/runtime/shard.ts';
+import { findCoordinator } from '../protocol/apis/find-coordinator.ts';
+import { metadata } from '../protocol/apis/metadata.ts';
+import { ErrorCode } from '../protocol/error-codes.ts';
+import { int32, storedRecord, string } from '../protocol/schema.ts';
+import { ResourceType } from '../security/acl-types.ts';
+import { Operation } from '../security/operations.ts';
+import { COORDINATORS } from './coordinators.ts';
+import { startBroker } from './embedded.ts';
+
+const TOPIC = '__counters';
+const KEY_TYPE = 9;
+const COUNT = recordKind(
+  storedRecord(0, 'CountKey', '0', 'none', { name: string('0') }),
+  storedRecord(0, 'CountValue', '0', 'none', { count: int32('0') }),
+);
+
+class Counters extends Map<string, number> {
+  replay(record: CoordinatorRecord): void {
+    if (COUNT.has(record)) this.set(record.key.name, record.value!.count);
+  }
+}
+
+/** The one of the last start of a broker. */
+let running: CounterCoordinator;
+
+class CounterCoordinator extends Coordinator<Counters, CoordinatorRecord> {
+  protected readonly shardOptions: ShardOptions<Counters, CoordinatorRecord> = {
+    format: formatOf([COUNT]),
+    createState: () => new Counters(),
+    codec: () => 0,
+    loadChunkBytes: () => 4096,
+    commitTimeoutMs: () => 60_000,
+  };
+
+  constructor(context: CoordinatorContext) {
+    super(context);
+    running = this;
+  }
+
+  increase(name: string): Promise<{ readonly count?: number; readonly errorCode?: ErrorCode }> {
+    return this.write<{ count?: number; errorCode?: ErrorCode }>(
+      name,
+      (counters) => {
+        const count = (counters.get(name) ?? 0) + 1;
+        return { records: [COUNT.record({ name }, { count })], reply: { count } };
+      },
+      (errorCode) => ({ errorCode }),
+    );
+  }
+}
+
+INTERNAL_TOPICS.set(TOPIC, () => ({ partitions: 3, replicationFactor: 3, configs: { 'cleanup.policy': 'compact' } }));
+COORDINATORS.push({
+  type: CounterCoordinator,
+  topic: TOPIC,
+  lookup: { keyType: KEY_TYPE, operation: Operation.clusterAction, resourceType: ResourceType.cluster },
+});
+
+test('a new coordinator is found, gets its topic, follows leadership, is closed, and is loaded again', async (t) => {
+  await using broker = await startBroker();
+  await using client = new Client({ brokers: broker.bootstrapServers });
+  const cluster = new Cluster({ bootstrapServers: broker.bootstrapServers });
+  t.after(() => cluster.close());
+  const connection = await cluster.connection('any');
+  const find = async (keyType: number) =>
+    (await connection.request(findCoordinator, { key: '', keyType, coordinatorKeys: ['visits'] })).coordinators[0]!;
+  const loaded = () =>
+    until('the shard is loaded', () =>
+      running.read(
+        'visits',
+        () => true,
+        () => false,
+      ),
+    );
+
+  assert.deepEqual(await running.increase('visits'), { errorCode: ErrorCode.NOT_COORDINATOR });
+  assert.equal((await find(KEY_TYPE + 1)).errorCode, ErrorCode.INVALID_REQUEST);
+  await until('the coordinator is found', async () => (await find(KEY_TYPE)).port === broker.port);
+  const { topics } = await connection.request(metadata, { topics: [{ name: TOPIC }], allowAutoTopicCreation: false });
+  assert.deepEqual([topics[0]!.isInternal, topics[0]!.partitions.length], [true, 3]);
+  const [described] = await client
+    .admin()
+    .describeConfigs([{ type: 'topic', name: TOPIC, options: ['cleanup.policy'] }]);
+  assert.equal(described?.ok && described.entries[0]!.value, 'compact');
+
+  await loaded();
+  assert.deepEqual(await running.increase('visits'), { count: 1 });
+  await broker.stop();
+  assert.deepEqual(await running.increase('visits'), { errorCode: ErrorCode.NOT_COORDINATOR });
+  await broker.start();
+  await loaded();
+  assert.deepEqual(await running.increase('visits'), { count: 2 });
+});
