@@ -1,7 +1,7 @@
 /** A coordinator that consists of this file and its entries in the tables of coordinators and of internal topics. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../test/harness/waiting.ts';
+import { until } from '../../test/harness/sluice/held-broker.ts';
 import { Cluster } from '../client/cluster.ts';
 import { Client } from '../client/public/client.ts';
 import { INTERNAL_TOPICS } from '../controller/topic-names.ts';

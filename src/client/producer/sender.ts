@@ -18,7 +18,6 @@ import type { Cluster } from '../cluster.ts';
 import { brokerError, clientClosed, mayRetry, timedOut } from '../errors.ts';
 import { compressBatch } from '../external-codec.ts';
 import type { BrokerInfo, TopicInfo } from '../metadata-cache.ts';
-import { requestIdentity } from './identity.ts';
 import type { ResolvedProducerOptions } from './options.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 import {
@@ -40,12 +39,12 @@ import {
   produceBody,
   responseFor,
 } from './produce-request.ts';
+import { ProducerEpoch } from './producer-epoch.ts';
 import { hasSubscribers, publish, publishAcknowledged } from './producer-events.ts';
 import { newSenderCounters } from './sender-counters.ts';
 
 /** The open transaction of a transactional producer. */
 export interface OpenTransaction {
-  readonly identity: ProducerIdentity;
   readonly atMostProduceVersion: number;
   /**
    * Whether the partition belongs to the transaction. If not, adds it first and calls `onAdded`; the batches of the partition
@@ -97,8 +96,6 @@ const ACKNOWLEDGED_WITHOUT_OFFSET: AcknowledgedBatch = {
   appendTimestamp: -1,
   logStartOffset: -1,
 };
-/** Epochs have 16 bits. After this one the producer needs a new id. */
-const LAST_EPOCH = 2 ** 15 - 2;
 
 export class Sender {
   /** Number of running `flush` calls. While there is one, batches do not linger. */
@@ -106,6 +103,7 @@ export class Sender {
   /** Whether callers wait for space in the buffer. Then batches do not linger either, because only acknowledgements free space. */
   hasBlockedCallers: () => boolean = () => false;
   readonly counters = newSenderCounters();
+  readonly epoch = new ProducerEpoch((identity) => this.#restartSequences(identity));
   readonly #cluster: Cluster;
   readonly #options: ResolvedProducerOptions;
   readonly #onSettled: BatchListener;
@@ -118,16 +116,8 @@ export class Sender {
   readonly #refreshing = new Set<string>();
   /** Undefined between transactions, and for producers without them. */
   #transaction: OpenTransaction | undefined;
-  #identity: ProducerIdentity | undefined;
-  /** With `gap`, sequence numbers are missing on a broker, and the producer needs a new epoch. */
-  #identityState: 'none' | 'requested' | 'valid' | 'gap' = 'none';
-  /** A broker does not accept the producer id any more, so that a new epoch is not enough. */
-  #needsNewId = false;
   /** Earliest time at which a batch can exceed its delivery timeout. */
   #expiryMs = Infinity;
-  #identityNotBeforeMs = 0;
-  /** Why there is no producer id yet. */
-  #identityFailure: SluiceError | undefined;
   #isScheduled = false;
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined;
 
@@ -179,12 +169,7 @@ export class Sender {
 
   /** Sends further records in this transaction. No batch may be pending. */
   beginTransaction(transaction: OpenTransaction): void {
-    const { id, epoch } = transaction.identity;
     this.#transaction = transaction;
-    // Without a new epoch, the sequence numbers continue from one transaction to the next.
-    if (this.#identityState !== 'valid' || this.#identity?.id !== id || this.#identity.epoch !== epoch) {
-      this.#useIdentity(transaction.identity);
-    }
   }
 
   /** Fails all batches that are not in flight. Called when the transaction has failed or is aborted. */
@@ -226,12 +211,11 @@ export class Sender {
       return;
     }
     let wakeAtMs = this.#expiryMs;
-    const hasIdentity = this.#hasIdentity(nowMs);
+    const hasIdentity = this.#hasIdentity();
     const readyByBroker = new Map<BrokerState, ReadyQueue[]>();
     const skipsLinger = this.#skipsLinger;
     for (const queue of this.#active) {
-      // After a gap only batches that may have been written are sent, to find out whether they were.
-      if (!hasIdentity && !(this.#identityState === 'gap' && queue.isUncertain)) continue;
+      if (!hasIdentity && !(this.epoch.hasGap && queue.isUncertain)) continue;
       const readyAtMs = queue.readyAtMs(skipsLinger);
       if (readyAtMs <= nowMs && !this.#isInTransaction(queue)) continue;
       if (readyAtMs > nowMs) wakeAtMs = Math.min(wakeAtMs, readyAtMs);
@@ -244,7 +228,7 @@ export class Sender {
       if (broker.nextCheckMs <= nowMs) this.#findNewLeaders(broker, broker.lostMs);
       wakeAtMs = Math.min(wakeAtMs, broker.nextCheckMs);
     }
-    if (!hasIdentity && this.#identityNotBeforeMs > nowMs) wakeAtMs = Math.min(wakeAtMs, this.#identityNotBeforeMs);
+    if (!hasIdentity && this.epoch.notBeforeMs > nowMs) wakeAtMs = Math.min(wakeAtMs, this.epoch.notBeforeMs);
     this.#wakeAt(wakeAtMs);
   }
 
@@ -324,8 +308,8 @@ export class Sender {
     const batch = queue.take();
     if (batch.open) this.#closeBatch(batch, queue);
     const bytes = batch.finish(this.#format);
-    if (this.#identity !== undefined && batch.baseSequence === NO_SEQUENCE) {
-      batch.setSequence(this.#identity, queue.takeSequence(batch.count));
+    if (this.epoch.identity !== undefined && batch.baseSequence === NO_SEQUENCE) {
+      batch.setSequence(this.epoch.identity, queue.takeSequence(batch.count));
     }
     return { queue, batch, bytes, topic };
   }
@@ -333,7 +317,7 @@ export class Sender {
   #closeBatch(batch: PendingBatch, queue: PartitionQueue): void {
     this.counters.batches++;
     this.counters.queueMs += this.#nowMs - batch.openedAtMs;
-    const identity = this.#identity;
+    const identity = this.epoch.identity;
     // Passing the sequence number now avoids a second computation of the checksum.
     const sequence = identity === undefined ? undefined : { identity, baseSequence: queue.takeSequence(batch.count) };
     this.counters.batchBytes += batch.finish(this.#format, sequence).length;
@@ -450,7 +434,7 @@ export class Sender {
     if (code === ErrorCode.DUPLICATE_SEQUENCE_NUMBER) {
       // The broker wrote an earlier attempt whose response was lost.
       this.#acknowledge(entry, ACKNOWLEDGED_WITHOUT_OFFSET);
-    } else if (this.#identity !== undefined && isSequenceError(code)) {
+    } else if (this.epoch.identity !== undefined && isSequenceError(code)) {
       // A transaction with a gap must be aborted. If an earlier batch is still to be sent, there is no gap yet.
       if (this.#transaction === undefined || queue.hasEarlier(batch)) this.#onSequenceError(entry, response);
       else this.#failBatch(entry, brokerError(code, nameOf(queue)));
@@ -481,7 +465,8 @@ export class Sender {
     }
     // After the gap, batches get new sequence numbers. But if an earlier attempt may have been written, the other records
     // are sent with these first, so that a broker that has the attempt refuses them.
-    if (batch.baseSequence !== NO_SEQUENCE) queue.assignSequences(batch, [parts.kept, parts.refused], this.#identity!);
+    if (batch.baseSequence !== NO_SEQUENCE)
+      queue.assignSequences(batch, [parts.kept, parts.refused], this.epoch.identity!);
     queue.requeue(batch, [parts.kept]);
     this.#failBatch({ ...entry, batch: parts.refused }, error);
   }
@@ -495,15 +480,13 @@ export class Sender {
     const code = response.errorCode;
     const isConsequence = code === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && queue.hasEarlier(batch);
     // Another batch has failed or was split. That must not use up the retries of this one.
-    const isExplained =
-      isConsequence || (code === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && this.#identityState === 'gap');
+    const isExplained = isConsequence || (code === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && this.epoch.hasGap);
     if (isExplained && !batch.everUncertain) {
       this.counters.retriedBatches++;
       queue.requeue(batch);
       return;
     }
-    if (code !== ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) this.#needsNewId = true;
-    if (!isConsequence) this.#identityState = 'gap';
+    if (!isConsequence) this.epoch.on(code === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER ? 'sequenceLost' : 'idRejected');
     // This leader does not have the batch, but an earlier leader may have it and may lead again. Under a new epoch it could be
     // written twice.
     if (!isConsequence && batch.everUncertain) {
@@ -522,7 +505,7 @@ export class Sender {
     const halfBytes = batch.uncompressedBytes >> 1;
     queue.batchBytes = Math.min(queue.batchBytes, halfBytes);
     const parts = batch.split(this.#format, queue.batchBytes);
-    if (batch.baseSequence !== NO_SEQUENCE) queue.assignSequences(batch, parts, this.#identity!);
+    if (batch.baseSequence !== NO_SEQUENCE) queue.assignSequences(batch, parts, this.epoch.identity!);
     queue.requeue(batch, parts);
   }
 
@@ -549,9 +532,8 @@ export class Sender {
     this.#settle(queue, batch, outcome);
   }
 
-  #failBatch({ queue, batch }: ProduceEntry, error: SluiceError): void {
-    if (batch.outcome !== undefined) return;
-    if (batch.baseSequence !== NO_SEQUENCE) this.#identityState = 'gap';
+  #failBatch({ queue, batch }: Pick<ProduceEntry, 'queue' | 'batch'>, error: SluiceError): void {
+    if (batch.outcome === undefined && batch.baseSequence !== NO_SEQUENCE) this.epoch.on('sequenceLost');
     this.#settle(queue, batch, { ok: false, error });
   }
 
@@ -575,8 +557,7 @@ export class Sender {
         if (batch.openedAtMs + deliveryTimeoutMs > nowMs) break;
         error ??= this.#deliveryTimedOut(queue);
         if (batch === queue.waiting[0]) queue.waiting.shift();
-        if (batch.baseSequence !== NO_SEQUENCE) this.#identityState = 'gap';
-        this.#settle(queue, batch, { ok: false, error });
+        this.#failBatch({ queue, batch }, error);
       }
     }
     this.#expiryMs = Infinity;
@@ -592,7 +573,7 @@ export class Sender {
 
   /** Why the records of a partition are not acknowledged yet, if it is known. */
   #failureOf(queue: PartitionQueue): SluiceError | undefined {
-    const known = queue.lastFailure ?? this.#identityFailure;
+    const known = queue.lastFailure ?? this.epoch.failure;
     if (known !== undefined || queue.inFlight.size === 0) return known;
     const endpoint = this.#brokers.get(queue.leader)?.connection?.endpoint;
     return timedOut(this.#options.deliveryTimeoutMs, endpoint === undefined ? [] : [formatEndpoint(endpoint)]);
@@ -601,46 +582,24 @@ export class Sender {
   /** Why records are not acknowledged at the moment; undefined if no attempt has failed. */
   get currentFailure(): SluiceError | undefined {
     for (const { lastFailure } of this.#active) if (lastFailure !== undefined) return lastFailure;
-    return this.#identityFailure;
+    return this.epoch.failure;
   }
 
-  /** Whether there is a valid producer id, or none is needed. Otherwise requests one. */
-  #hasIdentity(nowMs: number): boolean {
-    if (!this.#options.idempotent || this.#identityState === 'valid') return true;
+  /** Whether there is a valid producer id, or none is needed. Otherwise gets one as soon as that is safe. */
+  #hasIdentity(): boolean {
+    if (!this.#options.idempotent || this.epoch.canSend) return true;
     // After a failure nothing else is sent in the transaction. The next one has a new identity.
     if (this.#options.transactionalId !== undefined) return false;
-    if (this.#identityState === 'requested' || this.#identityNotBeforeMs > nowMs) return false;
     for (const queue of this.#active) if (queue.inFlight.size > 0 || queue.isUncertain) return false;
-    const known = this.#identity;
-    if (known !== undefined && !this.#needsNewId && known.epoch < LAST_EPOCH) {
-      this.#useIdentity({ id: known.id, epoch: known.epoch + 1 });
-      return true;
-    }
-    this.#identityState = 'requested';
-    const onFailure = (error: SluiceError): void => {
-      this.#identityFailure = error;
-    };
-    requestIdentity(this.#cluster, onFailure).then(
-      (identity) => {
-        this.#useIdentity(identity);
-        this.wakeUp();
-      },
-      (error: unknown) => {
-        this.#identityState = 'none';
-        this.#identityNotBeforeMs = this.#nowMs + this.#cluster.options.backoff.maxMs;
-        if (!mayRetry(error)) this.failAll(asSluiceError(error));
-        this.wakeUp();
-      },
-    );
-    return false;
+    this.epoch.renew(this.#cluster, (error) => {
+      if (error !== undefined && !mayRetry(error)) this.failAll(asSluiceError(error));
+      this.wakeUp();
+    });
+    return this.epoch.canSend;
   }
 
-  /** Continues with a new id or epoch. No batch is in flight, and all waiting batches get sequence numbers from 0. */
-  #useIdentity(identity: ProducerIdentity): void {
-    this.#identity = identity;
-    this.#identityState = 'valid';
-    this.#identityFailure = undefined;
-    this.#needsNewId = false;
+  /** All waiting batches get sequence numbers from 0. */
+  #restartSequences(identity: ProducerIdentity): void {
     this.onIdentityChanged?.();
     for (const queue of this.#active) {
       for (const batch of queue.waiting) {
@@ -688,10 +647,7 @@ export class Sender {
 
   #failQueue(queue: PartitionQueue, error: SluiceError): void {
     queue.failures = 0;
-    for (const batch of queue.waiting.splice(0)) {
-      if (batch.baseSequence !== NO_SEQUENCE) this.#identityState = 'gap';
-      this.#settle(queue, batch, { ok: false, error });
-    }
+    for (const batch of queue.waiting.splice(0)) this.#failBatch({ queue, batch }, error);
   }
 
   #open(broker: BrokerState, nowMs: number): void {

@@ -23,7 +23,7 @@ import { CoordinatorLink } from '../coordinator-link.ts';
 import { brokerError } from '../errors.ts';
 import { groupByTopic } from '../group-by-topic.ts';
 import type { PartitionQueue } from './partition-queue.ts';
-import type { ProducerIdentity } from './pending-batch.ts';
+import type { ProducerEpoch } from './producer-epoch.ts';
 import type { OpenTransaction } from './sender.ts';
 
 /** Offsets of a consumer that take effect when the transaction commits. */
@@ -47,7 +47,7 @@ export class TransactionSession {
   readonly #cluster: Cluster;
   readonly #timeoutMs: number;
   readonly #link: CoordinatorLink;
-  #identity: ProducerIdentity | undefined;
+  readonly #epoch: ProducerEpoch;
   #usesEpochBump = false;
   /** Partitions of the open transaction, and those that are being added, each with its callback. */
   readonly #added = new Set<string>();
@@ -56,9 +56,11 @@ export class TransactionSession {
 
   constructor(
     cluster: Cluster,
+    epoch: ProducerEpoch,
     options: { readonly transactionalId: string; readonly timeoutMs: number; readonly connectionName: string },
   ) {
     this.#cluster = cluster;
+    this.#epoch = epoch;
     this.transactionalId = options.transactionalId;
     this.#timeoutMs = options.timeoutMs;
     this.#link = new CoordinatorLink(cluster, options.transactionalId, options.connectionName, 'transactional id');
@@ -69,7 +71,7 @@ export class TransactionSession {
    * transaction. Rejects with PRODUCER_FENCED if another producer has done that to this one.
    */
   async initialize(): Promise<void> {
-    const known = this.#identity;
+    const known = this.#epoch.identity;
     const response = await this.#request(initProducerId, (connection) => {
       const level = connection.versions.features.find(({ name }) => name === FEATURE)?.level ?? 0;
       this.#usesEpochBump = level >= EPOCH_BUMP_LEVEL;
@@ -80,14 +82,13 @@ export class TransactionSession {
         ...(sendsProducerId && { producerId: known?.id ?? -1, producerEpoch: known?.epoch ?? -1 }),
       };
     });
-    this.#identity = { id: response.producerId, epoch: response.producerEpoch };
+    this.#epoch.use({ id: response.producerId, epoch: response.producerEpoch });
   }
 
   /** The transaction for the sender. Call `initialize` before the first one, and after a failure. */
   begin(): OpenTransaction {
     this.#added.clear();
     return {
-      identity: this.#identity!,
       atMostProduceVersion: this.#usesEpochBump ? Infinity : produce.before.addsPartitions,
       includes: (queue, onAdded) => this.#includes(queue, onAdded),
     };
@@ -122,7 +123,7 @@ export class TransactionSession {
   }
 
   async #add(queues: readonly PartitionQueue[]): Promise<void> {
-    const { id, epoch } = this.#identity!;
+    const { id, epoch } = this.#epoch.identity!;
     const topics = groupByTopic(queues, ({ partition }) => partition);
     const body = {
       transactions: [],
@@ -139,7 +140,7 @@ export class TransactionSession {
 
   /** Commits offsets as part of the transaction. */
   async commitOffsets({ group, member, offsets }: ConsumedOffsets): Promise<void> {
-    const { id: producerId, epoch: producerEpoch } = this.#identity!;
+    const { id: producerId, epoch: producerEpoch } = this.#epoch.identity!;
     const { transactionalId } = this;
     const producer = { transactionalId, producerId, producerEpoch, groupId: group.key };
     if (!this.#usesEpochBump) await this.#request(addOffsetsToTxn, producer);
@@ -166,11 +167,12 @@ export class TransactionSession {
 
   /** Commits or aborts. Rejects if the outcome is unknown. */
   async end(committed: boolean): Promise<void> {
-    const { id: producerId, epoch: producerEpoch } = this.#identity!;
+    const { id: producerId, epoch: producerEpoch } = this.#epoch.identity!;
     const body = { transactionalId: this.transactionalId, producerId, producerEpoch, committed };
     const options = { atMostVersion: this.#usesEpochBump ? Infinity : endTxn.before.epochBump };
     const response = await this.#request(endTxn, body, options);
-    if (response.producerId >= 0) this.#identity = { id: response.producerId, epoch: response.producerEpoch };
+    if (response.producerId >= 0)
+      this.#epoch.use({ id: response.producerId, epoch: response.producerEpoch }, 'advanced');
   }
 
   close(): Promise<void> {

@@ -51,8 +51,6 @@ export class Transactions {
   readonly #timeoutMs: number;
   #beganMs = 0;
   #state: 'idle' | 'beginning' | 'open' | 'ending' = 'idle';
-  /** Whether the next transaction has to get an identity first: at the beginning and after failures. */
-  #mustInitialize = true;
   /** The first failure of a record in the open transaction. */
   #failure: SluiceError | undefined;
   #isUsed = false;
@@ -63,7 +61,7 @@ export class Transactions {
     options: TransactionsOptions,
     parts: { readonly sender: Sender; readonly flush: () => Promise<void> },
   ) {
-    this.#session = new TransactionSession(cluster, options);
+    this.#session = new TransactionSession(cluster, parts.sender.epoch, options);
     this.#sender = parts.sender;
     this.#flush = parts.flush;
     this.#clock = cluster.dependencies.clock;
@@ -123,12 +121,11 @@ export class Transactions {
     }
     this.#state = 'beginning';
     try {
-      if (this.#mustInitialize) await this.#session.initialize();
+      if (this.#sender.epoch.state !== 'valid') await this.#session.initialize();
     } catch (error) {
       this.#state = 'idle';
       throw error;
     }
-    this.#mustInitialize = false;
     this.#failure = undefined;
     this.#isUsed = false;
     this.#beganMs = this.#clock.monotonicMs();
@@ -149,7 +146,7 @@ export class Transactions {
       if (this.#isUsed) await this.#session.end(true);
       for (const [consumer, consumed] of this.#consumed) consumer.onCommitted(consumed);
     } catch (cause) {
-      this.#mustInitialize = true;
+      this.#sender.epoch.on('transactionFailed');
       // A request that was refused may have been a repetition of one that succeeded, so this does not just rewind.
       for (const [consumer, consumed] of this.#consumed) consumer.onUnknownOutcome(consumed);
       throw this.#commitFailure(cause);
@@ -168,7 +165,7 @@ export class Transactions {
   /** Aborts the transaction, and makes its consumers read its input again. `reason` is the error of records not sent yet. */
   async abort(reason?: unknown): Promise<void> {
     this.#state = 'ending';
-    this.#mustInitialize = true;
+    this.#sender.epoch.on('transactionFailed');
     try {
       const controller = new AbortController();
       controller.abort(reason);
@@ -181,7 +178,6 @@ export class Transactions {
       if (this.#failure?.code !== 'INVALID_PRODUCER_EPOCH') return;
       // Either the transaction has timed out, or another producer has taken over. Then this rejects with PRODUCER_FENCED.
       await this.#session.initialize();
-      this.#mustInitialize = false;
     } finally {
       this.#end();
     }
