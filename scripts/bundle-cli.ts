@@ -5,8 +5,9 @@
  */
 import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Plugin, rolldown } from 'rolldown';
+import type { Plugin } from 'rolldown';
 import { IMPORT_FUNCTION, writeCodeCache } from '../src/base/code-cache.ts';
+import { Bundle, isPackageImport } from './bundler.ts';
 
 const source = join(import.meta.dirname, '..', 'src');
 const directory = join(import.meta.dirname, '..', 'bundle', 'cli');
@@ -26,24 +27,27 @@ function toAscii(code: string): string {
   return code.replaceAll(/[\u0080-\uffff]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-async function bundle(name: string, entry: string, plugins: Plugin[] = []): Promise<void> {
-  const build = await rolldown({
-    input: { [name]: entry },
-    platform: 'node',
-    external: (id) => !id.startsWith('.') && !id.startsWith('/'),
-    preserveEntrySignatures: 'allow-extension',
-    checks: { ineffectiveDynamicImport: false },
-    plugins,
-  });
-  await build.write({ dir: directory, format: 'cjs', strict: true, comments: false });
-  await build.close();
+const bundle = new Bundle('bundle/cli');
+
+function writeEntry(name: string, entry: string, plugins: Plugin[] = []): Promise<void> {
+  return bundle.write(
+    {
+      input: { [name]: entry },
+      platform: 'node',
+      external: isPackageImport,
+      preserveEntrySignatures: 'allow-extension',
+      checks: { ineffectiveDynamicImport: false },
+      plugins,
+    },
+    { dir: directory, format: 'cjs', strict: true, comments: false },
+  );
 }
 
 rmSync(directory, { recursive: true, force: true });
-await bundle('main', join(source, 'cli', 'launcher.js'));
-await bundle('program', join(source, 'cli', 'main.js'), [withBroker]);
+await writeEntry('main', join(source, 'cli', 'launcher.js'));
+await writeEntry('program', join(source, 'cli', 'main.js'), [withBroker]);
 // Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts.
-await bundle('cleaning-worker', join(source, 'storage', 'cleaner', 'cleaning-worker.js'));
+await writeEntry('cleaning-worker', join(source, 'storage', 'cleaner', 'cleaning-worker.js'));
 writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
 const program = join(directory, 'program.js');
 writeFileSync(program, toAscii(readFileSync(program, 'utf8')));

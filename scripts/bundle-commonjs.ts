@@ -8,7 +8,7 @@
  */
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { rolldown } from 'rolldown';
+import { Bundle, isPackageImport } from './bundler.ts';
 import { writeInnerFiles } from './write-kafkajs-package.ts';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -29,21 +29,18 @@ function reachableTypes(file: string, found: Set<string> = new Set()): Set<strin
   return found;
 }
 
-async function bundle(directory: string, input: Readonly<Record<string, string>>): Promise<void> {
+function writeCode(bundle: Bundle, directory: string, input: Readonly<Record<string, string>>): Promise<void> {
   rmSync(directory, { recursive: true, force: true });
-  const build = await rolldown({
-    input,
-    platform: 'node',
-    external: (id) => !id.startsWith('.') && !id.startsWith('/'),
-  });
-  await build.write({
-    dir: directory,
-    format: 'cjs',
-    exports: 'named',
-    entryFileNames: '[name].js',
-    chunkFileNames: '[name]-[hash].js',
-  });
-  await build.close();
+  return bundle.write(
+    { input, platform: 'node', external: isPackageImport },
+    {
+      dir: directory,
+      format: 'cjs',
+      exports: 'named',
+      entryFileNames: '[name].js',
+      chunkFileNames: '[name]-[hash].js',
+    },
+  );
 }
 
 function writeTypes(directory: string, name: string, path: string): void {
@@ -57,7 +54,7 @@ function writeTypes(directory: string, name: string, path: string): void {
   writeFileSync(join(directory, `${name}.d.ts`), `export * from './types/${path}.js';\n${defaultExport}`);
 }
 
-await bundle(target, {
+await writeCode(new Bundle('commonjs'), target, {
   ...Object.fromEntries(Object.entries(ENTRIES).map(([name, path]) => [name, join(source, `${path}.js`)])),
   // Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts.
   'cleaning-worker': join(source, 'storage', 'cleaner', 'cleaning-worker.js'),
@@ -66,10 +63,11 @@ for (const [name, path] of Object.entries(ENTRIES)) writeTypes(target, name, pat
 writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
 
 const { version, license, engines, dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-await bundle(kafkajsTarget, { index: join(source, 'client', 'kafkajs-package', 'entry.js') });
+const kafkajsBundle = new Bundle('kafkajs');
+await writeCode(kafkajsBundle, kafkajsTarget, { index: join(source, 'client', 'kafkajs-package', 'entry.js') });
 writeTypes(kafkajsTarget, 'index', ENTRIES.kafkajs);
-await writeInnerFiles(kafkajsTarget);
-cpSync(join(root, 'LICENSE'), join(kafkajsTarget, 'LICENSE'));
+await writeInnerFiles(kafkajsBundle, kafkajsTarget);
+for (const name of ['LICENSE', 'NOTICE']) cpSync(join(root, name), join(kafkajsTarget, name));
 const program = readFileSync(join(kafkajsTarget, 'index.js'), 'utf8');
 const kafkajsPackage = {
   name: 'sluice-kafkajs',

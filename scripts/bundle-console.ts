@@ -4,7 +4,7 @@
  */
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { rolldown } from 'rolldown';
+import { Bundle } from './bundler.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const source = join(root, 'src', 'console', 'web');
@@ -12,14 +12,16 @@ const target = join(root, 'dist', 'bundle', 'console');
 
 rmSync(target, { recursive: true, force: true });
 mkdirSync(target, { recursive: true });
-const bundle = await rolldown({
-  input: join(source, 'main.tsx'),
-  platform: 'browser',
-  tsconfig: join(source, 'tsconfig.json'),
-  transform: { target: 'es2022' },
-});
-await bundle.write({ file: join(target, 'console.js'), format: 'esm', minify: true });
-await bundle.close();
+const bundle = new Bundle('bundle/console');
+await bundle.write(
+  {
+    input: join(source, 'main.tsx'),
+    platform: 'browser',
+    tsconfig: join(source, 'tsconfig.json'),
+    transform: { target: 'es2022' },
+  },
+  { file: join(target, 'console.js'), format: 'esm', minify: true },
+);
 
 // Later files override earlier ones: first the chart library, then tokens.css and the rest in the order of their names.
 const styles = join(source, 'styles');
@@ -32,4 +34,5 @@ const sheets = [
     .map((name) => join(styles, name)),
 ];
 writeFileSync(join(target, 'console.css'), sheets.map((file) => readFileSync(file, 'utf8')).join('\n'));
+bundle.addInputs(sheets);
 for (const file of ['index.html', 'icon.svg']) cpSync(join(source, file), join(target, file));

@@ -4,8 +4,8 @@
  */
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, posix } from 'node:path';
-import { rolldown } from 'rolldown';
 import { INNER_FILES } from '../src/client/kafkajs-package/inner-files.ts';
+import type { Bundle } from './bundler.ts';
 
 const source = join(import.meta.dirname, '..', 'src', 'client', 'kafkajs-package');
 const ENTRY = 'index.js';
@@ -26,13 +26,14 @@ try {
 }
 `;
 
-export async function writeInnerFiles(directory: string): Promise<void> {
+export async function writeInnerFiles(bundle: Bundle, directory: string): Promise<void> {
   appendFileSync(join(directory, ENTRY), USE_TRACED_CLASS);
   for (const [name, path] of Object.entries(TRACED_FILES)) {
-    const build = await rolldown({ input: join(source, name), platform: 'node', external: (id) => id.startsWith('.') });
     const paths = (id: string): string => importPath(path, TRACED_FILES[basename(id)] ?? ENTRY);
-    await build.write({ file: join(directory, path), format: 'cjs', exports: 'default', minify: false, paths });
-    await build.close();
+    await bundle.write(
+      { input: join(source, name), platform: 'node', external: (id) => id.startsWith('.') },
+      { file: join(directory, path), format: 'cjs', exports: 'default', minify: false, paths },
+    );
   }
   for (const [name, content] of Object.entries(INNER_FILES)) {
     const path = `src/${name}.js`;
