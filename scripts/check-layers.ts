@@ -7,6 +7,7 @@ import { join, posix } from 'node:path';
 import { type ESTree, Visitor } from 'rolldown/utils';
 import { projectRoot } from '../test/harness/protocol/declared-schemas.ts';
 import { findCycles, importGraph } from './import-cycles.ts';
+import { runAsProgram } from './run-as-program.ts';
 import { readSourceFiles, type SourceFile } from './source-files.ts';
 
 /** The lowest layer comes first. Modules import only from lower layers, not from the same one. */
@@ -160,7 +161,7 @@ function readModules(root: string, files: readonly SourceFile[]): { name: string
   });
 }
 
-function main(): number {
+function main(): void {
   const files = readSourceFiles();
   const modules = readModules(projectRoot, files);
   const violations = [...files.flatMap(checkFile), ...checkModules(modules), ...checkCycles(files)];
@@ -169,7 +170,7 @@ function main(): number {
   }
   for (const violation of violations) console.error(`check-layers: ${violation}`);
   console.log(`check-layers: ${files.length} files, ${modules.length} modules, ${violations.length} violations`);
-  return violations.length === 0 ? 0 : 1;
+  if (violations.length > 0) process.exitCode = 1;
 }
 
-if (process.argv[1] === import.meta.filename) process.exitCode = main();
+await runAsProgram(import.meta, main);

@@ -18,7 +18,8 @@ const LIBRARY_PROGRAM = `async function main({ Client, startBroker, string }, { 
   await producer.send({ topic: 'orders', messages: [{ value: 'lamp' }] });
   await producer.disconnect();
   const client = new Client({ brokers: broker.bootstrapServers });
-  for await (const { value } of client.consumer({ topics: ['orders'], value: string, until: 'end' })) console.log(value);
+  const consumer = client.consumer({ groupId: 'billing', topics: ['orders'], value: string, until: 'end' });
+  for await (const { value } of consumer) console.log(value);
   await client.close();
   await broker.close();
 }`;

@@ -71,7 +71,7 @@ describe('the brokers of a host', () => {
       assert.throws(() => brokers(options), { code: 'INVALID_CONFIG', message });
     refusal({ listeners: 'PLAINTEXT://:0' }, /port 0/);
     refusal({ 'node.id': '1000' }, /node\.id=1000 is too high/);
-    refusal({ 'log.dirs': '/proc' }, /a volume is mounted at \/proc/);
+    if (process.platform !== 'win32') refusal({ 'log.dirs': '/dev' }, /a volume is mounted at \/dev/);
     mkdirSync(`${data}-2`);
     refusal({}, /data-2 belongs to a cluster that was started with --brokers and a number/);
     rmSync(`${data}-2`, { recursive: true });
