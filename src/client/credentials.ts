@@ -1,6 +1,6 @@
 /** How a client proves to brokers who it is. */
+
 import { systemClock } from '../base/clock.ts';
-import { SluiceError } from '../base/errors.ts';
 import { systemRandom } from '../base/random.ts';
 import { bearerLogin, type TokenSource } from '../network/oauth/bearer-login.ts';
 import { sendHttpRequest } from '../network/oauth/http-request.ts';
@@ -9,6 +9,7 @@ import type { SaslLogin } from '../network/sasl-login.ts';
 import { createClientExchange, type PasswordCredentials } from '../security/sasl/client-exchange.ts';
 import { OAUTHBEARER } from '../security/sasl/oauthbearer.ts';
 import { isScramMechanism, SCRAM_MECHANISMS } from '../security/sasl/scram-keys.ts';
+import { invalidOption } from './errors.ts';
 
 export interface TokenCredentials {
   readonly mechanism: 'OAUTHBEARER';
@@ -33,14 +34,14 @@ const MECHANISMS: readonly string[] = ['PLAIN', ...SCRAM_MECHANISMS, OAUTHBEARER
 export function loginWith(credentials: SaslCredentials): SaslLogin {
   const mechanism = String(credentials.mechanism).toUpperCase();
   if (!MECHANISMS.includes(mechanism)) {
-    throw invalid(`sasl.mechanism is ${credentials.mechanism}: allowed: ${MECHANISMS.join(', ')}`);
+    throw invalidOption(`sasl.mechanism is ${credentials.mechanism}: allowed: ${MECHANISMS.join(', ')}`);
   }
   if (mechanism === OAUTHBEARER) return bearerLogin(tokenSource(credentials as TokenCredentials | EndpointCredentials));
   const { username, password, delegationToken } = credentials as PasswordCredentials;
   if (typeof username !== 'string' || typeof password !== 'string')
-    throw invalid('sasl needs a username and a password');
+    throw invalidOption('sasl needs a username and a password');
   if (delegationToken === true && !isScramMechanism(mechanism)) {
-    throw invalid(`sasl.delegationToken needs one of ${SCRAM_MECHANISMS.join(', ')}`);
+    throw invalidOption(`sasl.delegationToken needs one of ${SCRAM_MECHANISMS.join(', ')}`);
   }
   const begin = () =>
     createClientExchange({ mechanism, username, password, delegationToken }, { random: systemRandom });
@@ -51,16 +52,12 @@ function tokenSource(credentials: TokenCredentials | EndpointCredentials): Token
   if ('token' in credentials && typeof credentials.token === 'function') return credentials.token;
   const { tokenEndpoint, clientId, clientSecret, scope } = credentials as Partial<EndpointCredentials>;
   if (typeof tokenEndpoint !== 'string' || typeof clientId !== 'string' || typeof clientSecret !== 'string') {
-    throw invalid('sasl needs token as a function, or tokenEndpoint, clientId and clientSecret');
+    throw invalidOption('sasl needs token as a function, or tokenEndpoint, clientId and clientSecret');
   }
   const url = URL.canParse(tokenEndpoint) ? new URL(tokenEndpoint) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol))
-    throw invalid('sasl.tokenEndpoint must be a URL with https or http');
+    throw invalidOption('sasl.tokenEndpoint must be a URL with https or http');
   const options = { url, clientId, proof: { secret: clientSecret }, scope };
   const endpoint = new TokenEndpoint(options, { clock: systemClock, send: sendHttpRequest });
   return () => endpoint.token();
-}
-
-function invalid(message: string): SluiceError {
-  return new SluiceError('INVALID_OPTION', message);
 }

@@ -119,3 +119,13 @@ export function mayRetry(error: unknown): boolean {
 export function isUnknownTopic(error: unknown): boolean {
   return error instanceof SluiceError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION';
 }
+
+export function invalidOption(message: string, remedy?: string): SluiceError {
+  return new SluiceError('INVALID_OPTION', message, { remedy });
+}
+
+/** Any other error is a defect, of the client or of a function that the program has passed to it. */
+export function asSluiceError(error: unknown): SluiceError {
+  if (error instanceof SluiceError) return error;
+  return new SluiceError('UNEXPECTED', 'the client failed unexpectedly', { cause: error, remedy: 'See the cause.' });
+}

@@ -64,7 +64,7 @@ function reasonOf(error: unknown): string | undefined {
 }
 
 /** The error code of the operating system, however deep it is wrapped. */
-function systemCodeOf(error: unknown): string | undefined {
+export function systemCodeOf(error: unknown): string | undefined {
   for (let each = error; each instanceof Error; each = each.cause) {
     const code = each instanceof SluiceError ? undefined : systemErrorCode(each);
     if (code !== undefined) return code;

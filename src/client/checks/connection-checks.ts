@@ -1,7 +1,7 @@
 /** Checks that a client can connect: first to the addresses that the user gives, then to those that the brokers advertise. */
 
 import { systemClock } from '../../base/clock.ts';
-import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
+import { messageOf, SluiceError } from '../../base/errors.ts';
 import { isLoopback } from '../../base/ip-address.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { isWildcard } from '../../config/listeners.ts';
@@ -14,6 +14,7 @@ import { BrokerConnection } from '../broker-connection.ts';
 import { systemDependencies } from '../dependencies.ts';
 import { brokerError } from '../errors.ts';
 import type { ConnectionOptions } from '../options.ts';
+import { systemCodeOf } from '../unreachable.ts';
 import { remedyForRefusedToken } from './clock-checks.ts';
 import type { Findings } from './findings.ts';
 
@@ -168,13 +169,15 @@ function refusalIn(error: unknown): { readonly message: string; readonly remedy:
 /** Whether the broker hangs, or the network drops packets. */
 function isTimeout(error: unknown): boolean {
   if (!(error instanceof SluiceError)) return false;
-  return error.code === 'REQUEST_TIMED_OUT' || (error.code === 'BROKER_UNREACHABLE' && causeCode(error) === undefined);
+  return (
+    error.code === 'REQUEST_TIMED_OUT' || (error.code === 'BROKER_UNREACHABLE' && systemCodeOf(error) === undefined)
+  );
 }
 
 /** The text after the address in a message. */
 function describeFailure(error: unknown): string {
   if (error === IS_CONTROLLER) return 'is the port of a controller, which serves no clients';
-  const code = causeCode(error);
+  const code = systemCodeOf(error);
   if (code !== undefined && Object.hasOwn(FAILURES, code)) return FAILURES[code]!;
   switch (error instanceof SluiceError ? error.code : undefined) {
     case 'CHANNEL_CLOSED':
@@ -191,7 +194,7 @@ function describeFailure(error: unknown): string {
 
 function remedyFor(error: unknown, { host, port }: Endpoint): string {
   if (error === IS_CONTROLLER) return 'Use the port of a broker: a listener that is not in controller.listener.names.';
-  switch (causeCode(error)) {
+  switch (systemCodeOf(error)) {
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
       return `Check the spelling of ${host} and the DNS configuration of this machine.`;
@@ -204,14 +207,4 @@ function remedyFor(error: unknown, { host, port }: Endpoint): string {
     default:
       return `Check that ${host} is up, and that no firewall blocks port ${port}.`;
   }
-}
-
-/** The code of the system error that caused an error, such as ECONNREFUSED. */
-function causeCode(error: unknown): string | undefined {
-  for (let each = error; each instanceof Error; each = each.cause) {
-    const code = systemErrorCode(each);
-    if (code !== undefined && !(each instanceof SluiceError)) return code;
-    if (each instanceof AggregateError && each.errors.length > 0) return causeCode(each.errors[0]);
-  }
-  return undefined;
 }

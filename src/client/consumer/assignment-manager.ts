@@ -2,12 +2,13 @@
  * Applies changes to the assignment, one after the other: stops delivery, waits for the program, commits its offsets
  * and calls the rebalance callbacks. The group membership, or the program itself, decides about the assignment.
  */
+
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';
 import { backoffMs, sleep } from '../../base/waiting.ts';
 import type { Cluster } from '../cluster.ts';
-import { isUnknownTopic, mayRetry } from '../errors.ts';
+import { asSluiceError, isUnknownTopic, mayRetry } from '../errors.ts';
 import {
   type AssignedPartition,
   type AssignedPartitions,
@@ -19,7 +20,7 @@ import { publish } from './consumer-events.ts';
 import type { RebalanceCallback, ResolvedConsumerOptions } from './consumer-options.ts';
 import type { Fetcher } from './fetcher.ts';
 import type { OffsetToCommit } from './group/committed-offsets.ts';
-import { asSluiceError, mayRetryLookup, type OffsetManager, type StartOffset } from './offset-manager.ts';
+import { mayRetryLookup, type OffsetManager, type StartOffset } from './offset-manager.ts';
 import { readPosition } from './read-position.ts';
 import type { RecordDelivery } from './record-delivery.ts';
 

@@ -1,5 +1,5 @@
 /** Options of a consumer. Names and defaults follow Kafka's Java client. */
-import { SluiceError } from '../../base/errors.ts';
+
 import type { TopicPartition } from '../../base/units.ts';
 import {
   abortSignal,
@@ -14,6 +14,7 @@ import {
   oneOf,
   text,
 } from '../arguments.ts';
+import { invalidOption } from '../errors.ts';
 import type { ClassicAssignor } from './assignors/assignor.ts';
 import { rangeAssignor } from './assignors/range.ts';
 import { roundRobinAssignor } from './assignors/round-robin.ts';
@@ -154,8 +155,8 @@ export function resolveConsumerOptions(
   // With `until: 'end'`, starting at 'latest' would read nothing.
   const reset = options.offsetReset ?? (until === 'end' ? 'earliest' : 'latest');
   const autoCommit = options.autoCommit ?? groupId !== undefined;
-  if (groupId === '') throw invalid('groupId is empty', 'Give the name of a group, or leave groupId out.');
-  if (autoCommit && groupId === undefined) throw invalid('autoCommit needs a group', 'Set groupId.');
+  if (groupId === '') throw invalidOption('groupId is empty', 'Give the name of a group, or leave groupId out.');
+  if (autoCommit && groupId === undefined) throw invalidOption('autoCommit needs a group', 'Set groupId.');
   const whenOutOfRange = reset === 'none' ? 'fail' : reset;
   return {
     group: groupId === undefined ? undefined : resolveGroup(groupId, options),
@@ -182,12 +183,12 @@ function resolveGroup(groupId: string, options: ObservedConsumerOptions): GroupS
   const sessionTimeoutMs = options.sessionTimeoutMs ?? 45_000;
   const heartbeatIntervalMs = options.heartbeatIntervalMs ?? Math.min(3000, sessionTimeoutMs / 3);
   if (heartbeatIntervalMs >= sessionTimeoutMs) {
-    throw invalid('heartbeatIntervalMs must be less than sessionTimeoutMs', 'Lower heartbeatIntervalMs.');
+    throw invalidOption('heartbeatIntervalMs must be less than sessionTimeoutMs', 'Lower heartbeatIntervalMs.');
   }
   const assignors = (options.assignors ?? ['range', 'cooperative-sticky']).map((each) =>
     typeof each === 'string' ? ASSIGNORS[each] : each,
   );
-  if (assignors.length === 0) throw invalid('assignors is an empty list', 'Name at least one assignor.');
+  if (assignors.length === 0) throw invalidOption('assignors is an empty list', 'Name at least one assignor.');
   return {
     groupId,
     instanceId: options.groupInstanceId ?? null,
@@ -199,8 +200,4 @@ function resolveGroup(groupId: string, options: ObservedConsumerOptions): GroupS
     serverAssignor: options.serverAssignor ?? null,
     observer: options.groupObserver,
   };
-}
-
-function invalid(message: string, remedy: string): SluiceError {
-  return new SluiceError('INVALID_OPTION', message, { remedy });
 }

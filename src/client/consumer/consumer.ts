@@ -5,6 +5,7 @@
  * A record counts as processed when the program asks for the next one, and only processed records are committed
  * automatically. While the program processes a record, heartbeats continue and a rebalance waits for it.
  */
+
 import type { Timer } from '../../base/clock.ts';
 import type { SluiceErrorCode } from '../../base/error-codes.ts';
 import { SluiceError } from '../../base/errors.ts';
@@ -14,7 +15,7 @@ import { onAbort } from '../../base/waiting.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { CoordinatorLink } from '../coordinator-link.ts';
-import { aborted, PartitionError, permanentBrokerError } from '../errors.ts';
+import { aborted, asSluiceError, PartitionError, permanentBrokerError } from '../errors.ts';
 import { listOffsets } from '../list-offsets.ts';
 import type { ConsumedOffsets } from '../producer/transaction-session.ts';
 import { AssignedPartitions, startAt } from './assigned-partitions.ts';
@@ -29,7 +30,7 @@ import { ConsumerMember } from './group/consumer-member.ts';
 import { type GroupMembership, NO_MEMBER, type Subscription } from './group/membership.ts';
 import { re2PatternOf } from './group/re2-pattern.ts';
 import { InitialPartitions } from './initial-partitions.ts';
-import { asSluiceError, OffsetManager } from './offset-manager.ts';
+import { OffsetManager } from './offset-manager.ts';
 import { readPosition } from './read-position.ts';
 import { type HandledRecord, type MakeRecord, RecordDelivery } from './record-delivery.ts';
 

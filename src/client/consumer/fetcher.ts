@@ -13,7 +13,7 @@ import { fetch } from '../../protocol/apis/fetch.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import type { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { Cluster } from '../cluster.ts';
-import { brokerError, clientClosed, isUnknownTopic, mayRetry, PartitionError } from '../errors.ts';
+import { asSluiceError, brokerError, clientClosed, isUnknownTopic, mayRetry, PartitionError } from '../errors.ts';
 import { listOffsets } from '../list-offsets.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import type { FetchCounters } from './consumer-counters.ts';
@@ -645,9 +645,4 @@ function truncationError(position: ReadPosition, endOffset: Offset): PartitionEr
   const remedy = 'Seek to nextPosition of this error, or set offsetReset.';
   const error = new SluiceError('LOG_TRUNCATED', message, { remedy });
   return new PartitionError(error, position, { offset: position.next, nextOffset: endOffset });
-}
-
-function asSluiceError(error: unknown): SluiceError {
-  if (error instanceof SluiceError) return error;
-  return new SluiceError('UNEXPECTED', 'fetching failed unexpectedly', { cause: error, remedy: 'See the cause.' });
 }

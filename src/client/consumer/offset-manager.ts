@@ -1,11 +1,12 @@
 /** Commits offsets, and finds the offsets at which partitions start. */
+
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import type { CoordinatorLink } from '../coordinator-link.ts';
-import { brokerError, isUnknownTopic, mayRetry, permanentBrokerError } from '../errors.ts';
+import { asSluiceError, brokerError, isUnknownTopic, mayRetry, permanentBrokerError } from '../errors.ts';
 import { listOffsets } from '../list-offsets.ts';
 import { type AssignedPartitions, uncommitted } from './assigned-partitions.ts';
 import type { CommitCounters } from './consumer-counters.ts';
@@ -232,11 +233,6 @@ export function mayRetryLookup(error: unknown): boolean {
 
 function asRetriable({ code, message, remedy }: SluiceError): SluiceError {
   return new SluiceError(code, message, { retriable: true, remedy });
-}
-
-export function asSluiceError(error: unknown): SluiceError {
-  if (error instanceof SluiceError) return error;
-  return new SluiceError('UNEXPECTED', 'the consumer failed unexpectedly', { cause: error, remedy: 'See the cause.' });
 }
 
 function noCommittedOffset({ topic, partition }: TopicPartition): SluiceError {

@@ -3,6 +3,7 @@
 import { systemClock } from '../../base/clock.ts';
 import { connect } from '../../network/channel.ts';
 import type { SaslLogin } from '../../network/sasl-login.ts';
+import { nodeTransport, type Transport, useSocket } from '../../network/transport.ts';
 import type { Cluster } from '../cluster.ts';
 import type { SaslCredentials } from '../credentials.ts';
 import { type ClientDependencies, systemDependencies } from '../dependencies.ts';
@@ -18,8 +19,13 @@ import { createLogger, type Logger, logLevel } from './kafkajs-logger.ts';
 import { type NetworkEvents, observingRequests } from './kafkajs-network-events.ts';
 import { KafkaJSProducer } from './kafkajs-producer.ts';
 import { ownLoginOf } from './kafkajs-sasl.ts';
-import { transportOf } from './kafkajs-sockets.ts';
-import type { ConsumerConfig, KafkaConfig, OauthbearerProviderResponse, ProducerConfig } from './kafkajs-types.ts';
+import type {
+  ConsumerConfig,
+  ISocketFactory,
+  KafkaConfig,
+  OauthbearerProviderResponse,
+  ProducerConfig,
+} from './kafkajs-types.ts';
 import { LazyCluster } from './lazy-cluster.ts';
 import { amountOr, isOn, limitOr, MAX_INT32, type ResolvedRetry, resolveRetry } from './loose-values.ts';
 import { toKafkaJSError, withConnectionErrors } from './to-kafkajs-error.ts';
@@ -202,4 +208,19 @@ function withBoundMethods<T extends object>(client: T): T {
     if (name !== 'constructor' && typeof value === 'function') Object.assign(client, { [name]: value.bind(client) });
   }
   return client;
+}
+
+/** Lets a program open the connections, with the `socketFactory` of kafkajs. */
+function transportOf(socketFactory: ISocketFactory): Transport {
+  return {
+    listen: nodeTransport.listen,
+    connect: ({ host, port, tls }, listener) => {
+      // kafkajs passes null without TLS, although its type says otherwise.
+      const args = { host, port, ssl: tls ?? null!, onConnect: () => listener.onConnect() };
+      const socket = socketFactory(args);
+      // Factories that connect through a tunnel emit only 'error' on a failure, without closing the socket.
+      socket.once('error', (error) => socket.destroy(error));
+      return useSocket(socket, listener);
+    },
+  };
 }

@@ -1,9 +1,10 @@
 /** Converts the errors of this client to those of kafkajs. */
 
 import { formatEndpoint } from '../../base/endpoint.ts';
-import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
+import { messageOf, SluiceError } from '../../base/errors.ts';
 import { ErrorCode, type ErrorName } from '../../protocol/error-codes.ts';
 import { brokerError, PartitionError } from '../errors.ts';
+import { systemCodeOf } from '../unreachable.ts';
 import { kafkaJSErrorText } from './kafkajs-error-texts.ts';
 import {
   KafkaJSConnectionError,
@@ -94,15 +95,6 @@ export async function withConnectionErrors<T>(
     const text = cause instanceof Error ? `Connection error: ${cause.message}` : 'Connection timeout';
     throw withCause(error, new KafkaJSConnectionError(text, { broker: formatEndpoint(to), code: systemCodeOf(error) }));
   }
-}
-
-/** The operating system's code, such as `ECONNREFUSED`, from the error or its causes. */
-function systemCodeOf(error: unknown): string | undefined {
-  for (let each = error; each instanceof Error; each = each.cause) {
-    const code = each instanceof SluiceError ? undefined : systemErrorCode(each);
-    if (code !== undefined) return code;
-  }
-  return undefined;
 }
 
 /** Resolves as `work` does, and rejects with errors of kafkajs. */

@@ -1,7 +1,8 @@
 /** Options of a producer. Names and defaults follow Kafka's Java client. */
-import { SluiceError } from '../../base/errors.ts';
+
 import { CODECS, type CodecName } from '../../records/compression/codecs.ts';
 import { atLeast, callback, checkOptions, either, flag, oneOf, text, wholeNumber } from '../arguments.ts';
+import { invalidOption } from '../errors.ts';
 import { PARTITIONERS, type PartitionerChoice } from './partitioner.ts';
 
 export interface ProducerOptions {
@@ -98,14 +99,14 @@ export function resolveProducerOptions(options: ProducerOptions): ResolvedProduc
   const acks = options.acks === undefined || options.acks === 'all' ? -1 : options.acks;
   const idempotent = options.idempotent ?? acks === -1;
   const maxInFlight = options.maxInFlight ?? 5;
-  if (idempotent && acks !== -1) throw invalid('an idempotent producer needs acks "all"', 'Set acks to "all".');
+  if (idempotent && acks !== -1) throw invalidOption('an idempotent producer needs acks "all"', 'Set acks to "all".');
   if (idempotent && maxInFlight > MAX_IN_FLIGHT_IDEMPOTENT) {
-    throw invalid('an idempotent producer has at most 5 requests in flight', 'Lower maxInFlight.');
+    throw invalidOption('an idempotent producer has at most 5 requests in flight', 'Lower maxInFlight.');
   }
   const { transactionalId, transactionTimeoutMs } = options;
-  if (transactionalId === '') throw invalid('transactionalId is empty', 'Choose a name, such as "billing-1".');
+  if (transactionalId === '') throw invalidOption('transactionalId is empty', 'Choose a name, such as "billing-1".');
   if (transactionalId !== undefined && !idempotent) {
-    throw invalid('a transactional producer is idempotent', 'Remove idempotent and acks.');
+    throw invalidOption('a transactional producer is idempotent', 'Remove idempotent and acks.');
   }
   return {
     acks,
@@ -126,8 +127,4 @@ export function resolveProducerOptions(options: ProducerOptions): ResolvedProduc
     transactionalId,
     transactionTimeoutMs: transactionTimeoutMs ?? 60_000,
   };
-}
-
-function invalid(message: string, remedy: string): SluiceError {
-  return new SluiceError('INVALID_OPTION', message, { remedy });
 }

@@ -12,7 +12,7 @@ import type { NewHeader } from '../../records/builder.ts';
 import { requireCodec } from '../../records/compression/codecs.ts';
 import { shown } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
-import { aborted, clientClosed, mayRetry, permanentBrokerError } from '../errors.ts';
+import { aborted, asSluiceError, clientClosed, mayRetry, permanentBrokerError } from '../errors.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import { BatchBuffers } from './batch-buffers.ts';
 import { type ProducerOptions, type ResolvedProducerOptions, resolveProducerOptions } from './options.ts';
@@ -549,14 +549,6 @@ function settle(callback: DeliveryCallback, outcome: BatchOutcome, record: SentR
   const offset = outcome.baseOffset < 0 ? -1 : outcome.baseOffset + index;
   const actualTimestamp = outcome.appendTimestamp < 0 ? timestamp : outcome.appendTimestamp;
   callSafely(callback, undefined, { topic, partition, offset, timestamp: actualTimestamp }, outcome);
-}
-
-function asSluiceError(error: unknown): SluiceError {
-  if (error instanceof SluiceError) return error;
-  return new SluiceError('UNEXPECTED', 'sending failed unexpectedly', {
-    cause: error,
-    remedy: 'Report the cause as a bug.',
-  });
 }
 
 /** Whether a broker did not answer in time, or not at all. More specific errors are reported unchanged. */

@@ -6,6 +6,7 @@
  * a batch fails permanently, its sequence numbers are missing on the broker. The producer then retries the batches that may have
  * been written until the broker has said whether they were, and continues with the next epoch of its producer id (KIP-360).
  */
+
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/units.ts';
@@ -15,7 +16,7 @@ import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import { formatEndpoint } from '../bootstrap.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
-import { brokerError, clientClosed, mayRetry, timedOut } from '../errors.ts';
+import { asSluiceError, brokerError, clientClosed, mayRetry, timedOut } from '../errors.ts';
 import { compressBatch } from '../external-codec.ts';
 import type { BrokerInfo, TopicInfo } from '../metadata-cache.ts';
 import type { ResolvedProducerOptions } from './options.ts';
@@ -763,12 +764,4 @@ export function notAcknowledged(message: string, cause: SluiceError | undefined)
 
 function nameOf(queue: PartitionQueue): string {
   return `${queue.topic}-${queue.partition}`;
-}
-
-function asSluiceError(error: unknown): SluiceError {
-  if (error instanceof SluiceError) return error;
-  return new SluiceError('UNEXPECTED', 'sending failed unexpectedly', {
-    cause: error,
-    remedy: 'Report the cause as a bug.',
-  });
 }

@@ -2,6 +2,7 @@
  * Assignors of the classic protocol. The leader of a group uses one to assign partitions to all members. The same
  * members and topics always result in the same assignment.
  */
+import { compareText } from '../../../base/compare-text.ts';
 import type { TopicPartition } from '../../../base/units.ts';
 
 /** A member with the subscription that it sent when it joined. */
@@ -70,12 +71,6 @@ export function byIdentity(left: JoinedMember, right: JoinedMember): number {
   if (left.instanceId !== null) return -1;
   if (right.instanceId !== null) return 1;
   return compareText(left.memberId, right.memberId);
-}
-
-/** Compares strings by UTF-16 code units, as Java does. */
-export function compareText(left: string, right: string): number {
-  if (left === right) return 0;
-  return left < right ? -1 : 1;
 }
 
 /** Existing topics that at least one member subscribes to, sorted by name. */

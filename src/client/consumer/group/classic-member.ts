@@ -5,6 +5,7 @@
  * One task runs from rebalance to rebalance. Heartbeats have their own timer and connection, so that they continue
  * while the task waits. The member decides when the assignment changes; its host, the consumer, applies the change.
  */
+
 import type { Timer } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { TopicPartition } from '../../../base/units.ts';
@@ -20,7 +21,7 @@ import { unlessAborted } from '../../abort.ts';
 import type { ResponseBody } from '../../api-types.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { CoordinatorLink } from '../../coordinator-link.ts';
-import { brokerError, mayRetry } from '../../errors.ts';
+import { asSluiceError, brokerError, mayRetry } from '../../errors.ts';
 import type { PartitionCounts, PreviousAssignment } from '../assignors/assignor.ts';
 import { offeredProtocols, prepareAssignment } from './classic-messages.ts';
 import type { GroupSettings } from './group-settings.ts';
@@ -146,12 +147,7 @@ export class ClassicMember implements GroupMembership {
         await this.#untilRejoin();
       } catch (error) {
         if (!this.#isActive()) return;
-        if (!mayRetry(error)) {
-          this.#cancelTimers();
-          this.state = nextState(this.state, 'suspended');
-          this.#host.fail(error instanceof SluiceError ? error : unexpected(error));
-          return;
-        }
+        if (!mayRetry(error)) return this.#fail(error);
         this.state = nextState(this.state, 'rejoin');
         await this.#pause(++this.#failures);
       }
@@ -407,7 +403,7 @@ export class ClassicMember implements GroupMembership {
     this.#cancelTimers();
     this.state = nextState(this.state, 'suspended');
     this.#wake?.();
-    this.#host.fail(error instanceof SluiceError ? error : unexpected(error));
+    this.#host.fail(asSluiceError(error));
   }
 
   /** The leader looks for new partitions and topics, a member that subscribed with a pattern for new topics. */
@@ -465,10 +461,6 @@ export class ClassicMember implements GroupMembership {
       )
       .catch(() => undefined);
   }
-}
-
-function unexpected(cause: unknown): SluiceError {
-  return new SluiceError('UNEXPECTED', 'the group membership failed unexpectedly', { cause, remedy: 'See the cause.' });
 }
 
 function unreadable(groupId: string): SluiceError {

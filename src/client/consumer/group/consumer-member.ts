@@ -6,6 +6,7 @@
  * Only one heartbeat is in flight at a time. Heartbeats have their own timer and connection, so that they continue
  * while a change of the assignment waits for the program.
  */
+
 import type { Timer } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { TopicPartition } from '../../../base/units.ts';
@@ -16,7 +17,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { RequestBody, ResponseBody } from '../../api-types.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { CoordinatorLink } from '../../coordinator-link.ts';
-import { brokerError, mayRetry } from '../../errors.ts';
+import { asSluiceError, brokerError, mayRetry } from '../../errors.ts';
 import type { GroupSettings } from './group-settings.ts';
 import {
   type GroupMembership,
@@ -224,9 +225,7 @@ export class ConsumerMember implements GroupMembership {
     if (!this.#isActive()) return;
     this.#timer?.cancel();
     this.state = nextState(this.state, 'suspended');
-    const remedy = 'See the cause.';
-    const failure = new SluiceError('UNEXPECTED', 'the group membership failed unexpectedly', { cause: error, remedy });
-    this.#host.fail(error instanceof SluiceError ? error : failure);
+    this.#host.fail(asSluiceError(error));
   }
 
   /** A heartbeat contains only what has changed since the last one. */

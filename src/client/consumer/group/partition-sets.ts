@@ -1,4 +1,5 @@
 import { partitionName, type TopicPartition } from '../../../base/units.ts';
+import { groupByTopic } from '../../group-by-topic.ts';
 
 /** The partitions of the first list that are not in the second. */
 export function without<T extends TopicPartition>(all: readonly T[], gone: readonly TopicPartition[]): T[] {
@@ -8,13 +9,7 @@ export function without<T extends TopicPartition>(all: readonly T[], gone: reado
 
 /** Partition numbers by topic, both sorted. */
 export function byTopic(partitions: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {
-  const topics = new Map<string, number[]>();
-  for (const { topic, partition } of partitions) {
-    const known = topics.get(topic);
-    if (known === undefined) topics.set(topic, [partition]);
-    else known.push(partition);
-  }
-  return [...topics]
-    .map(([topic, numbers]) => ({ topic, partitions: numbers.sort((left, right) => left - right) }))
+  return groupByTopic(partitions, ({ partition }) => partition)
+    .map(({ name, partitions: numbers }) => ({ topic: name, partitions: numbers.sort((left, right) => left - right) }))
     .sort((left, right) => (left.topic < right.topic ? -1 : 1));
 }

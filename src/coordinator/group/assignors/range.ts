@@ -3,8 +3,9 @@
  * same number of partitions and the same subscribers are co-partitioned. The order of members is fixed, with static
  * members first by instance id and then the others by member id, so that most assignments stay the same.
  */
+import { compareText } from '../../../base/compare-text.ts';
 import type { Uuid } from '../../../base/uuid.ts';
-import { type Assignor, compareText, type GroupAssignment, type GroupSpec, type TopicPartitions } from './assignor.ts';
+import type { Assignor, GroupAssignment, GroupSpec, TopicPartitions } from './assignor.ts';
 
 interface TopicRanges {
   readonly partitions: number;

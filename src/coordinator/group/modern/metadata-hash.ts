@@ -3,10 +3,10 @@
  * It is the same as in Kafka 4.4 (Utils.computeTopicHash and computeGroupHash), so that a group does
  * not rebalance when its data moves between Kafka and this broker.
  */
+import { compareText } from '../../../base/compare-text.ts';
 import { uuidToBytes } from '../../../base/uuid.ts';
 import { xxh3 } from '../../../base/xxh3.ts';
 import type { MetadataImage, TopicImage } from '../../../metadata/image.ts';
-import { compareText } from '../assignors/assignor.ts';
 
 const MAGIC = 0;
 const LONG_BYTES = 8;

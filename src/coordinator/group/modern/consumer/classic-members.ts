@@ -21,12 +21,12 @@ import { copyOfProtocols } from '../../classic/member.ts';
 import type { GroupClient, GroupResult } from '../../group-type.ts';
 import { admit, checkSize, findMember } from '../admission.ts';
 import { JOINING_EPOCH, MEMBER_STATE } from '../member.ts';
+import { type TopicPartitionList, withoutEpochs } from '../partitions.ts';
 import { isRequestError, type RequestError, requestError } from '../request-error.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import { type ConsumerGroups, JOIN_TIMEOUT, SYNC_TIMEOUT } from './consumer-groups.ts';
 import { type ClassicMemberMetadata, type ConsumerMember, newMember } from './member.ts';
 import { applyMemberUpdate, type MemberUpdate } from './member-update.ts';
-import { type TopicPartitionList, withoutEpochs } from './partitions.ts';
 import { canDowngrade, downgrade, encodeAssignment } from './protocol-change.ts';
 
 type JoinResult = GroupResult<JoinGroupResponse>;

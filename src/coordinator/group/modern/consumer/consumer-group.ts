@@ -11,9 +11,9 @@ import { NO_PARTITIONS, type TopicPartitions } from '../../assignors/assignor.ts
 import type { CommitDecision, OffsetCommitter } from '../../group.ts';
 import { MEMBER_STATE, patternOf } from '../member.ts';
 import { ModernGroup } from '../modern-group.ts';
+import { assignedToRecord, samePartitions, targetFromRecord, toTopicPartitionList } from '../partitions.ts';
 import type { ResolvedPattern, Subscriptions } from '../subscriptions.ts';
 import { type ConsumerMember, newMember, withCurrentAssignment, withMetadata, withoutAssignment } from './member.ts';
-import { assignedToRecord, samePartitions, targetFromRecord, targetToRecord } from './partitions.ts';
 
 export const CONSUMER_RECORDS = {
   group: recordKind(schemas.consumerGroupMetadataKey, schemas.consumerGroupMetadataValue),
@@ -177,7 +177,10 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, TopicPartitions> 
   }
 
   targetRecord(memberId: string, target: TopicPartitions): CoordinatorRecord {
-    return this.kinds.target.record({ groupId: this.groupId, memberId }, { topicPartitions: targetToRecord(target) });
+    return this.kinds.target.record(
+      { groupId: this.groupId, memberId },
+      { topicPartitions: toTopicPartitionList(target) },
+    );
   }
 
   assignmentRecord(member: ConsumerMember): CoordinatorRecord {

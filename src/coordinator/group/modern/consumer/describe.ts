@@ -4,9 +4,9 @@ import type { MetadataImage } from '../../../../metadata/image.ts';
 import type { ConsumerGroupDescribeResponse } from '../../../../protocol/apis/consumer-group-describe.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
 import type { TopicPartitions } from '../../assignors/assignor.ts';
+import { toTopicPartitionList, withoutEpochs } from '../partitions.ts';
 import type { ConsumerGroups } from './consumer-groups.ts';
 import type { ConsumerMember } from './member.ts';
-import { withoutEpochs } from './partitions.ts';
 
 export type DescribedConsumerGroup = ConsumerGroupDescribeResponse['groups'][number];
 type DescribedMember = DescribedConsumerGroup['members'][number];
@@ -69,10 +69,9 @@ function describeMember(member: ConsumerMember, target: TopicPartitions, image: 
 
 /** Deleted topics have no name and are left out. */
 function named(partitions: TopicPartitions, image: MetadataImage): DescribedAssignment {
-  const topicPartitions = [...partitions].flatMap(([topicId, numbers]) => {
-    const topic = image.topics.byId.get(topicId);
-    if (topic === undefined) return [];
-    return [{ topicId, topicName: topic.name, partitions: [...numbers].sort((left, right) => left - right) }];
+  const topicPartitions = toTopicPartitionList(partitions).flatMap((topic) => {
+    const topicName = image.topics.byId.get(topic.topicId)?.name;
+    return topicName === undefined ? [] : [{ ...topic, topicName }];
   });
   return { topicPartitions };
 }

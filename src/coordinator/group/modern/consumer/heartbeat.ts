@@ -12,10 +12,6 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts';
 import type { GroupClient, GroupResult } from '../../group-type.ts';
 import { admit, checkSize, findMember } from '../admission.ts';
 import { JOINING_EPOCH, LEAVING_EPOCH, STATIC_LEAVING_EPOCH } from '../member.ts';
-import { isRequestError, type RequestError } from '../request-error.ts';
-import type { ConsumerGroups } from './consumer-groups.ts';
-import { type ConsumerMember, newMember } from './member.ts';
-import { applyMemberUpdate } from './member-update.ts';
 import {
   NO_ASSIGNED_PARTITIONS,
   ownsOnly,
@@ -23,7 +19,11 @@ import {
   toTopicPartitionList,
   withEpoch,
   withoutEpochs,
-} from './partitions.ts';
+} from '../partitions.ts';
+import { isRequestError, type RequestError } from '../request-error.ts';
+import type { ConsumerGroups } from './consumer-groups.ts';
+import { type ConsumerMember, newMember } from './member.ts';
+import { applyMemberUpdate } from './member-update.ts';
 import { checkHeartbeat } from './validation.ts';
 
 type Reply = GroupResult<ConsumerGroupHeartbeatResponse>;

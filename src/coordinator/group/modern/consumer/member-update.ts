@@ -9,11 +9,11 @@ import type { CoordinatorRecord } from '../../../runtime/record-kind.ts';
 import type { GroupAssignment, MemberSpec, TopicPartitions } from '../../assignors/assignor.ts';
 import type { GroupClient } from '../../group-type.ts';
 import { isReconciled, sameTopics } from '../member.ts';
+import type { TopicPartitionList } from '../partitions.ts';
 import { isRequestError, type RequestError } from '../request-error.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroups } from './consumer-groups.ts';
 import { type ConsumerMember, sameAssignment, sameMetadata } from './member.ts';
-import type { TopicPartitionList } from './partitions.ts';
 import { updatePatterns } from './patterns.ts';
 import { reconcile } from './reconcile.ts';
 

@@ -13,7 +13,7 @@ import {
   newModernMember,
   sameTopics,
 } from '../member.ts';
-import { type AssignedPartitions, assignedFromRecord, NO_ASSIGNED_PARTITIONS, sameAssigned } from './partitions.ts';
+import { type AssignedPartitions, assignedFromRecord, NO_ASSIGNED_PARTITIONS, sameAssigned } from '../partitions.ts';
 
 const STATES = new Set<number>(Object.values(MEMBER_STATE));
 

@@ -23,11 +23,11 @@ import { prepareRebalance, renewSession } from '../../classic/rebalance.ts';
 import type { GroupContext, GroupResult } from '../../group-type.ts';
 import { metadataHash } from '../metadata-hash.ts';
 import type { FoundGroup } from '../modern-groups.ts';
+import { withEpoch } from '../partitions.ts';
 import { isRequestError, type RequestError, requestError } from '../request-error.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerGroups } from './consumer-groups.ts';
 import { type ConsumerMember, newMember } from './member.ts';
-import { withEpoch } from './partitions.ts';
 
 /** Converts a classic group that has members. Once the joining member is accepted, the others must join again. */
 export function upgrade(consumers: ConsumerGroups, group: ClassicGroup): FoundGroup<ConsumerGroup> | RequestError {

@@ -15,9 +15,9 @@ import type { Uuid } from '../../../../base/uuid.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
 import type { TopicPartitions } from '../../assignors/assignor.ts';
 import { inEpoch, MEMBER_STATE } from '../member.ts';
+import { mayOwnAny, NO_ASSIGNED_PARTITIONS, type TopicPartitionList } from '../partitions.ts';
 import { type RequestError, requestError } from '../request-error.ts';
 import type { ConsumerMember } from './member.ts';
-import { mayOwnAny, NO_ASSIGNED_PARTITIONS, type TopicPartitionList } from './partitions.ts';
 
 export interface Reconciliation {
   readonly member: ConsumerMember;

@@ -1,6 +1,6 @@
 /** Partition sets by topic id in the forms of members, records and messages. */
-import type { Uuid } from '../../../../base/uuid.ts';
-import type { TopicPartitions } from '../../assignors/assignor.ts';
+import type { Uuid } from '../../../base/uuid.ts';
+import type { TopicPartitions } from '../assignors/assignor.ts';
 
 /** The epoch in which each partition was assigned, by topic id and partition. Commits of older epochs are rejected. */
 export type AssignedPartitions = ReadonlyMap<Uuid, ReadonlyMap<number, number>>;
@@ -69,9 +69,12 @@ export function withoutEpochs(assigned: AssignedPartitions): TopicPartitions {
   return new Map([...assigned].map(([topicId, partitions]) => [topicId, new Set(partitions.keys())]));
 }
 
-/** Converts an assignment for a response, with sorted partitions. */
-export function toTopicPartitionList(assigned: AssignedPartitions): TopicPartitionList[] {
-  return [...assigned].map(([topicId, partitions]) => ({
+/**
+ * For responses and for records of target assignments. Sorted, because Kafka's assignors then keep the first partitions of
+ * a member that must give some up.
+ */
+export function toTopicPartitionList(all: TopicPartitions | AssignedPartitions): TopicPartitionList[] {
+  return [...all].map(([topicId, partitions]) => ({
     topicId,
     partitions: [...partitions.keys()].sort((left, right) => left - right),
   }));
@@ -97,14 +100,6 @@ export function assignedFromRecord(recorded: readonly RecordedPartitions[], memb
       return [topicId, new Map(partitions.map((partition, index) => [partition, epochs?.[index] ?? fallback]))];
     }),
   );
-}
-
-/** Sorted, because Kafka's assignors then keep the first partitions of a member that must give some up. */
-export function targetToRecord(target: TopicPartitions): { topicId: Uuid; partitions: number[] }[] {
-  return [...target].map(([topicId, partitions]) => ({
-    topicId,
-    partitions: [...partitions].sort((left, right) => left - right),
-  }));
 }
 
 export function targetFromRecord(recorded: readonly TopicPartitionList[]): TopicPartitions {
