@@ -231,14 +231,13 @@ describe('a follower', () => {
   });
 
   it('truncates its log to a leader that lost records in an unclean election', async () => {
-    const cluster = await TestCluster.create({ brokers: 2 });
+    const cluster = await TestCluster.create({ brokers: 2, configs: { 'unclean.leader.election.enable': true } });
     await cluster.finish(cluster.produce(1, ['a']));
     cluster.kill(2);
     cluster.controller.fence(2);
     await cluster.run(50);
     await cluster.finish(cluster.produce(1, ['b', 'c']));
     cluster.kill(1);
-    cluster.controller.unclean = true;
     cluster.controller.fence(1);
     await cluster.start(2);
     cluster.controller.fence(1);
@@ -339,7 +338,7 @@ describe('a follower', () => {
     await cluster.finish(cluster.produce(1, ['old']));
     // One follower does not receive the metadata, and keeps fetching the old topic.
     cluster.cut(CONTROLLER, 3);
-    const other = 'rrrrrrrrrrrrrrrrrrrrrg';
+    const other = 'rqqqqqqqSqqqqqqqqqqqqg';
     cluster.controller.deleteTopic(TOPIC_ID);
     cluster.controller.createTopic(TOPIC, other, [[1, 2, 3]]);
     await cluster.run(300);

@@ -30,7 +30,7 @@ import { ProcessClock, TestBroker } from './test-broker.test-support.ts';
 import { TestController } from './test-controller.test-support.ts';
 
 export const TOPIC = 't';
-export const TOPIC_ID = 'qqqqqqqqqqqqqqqqqqqqqg';
+export const TOPIC_ID = 'qqqqqqqqSqqqqqqqqqqqqg';
 /** The ids of the controller and of clients, for their links. */
 export const CONTROLLER = -1;
 export const CLIENT = -2;
