@@ -1,0 +1,47 @@
+/**
+ * Waiting in real time, for all tests. The limits only end a test that would hang. They count the pauses between attempts
+ * and not the wall clock, so a busy machine gets more time.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const TIMEOUT_MS = 60_000;
+const MAX_PAUSE_MS = 100;
+
+export interface WaitOptions {
+  readonly timeoutMs?: number;
+  /** The pause between attempts. Default: a tenth of the time so far, between 1 and 100 ms. */
+  readonly pauseMs?: number;
+}
+
+/** Resolves when the condition holds. `what` describes it in the error; a function can add what the test saw last. */
+export async function until(
+  condition: () => boolean | Promise<boolean>,
+  what: string | (() => string) = String(condition),
+  options: WaitOptions = {},
+): Promise<void> {
+  if (await poll(condition, (holds) => holds, options)) return;
+  throw new Error(`gave up waiting: ${typeof what === 'string' ? what : what()}`);
+}
+
+/** Repeats `attempt` until it does not throw, and rejects with its last error if it never succeeds. */
+export async function eventually<T>(attempt: () => Promise<T>, options: WaitOptions = {}): Promise<T> {
+  const settle = async () => (await Promise.allSettled([attempt()]))[0];
+  const result = await poll(settle, ({ status }) => status === 'fulfilled', { pauseMs: MAX_PAUSE_MS, ...options });
+  if (result.status === 'rejected') throw result.reason;
+  return result.value;
+}
+
+/** Reads until the value is accepted or the time is over. Returns the last value, so that an assertion can show it. */
+export async function poll<T>(
+  read: () => T | Promise<T>,
+  accepts: (value: T) => boolean,
+  { timeoutMs = TIMEOUT_MS, pauseMs }: WaitOptions = {},
+): Promise<T> {
+  for (let waitedMs = 0; ; ) {
+    const value = await read();
+    if (accepts(value) || waitedMs >= timeoutMs) return value;
+    const nextMs = pauseMs ?? Math.min(MAX_PAUSE_MS, Math.max(1, Math.floor(waitedMs / 10)));
+    await sleep(nextMs);
+    waitedMs += nextMs;
+  }
+}
