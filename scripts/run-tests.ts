@@ -1,16 +1,17 @@
 /**
- * Runs tests: the sources if this file runs from source, and otherwise the compiled files as they are. `npm test` calls it
- * through scripts/test.js.
+ * Runs tests; `npm test` calls it through test.js. The compiled form of this file runs the compiled tests as they are. The
+ * source runs the sources, unless a selected test needs the build: then it builds and hands over to its compiled form.
  */
+import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { codePath, isSource, projectRoot } from '../test/harness/system/paths.ts';
+import { builtPath, cacheDirectory, codePath, isSource, projectRoot } from '../test/harness/system/paths.ts';
 import { runCommand, runInSandbox } from '../test/harness/system/sandbox.ts';
 import type { SharedProcessOptions } from './shared-process.ts';
-import { SUITES, type Suite, selectTests, type TestFile, UsageError } from './test-selection.ts';
+import { needsBuild, SUITES, type Suite, selectTests, type TestFile, UsageError } from './test-selection.ts';
 
 const USAGE = `usage: npm test -- [SUITE | FOLDER | FILE]... [OPTION]...
 
@@ -18,12 +19,17 @@ Suites: ${Object.keys(SUITES).join(', ')}. Default: the first four.
 
   --name PATTERN   only the tests whose title matches this regular expression
   --exclude PATH   leave out a suite, folder or file; may be repeated
-  --list           print the files instead of running them`;
+  --list           print the files instead of running them
+  --watch          run again after each change
+  --coverage       report the lines of src/ that ran, in dist/coverage
+  --inspect        wait for a debugger; takes a single file`;
 
 const OPTIONS = {
   name: { type: 'string', multiple: true },
   exclude: { type: 'string', multiple: true },
   list: { type: 'boolean' },
+  coverage: { type: 'boolean' },
+  inspect: { type: 'boolean' },
   help: { type: 'boolean' },
 } as const;
 
@@ -85,7 +91,53 @@ async function main(): Promise<number> {
     console.log(files.map(({ path }) => path).join('\n'));
     return 0;
   }
-  return runFiles(files, values.name?.[0]);
+  if (values.inspect && files.length > 1) throw new UsageError(`--inspect takes one test file, not ${files.length}`);
+  if (isSource && process.env['SLUICE_TEST_BUILD'] !== 'no' && files.some((file) => needsBuild(file, projectRoot)))
+    return buildAndRun();
+  if (isSource) prepareSources(values.coverage === true);
+  const pattern = values.name?.[0];
+  if (values.inspect) return inspect(files[0]!, pattern);
+  return values.coverage ? withCoverage(() => runFiles(files, pattern)) : runFiles(files, pattern);
+}
+
+async function buildAndRun(): Promise<number> {
+  const { status } = spawnSync('npm run -s build', { cwd: projectRoot, shell: true, stdio: 'inherit' });
+  if (status !== 0) return status ?? 1;
+  return runCommand([process.execPath, builtPath('scripts/run-tests.js'), ...process.argv.slice(2)]);
+}
+
+/** Sets variables, because the processes that tests start need the same. */
+function prepareSources(measuresCoverage: boolean): void {
+  // With this condition, package.json resolves imports of `sluice` to src/.
+  process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} --conditions=sluice-source`;
+  // Stripping the types is most of the start time of a process. Cached code makes coverage less precise.
+  if (!measuresCoverage) process.env['NODE_COMPILE_CACHE'] ??= join(cacheDirectory(), 'compile-cache');
+}
+
+/** Runs the file without Node's test runner, which would start it in another process and limit its time. */
+function inspect({ path, suite }: TestFile, pattern: string | undefined): Promise<number> {
+  const names = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
+  const command = [process.execPath, '--inspect-brk', '--enable-source-maps', ...names, codePath(path)];
+  return runCommand(command, { cwd: projectRoot, env: environmentFor(SUITES[suite].isolation) });
+}
+
+/** Every process and worker thread of the run writes what it has executed, and c8 merges that. */
+async function withCoverage(run: () => Promise<number>): Promise<number> {
+  const directory = mkdtempSync(join(tmpdir(), 'sluice-coverage-'));
+  try {
+    process.env['NODE_V8_COVERAGE'] = directory;
+    const exitCode = await run();
+    delete process.env['NODE_V8_COVERAGE'];
+    const c8 = [process.execPath, join(projectRoot, 'node_modules', 'c8', 'bin', 'c8.js'), 'report', '--merge-async'];
+    const files = [`--include=${isSource ? '' : 'dist/'}src/**`, '--exclude=**/*.test{,-support}.*'];
+    const reports = ['text-summary', 'lcov'].map((name) => `--reporter=${name}`);
+    const folders = [`--temp-directory=${directory}`, '--reports-dir=dist/coverage'];
+    const reportCode = await runCommand([...c8, ...files, ...reports, ...folders], { cwd: projectRoot });
+    console.log('run-tests: the lines of each file are in dist/coverage/lcov-report/index.html');
+    return exitCode || reportCode;
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
 }
 
 function parseArguments() {

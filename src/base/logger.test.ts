@@ -40,7 +40,7 @@ function logLongLine() {
   const script = `const { createLogger } = await import(process.argv[1]);
     createLogger('info').info('é'.repeat(1_000_000));
     process.exit(0);`;
-  const logger = new URL('./logger.js', import.meta.url).href;
+  const logger = import.meta.url.replace('.test.', '.');
   const child = spawn(process.execPath, ['--input-type=module', '-e', script, logger]);
   return { stderr: child.stderr, exit: once(child, 'exit') };
 }

@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 
-/** Returns the absolute path of a file in this package. The bundled program is as deep in the package as this file. */
+/** Returns the absolute path of a file in this package. The bundled program is as deep in dist/ as this file. */
 export function packageFile(path: string): string {
-  return fileURLToPath(new URL(`../../../${path}`, import.meta.url));
+  const root = import.meta.url.endsWith('.ts') ? '../..' : '../../..';
+  return fileURLToPath(new URL(`${root}/${path}`, import.meta.url));
 }

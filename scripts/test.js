@@ -1,0 +1,67 @@
+/**
+ * The program behind `npm test`. It is JavaScript, because it decides whether this Node can run TypeScript, and builds first
+ * if not. With `--watch` it does so again after each change. All other arguments are those of run-tests.ts.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync, watch } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const WATCHED_FOLDERS = ['src', 'test', 'scripts', 'bench', 'examples', 'docs'];
+/** Projects of foreign clients, which tests write to, and their packages. */
+const UNWATCHED = /node_modules$|compat[\\/]clients$/;
+/** Leaves out the temporary files of editors. */
+const WATCHED_FILE = /^[^.].*\.(tsx?|css|html|json|md)$/;
+/** An editor or a formatter writes several files in a row. */
+const SETTLE_MS = 100;
+
+const root = join(import.meta.dirname, '..');
+const args = process.argv.slice(2).filter((arg) => arg !== '--watch');
+let running;
+
+for (const signal of ['SIGINT', 'SIGTERM']) {
+  process.on(signal, async () => {
+    if (running?.kill(signal)) await once(running, 'exit');
+    process.exit(1);
+  });
+}
+if (process.argv.includes('--watch')) await runAfterEachChange();
+else process.exitCode = await runTests();
+
+async function runTests() {
+  if (process.features.typescript) return run(process.execPath, ['scripts/run-tests.ts', ...args]);
+  const status = process.env.SLUICE_TEST_BUILD === 'no' ? 0 : await run('npm run -s build', [], { shell: true });
+  return status || run(process.execPath, ['dist/scripts/run-tests.js', ...args]);
+}
+
+async function run(command, parameters, options) {
+  running = spawn(command, parameters, { cwd: root, stdio: 'inherit', ...options });
+  const [status] = await once(running, 'exit');
+  return status ?? 1;
+}
+
+/**
+ * Node's own watch mode sees only what a test imports, and not the code of a process that it starts. Each folder has its own
+ * watcher, because a recursive one in Node 20 loses a file that an editor replaces.
+ */
+async function runAfterEachChange() {
+  for (;;) {
+    const watching = new AbortController();
+    const changed = new Promise((resolve) => {
+      for (const folder of WATCHED_FOLDERS.flatMap((name) => foldersIn(join(root, name))))
+        watch(folder, { signal: watching.signal }, (_, file) => WATCHED_FILE.test(file) && resolve());
+    });
+    await runTests();
+    console.log('run-tests: waiting for changes');
+    await changed;
+    watching.abort();
+    await sleep(SETTLE_MS);
+  }
+}
+
+function foldersIn(folder) {
+  if (UNWATCHED.test(folder)) return [];
+  const entries = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+  return [folder, ...entries.flatMap(({ name }) => foldersIn(join(folder, name)))];
+}
