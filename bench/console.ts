@@ -7,7 +7,8 @@
  *
  * It needs Chromium (Debian: apt install chromium). Both brokers are measured at the same time, so other programs disturb them alike.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,9 +17,9 @@ import { parseArgs } from 'node:util';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
 import { Client } from '../src/client/public/client.ts';
 import { ConsolePage, skipReason } from '../test/harness/console/browser.ts';
-import { sluiceMain } from '../test/harness/sluice/sluice-process.ts';
+import { SluiceProcess } from '../test/harness/sluice/sluice-process.ts';
 import { unusedPorts } from '../test/harness/system/ports.ts';
-import { endChild, endWithThisProcess } from '../test/harness/system/program.ts';
+import { endChild } from '../test/harness/system/program.ts';
 import { waitUntilServing } from '../test/harness/system/running-broker.ts';
 import { cpuSeconds, residentMebibytes } from './process-usage.ts';
 import { quantile } from './report.ts';
@@ -57,12 +58,11 @@ interface Intervals {
 async function startBroker(dataDirectory: string): Promise<Broker> {
   const [port, httpPort] = (await unusedPorts(2)) as [number, number];
   const reporter = `data:text/javascript,${encodeURIComponent(MEMORY_REPORTER)}`;
-  const http = ['--set', `sluice.http.listener=localhost:${httpPort}`];
-  const parameters = ['start', '--port', String(port), '--data-dir', dataDirectory, '--log-level', 'warn', ...http];
-  const child = spawn(process.execPath, ['--expose-gc', '--import', reporter, sluiceMain(), ...parameters], {
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+  const { child } = new SluiceProcess(['--port', String(port), '--data-dir', dataDirectory, '--log-level', 'warn'], {
+    settings: { 'sluice.http.listener': `localhost:${httpPort}` },
+    nodeFlags: ['--expose-gc', '--import', reporter],
+    hasChannel: true,
   });
-  endWithThisProcess(child);
   // The first message says that the broker is ready.
   await Promise.all([once(child, 'message'), waitUntilServing({ child, port, timeoutMs: START_TIMEOUT_MS })]);
   return { child, pid: child.pid!, bootstrap: `localhost:${port}`, url: `http://localhost:${httpPort}` };

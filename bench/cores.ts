@@ -42,8 +42,6 @@ const SHAPES: readonly Shape[] = [
 const PARTITIONS = 4;
 const WARM_UP_SHARE = 0.1;
 const FIRST_BROKER_ID = 1;
-const READY_MS = 30_000;
-const POLL_MS = 20;
 const MEGABYTE = 1e6;
 const GIGABYTE = 1e9;
 
@@ -73,7 +71,7 @@ async function measure(setting: Setting): Promise<Sample[]> {
   const home = makeTemporaryDirectory('sluice-bench-cores');
   const broker = await startSluice({ brokers: setting.brokers });
   try {
-    await waitUntilReady(() => broker.output());
+    await broker.ready;
     const pids = [broker.child.pid!, ...childrenOf(broker.child.pid!)];
     const samples: Sample[] = [];
     for (const shape of SHAPES) {
@@ -84,14 +82,6 @@ async function measure(setting: Setting): Promise<Sample[]> {
   } finally {
     await broker.remove();
     rmSync(home, { recursive: true, force: true });
-  }
-}
-
-async function waitUntilReady(output: () => string): Promise<void> {
-  const deadline = performance.now() + READY_MS;
-  while (!/(is|are) ready after/.test(output())) {
-    if (performance.now() > deadline) throw new Error(`the brokers were not ready in time:\n${output()}`);
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
 }
 

@@ -5,8 +5,6 @@
  * usage: large-requests [--elements N] [API...]    N is the number of array elements in a request; default: the limit
  */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { cpSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -22,10 +20,9 @@ import {
   largeRequests,
 } from '../test/harness/protocol/large-requests.ts';
 import { TestConnection } from '../test/harness/protocol/test-connection.ts';
-import { MAIN } from '../test/harness/sluice/sluice-command.ts';
+import { SluiceProcess } from '../test/harness/sluice/sluice-process.ts';
 import { makeTopic, startTestBroker } from '../test/harness/sluice/test-broker.ts';
 import { unusedPort } from '../test/harness/system/ports.ts';
-import { endWithThisProcess } from '../test/harness/system/program.ts';
 import { cpuSeconds } from './process-usage.ts';
 
 const HEAP_MEBIBYTES = 512;
@@ -65,27 +62,13 @@ async function startBroker(isPermitted: boolean) {
     // Creating 10,000 logs would take longer than everything else.
     'sluice.partitions.per.request.max': '100',
   };
-  const settings = Object.entries(options).flatMap(([name, value]) => ['--set', `${name}=${value}`]);
-  const command = [
-    MAIN,
-    'start',
-    '--json',
-    '--host',
-    '127.0.0.1',
-    '--port',
-    `${port}`,
-    '--data-dir',
-    data,
-    ...settings,
-  ];
-  const child = spawn(process.execPath, [`--max-old-space-size=${HEAP_MEBIBYTES}`, ...command], {
-    stdio: ['ignore', 'pipe', 'ignore'],
+  const sluice = new SluiceProcess(['--host', '127.0.0.1', '--port', String(port), '--data-dir', data], {
+    settings: options,
+    nodeFlags: [`--max-old-space-size=${HEAP_MEBIBYTES}`],
   });
-  endWithThisProcess(child);
-  const exited = once(child, 'exit');
-  await once(child.stdout, 'data');
+  await sluice.ready;
   await loadCoordinators(port);
-  return { port, pid: child.pid!, stop: () => Promise.resolve(child.kill('SIGKILL')).then(() => exited) };
+  return { port, pid: sluice.child.pid!, stop: () => sluice.end('SIGKILL') };
 }
 
 async function loadCoordinators(port: number): Promise<void> {

@@ -3,7 +3,8 @@
  * long it takes to start after it was killed (SIGKILL), depending on how much data was not flushed.
  * Run: node dist/bench/partitions.js [partitions] [MiB of data]
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+
+import type { ChildProcess } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { systemClock } from '../src/base/clock.ts';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
@@ -12,9 +13,8 @@ import { type Channel, connect } from '../src/network/channel.ts';
 import { createTopics } from '../src/protocol/apis/create-topics.ts';
 import { produce } from '../src/protocol/apis/produce.ts';
 import { buildBatch } from '../src/records/builder.ts';
-import { sluiceMain } from '../test/harness/sluice/sluice-process.ts';
+import { SluiceProcess } from '../test/harness/sluice/sluice-process.ts';
 import { unusedPorts } from '../test/harness/system/ports.ts';
-import { endWithThisProcess } from '../test/harness/system/program.ts';
 import { waitUntilServing } from '../test/harness/system/running-broker.ts';
 import { firstAcknowledgement } from './first-record.ts';
 import { cpuSeconds, residentMebibytes } from './process-usage.ts';
@@ -42,9 +42,8 @@ interface Running {
 async function start(): Promise<Running & { readonly ms: number; readonly servingMs: number }> {
   const [port] = (await unusedPorts(1)) as [number];
   const began = performance.now();
-  const parameters = ['start', '--port', String(port), '--data-dir', `${home}/data`, '--log-level', 'warn'];
-  const child = spawn(process.execPath, [...process.execArgv, sluiceMain(), ...parameters], { stdio: 'inherit' });
-  endWithThisProcess(child);
+  const args = ['--port', String(port), '--data-dir', `${home}/data`, '--log-level', 'warn'];
+  const { child } = new SluiceProcess(args, { nodeFlags: process.execArgv });
   await waitUntilServing({ child, port, timeoutMs: TIMEOUT_MS });
   const servingMs = performance.now() - began;
   const ms = (await firstAcknowledgement(port)) - began;

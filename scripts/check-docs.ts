@@ -1,7 +1,8 @@
 /** Checks the links, anchors and repository paths in all Markdown files. Fails if a target does not exist. */
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { projectRoot } from '../test/harness/protocol/declared-schemas.ts';
+import { projectRoot } from '../test/harness/system/paths.ts';
 import { anchorOf } from './generated-page.ts';
 
 const SKIPPED_FOLDERS: ReadonlySet<string> = new Set(['node_modules', 'dist', '.git']);

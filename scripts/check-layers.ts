@@ -2,10 +2,11 @@
  * Checks the structure of the source: imports between modules, import cycles, host access outside base/, spreads of
  * literals, and that each module has a README. Fails if it reads too few files to be the whole project.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { type ESTree, Visitor } from 'rolldown/utils';
-import { projectRoot } from '../test/harness/protocol/declared-schemas.ts';
+import { projectRoot } from '../test/harness/system/paths.ts';
 import { findCycles, importGraph } from './import-cycles.ts';
 import { runAsProgram } from './run-as-program.ts';
 import { readSourceFiles, type SourceFile } from './source-files.ts';

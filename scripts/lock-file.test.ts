@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../test/harness/protocol/declared-schemas.ts';
+import { projectRoot } from '../test/harness/system/paths.ts';
 
 interface LockedPackage {
   readonly dependencies?: Readonly<Record<string, string>>;

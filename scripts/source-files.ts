@@ -1,8 +1,9 @@
 /** Reads and parses the TypeScript files that the checks look at. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { type ESTree, parseSync, Visitor } from 'rolldown/utils';
-import { projectRoot } from '../test/harness/protocol/declared-schemas.ts';
+import { projectRoot } from '../test/harness/system/paths.ts';
 
 const FOLDERS = ['src', 'test', 'scripts', 'bench'];
 

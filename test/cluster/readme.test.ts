@@ -2,17 +2,18 @@
  * Follows the instructions for three machines in docs/deployment.md exactly, on three network namespaces, and then
  * stops one machine.
  */
+
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { childrenOf } from '../../bench/process-usage.ts';
 import { availableCores } from '../../src/base/cores.ts';
 import { createNetwork, type Host } from '../harness/cluster/network.ts';
-import { sluiceMain } from '../harness/sluice/sluice-process.ts';
+import { MAIN } from '../harness/sluice/sluice-process.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 import { endChild, endWithThisProcess } from '../harness/system/program.ts';
 import { insideSandbox } from '../harness/system/sandbox.ts';
 
@@ -26,7 +27,7 @@ interface Machine {
 }
 
 function readThreeMachinesSection(): { readonly files: readonly string[]; readonly commands: readonly string[] } {
-  const page = readFileSync(fileURLToPath(new URL('../../../docs/deployment.md', import.meta.url)), 'utf8');
+  const page = readFileSync(join(projectRoot, 'docs', 'deployment.md'), 'utf8');
   const [, after = ''] = page.split('## Three machines\n');
   // The code blocks are part of a numbered list.
   const text = after.split(/\n##+ /)[0]!.replaceAll(/^ {3}/gm, '');
@@ -62,7 +63,7 @@ async function waitUntil(what: string, condition: () => boolean, output: readonl
 
 /** Runs a line of the page in a shell where `sluice` is this build. */
 function run(line: string): string {
-  const sluice = `sluice() { ${process.execPath} ${sluiceMain()} "$@"; }`;
+  const sluice = `sluice() { ${process.execPath} ${MAIN} "$@"; }`;
   const { status, stdout, stderr } = spawnSync('bash', ['-c', `${sluice}; set -o pipefail; ${line}`], {
     encoding: 'utf8',
     timeout: READY_MS,
@@ -110,7 +111,7 @@ async function startThreeMachines(context: TestContext, options: readonly string
     writeFileSync(join(machine.home, 'server.properties'), useTestAddresses(own, machines, machine));
     const lines: string[] = [];
     output.push(lines);
-    const command = [process.execPath, sluiceMain(), 'start', '--config', 'server.properties', ...options];
+    const command = [process.execPath, MAIN, 'start', '--config', 'server.properties', ...options];
     children.push(start(machine, command, lines));
   }
   for (const lines of output) {

@@ -8,9 +8,8 @@ import { setTimeout } from 'node:timers/promises';
 import { Client, string } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { type Ensemble, findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
-import { type BrokerProcess, startBrokerProcess } from '../harness/sluice/broker-process.ts';
 import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
-import { MAIN } from '../harness/sluice/sluice-command.ts';
+import { type BrokerProcess, MAIN, startBrokerProcess } from '../harness/sluice/sluice-process.ts';
 import { unusedConsecutivePorts } from '../harness/system/ports.ts';
 import { votersAt } from '../released/capture-layouts.ts';
 import { LAYOUT_PORTS, NODE_IDS, raftNodeConfig, waitUntilHealthy } from '../released/layouts.ts';
@@ -69,7 +68,7 @@ class VersionedCluster {
       'offsets.topic.num.partitions': '3',
       'transaction.state.log.num.partitions': '3',
     };
-    this.#brokers.set(id, await startBrokerProcess(join(this.#root, String(id)), { main, config }));
+    this.#brokers.set(id, await startBrokerProcess(join(this.#root, String(id)), { main, settings: config }));
   }
 
   #quorumConfig(id: number): Record<string, string> {

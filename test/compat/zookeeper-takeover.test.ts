@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { targetClassPath } from '../harness/clients/target.ts';
 import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
 import { findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
-import { sluiceMain, startSluice } from '../harness/sluice/sluice-process.ts';
+import { MAIN, startSluice } from '../harness/sluice/sluice-process.ts';
 import { runSuccessfully } from '../harness/system/program.ts';
 import type { RunningBroker } from '../harness/system/running-broker.ts';
 import { type Available, absent, requireToolchain } from '../harness/system/toolchain.ts';
@@ -23,7 +23,7 @@ async function findKafka(): Promise<Available<string>> {
 
 /** Runs a command of Sluice's command line, and returns its output. `command` is split at spaces, `more` is not. */
 async function runCommand(bootstrap: string, command: string, ...more: string[]): Promise<string> {
-  const argv = [sluiceMain(), ...command.split(' '), ...more, '--brokers', bootstrap];
+  const argv = [MAIN, ...command.split(' '), ...more, '--brokers', bootstrap];
   return (await runSuccessfully(process.execPath, argv)).stdout.toString();
 }
 

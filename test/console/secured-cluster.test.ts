@@ -3,6 +3,7 @@
  * is read-only under a path behind nginx with single sign-on, and that of the third has TLS and a token for its metrics. Browsers
  * on other machines are other addresses of the loopback interface.
  */
+
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,9 +15,9 @@ import { parseProperties } from '../../src/config/properties-file.ts';
 import type { Acl, Session } from '../../src/console/api/api-types.ts';
 import { launchBrowser, skipReason } from '../harness/console/browser.ts';
 import { type BrowserOptions, type ConsoleClient, consoleAt } from '../harness/console/console-client.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 import { type IdentityProvider, openIdentityProvider } from './identity-provider.ts';
 import { NGINX, startNginx } from './nginx.ts';

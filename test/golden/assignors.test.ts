@@ -1,4 +1,5 @@
 /** Compares the assignors with assignments of the same groups by the assignors of Apache Kafka 4.3. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +7,7 @@ import { test } from 'node:test';
 import type { GroupSpec, TopicPartitions } from '../../src/coordinator/group/assignors/assignor.ts';
 import { rangeAssignor } from '../../src/coordinator/group/assignors/range.ts';
 import { uniformAssignor } from '../../src/coordinator/group/assignors/uniform.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 
 type Partitions = Record<string, number[]>;
 interface Case {

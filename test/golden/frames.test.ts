@@ -5,6 +5,7 @@
  * A file in frames/ is { client, captured, frames: [{ apiKey, apiVersion, direction, hex }] }. `hex` is a frame without
  * its length. `schemaDeviation` explains why a frame does not match its schema. The test only decodes such a frame.
  */
+
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +24,8 @@ import {
 import { Reader } from '../../src/protocol/reader.ts';
 import type { Api, MessageSchema } from '../../src/protocol/schema.ts';
 import { includesVersion } from '../../src/protocol/versions.ts';
-import { declaredSchemas, projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { declaredSchemas } from '../harness/protocol/declared-schemas.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 
 interface GoldenFrame {
   readonly apiKey: number;

@@ -6,6 +6,7 @@
  * `capture-transactions.ts` writes the file, which is
  * { writer, config, lastStableOffset, endOffset, committed: [offset, value][], producers, files: { name: hex } }.
  */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +21,7 @@ import { Log } from '../../src/storage/log/log.ts';
 import { defaultLogConfig } from '../../src/storage/log/log-config.ts';
 import { createLog, openLog } from '../../src/storage/log/open-log.ts';
 import { decodeSnapshot } from '../../src/storage/producers/producer-snapshot.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 
 interface Golden {
   readonly lastStableOffset: number;

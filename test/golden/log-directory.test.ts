@@ -3,6 +3,7 @@
  * same files, byte for byte. The batches are from idempotent and transactional producers and two leader epochs, with
  * timestamps out of order or missing. The file is { writer, config, files: { name: hex } }.
  */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +16,7 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Log } from '../../src/storage/log/log.ts';
 import { defaultLogConfig } from '../../src/storage/log/log-config.ts';
 import { createLog, openLog } from '../../src/storage/log/open-log.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 
 const dependencies = { fileSystem: disk, clock: systemClock, logger: silentLogger, random: systemRandom };
 const config = { ...defaultLogConfig, segmentBytes: 1500, indexIntervalBytes: 300, retentionMs: -1 };

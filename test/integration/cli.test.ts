@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { disk } from '../../src/base/disk.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { JSON_OUTPUT, mismatch } from '../../src/cli/output/json-output.ts';
-import { type CommandResult, ended, MAIN, SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { type CommandResult, ended, SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 import { unusedPort } from '../harness/system/ports.ts';
-
-const START_TIMEOUT_MS = 60_000;
 
 let home = '';
 let address = '';
@@ -23,16 +22,9 @@ function sluice(args: readonly string[], input = ''): Promise<CommandResult> {
 
 /** Starts `sluice start` and resolves with the line that it prints once the broker is ready. */
 async function start(port: number, directory: string): Promise<{ child: ChildProcess; readyLine: string }> {
-  const args = [MAIN, 'start', '--port', String(port), '--data-dir', directory, '--log-level', 'warn'];
-  const child = spawn(process.execPath, args, { cwd: home, stdio: ['ignore', 'pipe', 'inherit'] });
-  const readyLine = await new Promise<string>((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error('the broker printed nothing')), START_TIMEOUT_MS);
-    child.stdout!.once('data', (line: Buffer) => {
-      clearTimeout(timer);
-      resolve(line.toString());
-    });
-  });
-  return { child, readyLine };
+  const args = ['--port', String(port), '--data-dir', directory, '--log-level', 'warn'];
+  const { child, ready } = new SluiceProcess(args, { cwd: home });
+  return { child, readyLine: await ready };
 }
 
 describe('the command line', () => {
@@ -43,7 +35,7 @@ describe('the command line', () => {
     command = new SluiceCommand({ brokers: address, cwd: home, configHome: join(home, 'config') });
     const { child, readyLine } = await start(port, join(home, 'data'));
     broker = child;
-    assert.match(readyLine, new RegExp(`clients connect to ${address} \\(data in .*data\\)\n$`));
+    assert.match(readyLine, new RegExp(`clients connect to ${address} \\(data in .*data\\)$`));
   });
   after(async () => {
     broker?.kill('SIGKILL');

@@ -2,6 +2,7 @@
  * Real shells load the completion scripts and complete words against a running broker. The scripts call `sluice`. For
  * speed that is a small program which has this process run the command; `shipped` selects the real program instead.
  */
+
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,7 +12,8 @@ import { dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
-import { MAIN, SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { MAIN } from '../harness/sluice/sluice-process.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 let broker: TestBroker;

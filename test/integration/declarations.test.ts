@@ -1,4 +1,5 @@
 /** The type declarations in the package compile in a strict program, and every type that they refer to is exported. */
+
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -6,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { builtPath, projectRoot } from '../harness/system/paths.ts';
 
-const INDEX = join(projectRoot, 'dist', 'src', 'index.d.ts');
+const INDEX = builtPath('src/index.d.ts');
 const STRICT = {
   strict: true,
   exactOptionalPropertyTypes: true,

@@ -1,4 +1,5 @@
 /** `sluice demo`, run to its end and interrupted. */
+
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -6,8 +7,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 
 const INPUT = join(projectRoot, 'LICENSE');
 

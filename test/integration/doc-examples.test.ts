@@ -3,6 +3,7 @@
  * installed the package, against a new broker. A block of `js fragment` or `ts fragment` is only type-checked, with the names in
  * doc-examples/names.d.ts.
  */
+
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -11,7 +12,7 @@ import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { startBroker } from '../../src/node/embedded.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { builtPath, projectRoot } from '../harness/system/paths.ts';
 
 const BLOCK = /^ *```(js|javascript|mjs|cjs|ts|typescript)\b(.*)\n([\s\S]*?)^ *```/gm;
 /** Its blocks are the types of the output of commands. */
@@ -53,7 +54,8 @@ const node = (...parameters: string[]) =>
 
 before(async () => {
   for (const folder of ['node_modules', 'source', 'run']) mkdirSync(join(project, folder));
-  symlinkSync(projectRoot, join(project, 'node_modules', 'sluice'), 'dir');
+  // The package around the build, whose declarations the compiler reads.
+  symlinkSync(builtPath('..'), join(project, 'node_modules', 'sluice'), 'dir');
   symlinkSync(join(projectRoot, 'node_modules', '@types'), join(project, 'node_modules', '@types'), 'dir');
   cpSync(join(projectRoot, 'test', 'integration', 'doc-examples', 'names.d.ts'), join(project, 'source', 'names.d.ts'));
   for (const { name, code } of examples) writeFileSync(join(project, name), code);

@@ -1,4 +1,5 @@
 /** If the first process of `sluice start --brokers` ends for any reason, even by SIGKILL, the other brokers shut down. */
+
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,7 +7,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { ended, MAIN } from '../harness/sluice/sluice-command.ts';
+import { ended } from '../harness/sluice/sluice-command.ts';
+import { MAIN } from '../harness/sluice/sluice-process.ts';
 
 /** A broker that tried to move its leaderships during the shutdown would never exit, and the test would time out. */
 const ENDLESS_SHUTDOWN_RETRIES = ['--set', 'controlled.shutdown.max.retries=1000000'];

@@ -14,7 +14,7 @@ import {
   readAll,
 } from '../harness/protocol/partition-io.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
-import { startBrokerProcess } from '../harness/sluice/broker-process.ts';
+import { startBrokerProcess } from '../harness/sluice/sluice-process.ts';
 import { makeTopic } from '../harness/sluice/test-broker.ts';
 
 const LIBRARIES = '/usr/lib';
@@ -52,15 +52,15 @@ async function brokerWithClock(context: TestContext) {
   };
   setAhead(0);
   const environment = {
-    LD_PRELOAD: library,
+    LD_PRELOAD: library!,
     FAKETIME_TIMESTAMP_FILE: offsetFile,
     FAKETIME_NO_CACHE: '1',
     FAKETIME_DONT_FAKE_MONOTONIC: '1',
     NO_FAKE_STAT: '1',
   };
   const broker = await startBrokerProcess(join(directory, 'data'), {
-    config: { 'log.retention.check.interval.ms': String(CHECK_MS) },
-    command: ['env', ...Object.entries(environment).map(([name, value]) => `${name}=${value}`)],
+    settings: { 'log.retention.check.interval.ms': String(CHECK_MS) },
+    environment,
   });
   context.after(async () => {
     await broker.kill();

@@ -1,4 +1,5 @@
 /** Programs that import `sluice/kafkajs` in place of kafkajs: its own examples, and behaviour that its users rely on. */
+
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -19,7 +20,7 @@ import {
   logLevel,
 } from '../../src/client/kafkajs/index.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 
 let broker: EmbeddedBroker;
 let kafka: Kafka;

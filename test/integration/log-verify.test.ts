@@ -1,4 +1,5 @@
 /** Output and exit codes of `sluice log verify` and `sluice log dump`. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,8 +10,8 @@ import { JSON_OUTPUT, mismatch } from '../../src/cli/output/json-output.ts';
 import { createTopics } from '../../src/client/admin/topics.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { startBroker } from '../../src/node/embedded.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 import { type CommandResult, SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 
 const command = new SluiceCommand();
 const sluice = (...parameters: readonly string[]): Promise<CommandResult> => command.run(['log', ...parameters]);

@@ -1,4 +1,5 @@
 /** Metrics of a live broker, as Prometheus and the stock dashboards of Strimzi and kafka_exporter read them. */
+
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
@@ -14,7 +15,7 @@ import { BrokerStatus } from '../../src/node/http/broker-status.ts';
 import { METRICS } from '../../src/node/http/metrics/catalogue.ts';
 import { openHttpListener } from '../../src/node/http/routes.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 
 interface Answer {
   readonly status: number;

@@ -1,4 +1,5 @@
 /** `sluice produce`, `consume` and `profile`. */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,10 +8,10 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 
 const FIRST_MS = Date.UTC(2026, 4, 1, 12);
 const MINUTE_MS = 60_000;

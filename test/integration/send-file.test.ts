@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { libc } from '../../src/base/libc.ts';
 import { batchOf, fetchFrom, produceTo, readAll } from '../harness/protocol/partition-io.ts';
-import { startBrokerProcess } from '../harness/sluice/broker-process.ts';
+import { startBrokerProcess } from '../harness/sluice/sluice-process.ts';
 import { makeTopic } from '../harness/sluice/test-broker.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'sluice-trace-'));
@@ -24,7 +24,7 @@ test('a fetch sends records by sendfile alone', {
 }, async (context) => {
   // The console would load its code from files during the trace.
   const config = { 'sluice.http.listener': 'none' };
-  const broker = await startBrokerProcess(join(directory, 'data'), { config });
+  const broker = await startBrokerProcess(join(directory, 'data'), { settings: config });
   context.after(() => broker.kill());
   const connection = broker.connect();
   await makeTopic(connection, 'traced');

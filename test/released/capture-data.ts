@@ -7,14 +7,14 @@
  * before it, as a kill -9 leaves them. `three-brokers.json.gz` has the directories of `sluice start --brokers 3`.
  * `contents.json` describes their topics, records and groups.
  */
+
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Client, json, startBroker, string } from 'sluice';
+import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
 import { saveTree } from './file-tree.ts';
 
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
@@ -151,29 +151,16 @@ async function captureSingle(folder: string): Promise<Contents> {
 
 async function captureThree(folder: string): Promise<Contents> {
   const root = mkdtempSync(join(tmpdir(), 'sluice-capture-'));
-  const command = resolve(import.meta.dirname, '../../bundle/cli/main.js');
-  const settings = Object.entries(SETTINGS).flatMap(([name, value]) => ['--set', `${name}=${value}`]);
-  const args = [
-    command,
-    'start',
-    '--brokers',
-    '3',
-    '--port',
-    String(FIRST_PORT),
-    '--data-dir',
-    join(root, 'data'),
-    ...settings,
-  ];
-  const brokers = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const args = ['--brokers', '3', '--port', String(FIRST_PORT), '--data-dir', join(root, 'data')];
+  const brokers = new SluiceProcess(args, { settings: SETTINGS });
   try {
     const ports = [0, 1, 2].map((each) => `localhost:${FIRST_PORT + each}`).join();
     const contents = await fill(ports, 3);
-    brokers.kill('SIGINT');
-    await once(brokers, 'exit');
+    await brokers.end('SIGINT');
     saveTree(join(folder, 'three-brokers.json.gz'), root);
     return contents;
   } finally {
-    brokers.kill('SIGKILL');
+    await brokers.end('SIGKILL');
     rmSync(root, { recursive: true, force: true });
   }
 }

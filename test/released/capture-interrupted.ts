@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Client, string } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { startBrokerProcess } from '../harness/sluice/broker-process.ts';
+import { startBrokerProcess } from '../harness/sluice/sluice-process.ts';
 import { describe } from './capture-data.ts';
 import { saveTree } from './file-tree.ts';
 
@@ -89,14 +89,14 @@ async function change(client: Client, root: string): Promise<void> {
 
 async function interrupt(main: string, root: string, { killedAfter, cleansLogs }: Interruption): Promise<void> {
   const preload = pathToFileURL(join(import.meta.dirname, 'kill-after-rename.js')).href;
-  const command = ['env', `SLUICE_KILL_AFTER_RENAME=${killedAfter}`, `NODE_OPTIONS=--import ${preload}`];
+  const environment = { SLUICE_KILL_AFTER_RENAME: String(killedAfter), NODE_OPTIONS: `--import ${preload}` };
   const cleaning = {
     'log.cleaner.enable': 'true',
     'log.cleaner.backoff.ms': '200',
     'replica.alter.log.dirs.io.max.bytes.per.second': '500',
   };
   const config = { ...configOf(root), 'log.segment.delete.delay.ms': '600000', ...(cleansLogs && cleaning) };
-  const broker = await startBrokerProcess(root, { main, command, config });
+  const broker = await startBrokerProcess(root, { main, environment, settings: config });
   const killed = once(broker.child, 'exit');
   const client = new Client({ brokers: `127.0.0.1:${broker.port}` });
   for (const topic of ['compacted', 'moving', 'gone']) await fill(client, topic);
@@ -108,7 +108,7 @@ async function interrupt(main: string, root: string, { killedAfter, cleansLogs }
 }
 
 async function describeRestarted(main: string, root: string): Promise<unknown> {
-  const broker = await startBrokerProcess(root, { main, config: configOf(root) });
+  const broker = await startBrokerProcess(root, { main, settings: configOf(root) });
   try {
     return await describe(`127.0.0.1:${broker.port}`);
   } finally {

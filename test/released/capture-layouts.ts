@@ -7,6 +7,7 @@
  *
  * `NAME.json.gz` has the directories of one entry of `CAPTURES`, and `layouts.json` describes their contents.
  */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -20,7 +21,7 @@ import { buildBatch } from '../../src/records/builder.ts';
 import { crc32c } from '../../src/records/crc32c.ts';
 import { produceTo } from '../harness/protocol/partition-io.ts';
 import { TestConnection } from '../harness/protocol/test-connection.ts';
-import { MAIN } from '../harness/sluice/sluice-command.ts';
+import { MAIN } from '../harness/sluice/sluice-process.ts';
 import { describe, fill } from './capture-data.ts';
 import { saveTree } from './file-tree.ts';
 import { type Layout, NODE_IDS, type Nodes, startLayout, waitUntilHealthy } from './layouts.ts';

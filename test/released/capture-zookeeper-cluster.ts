@@ -19,7 +19,7 @@ import { nodeTransport } from '../../src/network/transport.ts';
 import { openSession } from '../../src/zookeeper/session.ts';
 import type { ZooKeeper } from '../../src/zookeeper/zookeeper.ts';
 import { startEnsemble } from '../harness/kafka/zookeeper.ts';
-import { type BrokerProcess, startBrokerProcess } from '../harness/sluice/broker-process.ts';
+import { type BrokerProcess, startBrokerProcess } from '../harness/sluice/sluice-process.ts';
 import { describe } from './capture-data.ts';
 import { saveTree } from './file-tree.ts';
 
@@ -131,7 +131,7 @@ async function capture(main: string, folder: string): Promise<void> {
   const start = (id: number): Promise<BrokerProcess> =>
     startBrokerProcess(join(root, String(id)), {
       main,
-      config: { ...configOf(id, root), 'zookeeper.connect': connect },
+      settings: { ...configOf(id, root), 'zookeeper.connect': connect },
     });
   try {
     const brokers = [await start(1), await start(2), await start(3)] as const;

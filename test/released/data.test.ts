@@ -1,15 +1,14 @@
 /** The data directories of a released version open with all topics, records, configs and committed offsets. */
+
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { copyFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { Client, startBroker } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 import { unusedConsecutivePorts } from '../harness/system/ports.ts';
 import { describe } from './capture-data.ts';
 import { restoreTree } from './file-tree.ts';
@@ -49,17 +48,14 @@ for (const [name, stop] of [
 test('the directories of three brokers of 786f72c open without loss as one cluster', () =>
   withData('three-brokers', async (root) => {
     const port = await unusedConsecutivePorts(3);
-    const command = join(projectRoot, 'dist/bundle/cli/main.js');
-    const args = ['start', '--brokers', '3', '--port', String(port), '--data-dir', join(root, 'data'), '--json'];
-    const brokers = spawn(process.execPath, [command, ...args], { stdio: ['ignore', 'pipe', 'ignore'] });
+    const brokers = new SluiceProcess(['--brokers', '3', '--port', String(port), '--data-dir', join(root, 'data')]);
     try {
-      await once(createInterface(brokers.stdout), 'line');
+      await brokers.ready;
       const addresses = [port, port + 1, port + 2].map((each) => `127.0.0.1:${each}`).join();
       assert.deepEqual(await describe(addresses), contents['three-brokers']);
       await checkProduce(addresses);
     } finally {
-      brokers.kill('SIGTERM');
-      await once(brokers, 'exit');
+      await brokers.end('SIGTERM');
     }
   }));
 

@@ -1,12 +1,13 @@
 /** Brokers recover the data directories of a released version that was killed during a change of several files. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 import { describe } from './capture-data.ts';
 import { configOf, fileNameOf, filesIn, INTERRUPTIONS } from './capture-interrupted.ts';
 import { restoreTree } from './file-tree.ts';

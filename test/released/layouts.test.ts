@@ -1,4 +1,5 @@
 /** The data that 78167f8 stored opens whole in every layout, and the cluster continues with it. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,8 +7,8 @@ import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { Client, string } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
-import { MAIN } from '../harness/sluice/sluice-command.ts';
+import { MAIN } from '../harness/sluice/sluice-process.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 import { isFree, unusedConsecutivePorts } from '../harness/system/ports.ts';
 import { CAPTURE_PORT, CAPTURES, describeAll, TIMESTAMPS, votersAt } from './capture-layouts.ts';
 import { restoreTree } from './file-tree.ts';

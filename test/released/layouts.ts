@@ -1,10 +1,9 @@
 /** The ways in which the nodes of a released version were run, to capture their data and to open it again. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import type { Client } from 'sluice';
+import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
 
 /** `single`: one node. `local`: `--brokers 3`. `raft`: three nodes that are brokers and controllers. */
 export type Layout = 'single' | 'local' | 'raft';
@@ -59,24 +58,17 @@ export async function startLayout(layout: Layout, { main, root, port }: LayoutOp
     local: [[...address, '--data-dir', join(root, 'data'), '--brokers', '3']],
     raft: NODE_IDS.map((id) => flagsOf({ ...raftNodeConfig(id, port), 'log.dirs': join(root, String(id)) })),
   }[layout];
-  const children = commands.map((args) => {
-    const command = [main, 'start', '--json', '--log-level', 'error', ...flagsOf(SETTINGS), ...args];
-    const child = spawn(process.execPath, command, { stdio: ['ignore', 'pipe', 'pipe'] });
-    let errors = '';
-    child.stderr.on('data', (text: Buffer) => {
-      errors += text;
-    });
-    return { child, ended: once(child, 'close').then(() => errors) };
-  });
+  const nodes = commands.map(
+    (args) => new SluiceProcess(['--json', '--log-level', 'error', ...flagsOf(SETTINGS), ...args], { main }),
+  );
   const stop = async (signal: NodeJS.Signals): Promise<void> => {
-    for (const { child } of children) child.kill(signal);
-    await Promise.all(children.map(({ ended }) => ended));
+    await Promise.all(nodes.map((node) => node.end(signal)));
   };
-  const started = Promise.all(children.map(({ child }) => once(createInterface(child.stdout), 'line')));
-  const outcome = await Promise.race([started, ...children.map(({ ended }) => ended)]);
-  if (typeof outcome === 'string') {
+  try {
+    await Promise.all(nodes.map(({ ready }) => ready));
+  } catch (error) {
     await stop('SIGKILL');
-    throw new Error(`a node does not start: ${outcome}`);
+    throw error;
   }
   const count = layout === 'single' ? 1 : NODE_IDS.length;
   return { brokers: Array.from({ length: count }, (_, index) => `127.0.0.1:${port + index}`).join(), count, stop };

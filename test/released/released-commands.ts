@@ -1,11 +1,12 @@
 /** Runs command lines of a released version, and compares their JSON output with the fields that it had. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 import { ended, type SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 import type { CommandLine } from './786f72c/command-lines.ts';
 import type { ReleasedInterface } from './capture-interface.ts';
 

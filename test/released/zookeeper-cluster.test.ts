@@ -1,4 +1,5 @@
 /** Brokers continue a cluster on ZooKeeper with the znodes and data directories of a released version. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,8 +12,8 @@ import { seededRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { nodeTransport, type Transport } from '../../src/network/transport.ts';
 import { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
-import { projectRoot } from '../harness/protocol/declared-schemas.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 import { describe } from './capture-data.ts';
 import { configOf, describeMetadata, ROOT } from './capture-zookeeper-cluster.ts';
 import { restoreTree } from './file-tree.ts';

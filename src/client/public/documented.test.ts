@@ -1,9 +1,10 @@
 /** docs/clients.md lists all error codes, events and options of the client. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../../test/harness/protocol/declared-schemas.ts';
+import { projectRoot } from '../../../test/harness/system/paths.ts';
 
 const docs = readFileSync(join(projectRoot, 'docs', 'clients.md'), 'utf8');
 const folder = join(projectRoot, 'src', 'client');

@@ -1,12 +1,13 @@
 /**
  * Finds the workload program of each client library. Those for franz-go and Java are built once and kept in the cache.
  */
+
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { archiveFlags } from '../../harness/kafka/class-archives.ts';
 import { kafkaClassPath } from '../../harness/kafka/kafka-jars.ts';
-import { cacheDirectory, projectRoot } from '../../harness/system/paths.ts';
+import { cacheDirectory, codePath, projectRoot } from '../../harness/system/paths.ts';
 import { runSuccessfully } from '../../harness/system/program.ts';
 import {
   type Available,
@@ -38,7 +39,9 @@ export async function findWorkloadClient(name: WorkloadClient): Promise<Availabl
     case 'kafkajs':
       return findNode();
     case 'sluice':
-      return { value: { command: process.execPath, parameters: [join(import.meta.dirname, 'sluice', 'workload.js')] } };
+      return {
+        value: { command: process.execPath, parameters: [codePath('test/cluster/workload/sluice/workload.ts')] },
+      };
   }
 }
 

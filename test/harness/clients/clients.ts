@@ -1,11 +1,11 @@
 /**
  * The Kafka clients under test, with the features of each. `findClient` may download or build a client.
  */
-import { join } from 'node:path';
+
 import { pathToFileURL } from 'node:url';
 import zlib from 'node:zlib';
 import { kafkaClassPath } from '../kafka/kafka-jars.ts';
-import { projectRoot } from '../system/paths.ts';
+import { codePath } from '../system/paths.ts';
 import {
   type Available,
   findFranzGo,
@@ -156,18 +156,14 @@ async function findProgramClient(name: Exclude<ClientName, 'kcat'>): Promise<Ava
 
 /** The program for Sluice's own client. */
 function sluiceProgram(): Invocation {
-  const isSource = import.meta.filename.endsWith('.ts');
-  return {
-    command: process.execPath,
-    parameters: [join(import.meta.dirname, `sluice-client.${isSource ? 'ts' : 'js'}`)],
-  };
+  return { command: process.execPath, parameters: [codePath('test/harness/clients/sluice-client.ts')] };
 }
 
 /** The program for kafkajs, with a module hook that replaces its import of `kafkajs` by `sluice/kafkajs`. */
 async function findSluiceKafkajsProgram(): Promise<Available<Invocation>> {
   const { value, reason } = await findNodeClient('kafkajs');
   if (value === undefined) return { reason };
-  const url = pathToFileURL(join(projectRoot, 'dist', 'src', 'client', 'kafkajs', 'index.js')).href;
+  const url = pathToFileURL(codePath('src/client/kafkajs/index.ts')).href;
   const hook = `export const resolve = (specifier, context, next) =>
     specifier === 'kafkajs' ? { url: '${url}', shortCircuit: true } : next(specifier, context);`;
   const register = `import { register } from 'node:module'; register(${JSON.stringify(dataUrl(hook))});`;

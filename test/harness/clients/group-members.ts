@@ -2,12 +2,13 @@
  * Runs the members of a consumer group as processes of different clients. Each process prints its assignments, revocations,
  * reads and commits. From these reports tests find out whether two members ever owned the same partition.
  */
+
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { kafkaClassPath } from '../kafka/kafka-jars.ts';
-import { clientsDirectory } from '../system/paths.ts';
+import { clientsDirectory, codePath } from '../system/paths.ts';
 import { endWithThisProcess } from '../system/program.ts';
 import {
   type Available,
@@ -52,10 +53,7 @@ async function findNodeMember(client: NodeMember): Promise<Available<Invocation>
 
 /** The program that runs a member with Sluice's own consumer. */
 export function sluiceMember(assignors?: string): Invocation {
-  const program = join(
-    import.meta.dirname,
-    import.meta.filename.endsWith('.ts') ? 'sluice-member.ts' : 'sluice-member.js',
-  );
+  const program = codePath('test/harness/clients/sluice-member.ts');
   const invocation = { command: process.execPath, parameters: [program] };
   return assignors === undefined ? invocation : { ...invocation, environment: { SLUICE_MEMBER_ASSIGNORS: assignors } };
 }

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableCores } from '../../../src/base/cores.ts';
 import { type Ensemble, startEnsemble } from '../kafka/zookeeper.ts';
 import type { TestConnection } from '../protocol/test-connection.ts';
-import { sluiceMain } from '../sluice/sluice-process.ts';
+import { MAIN } from '../sluice/sluice-process.ts';
 import type { BrokerCommand, BrokerEnvironment } from './broker.ts';
 import type { Layout } from './layouts.ts';
 import type { Host } from './network.ts';
@@ -77,7 +77,7 @@ export class SluiceSystem implements RunningSystem {
 }
 
 /** Starts Sluice with the configuration of the broker, which can be that of Apache Kafka. */
-export function sluiceCommand(environment: BrokerEnvironment, main = sluiceMain()): BrokerCommand {
+export function sluiceCommand(environment: BrokerEnvironment, main = MAIN): BrokerCommand {
   if (!existsSync(main)) throw new Error(`${main} is missing: run npm run build`);
   return { command: process.execPath, parameters: [main, 'start', '--config', configFile(environment)] };
 }

@@ -1,4 +1,5 @@
 /** The web console of a broker in headless Chromium, and a client that checks what the console changes. */
+
 import assert from 'node:assert/strict';
 import { accessSync, constants, mkdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -8,8 +9,8 @@ import { Client } from '../../../src/client/public/client.ts';
 import { clientRoutes } from '../../../src/console/api/views/clients.ts';
 import { type EmbeddedBroker, type EmbeddedBrokerConfig, startBroker } from '../../../src/node/embedded.ts';
 import { openExampleHistory } from '../../console/example-data.ts';
-import { projectRoot } from '../protocol/declared-schemas.ts';
 import { startTestBroker } from '../sluice/test-broker.ts';
+import { projectRoot } from '../system/paths.ts';
 import { openConsole } from './console-client.ts';
 
 const PROGRAMS = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];

@@ -2,18 +2,15 @@
  * Finds every API, message and stored record that the project declares by importing all files of the schema folders. Tests
  * and scripts use this to miss none; the broker itself lists the APIs that it serves.
  */
+
 import { existsSync, readdirSync } from 'node:fs';
-import { basename, dirname, extname, join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { basename, extname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { requestHeader, responseHeader } from '../../../src/protocol/frames.ts';
 import type { Api, MessageSchema, StoredRecord } from '../../../src/protocol/schema.ts';
+import { codePath, isSource, projectRoot } from '../system/paths.ts';
 
-const here = fileURLToPath(import.meta.url);
-/** '.ts' when run from source, '.js' when compiled. */
-const extension = extname(here);
-const codeRoot = dirname(dirname(dirname(dirname(here))));
-/** The folder with package.json. Compiled code is in `dist` below it. */
-export const projectRoot = findProjectRoot(codeRoot);
+const extension = extname(import.meta.filename);
 
 export interface Declared {
   readonly apis: readonly Api[];
@@ -38,26 +35,19 @@ export async function declaredSchemas(): Promise<Declared> {
   return { apis, records: stored.filter(isStoredRecord), messages, files: apiExports.files + stateExports.files };
 }
 
-/** `dist` can contain files whose source was deleted. Outside the project there are no sources to compare with. */
+/** `dist` can contain files whose source was deleted. */
 function hasSource(folder: string, file: string): boolean {
-  return projectRoot === codeRoot || existsSync(join(projectRoot, folder, `${basename(file, '.js')}.ts`));
+  return isSource || existsSync(join(projectRoot, folder, `${basename(file, '.js')}.ts`));
 }
 
 async function exportsOf(folder: string): Promise<{ values: unknown[]; files: number }> {
-  const directory = join(codeRoot, folder);
+  const directory = codePath(folder);
   const files = readdirSync(directory)
     .filter((file) => file.endsWith(extension) && !file.endsWith('.d.ts') && !file.includes('.test.'))
     .filter((file) => hasSource(folder, file))
     .sort();
   const modules = await Promise.all(files.map((file) => import(pathToFileURL(join(directory, file)).href)));
   return { values: modules.flatMap((module) => Object.values(module as object)), files: files.length };
-}
-
-function findProjectRoot(from: string): string {
-  for (let directory = from; directory !== dirname(directory); directory = dirname(directory)) {
-    if (existsSync(join(directory, 'package.json')) && existsSync(join(directory, 'tsconfig.json'))) return directory;
-  }
-  return from;
 }
 
 function isMessage(value: unknown): value is MessageSchema {

@@ -1,4 +1,5 @@
 /** Follows "From an open broker to a secured one" in docs/security.md, on one node or on the README's three. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -9,9 +10,9 @@ import { readClientProperties } from '../../../src/cli/connection/client-file.ts
 import { clientSecurity } from '../../../src/cli/connection/client-properties.ts';
 import type { ClientOptions } from '../../../src/client/public/client.ts';
 import { parseProperties } from '../../../src/config/properties-file.ts';
-import { projectRoot } from '../protocol/declared-schemas.ts';
 import { eventually, NodeProcesses } from '../sluice/node-processes.ts';
 import { SluiceCommand } from '../sluice/sluice-command.ts';
+import { projectRoot } from '../system/paths.ts';
 import { isFree, unusedPorts } from '../system/ports.ts';
 import { assertRefusesAnonymous } from './refused-clients.ts';
 

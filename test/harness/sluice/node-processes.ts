@@ -1,15 +1,16 @@
 /** Nodes of a cluster as processes with a configuration file each, for tests of what operators do to them. */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+
+import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
-import { projectRoot } from '../protocol/declared-schemas.ts';
+import { projectRoot } from '../system/paths.ts';
 import { unusedPorts } from '../system/ports.ts';
-import { endWithThisProcess } from '../system/program.ts';
-import { ended, MAIN, SluiceCommand } from './sluice-command.ts';
+import { SluiceCommand } from './sluice-command.ts';
+import { MAIN, SluiceProcess } from './sluice-process.ts';
 
 type Options = Readonly<Record<string, string>>;
 
@@ -20,8 +21,8 @@ const MAX_ATTEMPTS = 600;
 export class NodeProcesses {
   readonly #root = makeTemporaryDirectory('sluice-nodes');
   readonly #ports: readonly number[];
-  readonly #running = new Map<number, ChildProcess>();
-  readonly #logs = new Map<number, string>();
+  /** The last process of each node, also after its end. */
+  readonly #processes = new Map<number, SluiceProcess>();
 
   private constructor(ports: readonly number[]) {
     this.#ports = ports;
@@ -31,7 +32,7 @@ export class NodeProcesses {
   static async create(context: TestContext): Promise<NodeProcesses> {
     const nodes = new NodeProcesses(await unusedPorts(3 * MAX_NODES));
     context.after(async () => {
-      await nodes.kill(...nodes.#running.keys());
+      await nodes.kill(...nodes.#processes.keys());
       rmSync(nodes.#root, { recursive: true, force: true });
     });
     return nodes;
@@ -77,17 +78,10 @@ export class NodeProcesses {
   }
 
   /** Resolves when the node is ready. Rejects with its log if it ends before. */
-  launch(id: number, more: readonly string[] = []): Promise<void> {
-    const parameters = [MAIN, 'start', '--config', 'server.properties', '--json', ...more];
-    const child = spawn(process.execPath, parameters, { cwd: this.path(id), stdio: ['ignore', 'pipe', 'pipe'] });
-    endWithThisProcess(child);
-    this.#running.set(id, child);
-    this.#logs.set(id, '');
-    child.stderr.setEncoding('utf8').on('data', (text: string) => this.#logs.set(id, this.log(id) + text));
-    return new Promise((resolve, reject) => {
-      child.stdout.once('data', () => resolve());
-      child.once('close', () => reject(new Error(`node ${id} ended: ${this.log(id)}`)));
-    });
+  async launch(id: number, more: readonly string[] = []): Promise<void> {
+    const sluice = new SluiceProcess(['--config', 'server.properties', '--json', ...more], { cwd: this.path(id) });
+    this.#processes.set(id, sluice);
+    await sluice.ready;
   }
 
   async start(...ids: readonly number[]): Promise<void> {
@@ -103,19 +97,16 @@ export class NodeProcesses {
   }
 
   signal(id: number, signal: NodeJS.Signals): void {
-    this.#running.get(id)!.kill(signal);
+    this.#processes.get(id)!.child.kill(signal);
   }
 
   async #end(ids: readonly number[], signal: NodeJS.Signals): Promise<void> {
-    const children = ids.map((id) => this.#running.get(id)!);
-    for (const child of children) child.kill(signal);
-    await Promise.all(children.map(ended));
-    for (const id of ids) this.#running.delete(id);
+    await Promise.all(ids.map((id) => this.#processes.get(id)!.end(signal)));
   }
 
   /** What the node has logged since its last start. */
   log(id: number): string {
-    return this.#logs.get(id) ?? '';
+    return this.#processes.get(id)?.log() ?? '';
   }
 
   /** Runs commands in the directory of the first node, with all of these nodes as brokers. */

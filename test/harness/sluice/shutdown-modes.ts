@@ -1,7 +1,7 @@
 /** Two kinds of brokers, for tests that restart one: `end` shuts the first kind down and sends SIGKILL to the second. */
 
 import type { TestConnection } from '../protocol/test-connection.ts';
-import { startBrokerProcess } from './broker-process.ts';
+import { startBrokerProcess } from './sluice-process.ts';
 import { startTestBroker } from './test-broker.ts';
 
 export interface StoppableBroker {

@@ -1,15 +1,12 @@
 /** Runs `sluice` commands and returns their output and exit code. */
+
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
-import { join } from 'node:path';
 import { PassThrough, type Readable } from 'node:stream';
 import { JSON_OUTPUT, mismatch } from '../../../src/cli/output/json-output.ts';
 import { runCommandLine } from '../../../src/cli/run-command-line.ts';
-import { projectRoot } from '../protocol/declared-schemas.ts';
 import { captureRun, startCapturedRun } from './captured-process.ts';
-
-/** The built program. */
-export const MAIN = join(projectRoot, 'dist', 'bundle', 'cli', 'main.js');
+import { MAIN } from './sluice-process.ts';
 
 export interface CommandResult {
   readonly code: number;

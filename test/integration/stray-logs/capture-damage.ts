@@ -6,12 +6,13 @@
  * Before the damage, `orders` has four partitions in `d1` and `d2` with the records `0a`, `0b`, `1a`, ... `3b`, and the group
  * `readers` has read them all.
  */
+
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
 import { Client } from '../../../src/index.ts';
-import { projectRoot } from '../../harness/protocol/declared-schemas.ts';
-import { startBrokerProcess } from '../../harness/sluice/broker-process.ts';
+import { startBrokerProcess } from '../../harness/sluice/sluice-process.ts';
+import { projectRoot } from '../../harness/system/paths.ts';
 import { saveTree } from '../../released/file-tree.ts';
 
 const root = makeTemporaryDirectory('sluice-damage');
@@ -28,7 +29,7 @@ async function run(
     'sluice.http.listener': 'none',
     ...options,
   };
-  const broker = await startBrokerProcess(directories.join(','), { main: process.argv[2]!, config });
+  const broker = await startBrokerProcess(directories.join(','), { main: process.argv[2]!, settings: config });
   const client = new Client({ brokers: `127.0.0.1:${broker.port}` });
   await use?.(client);
   await client.close();

@@ -1,6 +1,7 @@
 /** The directories that `capture-damage.ts` has stored. */
+
 import { join } from 'node:path';
-import { projectRoot } from '../../harness/protocol/declared-schemas.ts';
+import { projectRoot } from '../../harness/system/paths.ts';
 import { restoreTree } from '../../released/file-tree.ts';
 
 export type Damage = 'healthy' | 'unmounted' | 'reordered' | 'written' | 'metadata-dir';
