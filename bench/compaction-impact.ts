@@ -17,7 +17,7 @@ import { startSluice } from '../test/harness/sluice/sluice-process.ts';
 import type { RunningBroker } from '../test/harness/system/running-broker.ts';
 import { firstAcknowledgement } from './first-record.ts';
 import { findConsumer, type Produced, produce, type Reader } from './generators.ts';
-import type { System } from './measurement-context.ts';
+
 import { createTopic } from './new-topic.ts';
 
 const gibibytes = Number(process.argv[2] ?? 10);
@@ -129,6 +129,8 @@ async function measureClients(broker: RunningBroker, { classPath, consumer }: Ge
   const paced = await produce({ ...warm, records: PACED_RECORDS, pace: RECORDS_PER_SECOND });
   return { fast, paced, readRecordsPerSecond: read.recordsPerSecond };
 }
+
+type System = 'sluice' | 'kafka';
 
 async function measureSystem(system: System, generators: Generators): Promise<void> {
   const options = { settings: SETTINGS };

@@ -17,6 +17,8 @@ export interface ProduceLoad {
   readonly acks: '1' | 'all';
   /** If false, each request has one record. */
   readonly batched: boolean;
+  /** The producer's `batch.size` if it is batched. Default: 128 KiB. */
+  readonly batchBytes?: number;
   /** Records per second; unlimited by default. */
   readonly pace?: number;
   /** Default 5, or 0 if not batched. */
@@ -42,13 +44,13 @@ const REPORT =
 
 /** Produces records and returns what the generator measured after its warm-up. */
 export async function produce(load: ProduceLoad): Promise<Produced> {
-  const { lingerMs = load.batched ? 5 : 0, pace = -1 } = load;
+  const { lingerMs = load.batched ? 5 : 0, pace = -1, batchBytes = 131_072 } = load;
   const { commitIntervalMs, properties = [] } = load;
   const transactions =
     commitIntervalMs === undefined
       ? []
       : ['--transactional-id', `${load.topic}-producer`, '--transaction-duration-ms', String(commitIntervalMs)];
-  const settings = [`batch.size=${load.batched ? 131_072 : 0}`, `linger.ms=${lingerMs}`];
+  const settings = [`batch.size=${load.batched ? batchBytes : 0}`, `linger.ms=${lingerMs}`];
   const { stdout } = await runSuccessfully(
     'java',
     [

@@ -1,10 +1,14 @@
-/** Creates topics with requests, because Kafka's command line would start a JVM for each. */
+/** Creates and deletes topics with requests, because Kafka's command line would start a JVM for each. */
 import { systemClock } from '../src/base/clock.ts';
 import { type Channel, connect } from '../src/network/channel.ts';
 import { createTopics } from '../src/protocol/apis/create-topics.ts';
+import { deleteTopics } from '../src/protocol/apis/delete-topics.ts';
 import { listOffsets } from '../src/protocol/apis/list-offsets.ts';
+import { metadata } from '../src/protocol/apis/metadata.ts';
 
 const CREATE_TOPICS_VERSION = 5;
+const DELETE_TOPICS_VERSION = 4;
+const METADATA_VERSION = 4;
 const LIST_OFFSETS_VERSION = 1;
 const LATEST = -1;
 const TIMEOUT_MS = 120_000;
@@ -13,14 +17,19 @@ const POLL_MS = 5;
 export interface NewTopic {
   readonly name: string;
   readonly partitions: number;
+  /** Default: 1. */
+  readonly replicas?: number;
   readonly configs?: Readonly<Record<string, string>>;
   /** The broker that gets all partitions, and its port. By default, the broker that receives the request. */
   readonly on?: { readonly brokerId: number; readonly port: number };
 }
 
-/** Creates a topic with replication factor 1 and waits until its partitions have leaders, which Kafka's response does not. */
-export async function createTopic(port: number, topic: NewTopic): Promise<void> {
-  const { name, partitions, configs = {}, on } = topic;
+/** The partitions that each broker leads, by its port. */
+export type Leaders = ReadonlyMap<number, readonly number[]>;
+
+/** Creates a topic and waits until its partitions have leaders, which Kafka's response does not. */
+export async function createTopic(port: number, topic: NewTopic): Promise<Leaders> {
+  const { name, partitions, replicas = 1, configs = {}, on } = topic;
   const indexes = Array.from({ length: partitions }, (_, index) => index);
   await withChannel(port, async (channel) => {
     const { topics } = await channel.request(createTopics, CREATE_TOPICS_VERSION, {
@@ -28,7 +37,7 @@ export async function createTopic(port: number, topic: NewTopic): Promise<void> 
         {
           name,
           numPartitions: on === undefined ? partitions : -1,
-          replicationFactor: on === undefined ? 1 : -1,
+          replicationFactor: on === undefined ? replicas : -1,
           assignments:
             on === undefined ? [] : indexes.map((partitionIndex) => ({ partitionIndex, brokerIds: [on.brokerId] })),
           configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
@@ -41,7 +50,35 @@ export async function createTopic(port: number, topic: NewTopic): Promise<void> 
     if (created?.errorCode !== 0)
       throw new Error(`topic ${name}: error ${created?.errorCode} ${created?.errorMessage}`);
   });
-  await withChannel(on?.port ?? port, (channel) => waitForLeaders(channel, name, indexes));
+  const leaders = await withChannel(on?.port ?? port, (channel) => findLeaders(channel, name));
+  for (const [leader, led] of leaders) await withChannel(leader, (channel) => waitForLeaders(channel, name, led));
+  return leaders;
+}
+
+export async function deleteTopic(port: number, name: string): Promise<void> {
+  const request = { topics: [], topicNames: [name], timeoutMs: TIMEOUT_MS };
+  const { responses } = await withChannel(port, (channel) =>
+    channel.request(deleteTopics, DELETE_TOPICS_VERSION, request),
+  );
+  if (responses[0]?.errorCode !== 0) throw new Error(`deletion of topic ${name}: error ${responses[0]?.errorCode}`);
+}
+
+async function findLeaders(channel: Channel, name: string): Promise<Leaders> {
+  const deadline = performance.now() + TIMEOUT_MS;
+  while (performance.now() < deadline) {
+    const request = { topics: [{ name }], allowAutoTopicCreation: false };
+    const { brokers, topics } = await channel.request(metadata, METADATA_VERSION, request);
+    const partitions = topics[0]?.partitions ?? [];
+    if (partitions.length > 0 && partitions.every(({ leaderId }) => leaderId >= 0)) {
+      const ledBy = (id: number) =>
+        partitions.filter(({ leaderId }) => leaderId === id).map((led) => led.partitionIndex);
+      return new Map(
+        brokers.map(({ nodeId, port }) => [port, ledBy(nodeId)] as const).filter(([, led]) => led.length > 0),
+      );
+    }
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
+  throw new Error(`some partitions of topic ${name} have no leader`);
 }
 
 async function waitForLeaders(channel: Channel, name: string, indexes: readonly number[]): Promise<void> {
@@ -56,11 +93,11 @@ async function waitForLeaders(channel: Channel, name: string, indexes: readonly 
   throw new Error(`some partitions of topic ${name} have no leader`);
 }
 
-async function withChannel(port: number, use: (channel: Channel) => Promise<void>): Promise<void> {
+export async function withChannel<T>(port: number, use: (channel: Channel) => Promise<T>): Promise<T> {
   const options = { host: '127.0.0.1', port, clientId: 'bench', requestTimeoutMs: TIMEOUT_MS };
   const channel = await connect(options, { clock: systemClock });
   try {
-    await use(channel);
+    return await use(channel);
   } finally {
     await channel.close();
   }

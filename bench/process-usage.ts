@@ -4,12 +4,37 @@ import { readFileSync } from 'node:fs';
 /** USER_HZ, which is 100 on all common Linux systems. */
 const TICKS_PER_SECOND = 100;
 
+/** Seconds. */
+export interface CpuTime {
+  readonly user: number;
+  readonly system: number;
+}
+
 /** User and system time of all threads. */
 export function cpuSeconds(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  // The name of the command is in parentheses and may contain spaces.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
+  const { user, system } = cpuTime([pid]);
+  return user + system;
+}
+
+/** Returns a function that tells how much CPU time the processes have used since this call. */
+export function watchCpu(pids: readonly number[]): () => CpuTime {
+  const before = cpuTime(pids);
+  return () => {
+    const { user, system } = cpuTime(pids);
+    return { user: user - before.user, system: system - before.system };
+  };
+}
+
+function cpuTime(pids: readonly number[]): CpuTime {
+  let [user, system] = [0, 0];
+  for (const pid of pids) {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+    // The name of the command is in parentheses and may contain spaces.
+    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    user += Number(fields[11]) / TICKS_PER_SECOND;
+    system += Number(fields[12]) / TICKS_PER_SECOND;
+  }
+  return { user, system };
 }
 
 /** Running child processes. */

@@ -1,6 +1,6 @@
 /**
  * Writes Produce requests to a file and sends them repeatedly with a C program (native/replay.c). This load needs very little
- * CPU, and every server gets the same bytes.
+ * CPU, and every server gets the same bytes. As with today's clients, they have producer ids and acks=all.
  */
 import { randomFillSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -9,7 +9,8 @@ import { produce } from '../src/protocol/apis/produce.ts';
 import { encodeRequestFrame } from '../src/protocol/frames.ts';
 import { buildBatch } from '../src/records/builder.ts';
 import { CODECS, type CodecName } from '../src/records/compression/codecs.ts';
-import { compileProgram, runForNumbers } from './native-program.ts';
+import { compileProgram, runMeasured } from './native-program.ts';
+import type { CpuTime } from './process-usage.ts';
 
 const PRODUCE_VERSION = 7;
 const TIMEOUT_MS = 120_000;
@@ -25,7 +26,6 @@ export interface FramesSpec {
   readonly only?: readonly number[];
   readonly recordBytes: number;
   readonly recordsPerBatch: number;
-  readonly acks?: 1 | -1;
   /** If set, values are text that can be compressed. Otherwise they are random bytes. */
   readonly codec?: CodecName;
   /** How often the requests are in the file. Only requests that follow each other in it can be sent together. Default: 1. */
@@ -41,7 +41,7 @@ export interface Frames {
 
 /** Writes one request for each partition. */
 export function writeFrames(path: string, spec: FramesSpec): Frames {
-  const { topic, partitions, recordBytes, recordsPerBatch, acks = 1, codec, copies = 1 } = spec;
+  const { topic, partitions, recordBytes, recordsPerBatch, codec, copies = 1 } = spec;
   const values = Array.from({ length: Math.min(DISTINCT_RECORDS, recordsPerBatch) }, (_, index) =>
     codec === undefined ? randomFillSync(Buffer.alloc(recordBytes)) : text(recordBytes, index),
   );
@@ -62,7 +62,7 @@ export function writeFrames(path: string, spec: FramesSpec): Frames {
       { correlationId: index, clientId: 'bench' },
       {
         transactionalId: null,
-        acks,
+        acks: -1,
         timeoutMs: TIMEOUT_MS,
         topicData: [{ name: topic, partitionData: [{ index, records }] }],
       },
@@ -97,6 +97,10 @@ export interface Replay {
   readonly pace?: number;
   /** Requests that one system call sends. Default: 1. */
   readonly perSend?: number;
+  /** Ends the measurement before all requests were sent. */
+  readonly maxSeconds?: number;
+  /** The processes whose CPU time is measured. */
+  readonly pids?: readonly number[];
 }
 
 export interface Replayed {
@@ -108,14 +112,20 @@ export interface Replayed {
   readonly bytes: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Number of acknowledged batches, including the warm-up. */
-  readonly acknowledged: number;
+  /** These three leave out the warm-up. */
+  readonly requests: number;
+  readonly seconds: number;
+  readonly cpu: CpuTime;
 }
+
+/** Far above the ids that a broker gives to other clients. */
+let nextProducerId = 1e12;
 
 /** Sends the requests. Throws if a response has an error code. */
 export async function replay(load: Replay): Promise<Replayed> {
   const { port, frames, requests, warmUpRequests, connections = 1, inFlight = 5, pace = 0, perSend = 1 } = load;
-  const program = await compileProgram('replay');
+  const producerId = nextProducerId;
+  nextProducerId += connections * inFlight;
   const parameters = [
     `${load.host ?? '127.0.0.1'}:${port}`,
     frames.path,
@@ -125,10 +135,11 @@ export async function replay(load: Replay): Promise<Replayed> {
     inFlight,
     pace,
     perSend,
+    load.maxSeconds ?? 0,
+    producerId,
   ];
-  const [count, bytes, seconds, p50, p99, , acknowledged] = (await runForNumbers(program, parameters)) as [
-    ...[number, number, number, number, number, number, number],
-  ];
+  const { numbers, cpu } = await runMeasured(await compileProgram('replay'), parameters, load.pids ?? []);
+  const [count, bytes, seconds, p50, p99] = numbers as [number, number, number, number, number];
   return {
     requestsPerSecond: count / seconds,
     recordsPerSecond: (count * frames.recordsPerRequest) / seconds,
@@ -136,6 +147,8 @@ export async function replay(load: Replay): Promise<Replayed> {
     bytes: (bytes / count) * (count + warmUpRequests),
     p50Ms: p50 / 1000,
     p99Ms: p99 / 1000,
-    acknowledged,
+    requests: count,
+    seconds,
+    cpu,
   };
 }

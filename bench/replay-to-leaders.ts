@@ -23,7 +23,7 @@ export async function replayToLeaders(
     [...new Set(leaders)].map(async (leader) => {
       const { host, port, home } = cluster.broker(leader).environment;
       const only = [...leaders.keys()].filter((partition) => leaders[partition] === leader);
-      const frames = writeFrames(join(home, 'frames'), { ...load, partitions, only, acks: -1 });
+      const frames = writeFrames(join(home, 'frames'), { ...load, partitions, only });
       const requests = requestsPerPartition * only.length;
       const target = { host: host.address, port, frames, warmUpRequests: 0 };
       // Apache Kafka names a leader before that broker has created the log.

@@ -1,7 +1,7 @@
 /*
  * The minimum that a broker must do to store records, in one thread: reads Produce requests (version 7) from sockets, checks
  * the CRC-32C of every record batch, appends the batches to a file with writev, and sends responses. It has no offsets,
- * topics, indexes or limits.
+ * topics, indexes or limits. It empties the file when the last connection closes.
  *
  * usage: receive-limit FILE
  * prints its port, and runs until a signal stops it.
@@ -161,6 +161,7 @@ static void close_connection(int index) {
   free(connections[index].buffer);
   polled[index] = polled[--polled_count];
   connections[index] = connections[polled_count];
+  if (polled_count == 1 && ftruncate(log_fd, 0) != 0) fail("ftruncate");
 }
 
 int main(int argc, char **argv) {

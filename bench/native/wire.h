@@ -42,6 +42,18 @@ static inline double now(void) {
   return t.tv_sec + t.tv_nsec / 1e9;
 }
 
+/* These two lines tell the benchmark when to read the CPU time of the server. Returns the current time. */
+static inline double begin_measuring(void) {
+  puts("begin");
+  fflush(stdout);
+  return now();
+}
+
+static inline void end_measuring(void) {
+  puts("end");
+  fflush(stdout);
+}
+
 /* User and system time of all threads, in seconds. */
 static inline double cpu_used(void) {
   struct rusage used;

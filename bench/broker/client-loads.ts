@@ -1,0 +1,172 @@
+/** Loads through real clients: librdkafka, Apache Kafka's producer and kcat. The client uses most of the processor in these. */
+import { kafkaClassPath } from '../../test/harness/kafka/kafka-jars.ts';
+import { findConsumer, type ProduceLoad, produce, readWithKcat } from '../generators.ts';
+import { compileProgram, runForNumbers, runMeasured } from '../native-program.ts';
+import { watchCpu } from '../process-usage.ts';
+import { cpuPer, type Load, p99, rate, type WarmUp, type Window } from './load.ts';
+import type { Nodes } from './nodes.ts';
+import { LARGE_BYTES, PARTITIONS, prepareMemory, SMALL_BYTES, storedTopic, withNewTopic } from './recorded-loads.ts';
+
+/** Recorded requests have warmed the broker before, and each of these windows is long. */
+const WARM_UP: WarmUp = { flatWindows: 1, maxSeconds: 12 };
+const SINGLE_NODE = { topology: 'one node', warmUp: WARM_UP, isComparedWithKafka: true } as const;
+
+/** Compilers count calls, so a higher rate at first shortens the warm-up. */
+const PRIMING = { recordsPerSecond: 2000, seconds: 5 };
+const primed = new WeakSet<Nodes>();
+
+export const everyday: Load = {
+  name: 'everyday',
+  title: 'three nodes, three replicas, 48 partitions: four idempotent producers, 500 records/s of 500 B, one consumer',
+  topology: 'three nodes',
+  unit: 'record',
+  figures: [cpuPer('record'), p99('p99 end to end')],
+  warmUp: { flatWindows: 3, maxSeconds: 200, minJvmSeconds: 120 },
+  isComparedWithKafka: true,
+  async run(nodes, size) {
+    if (size.maxWarmUpSeconds > 0 && !primed.has(nodes)) {
+      primed.add(nodes);
+      await sendEveryday(nodes, PRIMING.recordsPerSecond, PRIMING.seconds);
+    }
+    return sendEveryday(nodes, 500, size.everydaySeconds);
+  },
+};
+
+async function sendEveryday(nodes: Nodes, recordsPerSecond: number, seconds: number): Promise<Window> {
+  const [topic, partitions, recordBytes] = ['everyday', 48, 500];
+  await nodes.topic(topic, partitions);
+  const program = await compileProgram('everyday', ['-lrdkafka', '-lpthread']);
+  const parameters = [nodes.bootstrap, topic, partitions, recordBytes, recordsPerSecond, seconds];
+  const { numbers, cpu } = await runMeasured(program, parameters, nodes.pids);
+  return { count: numbers[0]!, seconds: numbers[1]!, p99Ms: numbers[3]! / 1000, cpu };
+}
+
+type JavaLoad = Pick<ProduceLoad, 'records' | 'recordBytes' | 'batched' | 'batchBytes' | 'commitIntervalMs'>;
+
+function javaProducer(name: string, title: string, load: JavaLoad): Load {
+  return {
+    name,
+    title: `Java producer, ${title}`,
+    unit: 'record',
+    figures: [rate('records/s')],
+    ...SINGLE_NODE,
+    run: (nodes, size) =>
+      withNewTopic(nodes, load.batched ? PARTITIONS : 1, async (topic) => {
+        const { value: classPath, reason } = await kafkaClassPath();
+        if (classPath === undefined) throw new Error(`the load generator needs Apache Kafka: ${reason}`);
+        const records = Math.ceil(load.records * size.window);
+        const warmUpRecords = Math.ceil(records / 4);
+        const count = records + warmUpRecords;
+        await prepareMemory(count * load.recordBytes);
+        const used = watchCpu(nodes.pids);
+        const target = { classPath, bootstrap: nodes.bootstrap, topic, acks: 'all' } as const;
+        const { recordsPerSecond } = await produce({ ...load, ...target, records, warmUpRecords });
+        return { count, seconds: count / recordsPerSecond, cpu: used() };
+      }),
+  };
+}
+
+function consumer(name: string, label: string, recordBytes: number): Load {
+  return {
+    name,
+    title: `librdkafka consumer, ${label} records from the start`,
+    unit: 'record',
+    figures: [rate('records/s')],
+    ...SINGLE_NODE,
+    async run(nodes, size) {
+      const [consume, stored] = [await findConsumer(), await storedTopic(nodes, recordBytes, size)];
+      const used = watchCpu(nodes.pids);
+      const { recordsPerSecond } = await consume(stored);
+      return { count: stored.records, seconds: stored.records / recordsPerSecond, cpu: used() };
+    },
+  };
+}
+
+const kcat: Load = {
+  name: 'kcat',
+  title: 'kcat, 1 KB records from the start',
+  unit: 'MB',
+  figures: [rate('MB/s')],
+  ...SINGLE_NODE,
+  async run(nodes, size) {
+    const stored = await storedTopic(nodes, LARGE_BYTES, size);
+    const bytes = stored.records * LARGE_BYTES;
+    const used = watchCpu(nodes.pids);
+    const bytesPerSecond = await readWithKcat({ ...stored, bytes });
+    if (bytesPerSecond === undefined) throw new Error('kcat is not installed');
+    return { count: bytes / 1e6, seconds: bytes / bytesPerSecond, cpu: used() };
+  },
+};
+
+const transactions: Load = {
+  name: 'transactions',
+  title: 'librdkafka producer, transactions of 100 records of 1 KB',
+  unit: 'transaction',
+  figures: [rate('commits/s')],
+  ...SINGLE_NODE,
+  warmUp: { flatWindows: 2, maxSeconds: 25 },
+  run: (nodes, size) =>
+    withNewTopic(nodes, PARTITIONS, async (topic) => {
+      const program = await compileProgram('transactions', ['-lrdkafka']);
+      const [warmUp, measured] = [Math.ceil(10 * size.window), Math.ceil(150 * size.window)];
+      const used = watchCpu(nodes.pids);
+      const [perSecond] = await runForNumbers(program, [
+        nodes.bootstrap,
+        topic,
+        PARTITIONS,
+        100,
+        LARGE_BYTES,
+        warmUp,
+        measured,
+      ]);
+      return { count: warmUp + measured, seconds: (warmUp + measured) / perSecond!, cpu: used() };
+    }),
+};
+
+/** Without records and without a client library, so that only the broker takes time. */
+const commits: Load = {
+  name: 'commits',
+  title: 'recorded requests that commit empty transactions of four partitions',
+  unit: 'transaction',
+  figures: [rate('commits/s'), p99('p99 until the next transaction begins')],
+  ...SINGLE_NODE,
+  isOptional: true,
+  run: (nodes, size) =>
+    withNewTopic(nodes, PARTITIONS, async (topic) => {
+      const count = Math.ceil(3000 * size.window);
+      const program = await compileProgram('commits');
+      const used = watchCpu(nodes.pids);
+      const numbers = await runForNumbers(program, [nodes.port, topic, PARTITIONS, 0, count]);
+      return { count, seconds: count / numbers[0]!, p99Ms: numbers[4]! / 1000, cpu: used() };
+    }),
+};
+
+export const CLIENT_LOADS: readonly Load[] = [
+  javaProducer('java-single', 'one 100 B record per request', {
+    records: 20_000,
+    recordBytes: SMALL_BYTES,
+    batched: false,
+  }),
+  javaProducer('java-100', '100 B records, default batches of 16 KB', {
+    records: 1_000_000,
+    recordBytes: SMALL_BYTES,
+    batched: true,
+    batchBytes: 16_384,
+  }),
+  javaProducer('java-1000', '1 KB records, batches of 128 KB', {
+    records: 250_000,
+    recordBytes: LARGE_BYTES,
+    batched: true,
+  }),
+  javaProducer('java-committing', '1 KB records, batches of 128 KB, a commit every 100 ms', {
+    records: 250_000,
+    recordBytes: LARGE_BYTES,
+    batched: true,
+    commitIntervalMs: 100,
+  }),
+  consumer('consume-100', '100 B', SMALL_BYTES),
+  consumer('consume-1000', '1 KB', LARGE_BYTES),
+  kcat,
+  transactions,
+  commits,
+];

@@ -1,0 +1,85 @@
+/** What a load of the comparison is: the nodes that it needs, how it runs for one window, and the figures that it yields. */
+import type { CpuTime } from '../process-usage.ts';
+import type { Nodes, Topology } from './nodes.ts';
+import type { Reference } from './references.ts';
+
+export interface Size {
+  /** A factor for the length of windows. */
+  readonly window: number;
+  readonly everydaySeconds: number;
+  readonly maxWarmUpSeconds: number;
+  /** A factor for the number of connections, partitions and groups. */
+  readonly count: number;
+}
+
+export const FULL: Size = { window: 1, everydaySeconds: 10, maxWarmUpSeconds: Number.POSITIVE_INFINITY, count: 1 };
+export const QUICK: Size = { window: 0.5, everydaySeconds: 2, maxWarmUpSeconds: 5, count: 1 };
+export const SMOKE: Size = { window: 0.03, everydaySeconds: 0.5, maxWarmUpSeconds: 0, count: 0.05 };
+
+/** The result of one run of a load on one server. */
+export interface Window {
+  /** How many of the load's `unit` were done. */
+  readonly count: number;
+  readonly seconds: number;
+  /** Of the server. */
+  readonly cpu: CpuTime;
+  readonly p99Ms?: number;
+  readonly mebibytes?: number;
+}
+
+export interface Figure {
+  readonly name: string;
+  readonly better: 'higher' | 'lower';
+  of(window: Window): number;
+}
+
+export interface WarmUp {
+  /** The CPU time is flat when this many windows in a row were not cheaper than the best one before them. */
+  readonly flatWindows: number;
+  readonly maxSeconds: number;
+  /** A JVM that compiles on busy cores needs the same CPU time in each window, though it is not warm. */
+  readonly minJvmSeconds?: number;
+}
+
+export interface Load {
+  readonly name: string;
+  /** Describes the load in each of its rows. */
+  readonly title: string;
+  readonly topology: Topology;
+  readonly unit: string;
+  readonly figures: readonly Figure[];
+  /** Without it, the first window counts. */
+  readonly warmUp?: WarmUp;
+  /** Runs only if `--only` names it. */
+  readonly isOptional?: boolean;
+  readonly isComparedWithKafka: boolean;
+  /** Other servers that get the same load. */
+  readonly references?: readonly { readonly server: Reference; run(server: Server, size: Size): Promise<Window> }[];
+  /** Another load on the same nodes of Sluice that this one is compared with. */
+  readonly baseline?: { readonly label: string; run(nodes: Nodes, size: Size): Promise<Window> };
+  run(nodes: Nodes, size: Size): Promise<Window>;
+}
+
+export interface Server {
+  readonly port: number;
+  readonly pids: readonly number[];
+  /** A directory for its data and for files of the generators. */
+  readonly home: string;
+  remove(): Promise<void>;
+}
+
+export function rate(name: string, factor = 1): Figure {
+  return { name, better: 'higher', of: ({ count, seconds }) => (factor * count) / seconds };
+}
+
+export function cpuMicroseconds({ cpu, count }: Window): number {
+  return ((cpu.user + cpu.system) * 1e6) / count;
+}
+
+export function cpuPer(unit: string): Figure {
+  return { name: `CPU, µs per ${unit}`, better: 'lower', of: cpuMicroseconds };
+}
+
+export function p99(name: string): Figure {
+  return { name: `${name}, ms`, better: 'lower', of: ({ p99Ms }) => p99Ms! };
+}

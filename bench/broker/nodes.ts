@@ -1,0 +1,166 @@
+/** Starts nodes of Sluice or Apache Kafka on the loopback interface, both from the same properties. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { JVM_FLAGS } from '../../test/harness/kafka/apache-kafka.ts';
+import { unusedPorts } from '../../test/harness/system/ports.ts';
+import { endChild, endWithThisProcess, runSuccessfully } from '../../test/harness/system/program.ts';
+import { randomClusterId, waitUntilServing } from '../../test/harness/system/running-broker.ts';
+import { compileProgram } from '../native-program.ts';
+import { createTopic, type Leaders } from '../new-topic.ts';
+import type { Server } from './load.ts';
+
+export type Product =
+  | { readonly kind: 'sluice'; readonly checkout: string; readonly node: string; readonly flags: readonly string[] }
+  | { readonly kind: 'kafka'; readonly classPath: string };
+
+/** `two disks` is one node with a second log directory, `SLOW_DISK`, which is slow while the file `SLOW_DISK_SWITCH` exists. */
+export type Topology = 'one node' | 'three nodes' | 'two disks';
+/** Names in `home`. */
+export const SLOW_DISK = 'slow-disk';
+export const SLOW_DISK_SWITCH = 'is-slow';
+export const SLOW_DISK_MS = 50;
+
+export interface Nodes extends Server {
+  readonly product: Product;
+  readonly bootstrap: string;
+  /** The first node's first log directory. */
+  readonly dataDirectory: string;
+  /** performance.now() just before the processes were started. */
+  readonly startedAt: number;
+  waitUntilServing(): Promise<void>;
+  /** Creates the topic with a replica on each node, unless an earlier call has done so. */
+  topic(name: string, partitions: number): Promise<Leaders>;
+}
+
+const START_TIMEOUT_MS = 120_000;
+const LOG_LEVEL = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn';
+
+/** Returns as soon as the processes run. */
+export async function startNodes(product: Product, topology: Topology): Promise<Nodes> {
+  const home = makeDirectory();
+  const count = topology === 'three nodes' ? 3 : 1;
+  const layout = {
+    product,
+    topology,
+    home,
+    ports: await unusedPorts(count),
+    controllerPorts: await unusedPorts(count),
+  };
+  const files = layout.ports.map((_, index) => writeProperties(layout, index));
+  if (product.kind === 'kafka') await format(product.classPath, files);
+  const env = { ...process.env, ...(topology === 'two disks' && (await slowDiskVariables(home))) };
+  const startedAt = performance.now();
+  const children = files.map((file) => startNode(product, file, env));
+  const port = layout.ports[0]!;
+  const topics = new Map<string, Leaders>();
+  return {
+    product,
+    home,
+    port,
+    startedAt,
+    bootstrap: `127.0.0.1:${port}`,
+    dataDirectory: join(home, 'data-1'),
+    pids: children.map(({ pid }) => pid!),
+    async waitUntilServing() {
+      for (const [index, child] of children.entries()) {
+        await waitUntilServing({ child, port: layout.ports[index]!, timeoutMs: START_TIMEOUT_MS }).catch((cause) => {
+          throw new Error(`${product.kind} did not start:\n${readFileSync(`${files[index]}.log`, 'utf8')}`, { cause });
+        });
+      }
+    },
+    async topic(name, partitions) {
+      if (!topics.has(name)) topics.set(name, await createTopic(port, { name, partitions, replicas: count }));
+      return topics.get(name)!;
+    },
+    async remove() {
+      await Promise.all(children.map((child) => endChild(child, 0)));
+      rmSync(home, { recursive: true, force: true });
+    },
+  };
+}
+
+/** A temporary directory that is also removed if the benchmark is interrupted. */
+export function makeDirectory(): string {
+  const home = makeTemporaryDirectory('sluice-bench');
+  directories.push(home);
+  return home;
+}
+
+const directories: string[] = [];
+process.once('exit', () => {
+  for (const home of directories) rmSync(home, { recursive: true, force: true, maxRetries: 3 });
+});
+
+interface Layout {
+  readonly product: Product;
+  readonly topology: Topology;
+  readonly home: string;
+  readonly ports: readonly number[];
+  readonly controllerPorts: readonly number[];
+}
+
+function writeProperties({ product, topology, home, ports, controllerPorts }: Layout, index: number): string {
+  const id = index + 1;
+  const directories = [`data-${id}`, ...(topology === 'two disks' ? [SLOW_DISK] : [])].map((name) => join(home, name));
+  for (const directory of directories) mkdirSync(directory);
+  const listener = `PLAINTEXT://127.0.0.1:${ports[index]}`;
+  const quorum = {
+    'process.roles': 'broker,controller',
+    listeners: `${listener},CONTROLLER://127.0.0.1:${controllerPorts[index]}`,
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.voters': controllerPorts.map((port, at) => `${at + 1}@127.0.0.1:${port}`).join(','),
+  };
+  const properties = {
+    'node.id': id,
+    'log.dirs': directories.join(','),
+    // A single node of Sluice needs no listener for its controller.
+    ...(product.kind === 'sluice' && ports.length === 1 ? { listeners: listener } : quorum),
+    'min.insync.replicas': Math.min(2, ports.length),
+    'offsets.topic.replication.factor': ports.length,
+    'transaction.state.log.replication.factor': ports.length,
+    'transaction.state.log.min.isr': Math.min(2, ports.length),
+    'group.initial.rebalance.delay.ms': 0,
+    // The data of one window must be gone before the next one, or the kernel would write it meanwhile.
+    'log.segment.delete.delay.ms': 10,
+    ...(product.kind === 'kafka' && { 'log.initial.task.delay.ms': 10 }),
+  };
+  const file = join(home, `${id}.properties`);
+  const lines = Object.entries(properties).map(([key, value]) => `${key}=${value}\n`);
+  writeFileSync(file, lines.join(''));
+  return file;
+}
+
+async function format(classPath: string, files: readonly string[]): Promise<void> {
+  const tool = [...JVM_FLAGS.tests, LOG_LEVEL, '-cp', classPath, 'kafka.tools.StorageTool'];
+  const clusterId = randomClusterId();
+  await Promise.all(files.map((file) => runSuccessfully('java', [...tool, 'format', '-t', clusterId, '-c', file])));
+}
+
+async function slowDiskVariables(home: string): Promise<Record<string, string>> {
+  return {
+    LD_PRELOAD: await compileProgram('slow-disk', ['-shared', '-fPIC', '-ldl']),
+    SLOW_DISK: join(home, SLOW_DISK),
+    SLOW_DISK_SWITCH: join(home, SLOW_DISK_SWITCH),
+    SLOW_DISK_MS: String(SLOW_DISK_MS),
+  };
+}
+
+function startNode(product: Product, file: string, env: NodeJS.ProcessEnv): ChildProcess {
+  const [command, ...parameters] =
+    product.kind === 'kafka'
+      ? ['java', ...JVM_FLAGS.benchmark, LOG_LEVEL, '-cp', product.classPath, 'kafka.Kafka', file]
+      : [product.node, ...product.flags, commandLineOf(product.checkout), 'start', '--config', file];
+  const log = openSync(`${file}.log`, 'w');
+  const child = spawn(command!, parameters, { env, cwd: join(file, '..'), stdio: ['ignore', log, log] });
+  endWithThisProcess(child);
+  closeSync(log);
+  return child;
+}
+
+function commandLineOf(checkout: string): string {
+  const main = join(checkout, 'dist', 'bundle', 'cli', 'main.js');
+  if (!existsSync(main)) throw new Error(`${main} does not exist: run npm run build`);
+  return main;
+}

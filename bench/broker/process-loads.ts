@@ -1,0 +1,48 @@
+/** Measurements of the processes themselves: start and memory. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { firstAcknowledgement } from '../first-record.ts';
+import { residentMebibytes, watchCpu } from '../process-usage.ts';
+import type { Figure, Load } from './load.ts';
+import { startNodes } from './nodes.ts';
+
+const IDLE_MS = 2000;
+const NO_CPU = { user: 0, system: 0 };
+
+function duration(name: string): Figure {
+  return { name: `${name}, s`, better: 'lower', of: ({ seconds }) => seconds };
+}
+
+function memory(name: string): Figure {
+  return { name: `${name}, MiB`, better: 'lower', of: ({ mebibytes }) => mebibytes! };
+}
+
+export const start: Load = {
+  name: 'start',
+  title: 'one node on an empty directory',
+  topology: 'one node',
+  unit: 'start',
+  figures: [duration('start to the first acknowledged record'), memory('idle memory')],
+  isComparedWithKafka: true,
+  async run({ product }, size) {
+    const nodes = await startNodes(product, 'one node');
+    try {
+      const used = watchCpu(nodes.pids);
+      const seconds = ((await firstAcknowledgement(nodes.port)) - nodes.startedAt) / 1000;
+      const cpu = used();
+      await sleep(IDLE_MS * size.window);
+      return { count: 1, seconds, cpu, mebibytes: residentMebibytes(nodes.pids[0]!).now };
+    } finally {
+      await nodes.remove();
+    }
+  },
+};
+
+export const peakMemory: Load = {
+  name: 'memory',
+  title: 'one node after the loads above',
+  topology: 'one node',
+  unit: 'reading',
+  figures: [memory('peak memory')],
+  isComparedWithKafka: true,
+  run: async ({ pids }) => ({ count: 1, seconds: 0, cpu: NO_CPU, mebibytes: residentMebibytes(pids[0]!).peak }),
+};

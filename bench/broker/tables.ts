@@ -1,0 +1,71 @@
+/** Formats the results of the comparison: a table of ratios, and one with the CPU time and warm-up of each server. */
+import { formatNumber, median, table } from '../results.ts';
+import { cpuMicroseconds, type Figure, type Load, type Window } from './load.ts';
+
+/** One server under one load. */
+export interface Measured {
+  readonly label: string;
+  readonly mode?: string | undefined;
+  /** One for each round. */
+  readonly windows: Window[];
+  warmUp?: { readonly seconds: number; readonly isFlat: boolean; readonly costs: readonly number[] };
+}
+
+export interface LoadResult {
+  readonly load: Load;
+  /** Sluice, and the server that it is compared with if there is one. */
+  readonly pairs: readonly (readonly Measured[])[];
+}
+
+export function renderTables(results: readonly LoadResult[]): string {
+  const ratios = ['load', 'figure', 'better', 'Sluice', 'compared with', 'its figure', 'ratio', 'ratio by round'];
+  const costs = ['load', 'server', 'CPU per', 'user, µs', 'system, µs', 'both, µs', 'Sluice to it', 'warm-up'];
+  return `${table(ratios, results.flatMap(ratioRows))}\n\n${table(costs, results.flatMap(costRows))}`;
+}
+
+function ratioRows({ load, pairs }: LoadResult): string[][] {
+  return pairs
+    .filter((pair) => isFastestMode(pair[1], pairs))
+    .flatMap(([own, other]) =>
+      load.figures.map((figure) => {
+        const values = own!.windows.map(figure.of);
+        const cells = [load.title, figure.name, figure.better, formatNumber(median(values))];
+        return [...cells, ...(other === undefined ? ['', '', '', ''] : comparedCells(values, other, figure))];
+      }),
+    );
+}
+
+function comparedCells(values: readonly number[], other: Measured, figure: Figure): string[] {
+  const others = other.windows.map(figure.of);
+  const ratios = values.map((value, round) => value / others[round]!);
+  const label = other.warmUp?.isFlat === false ? `${other.label} (not flat)` : other.label;
+  const spread = `${formatNumber(Math.min(...ratios))} to ${formatNumber(Math.max(...ratios))}`;
+  return [label, formatNumber(median(others)), formatNumber(median(values) / median(others)), spread];
+}
+
+function isFastestMode(side: Measured | undefined, pairs: LoadResult['pairs']): boolean {
+  if (side?.mode === undefined) return true;
+  const rate = ({ windows }: Measured): number => median(windows.map(({ count, seconds }) => count / seconds));
+  return pairs.every(([, other]) => other!.label !== side.label || rate(other!) <= rate(side));
+}
+
+function costRows({ load, pairs }: LoadResult): string[][] {
+  if (load.warmUp === undefined) return [];
+  const cost = ({ windows }: Measured): number => median(windows.map(cpuMicroseconds));
+  const sluice = pairs[0]![0]!;
+  return [...new Set(pairs.flat())].map((side) => {
+    const { label, mode, windows, warmUp } = side;
+    const part = (kind: 'user' | 'system'): string =>
+      formatNumber(median(windows.map(({ cpu, count }) => (cpu[kind] * 1e6) / count)));
+    return [
+      load.name,
+      mode === undefined ? label : `${label}, ${mode}`,
+      load.unit,
+      part('user'),
+      part('system'),
+      formatNumber(cost(side)),
+      side === sluice ? '' : formatNumber(cost(sluice) / cost(side)),
+      warmUp === undefined ? 'none' : `${warmUp.seconds.toFixed(0)} s, ${warmUp.isFlat ? 'flat' : 'not flat'}`,
+    ];
+  });
+}
