@@ -149,7 +149,7 @@ function apis(): { readonly served: string; readonly missing: string } {
   const unused = Object.keys(REMARKS).find((name) => !names.has(name));
   if (unused !== undefined) throw new Error(`${unused} has a remark but no handler`);
   const rows = handlers
-    .filter(({ traits }) => traits.interBroker !== true)
+    .filter(({ traits }) => traits.interBroker !== true && traits.onlyForSluice !== true)
     .map(({ api: { key, advertised } }) => {
       const name = apiName(key);
       return [`${key}`, name, formatVersions(advertised), REMARKS[name] ?? ''];

@@ -4,6 +4,7 @@ import { formatEndpoint } from '../base/endpoint.ts';
 import type { FileSystem } from '../base/file-system.ts';
 import { parseSuperUsers } from '../broker/access-control.ts';
 import type { BrokerServices } from '../broker/services.ts';
+import { HANDSHAKE_VERSIONS, requestApiVersions } from '../client/api-versions.ts';
 import type { ClientDependencies } from '../client/dependencies.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { acceptsBrowsers } from '../config/http-rules.ts';
@@ -13,7 +14,7 @@ import { dependsOnHost, type HostAcls } from '../http/login/address-guard.ts';
 import { RequestError } from '../http/request-error.ts';
 import { scramKey } from '../metadata/security-image.ts';
 import type { BrokerStatus } from '../node/http/broker-status.ts';
-import { describeCluster } from '../protocol/apis/describe-cluster.ts';
+import { sluiceQuery } from '../protocol/apis/sluice-query.ts';
 import { OAUTHBEARER } from '../security/sasl/oauthbearer.ts';
 import { isScramMechanism, scramCode } from '../security/sasl/scram-keys.ts';
 import { brokerTrust } from './broker-trust.ts';
@@ -73,12 +74,17 @@ function hostAclsOf(services: BrokerServices): HostAcls {
   const superUsers = parseSuperUsers(services.config().get('super.users'));
   return {
     kind: 'broker',
-    prove: (channel, address) =>
-      services.addressTickets.withTicket(address, async (ticket) => {
+    prove: async (channel, address) => {
+      const versions = await requestApiVersions(channel, HANDSHAKE_VERSIONS[0]);
+      if (!versions.serves(sluiceQuery)) return false;
+      return services.addressTickets.withTicket(address, async (ticket) => {
         const addressTicket = { ...ticket, isFromBroker: false };
-        const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false, addressTicket };
-        return (await channel.request(describeCluster, 0, request)).ticketAddress === address;
-      }),
+        return (
+          (await channel.request(sluiceQuery, versions.choose(sluiceQuery), { addressTicket })).ticketAddress ===
+          address
+        );
+      });
+    },
     applyTo: (user) => {
       if (services.accessControl.authorizer === undefined) return false;
       if (user !== undefined && superUsers.includes(`User:${user}`)) return false;

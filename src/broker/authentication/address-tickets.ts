@@ -5,6 +5,7 @@
  * other end asks the issuer for the address, at the issuer's registered inter-broker listener. So a client never names an address,
  * and the brokers need no shared secret. A ticket works once.
  */
+
 import assert from 'node:assert/strict';
 import { isIP } from 'node:net';
 import type { Random } from '../../base/random.ts';
@@ -12,7 +13,7 @@ import type { BrokerId } from '../../base/units.ts';
 import type { Connection } from '../../network/connection.ts';
 import type { Nodes } from '../../network/nodes/node-client.ts';
 import { sessionKey } from '../../network/session-slots.ts';
-import { describeCluster } from '../../protocol/apis/describe-cluster.ts';
+import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
 import { setClientAddress } from '../requests/connection-principal.ts';
 
 export interface AddressTicket {
@@ -73,9 +74,8 @@ export class AddressTickets {
 
   async #askIssuer(ticket: AddressTicket): Promise<string | null> {
     const addressTicket = { ...ticket, isFromBroker: true };
-    const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false, addressTicket };
     const response = await this.#brokers
-      .request(ticket.issuer, describeCluster, request, { lane: 'addressTickets', timeoutMs: REDEEM_TIMEOUT_MS })
+      .request(ticket.issuer, sluiceQuery, { addressTicket }, { lane: 'addressTickets', timeoutMs: REDEEM_TIMEOUT_MS })
       .catch(() => undefined);
     return response?.ticketAddress ?? null;
   }

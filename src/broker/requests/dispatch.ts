@@ -109,16 +109,16 @@ interface DecodedRequest {
 }
 
 class Dispatch {
-  readonly #handlersByKey: (Handler | undefined)[] = [];
+  readonly #handlersByKey: ReadonlyMap<number, Handler>;
   readonly #dependencies: DispatchDependencies;
   readonly #options: DispatchOptions;
   readonly #isFlexible = (apiKey: number, apiVersion: number): boolean | undefined => {
-    const api = this.#handlersByKey[apiKey]?.api;
+    const api = this.#handlersByKey.get(apiKey)?.api;
     return api === undefined ? undefined : includesVersion(api.request.flexible, apiVersion);
   };
 
   constructor(handlers: readonly Handler[], dependencies: DispatchDependencies, options: DispatchOptions) {
-    for (const handler of handlers) this.#handlersByKey[handler.api.key] = handler;
+    this.#handlersByKey = new Map(handlers.map((handler) => [handler.api.key, handler]));
     this.#dependencies = dependencies;
     this.#options = options;
   }
@@ -130,7 +130,7 @@ class Dispatch {
     let request: DecodedRequest;
     try {
       const header = decodeRequestHeader(frame, this.#isFlexible);
-      const handler = this.#handlersByKey[header.apiKey];
+      const handler = this.#handlersByKey.get(header.apiKey);
       if (handler === undefined) return this.#closeConnection(connection, `API key ${header.apiKey} is not supported`);
       const { api } = handler;
       if (rolesOf !== undefined && !serves(rolesOf(connection.listenerName), handler)) {

@@ -65,6 +65,8 @@ export interface HandlerTraits {
   readonly interBroker?: boolean;
   /** Only clusters with a KRaft quorum of several controllers have this API. */
   readonly onlyWithRaft?: boolean;
+  /** ApiVersions lists it only for the clients and nodes of Sluice, so that other programs see only Kafka's APIs. */
+  readonly onlyForSluice?: boolean;
   /** Clients may send the request before they authenticate. Any other request at that point closes the connection. */
   readonly beforeAuthentication?: boolean;
   /** The handler itself waits for the serving gate, because it must handle some requests earlier. */

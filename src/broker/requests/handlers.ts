@@ -13,7 +13,7 @@ import { handleAlterPartition } from './handlers/alter-partition.ts';
 import { handleAlterPartitionReassignments } from './handlers/alter-partition-reassignments.ts';
 import { handleAlterReplicaLogDirs } from './handlers/alter-replica-log-dirs.ts';
 import { handleAlterUserScramCredentials } from './handlers/alter-user-scram-credentials.ts';
-import { handleApiVersions } from './handlers/api-versions.ts';
+import { handleApiVersions, type PeerKind } from './handlers/api-versions.ts';
 import { handleAssignReplicasToDirs } from './handlers/assign-replicas-to-dirs.ts';
 import { handleBrokerHeartbeat } from './handlers/broker-heartbeat.ts';
 import { handleBrokerRegistration } from './handlers/broker-registration.ts';
@@ -71,6 +71,7 @@ import {
 } from './handlers/quorum-peers.ts';
 import { handleAddRaftVoter, handleRemoveRaftVoter } from './handlers/raft-voters.ts';
 import { handleSaslAuthenticate, handleSaslHandshake } from './handlers/sasl.ts';
+import { handleSluiceQuery } from './handlers/sluice-query.ts';
 import { handleSyncGroup } from './handlers/sync-group.ts';
 import { handleGetTelemetrySubscriptions, handlePushTelemetry } from './handlers/telemetry.ts';
 import { handleTxnOffsetCommit } from './handlers/txn-offset-commit.ts';
@@ -156,19 +157,21 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleAddRaftVoter,
   handleRemoveRaftVoter,
   handleDescribeQuorum,
+  handleSluiceQuery,
 ];
 
 export function createHandlers(services: BrokerServices): Handler[] {
   const handlers = HANDLER_FACTORIES.map((create) => create(services));
-  const supportedApis = (listener: string, isNode: boolean): ApiVersionsResponse['apiKeys'] => {
+  const supportedApis = (listener: string, peer: PeerKind): ApiVersionsResponse['apiKeys'] => {
     const hasRaft = services.quorum.peers !== undefined;
     const roles = services.rolesOf(listener);
     // Clients do not see the APIs of a controller that shares their listener.
-    const listed = roles.broker && !isNode ? { ...roles, controller: false } : roles;
+    const listed = roles.broker && peer !== 'node' ? { ...roles, controller: false } : roles;
     // A forwarded request reaches the controller as it is, so an older controller limits its versions.
     const ofController = services.controllerGateway.controllerVersions();
     return handlers
       .filter((each) => serves(listed, each) && (hasRaft || each.traits.onlyWithRaft !== true))
+      .filter(({ traits }) => peer !== 'other' || traits.onlyForSluice !== true)
       .flatMap(({ api, traits }) => {
         const limit = traits.forController === true && ofController !== undefined ? ofController(api) : api.advertised;
         if (limit === undefined) return [];

@@ -28,7 +28,7 @@ export interface Right {
 /** `checked by the handler`: the handler uses `context.access`, because the response depends on it. */
 export type Rights = readonly Right[] | 'none' | 'checked by the handler';
 
-type Options = Pick<Right, 'orOnCluster' | 'all'>;
+type Options = Pick<Right, 'orOnCluster' | 'all' | 'appliesTo'>;
 
 export function onCluster(operation: Operation, options: Options = {}): Right {
   return { operation, resourceType: ResourceType.cluster, ...options };

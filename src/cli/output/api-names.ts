@@ -1,3 +1,5 @@
+import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
+
 /** The names of Kafka's APIs by API key. */
 export const API_NAMES: readonly string[] = [
   'Produce',
@@ -98,5 +100,6 @@ export const API_NAMES: readonly string[] = [
 ];
 
 export function apiName(key: number): string {
+  if (key === sluiceQuery.key) return sluiceQuery.name;
   return API_NAMES[key] ?? `Unknown(${key})`;
 }

@@ -1,5 +1,7 @@
 /** Reads the metrics that producers and consumers have sent to the brokers (KIP-714). Only brokers of Sluice return them. */
+
 import { listConfigResources } from '../../protocol/apis/list-config-resources.ts';
+import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
@@ -42,8 +44,11 @@ async function askBroker(
   names: readonly string[],
 ): Promise<ClientMetrics[] | undefined> {
   const connection = await cluster.connection(broker);
-  if (!connection.versions.serves(listConfigResources)) return undefined;
-  const response = await connection.request(listConfigResources, { resourceTypes: [], clientMetrics: names });
+  const hasOwnApi = connection.versions.serves(sluiceQuery);
+  if (!hasOwnApi && !connection.versions.serves(listConfigResources)) return undefined;
+  const response = hasOwnApi
+    ? await connection.request(sluiceQuery, { clientMetrics: names })
+    : await connection.request(listConfigResources, { resourceTypes: [], clientMetrics: names });
   if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, `broker ${broker}`);
   return response.clients?.map(({ values, measuredAt, ...client }) => ({
     ...client,

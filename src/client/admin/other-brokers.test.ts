@@ -1,4 +1,5 @@
 /** Fallbacks for brokers that are older than this client, as ApiVersions reports them. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { apiVersions } from '../../protocol/apis/api-versions.ts';
@@ -12,6 +13,7 @@ import { listGroups } from '../../protocol/apis/list-groups.ts';
 import { listOffsets } from '../../protocol/apis/list-offsets.ts';
 import { metadata } from '../../protocol/apis/metadata.ts';
 import { shareGroupDescribe } from '../../protocol/apis/share-group-describe.ts';
+import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
 import { updateFeatures } from '../../protocol/apis/update-features.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { Cluster } from '../cluster.ts';
@@ -138,6 +140,20 @@ test('brokers of other systems do not return the metrics of clients', () =>
       configResources: [],
     }));
     await assert.rejects(clientMetrics(cluster, ['m']), { code: 'CLUSTER_AUTHORIZATION_FAILED' });
+  }));
+
+test('reads the metrics of clients with SluiceQuery if the broker lists it, and otherwise as 78167f8 returns them', () =>
+  withBroker(async (broker) => {
+    await using cluster = new Cluster({ bootstrapServers: broker.address });
+    const client = { instanceId: 'i', address: 'a', software: null, version: null, measuredAt: -1, values: [7] };
+    const read = async () =>
+      (await clientMetrics(cluster, ['m']))?.map((each) => [each.clientId, each.metrics.get('m')]);
+    broker.serve(listConfigResources, () => ({ configResources: [], clients: [{ ...client, clientId: 'old' }] }));
+    assert.deepEqual(await read(), [['old', 7]]);
+    broker.serve(sluiceQuery, () => ({ clients: [{ ...client, clientId: 'new' }] }));
+    broker.disconnect();
+    assert.deepEqual(await read(), [['new', 7]]);
+    assert.equal(broker.count(listConfigResources.name), 1);
   }));
 
 function shareMember(memberId: string) {

@@ -1,4 +1,5 @@
 /** Opens the history of a cluster: for `sluice console`, and for the console of a broker. */
+
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { outgoingSecurity } from '../../broker/authentication/outgoing-security.ts';
 import { Admin } from '../../client/admin/admin.ts';
@@ -7,7 +8,7 @@ import type { ClientDependencies } from '../../client/dependencies.ts';
 import type { ClusterOptions } from '../../client/options.ts';
 import { interBrokerListener } from '../../config/listeners.ts';
 import type { BrokerStatus } from '../../node/http/broker-status.ts';
-import { describeLogDirs } from '../../protocol/apis/describe-log-dirs.ts';
+import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
 import { ClusterSampler } from './cluster-sampler.ts';
 import { History, type HistoryDependencies } from './history.ts';
 import { SharedSampler, type SharedSamplerOptions } from './shared-sampler.ts';
@@ -51,7 +52,6 @@ export function brokerHistory(
   return new History({ directory, readSample: () => sampler.read(), onClose: () => cluster.close(0) }, dependencies);
 }
 
-/** Brokers other than Sluice ignore the tagged field `wantsConsoleSample`, so this also works in a mixed cluster. */
 function sharedSampler(cluster: Cluster, brokerId: number, publish: SharedSamplerOptions['publish']): SharedSampler {
   return new SharedSampler({
     brokerId,
@@ -60,7 +60,8 @@ function sharedSampler(cluster: Cluster, brokerId: number, publish: SharedSample
     brokers: async () => (await cluster.fetchMetadata([])).brokers.map(({ nodeId }) => nodeId),
     copyFrom: async (broker) => {
       const connection = await cluster.connection(broker);
-      return (await connection.request(describeLogDirs, { topics: [], wantsConsoleSample: true })).consoleSample;
+      if (!connection.versions.serves(sluiceQuery)) return null;
+      return (await connection.request(sluiceQuery, { wantsConsoleSample: true })).consoleSample;
     },
     publish,
   });

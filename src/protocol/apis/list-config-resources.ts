@@ -1,21 +1,10 @@
 import { OWN_TAG } from '../own-tag.ts';
-import {
-  api,
-  array,
-  type Decoded,
-  type Encodable,
-  float64,
-  int8,
-  int16,
-  int32,
-  int64,
-  message,
-  string,
-} from '../schema.ts';
+import { api, array, type Decoded, type Encodable, int8, int16, int32, message, string } from '../schema.ts';
+import { MEASURED_CLIENT } from './sluice-query.ts';
 
 const request = message('ListConfigResourcesRequest', '0-1', '0+', {
   resourceTypes: array('1+', int8('0+')),
-  /** Asks for the clients with the last values of these metrics, instead of resources. */
+  /** As in SluiceQuery, for the consoles and brokers of the release before that API. */
   clientMetrics: array('0+', string('0+'), { tag: OWN_TAG, ignorable: true }),
 });
 
@@ -26,22 +15,7 @@ const response = message('ListConfigResourcesResponse', '0-1', '0+', {
     resourceName: string('0+'),
     resourceType: int8('1+', { default: 16, ignorable: true }),
   }),
-  /** Clients that send their metrics to this broker (KIP-714). Null unless the request asks for them. */
-  clients: array(
-    '0+',
-    {
-      instanceId: string('0+'),
-      clientId: string('0+'),
-      address: string('0+'),
-      software: string('0+', { nullable: '0+' }),
-      version: string('0+', { nullable: '0+' }),
-      /** -1 if no metrics have arrived. */
-      measuredAt: int64('0+'),
-      /** In the order of the request; NaN if the client does not have this metric. */
-      values: array('0+', float64('0+')),
-    },
-    { nullable: '0+', tag: OWN_TAG, default: null },
-  ),
+  clients: array('0+', MEASURED_CLIENT, { nullable: '0+', tag: OWN_TAG, default: null }),
 });
 
 const since = { anyType: 1 };

@@ -1,5 +1,6 @@
 /** ApiVersions (18), versions 0-5: the APIs and features that this broker supports. `dispatch.ts` handles unsupported versions. */
 
+import { SOFTWARE } from '../../../client/api-versions.ts';
 import { supportedFeatures } from '../../../controller/registration.ts';
 import { KRAFT_VERSION_FEATURE } from '../../../metadata/quorums/raft/leadership.ts';
 import { NODE_SOFTWARE } from '../../../network/nodes/node-connection.ts';
@@ -14,10 +15,13 @@ const SOFTWARE_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 /** The client does not expect a certain broker. */
 const ANY_NODE = -1;
 
+/** A node of Sluice, a client of Sluice, or another program. */
+export type PeerKind = 'node' | 'client' | 'other';
+
 /** The broker handles this request even before it serves clients, because other brokers use it to check that it is alive. */
 export const handleApiVersions = (
   services: BrokerServices,
-  supportedApis: (listener: string, isNode: boolean) => ApiVersionsResponse['apiKeys'],
+  supportedApis: (listener: string, peer: PeerKind) => ApiVersionsResponse['apiKeys'],
 ) =>
   handler(
     apiVersions,
@@ -29,9 +33,8 @@ export const handleApiVersions = (
       if (name !== '' && name !== NODE_SOFTWARE.clientSoftwareName)
         context.connection.state.set(CLIENT_SOFTWARE, { name, version });
       const image = services.quorum.image();
-      const isNode = name === NODE_SOFTWARE.clientSoftwareName;
       return {
-        apiKeys: supportedApis(context.connection.listenerName, isNode),
+        apiKeys: supportedApis(context.connection.listenerName, kindOf(name)),
         supportedFeatures: featuresFor(services, context.header.apiVersion),
         finalizedFeaturesEpoch: image.offset,
         finalizedFeatures: finalizedFeatures(services).map(([name, level]) => ({
@@ -43,6 +46,11 @@ export const handleApiVersions = (
     },
     { skipsServingGate: true, beforeAuthentication: true },
   );
+
+function kindOf(software: string): PeerKind {
+  if (software === NODE_SOFTWARE.clientSoftwareName) return 'node';
+  return software === SOFTWARE.clientSoftwareName ? 'client' : 'other';
+}
 
 /** In older versions, the fields for the software name and the expected broker have their defaults. */
 function isValid(request: ApiVersionsRequest, apiVersion: number): boolean {

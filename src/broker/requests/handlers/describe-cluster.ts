@@ -25,23 +25,11 @@ export const handleDescribeCluster = (services: BrokerServices) =>
       // Controllers send this request while they start, so it must not wait for the serving gate.
       if (!services.rolesOf(context.connection.listenerName).broker)
         return describeControllers(services, request, context);
-      if (request.addressTicket !== null) return checkTicket(services, request.addressTicket, context);
       if (!services.servingGate.isOpen && !(await services.servingGate.pass())) return CLOSE;
       return describe(services, request, context);
     },
     { skipsServingGate: true },
   );
-
-async function checkTicket(
-  { addressTickets }: BrokerServices,
-  ticket: NonNullable<DescribeClusterRequest['addressTicket']>,
-  { connection }: RequestContext,
-): Promise<DescribeClusterResponse> {
-  const ticketAddress = ticket.isFromBroker
-    ? addressTickets.redeem(ticket.secret)
-    : await addressTickets.accept(connection, ticket);
-  return { clusterId: '', brokers: [], ticketAddress };
-}
 
 function describeControllers(
   services: BrokerServices,

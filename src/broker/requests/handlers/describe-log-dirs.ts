@@ -13,7 +13,6 @@ type DirectoryResult = DescribeLogDirsResponse['results'][number];
 
 export const handleDescribeLogDirs = (services: BrokerServices) =>
   handler(describeLogDirs, [onCluster(Operation.describe)], async (request): Promise<DescribeLogDirsResponse> => {
-    if (request.wantsConsoleSample) return { results: [], consoleSample: services.consoleSample() ?? null };
     const requested = request.topics === null ? undefined : partitionsByTopic(request.topics);
     const describe = async (directory: LogDirectoryState): Promise<DirectoryResult> => {
       const volume = directory.online ? await services.logs.volume(directory.path).catch(() => undefined) : undefined;

@@ -8,6 +8,7 @@ import { brokersOf } from '../../membership/cluster-view.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onCluster } from '../rights.ts';
+import { clientsWith } from './sluice-query.ts';
 
 /** The log levels of a broker. Only the protocol has this type, because the metadata does not store them. */
 const BROKER_LOGGER = 8;
@@ -19,7 +20,7 @@ export const handleListConfigResources = (services: BrokerServices) =>
     [onCluster(Operation.describeConfigs)],
     (request, context): ListConfigResourcesResponse => {
       if (request.clientMetrics.length > 0) {
-        return { configResources: [], clients: clientsWith(request.clientMetrics, services) };
+        return { configResources: [], ...clientsWith(request.clientMetrics, services) };
       }
       const supported: readonly number[] =
         context.header.apiVersion >= listConfigResources.since.anyType ? ANY_TYPE : [RESOURCE_TYPE.CLIENT_METRICS];
@@ -43,14 +44,6 @@ export const handleListConfigResources = (services: BrokerServices) =>
       };
     },
   );
-
-function clientsWith(names: readonly string[], services: BrokerServices): ListConfigResourcesResponse['clients'] {
-  return services.clientMetrics.clients().map((client) => {
-    const { instanceId, clientId, address, software, measuredAt = -1, metrics } = client;
-    const about = { software: software?.name ?? null, version: software?.version ?? null, measuredAt };
-    return { instanceId, clientId, address, ...about, values: names.map((name) => metrics.get(name) ?? Number.NaN) };
-  });
-}
 
 function configuredResources(image: MetadataImage, type: number): string[] {
   const resources = [...image.configs.keys()].map(resourceOfConfigKey);

@@ -1,0 +1,54 @@
+/** SluiceQuery (21324), version 0: what the web console needs from a broker and Kafka's APIs do not have. */
+
+import { type SluiceQueryResponse, sluiceQuery } from '../../../protocol/apis/sluice-query.ts';
+import { ErrorCode } from '../../../protocol/error-codes.ts';
+import { Operation } from '../../../security/operations.ts';
+import type { BrokerServices } from '../../services.ts';
+import { handler } from '../handler.ts';
+import { onCluster } from '../rights.ts';
+
+/** The response has a value for each name and each client. */
+const MAX_METRIC_NAMES = 100;
+
+/** A ticket needs no right, because it only proves an address. */
+const RIGHTS = [
+  // The sample consists of what DescribeLogDirs and ListOffsets return.
+  onCluster(Operation.describe, { appliesTo: (request) => request['wantsConsoleSample'] === true }),
+  onCluster(Operation.describeConfigs, { appliesTo: (request) => request['clientMetrics'] !== null }),
+];
+
+export const handleSluiceQuery = (services: BrokerServices) =>
+  handler(
+    sluiceQuery,
+    RIGHTS,
+    async ({ wantsConsoleSample, clientMetrics, addressTicket }, { connection }): Promise<SluiceQueryResponse> => {
+      // Only tickets are handled while the broker serves no clients, because its ACLs may be out of date.
+      if ((wantsConsoleSample || clientMetrics !== null) && !services.servingGate.isOpen) {
+        return { errorCode: ErrorCode.BROKER_NOT_AVAILABLE };
+      }
+      const tickets = services.addressTickets;
+      return {
+        consoleSample: wantsConsoleSample ? (services.consoleSample() ?? null) : null,
+        ...(clientMetrics && clientsWith(clientMetrics, services)),
+        ticketAddress:
+          addressTicket &&
+          (addressTicket.isFromBroker
+            ? tickets.redeem(addressTicket.secret)
+            : await tickets.accept(connection, addressTicket)),
+      };
+    },
+    { skipsServingGate: true, onlyForSluice: true },
+  );
+
+export function clientsWith(
+  names: readonly string[],
+  services: BrokerServices,
+): Pick<SluiceQueryResponse, 'errorCode' | 'clients'> {
+  if (names.length > MAX_METRIC_NAMES) return { errorCode: ErrorCode.INVALID_REQUEST };
+  const clients = services.clientMetrics.clients().map((client) => {
+    const { instanceId, clientId, address, software, measuredAt = -1, metrics } = client;
+    const about = { software: software?.name ?? null, version: software?.version ?? null, measuredAt };
+    return { instanceId, clientId, address, ...about, values: names.map((name) => metrics.get(name) ?? Number.NaN) };
+  });
+  return { clients };
+}

@@ -1,0 +1,59 @@
+/** The only API that Kafka does not have. docs/internals/network.md describes it. */
+import {
+  api,
+  array,
+  bool,
+  bytes,
+  type Encodable,
+  float64,
+  int16,
+  int32,
+  int64,
+  message,
+  string,
+  struct,
+} from '../schema.ts';
+
+/** Each field that does not have its default asks for one field of the response. */
+const request = message('SluiceQueryRequest', '0', '0+', {
+  wantsConsoleSample: bool('0+', { default: false }),
+  /** Asks for `clients`, with the last values of these metrics. */
+  clientMetrics: array('0+', string('0+'), { nullable: '0+', default: null }),
+  /**
+   * Asks for `ticketAddress`. A console shows the ticket for its connection, and the broker then asks the issuer with
+   * `isFromBroker`. See src/broker/authentication/address-tickets.ts.
+   */
+  addressTicket: struct(
+    '0+',
+    { issuer: int32('0+'), secret: bytes('0+'), isFromBroker: bool('0+') },
+    { nullable: '0+', default: null },
+  ),
+});
+
+/** A client that sends its metrics to the broker (KIP-714). */
+export const MEASURED_CLIENT = {
+  instanceId: string('0+'),
+  clientId: string('0+'),
+  address: string('0+'),
+  software: string('0+', { nullable: '0+' }),
+  version: string('0+', { nullable: '0+' }),
+  /** -1 if no metrics have arrived. */
+  measuredAt: int64('0+'),
+  /** In the order of the request; NaN if the client does not have this metric. */
+  values: array('0+', float64('0+')),
+};
+
+const response = message('SluiceQueryResponse', '0', '0+', {
+  throttleTimeMs: int32('0+'),
+  errorCode: int16('0+'),
+  /** A frame as in src/console/history/frames.ts; null if this broker takes no samples. */
+  consoleSample: bytes('0+', { nullable: '0+', default: null }),
+  clients: array('0+', MEASURED_CLIENT, { nullable: '0+', default: null }),
+  /** Null if the ticket is not valid. */
+  ticketAddress: string('0+', { nullable: '0+', default: null }),
+});
+
+/** The key is "SL" in ASCII, far from those of Kafka and of other brokers. */
+export const sluiceQuery = api({ key: 0x534c, name: 'SluiceQuery', request, response });
+
+export type SluiceQueryResponse = Encodable<typeof response>;

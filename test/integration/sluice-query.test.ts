@@ -1,0 +1,134 @@
+/** Sluice's own request: who sees it, which rights it needs, and clusters with brokers of the release before it. */
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { it } from 'node:test';
+import { systemClock } from '../../src/base/clock.ts';
+import { silentLogger } from '../../src/base/logger.ts';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { ZERO_UUID } from '../../src/base/uuid.ts';
+import { Cluster } from '../../src/client/cluster.ts';
+import { Client } from '../../src/client/public/client.ts';
+import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import { connect } from '../../src/network/channel.ts';
+import { startBroker } from '../../src/node/embedded.ts';
+import { NodeHttp } from '../../src/node/http/node-http.ts';
+import { startNode } from '../../src/node/node.ts';
+import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
+import { describeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts';
+import { getTelemetrySubscriptions } from '../../src/protocol/apis/get-telemetry-subscriptions.ts';
+import { listConfigResources } from '../../src/protocol/apis/list-config-resources.ts';
+import { sluiceQuery } from '../../src/protocol/apis/sluice-query.ts';
+import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { OWN_TAG } from '../../src/protocol/own-tag.ts';
+import { api, bool, message } from '../../src/protocol/schema.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
+
+const open = ({ host, port }: { readonly host: string; readonly port: number }) =>
+  connect({ host, port, clientId: 'test', requestTimeoutMs: 60_000 }, { clock: systemClock });
+
+it('is listed only for the clients and nodes of Sluice', async (context) => {
+  await using broker = await startBroker();
+  const channel = await open(broker);
+  context.after(() => channel.close());
+  const isListed = async (version: number, clientSoftwareName: string): Promise<boolean> => {
+    const { apiKeys } = await channel.request(apiVersions, version, { clientSoftwareName, clientSoftwareVersion: '1' });
+    return apiKeys.some(({ apiKey }) => apiKey === sluiceQuery.key);
+  };
+  assert.deepEqual([await isListed(3, 'sluice'), await isListed(3, 'sluice-node')], [true, true]);
+  assert.deepEqual([await isListed(3, 'apache-kafka-java'), await isListed(0, '')], [false, false]);
+});
+
+it('needs a right for each question but the ticket', async () => {
+  const module = 'org.apache.kafka.common.security.plain.PlainLoginModule';
+  await using broker = await startTestBroker({
+    config: {
+      listeners: 'SASL_PLAINTEXT://localhost:0',
+      'sasl.enabled.mechanisms': 'PLAIN',
+      'sasl.jaas.config': `${module} required username="admin" password="p" user_admin="p" user_none="p" user_describe="p";`,
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:admin',
+    },
+  });
+  const brokers = `localhost:${broker.port}`;
+  const sasl = (username: string) => ({ mechanism: 'PLAIN', username, password: 'p' }) as const;
+  await using client = new Client({ brokers, sasl: sasl('admin') });
+  const onCluster = {
+    resourceType: 'cluster',
+    resourceName: 'kafka-cluster',
+    patternType: 'literal',
+    host: '*',
+  } as const;
+  await client
+    .admin()
+    .createAcls([{ ...onCluster, principal: 'User:describe', operation: 'describe', permission: 'allow' }]);
+  const addressTicket = { issuer: 1, secret: Buffer.alloc(32), isFromBroker: false };
+  const errorsOf = async (user: string): Promise<number[]> => {
+    await using cluster = new Cluster({ bootstrapServers: brokers, sasl: sasl(user) });
+    const connection = await cluster.connection('any');
+    const questions = [
+      { addressTicket },
+      { wantsConsoleSample: true },
+      { clientMetrics: [] },
+      { wantsConsoleSample: true, clientMetrics: [] },
+    ];
+    const responses = await Promise.all(questions.map((each) => connection.request(sluiceQuery, each)));
+    assert.equal(responses[0]!.ticketAddress, null);
+    return responses.map(({ errorCode }) => errorCode);
+  };
+  const denied = ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
+  assert.deepEqual(await errorsOf('none'), [0, denied, denied, denied]);
+  assert.deepEqual(await errorsOf('describe'), [0, 0, denied, denied]);
+  assert.deepEqual(await errorsOf('admin'), [0, 0, 0, 0]);
+});
+
+it('returns the sample that the console of the broker has at the moment', async () => {
+  const directory = makeTemporaryDirectory('sluice-query');
+  const overrides = {
+    listeners: 'PLAINTEXT://127.0.0.1:0',
+    'log.dirs': directory,
+    'sluice.http.listener': 'localhost:0',
+  };
+  const config = loadBrokerConfig({ overrides });
+  let sample: Buffer | undefined;
+  const console = { routes: [], onReady: () => undefined, sample: () => sample, close: async () => undefined };
+  const node = await startNode(
+    { config },
+    { logger: silentLogger, http: new NodeHttp(config, silentLogger, () => console) },
+  );
+  try {
+    const channel = await open(node.advertised[0]!);
+    const ask = async (wantsConsoleSample: boolean) =>
+      (await channel.request(sluiceQuery, 0, { wantsConsoleSample })).consoleSample;
+    assert.equal(await ask(true), null);
+    sample = Buffer.from('sample');
+    assert.deepEqual([String(await ask(true)), await ask(false)], ['sample', null]);
+    await channel.close();
+  } finally {
+    await node.close();
+    rmSync(directory, { recursive: true });
+  }
+});
+
+it('is not needed by the consoles of 78167f8, which ask in tagged fields', async (context) => {
+  await using broker = await startBroker();
+  const channel = await open(broker);
+  context.after(() => channel.close());
+  await channel.request(getTelemetrySubscriptions, 0, { clientInstanceId: ZERO_UUID });
+  const { clients } = await channel.request(listConfigResources, 1, { resourceTypes: [], clientMetrics: ['m'] });
+  assert.equal(clients?.length, 1);
+  assert.deepEqual(clients, (await channel.request(sluiceQuery, 0, { clientMetrics: ['m'] })).clients);
+
+  const tooMany = { resourceTypes: [], clientMetrics: Array.from({ length: 101 }, String) };
+  assert.equal((await channel.request(listConfigResources, 1, tooMany)).errorCode, ErrorCode.INVALID_REQUEST);
+  assert.equal((await channel.request(sluiceQuery, 0, tooMany)).errorCode, ErrorCode.INVALID_REQUEST);
+
+  // After an ordinary response, such a console measures the cluster itself.
+  const fields = { ...describeLogDirs.request.fields, wantsConsoleSample: bool('2+', { tag: OWN_TAG }) };
+  const older = api({
+    key: 35,
+    name: 'DescribeLogDirs',
+    request: message('DescribeLogDirsRequest', '1-5', '2+', fields),
+    response: describeLogDirs.response,
+  });
+  assert.equal((await channel.request(older, 5, { topics: [], wantsConsoleSample: true })).errorCode, ErrorCode.NONE);
+});
