@@ -359,7 +359,9 @@ export class Controller {
 
   /** Registers a broker. Rejects with a SluiceError whose code is the name of Kafka's error code. */
   async registerBroker(registration: BrokerRegistration): Promise<Registered> {
-    return resultOrThrow(await this.#register(registration));
+    const outcome = await this.#register(registration);
+    if (isApiError(outcome)) throw errorOf(outcome);
+    return outcome;
   }
 
   /** Registers another broker. It stays fenced until it has caught up. For `isConnected` see `RegistrationOptions`. */
@@ -518,11 +520,6 @@ export class Controller {
       return errorResponse(error);
     }
   }
-}
-
-function resultOrThrow<Result extends object>(outcome: Result | ApiError): Result {
-  if (isApiError(outcome)) throw errorOf(outcome);
-  return outcome;
 }
 
 function throwIfError(outcome: ApiError | undefined): void {

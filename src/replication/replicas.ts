@@ -12,7 +12,7 @@ import { Partition } from './partition.ts';
 import type { PartitionState } from './partition-state.ts';
 import type { ServedPartitions } from './served-partition.ts';
 import type { ReplicaStatistics } from './statistics.ts';
-import { isThrottled, type PartitionThrottle, throttledReplicas } from './throttle.ts';
+import { isThrottled, type PartitionThrottle } from './throttle.ts';
 
 /** The part of a topic's configuration that its replicas use. */
 export interface ReplicaConfig {
@@ -314,8 +314,8 @@ export class Replicas implements ServedPartitions {
   #throttleOf(partition: number, { throttledLeaders, throttledFollowers }: ReplicaConfig): PartitionThrottle {
     const { leader, follower } = this.#throttle;
     return {
-      leader: isThrottled(throttledReplicas(throttledLeaders, this.#brokerId), partition) ? leader : undefined,
-      follower: isThrottled(throttledReplicas(throttledFollowers, this.#brokerId), partition) ? follower : undefined,
+      leader: isThrottled(throttledLeaders, partition, this.#brokerId) ? leader : undefined,
+      follower: isThrottled(throttledFollowers, partition, this.#brokerId) ? follower : undefined,
     };
   }
 
@@ -340,18 +340,11 @@ export class Replicas implements ServedPartitions {
 
   /** Removes all partitions of a topic, and deletes their logs. */
   deleteTopic(topic: string): void {
-    const partitions = this.#topics.get(topic);
-    if (partitions === undefined) return;
-    this.#topics.delete(topic);
     this.statistics.topics.delete(topic);
-    for (const [partition, hosted] of partitions) {
-      this.#count--;
-      if (hosted instanceof Partition) this.#stopPartition(hosted);
-      this.#logs.delete({ topic, partition });
-    }
+    for (const partition of this.#topics.get(topic)?.keys() ?? []) this.removePartition({ topic, partition });
   }
 
-  /** Removes a partition that was assigned to other brokers, and deletes its log. */
+  /** Removes a partition that this broker no longer has, and deletes its log. */
   removePartition({ topic, partition }: TopicPartition): void {
     const partitions = this.#topics.get(topic);
     const hosted = partitions?.get(partition);

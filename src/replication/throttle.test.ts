@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
-import { isThrottled, ReplicationThrottle, throttledReplicas } from './throttle.ts';
+import { isThrottled, ReplicationThrottle } from './throttle.ts';
 
 function createThrottle(limit: number | undefined) {
   const clock = new SimulatedClock();
@@ -38,12 +38,12 @@ describe('a replication throttle', () => {
   });
 
   it('applies to the replicas that the topic names', () => {
-    const here = throttledReplicas(['0:1', '1:2', ' 3:1'], 1);
+    const here = ['0:1', '1:2', ' 3:1'];
     assert.deepEqual(
-      [0, 1, 2, 3].map((partition) => isThrottled(here, partition)),
+      [0, 1, 2, 3].map((partition) => isThrottled(here, partition, 1)),
       [true, false, false, true],
     );
-    assert.equal(isThrottled(throttledReplicas(['*'], 7), 5), true);
-    assert.equal(isThrottled(throttledReplicas([], 7), 5), false);
+    assert.equal(isThrottled(['*'], 5, 7), true);
+    assert.equal(isThrottled([], 5, 7), false);
   });
 });

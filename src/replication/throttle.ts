@@ -68,20 +68,10 @@ export class ReplicationThrottle {
   }
 }
 
-/** Partition numbers of one topic. */
-export type ThrottledReplicas = 'all' | ReadonlySet<number>;
-
-/** Returns the partitions whose replica on `brokerId` is throttled. `entries` contains `*`, or items like `partition:broker`. */
-export function throttledReplicas(entries: readonly string[], brokerId: BrokerId): ThrottledReplicas {
-  const partitions = new Set<number>();
-  for (const entry of entries) {
-    if (entry.trim() === '*') return 'all';
-    const [partition, broker] = entry.split(':');
-    if (Number(broker) === brokerId) partitions.add(Number(partition));
-  }
-  return partitions;
-}
-
-export function isThrottled(replicas: ThrottledReplicas, partition: number): boolean {
-  return replicas === 'all' || replicas.has(partition);
+/** Whether a topic's list of throttled replicas names this one. `entries` contains `*`, or items like `partition:broker`. */
+export function isThrottled(entries: readonly string[], partition: number, brokerId: BrokerId): boolean {
+  return entries.some((entry) => {
+    const [named, broker] = entry.split(':');
+    return entry.trim() === '*' || (Number(named) === partition && Number(broker) === brokerId);
+  });
 }

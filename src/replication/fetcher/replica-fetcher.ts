@@ -403,7 +403,7 @@ export class ReplicaFetcher {
 
   #handleFailure(followed: FollowedPartition, error: unknown): void {
     const { log } = followed.partition;
-    if (log.failure === undefined && log.offline === false && error instanceof SluiceError === false) {
+    if (log.failure === undefined && error instanceof SluiceError === false) {
       // The problem may be temporary, for example a full disk.
       this.#backOff(followed, messageOf(error));
       return;

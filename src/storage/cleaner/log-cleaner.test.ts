@@ -51,7 +51,11 @@ interface CleanerParts {
 function cleanerOf(logs: readonly Log[], clock: ManualClock, parts: CleanerParts = {}) {
   const cleaned: string[] = [];
   const lines: string[] = [];
-  const note = (message: string): void => void lines.push(message);
+  const fields: Record<string, unknown>[] = [];
+  const note = (message: string, own = {}): void => {
+    lines.push(message);
+    fields.push(own);
+  };
   const logger: Logger = { debug: note, info: note, warn: note, error: note, with: () => logger };
   const cleaner = new LogCleaner(
     {
@@ -62,7 +66,7 @@ function cleanerOf(logs: readonly Log[], clock: ManualClock, parts: CleanerParts
     },
     { ...testDependencies({ clock }), logger },
   );
-  return { cleaner, cleaned, lines };
+  return { cleaner, fields, cleaned, lines };
 }
 
 test('every log that is dirty enough is compacted, the one with the largest share of dirty bytes first', async () => {
@@ -78,15 +82,11 @@ test('every log that is dirty enough is compacted, the one with the largest shar
     assert.equal(await first.cleaner.cleanAll(), 1);
     append(half!, [{ key: 'b', value: '.'.repeat(30) }]);
     half!.roll();
-    const { cleaner, cleaned } = cleanerOf([plain!, half!, whole!], clock);
+    const { cleaner, cleaned, fields } = cleanerOf([plain!, half!, whole!], clock);
     assert.equal(await cleaner.cleanAll(), 2);
     assert.deepEqual(cleaned, ['whole', 'half']);
-    const { passes, recordsRead, recordsKept, bytesRead, bytesWritten, uncleanable } = cleaner.counters;
-    assert.deepEqual(
-      { passes, recordsRead, recordsKept, uncleanable },
-      { passes: 2, recordsRead: 22, recordsKept: 3, uncleanable: 0 },
-    );
-    assert.ok(bytesWritten > 0 && bytesRead > bytesWritten);
+    const total = (name: string): number => fields.reduce((sum, each) => sum + Number(each[name]), 0);
+    assert.deepEqual([fields.length, total('recordsRead'), total('recordsKept')], [2, 22, 3]);
     assert.equal(readEntries(plain!).length, 20);
     append(half!, [{ key: 'c', value: '' }]);
     half!.roll();

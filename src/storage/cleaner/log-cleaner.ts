@@ -45,34 +45,6 @@ export interface LogCleanerOptions {
   readonly onCleaned: (log: Log) => Promise<void>;
 }
 
-/** Totals since the start of the process, for metrics. */
-export interface CleanerCounters {
-  readonly passes: number;
-  readonly bytesRead: number;
-  readonly bytesWritten: number;
-  readonly recordsRead: number;
-  readonly recordsKept: number;
-  readonly recordsWithoutKey: number;
-  /** Duration of all complete compactions, including pauses. */
-  readonly busyMs: number;
-  /** Duration of the last one. */
-  readonly lastPassMs: number;
-  /** Number of logs that cannot be compacted and are skipped until the next start. */
-  readonly uncleanable: number;
-}
-
-export const NOTHING_CLEANED: CleanerCounters = {
-  passes: 0,
-  bytesRead: 0,
-  bytesWritten: 0,
-  recordsRead: 0,
-  recordsKept: 0,
-  recordsWithoutKey: 0,
-  busyMs: 0,
-  lastPassMs: 0,
-  uncleanable: 0,
-};
-
 interface Candidate {
   readonly log: Log;
   readonly range: DirtyRange;
@@ -95,7 +67,6 @@ export class LogCleaner {
   readonly #throttle: Throttle;
   readonly #pacing: Pacing;
   readonly #uncleanable = new WeakSet<Log>();
-  #counters = NOTHING_CLEANED;
   #engine: CleaningEngine | undefined;
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
@@ -113,10 +84,6 @@ export class LogCleaner {
     this.#random = dependencies.random;
     this.#throttle = new Throttle(dependencies);
     this.#pacing = new Pacing({ busyShare: options.busyShare ?? (() => 0) }, dependencies);
-  }
-
-  get counters(): CleanerCounters {
-    return this.#counters;
   }
 
   /** Checks for dirty logs periodically. */
@@ -188,9 +155,7 @@ export class LogCleaner {
     try {
       const compaction = await compact(Log.partsOf(log), range, this.#toolsFor(log, this.#engine, settings));
       if (compaction === undefined) return false;
-      const tookMs = this.#clock.monotonicMs() - startedMs;
-      this.#count(compaction, tookMs);
-      this.#report(log, range, compaction, tookMs);
+      this.#report(log, range, compaction, this.#clock.monotonicMs() - startedMs);
       await this.#options.onCleaned(log);
       return true;
     } catch (error) {
@@ -230,28 +195,12 @@ export class LogCleaner {
 
   #giveUpOn(log: Log, error: unknown): void {
     this.#uncleanable.add(log);
-    this.#counters = { ...this.#counters, uncleanable: this.#counters.uncleanable + 1 };
     const { topic, partition } = log;
     this.#logger.error('Cannot compact a log; skipping it until the next start', {
       topic,
       partition,
       error: messageOf(error),
     });
-  }
-
-  #count({ bytesRead, bytesWritten, recordsRead, recordsKept, recordsWithoutKey }: Compaction, tookMs: number): void {
-    const before = this.#counters;
-    this.#counters = {
-      passes: before.passes + 1,
-      bytesRead: before.bytesRead + bytesRead,
-      bytesWritten: before.bytesWritten + bytesWritten,
-      recordsRead: before.recordsRead + recordsRead,
-      recordsKept: before.recordsKept + recordsKept,
-      recordsWithoutKey: before.recordsWithoutKey + recordsWithoutKey,
-      busyMs: before.busyMs + tookMs,
-      lastPassMs: tookMs,
-      uncleanable: before.uncleanable,
-    };
   }
 
   #report(log: Log, range: DirtyRange, compaction: Compaction, tookMs: number): void {

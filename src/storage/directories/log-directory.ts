@@ -198,6 +198,13 @@ export class LogDirectory {
     return this.#checkpoint(START_OFFSET_FILE, startOffsetToWrite);
   }
 
+  /** Call after `log` was added or removed. */
+  updateCheckpointsOf(log: Log): void {
+    void this.checkpointRecoveryPoints();
+    void this.checkpointStartOffsets();
+    if (Log.partsOf(log).compaction.cleanedTo !== undefined) void this.checkpointCleaned();
+  }
+
   /** Writes the checkpoint synchronously. Throws the system's error. */
   checkpointStartOffsetsNow(): void {
     this.#writeNow(START_OFFSET_FILE, startOffsetToWrite);

@@ -13,7 +13,7 @@ import { type Offset, partitionName, type TopicPartition } from '../../base/unit
 import { newUuid, type Uuid } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { InlineEngine } from '../cleaner/cleaning-engine.ts';
-import { type CleanerCounters, defaultCleanerSettings, LogCleaner, NOTHING_CLEANED } from '../cleaner/log-cleaner.ts';
+import { defaultCleanerSettings, LogCleaner } from '../cleaner/log-cleaner.ts';
 import { Log } from '../log/log.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import { renamedDirectoryName } from '../log/log-files.ts';
@@ -90,7 +90,7 @@ export class LogManager {
           {
             path,
             minLogsInBulk: options.minLogsInBulk,
-            onFailure: (directory, error) => this.#directoryFailed(directory, error),
+            onFailure: (directory, error) => options.onDirectoryFailure?.(directory.path, error),
           },
           dependencies,
         ),
@@ -458,19 +458,10 @@ export class LogManager {
    * Deletes a partition's log. Its files are removed after file.delete.delay.ms, and responses that send from them
    * complete. Returns false if there is none.
    */
-  delete(id: TopicPartition): boolean {
-    return this.#remove(id, 'deleted');
-  }
-
-  /** Renames the directory of a log that this broker should not have to `-stray`. Returns false if there is none. */
-  quarantine(id: TopicPartition): boolean {
-    return this.#remove(id, 'stray');
-  }
-
-  #remove({ topic, partition }: TopicPartition, kind: 'deleted' | 'stray'): boolean {
+  delete({ topic, partition }: TopicPartition): boolean {
     const known = this.#logs.get(partitionName(topic, partition));
     if (known === undefined) return false;
-    this.#rename(known.directory, known.log, kind);
+    this.#rename(known.directory, known.log, 'deleted');
     return true;
   }
 
@@ -492,9 +483,7 @@ export class LogManager {
       return;
     }
     if (kind === 'deleted') this.#removals.remove(path, log.config.fileDeleteDelayMs);
-    void directory.checkpointRecoveryPoints();
-    void directory.checkpointStartOffsets();
-    if (Log.partsOf(log).compaction.cleanedTo !== undefined) void directory.checkpointCleaned();
+    directory.updateCheckpointsOf(log);
   }
 
   /**
@@ -556,11 +545,7 @@ export class LogManager {
     source.logs.delete(name);
     Log.partsOf(current).listeners.onFailure = undefined;
     this.#register(destination, future);
-    for (const directory of [source, destination]) {
-      void directory.checkpointRecoveryPoints();
-      void directory.checkpointStartOffsets();
-      if (Log.partsOf(future).compaction.cleanedTo !== undefined) void directory.checkpointCleaned();
-    }
+    for (const directory of [source, destination]) directory.updateCheckpointsOf(future);
     this.#options.onMoved?.(future);
   }
 
@@ -576,18 +561,9 @@ export class LogManager {
     }));
   }
 
-  /** Totals of compaction since the start. */
-  get cleanerCounters(): CleanerCounters {
-    return this.#cleaner?.counters ?? NOTHING_CLEANED;
-  }
-
   /** Size and free space of a log directory's volume. Rejects with the system's error. */
   volume(path: string): Promise<{ totalBytes: number; usableBytes: number }> {
     return this.#fileSystem.volume(path);
-  }
-
-  #directoryFailed(directory: LogDirectory, error: Error): void {
-    this.#options.onDirectoryFailure?.(directory.path, error);
   }
 
   /**
