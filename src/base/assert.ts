@@ -1,6 +1,13 @@
 /** A broken invariant: a bug in this program, never a consequence of input. */
 export class AssertionError extends Error {
+  /** For the simulation: a `catch` that keeps a broker running must not hide a broken invariant from it. */
+  static onCreated: ((error: AssertionError) => void) | undefined;
   override readonly name = 'AssertionError';
+
+  constructor(why: string) {
+    super(why);
+    AssertionError.onCreated?.(this);
+  }
 }
 
 /** Throws if `condition` is false. `why` states the invariant in words. */

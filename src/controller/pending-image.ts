@@ -5,8 +5,10 @@
  * decision depended on is committed.
  */
 
+import { assert } from '../base/assert.ts';
 import { SluiceError } from '../base/errors.ts';
-import type { MetadataImage } from '../metadata/image.ts';
+import type { MetadataDelta } from '../metadata/delta.ts';
+import { type MetadataImage, NO_LEADER, type PartitionImage } from '../metadata/image.ts';
 import { applyRecords } from '../metadata/image-builder.ts';
 import { recordsFor } from '../metadata/metadata-version.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
@@ -49,7 +51,9 @@ export class PendingImage {
   }
 
   #write(image: MetadataImage, records: readonly MetadataRecord[]): void {
-    this.#image = applyRecords(image, records, image.offset + records.length, image.epoch).image;
+    const next = applyRecords(image, records, image.offset + records.length, image.epoch);
+    assertInvariants(next.image, next.delta);
+    this.#image = next.image;
     this.#inFlight++;
     const generation = this.#generation;
     const commit = this.#quorum.append(records).then(
@@ -66,6 +70,7 @@ export class PendingImage {
 
   #settled(generation: number, committed: boolean): void {
     if (generation !== this.#generation) return;
+    assert(this.#inFlight > 0, 'a write settles once');
     this.#inFlight--;
     if (committed && this.#inFlight > 0) return;
     // Either all writes have committed, or all writes in flight fail, so the image of the quorum is the current state.
@@ -75,4 +80,29 @@ export class PendingImage {
     this.#inFlight = 0;
     this.#lastCommit = Promise.resolve();
   }
+}
+
+/** Stops a wrong decision before it is written. */
+function assertInvariants(image: MetadataImage, { createdTopics, changedTopics }: MetadataDelta): void {
+  for (const { partitions } of createdTopics) for (const now of partitions) assertPartition(image, now, undefined);
+  for (const { previous, topic, partitions } of changedTopics) {
+    for (const index of partitions) assertPartition(image, topic.partitions[index]!, previous.partitions[index]);
+  }
+}
+
+/** Another controller, such as Kafka's, may have written `before`, so only what the decision changes is asserted. */
+function assertPartition(image: MetadataImage, now: PartitionImage, before: PartitionImage | undefined): void {
+  for (const id of now.isr) {
+    const wasStray = before?.isr.includes(id) === true && !before.replicas.includes(id);
+    assert(wasStray || now.replicas.includes(id), 'the ISR is a subset of the replicas');
+  }
+  if (before !== undefined) {
+    assert(now.partitionEpoch > before.partitionEpoch, 'a change of a partition raises its epoch');
+    assert(now.leaderEpoch >= before.leaderEpoch, 'the leader epoch only grows');
+    if (now.leader === before.leader) return;
+    assert(now.leaderEpoch > before.leaderEpoch, 'a new leader has a new epoch');
+  }
+  if (now.leader === NO_LEADER) return;
+  assert(now.isr.includes(now.leader), 'a new leader is in the ISR');
+  assert(image.brokers.get(now.leader)?.fenced === false, 'a new leader is not fenced');
 }

@@ -1,3 +1,4 @@
+import { assert } from '../base/assert.ts';
 import type { BrokerId } from '../base/units.ts';
 
 export interface PendingChange {
@@ -36,6 +37,7 @@ export class InSyncReplicas {
   }
 
   propose(change: PendingChange): void {
+    assert(this.#pending === undefined, 'one change of the ISR is pending at a time');
     this.#pending = change;
   }
 

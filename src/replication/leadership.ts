@@ -2,6 +2,8 @@
  * The state of a partition that only its leader has: the progress of the followers and the in-sync replicas (ISR). Proposes
  * changes of the ISR to the controller and applies them when the controller has committed them.
  */
+
+import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BrokerId, Offset } from '../base/units.ts';
@@ -93,6 +95,9 @@ export class Leadership {
 
   /** Applies a state from the metadata. A higher partition epoch shows that the pending change was committed or rejected. */
   update(state: PartitionState): void {
+    assert(state.leader === this.#partition.brokerId, 'this broker is the leader');
+    assert(state.leaderEpoch >= this.#state.leaderEpoch, 'the leader epoch of a leader only grows');
+    assert(state.partitionEpoch >= this.#state.partitionEpoch, 'the partition epoch of a leader only grows');
     const isLater = state.partitionEpoch > this.#state.partitionEpoch;
     if (state.replicas !== this.#state.replicas) this.#updateFollowers(state.replicas);
     this.#state = state;
@@ -135,6 +140,7 @@ export class Leadership {
     if (brokerEpoch !== UNKNOWN_EPOCH && registeredEpoch !== undefined && registeredEpoch > brokerEpoch) return false;
     follower.recordFetch(position, brokerEpoch, endOffset, clock.monotonicMs());
     if (this.#canJoinIsr(follower, highWatermark)) {
+      assert(this.#state.replicas.includes(follower.brokerId), 'only a replica joins the ISR');
       this.#propose({ kind: 'expand', members: [...this.#inSync.committed, follower.brokerId] });
     }
     return true;

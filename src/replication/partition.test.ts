@@ -11,6 +11,7 @@ import { defaultLogConfig } from '../storage/log/log-config.ts';
 import { createLog } from '../storage/log/open-log.ts';
 import { Acknowledgements } from './acknowledgements.ts';
 import { releaseAll } from './fetch-partitions.ts';
+import { ListOffsetsTimestamp } from './offset-lookup.ts';
 import { Partition } from './partition.ts';
 import type { PartitionState } from './partition-state.ts';
 
@@ -108,4 +109,63 @@ test('a partition ignores a state with an older partition epoch', () => {
   partition.update({ ...STATE, partitionEpoch: STATE.partitionEpoch - 1, inSyncReplicas: [1] });
   assert.deepEqual(partition.state, STATE);
   assert.equal(partition.highWatermark, 0, 'the follower has not fetched the record');
+});
+
+test('a write that finishes late waits for the follower, or times out if the request has', async () => {
+  const partition = leaderOfTwo();
+  const clock = new SimulatedClock();
+  const pending = new Acknowledgements(-1);
+  const results = [0, 1, 2].map(() => ({ errorCode: ErrorCode.NONE }));
+  const finishers: (() => void)[] = [];
+  for (const result of results) {
+    const written = new Promise<void>((resolve) => finishers.push(resolve));
+    pending.waitFor(written.then(() => pending.add(partition, append(partition), result)));
+  }
+  const settled = pending.settled(1000, clock);
+  for (const finish of finishers.splice(0, 2)) finish();
+  await new Promise(setImmediate);
+  followerFetches(partition, 1);
+  clock.advance(1000);
+  finishers[0]!();
+  await settled;
+  assert.deepEqual(
+    results.map(({ errorCode }) => errorCode),
+    [ErrorCode.NONE, ErrorCode.REQUEST_TIMED_OUT, ErrorCode.REQUEST_TIMED_OUT],
+  );
+});
+
+test('listeners learn of new leader epochs and of the removal, but not of changes of the ISR', () => {
+  const partition = leaderOfTwo();
+  const seen: [boolean, number][] = [];
+  partition.onLeadershipChange((isLeader, leaderEpoch) => seen.push([isLeader, leaderEpoch]));
+  partition.onLeadershipChange(() => assert.fail('this listener was removed'))();
+  partition.update({ ...STATE, partitionEpoch: 8, inSyncReplicas: [1] });
+  partition.update({ ...STATE, partitionEpoch: 9, leader: 2, leaderEpoch: 4 });
+  partition.update({ ...STATE, partitionEpoch: 10, leaderEpoch: 5 });
+  partition.markRemoved();
+  assert.deepEqual(seen, [
+    [false, 4],
+    [true, 5],
+    [false, 5],
+  ]);
+});
+
+test('if the local files begin after the start, clients learn both offsets, and reads begin at the files', async () => {
+  const partition = leaderOfTwo();
+  const { log } = partition;
+  log.truncateFullyAndStartAt(100, 40);
+  append(partition);
+  followerFetches(partition, 101);
+  const starts = async (): Promise<unknown[]> => {
+    const timestamps = [ListOffsetsTimestamp.earliest, ListOffsetsTimestamp.earliestLocal];
+    const found = await Promise.all(timestamps.map((each) => partition.lookUpOffset(each, 'read_uncommitted')));
+    return found.map((each) => (typeof each === 'number' ? each : each.offset));
+  };
+  assert.deepEqual(await starts(), [40, 100]);
+  const outcome = log.read(99, { maxBytes: 1000, minOneBatch: true, upTo: 101 });
+  assert.equal(outcome.ok || outcome.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
+  log.advanceStartOffset(60);
+  assert.deepEqual(await starts(), [60, 100]);
+  log.advanceStartOffset(101);
+  assert.deepEqual(await starts(), [101, 101]);
 });

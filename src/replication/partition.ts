@@ -79,6 +79,8 @@ export class Partition implements ServedPartition {
   #isRemoved = false;
   /** Bytes appended since the high watermark last reached the end of the log. */
   #uncommittedBytes = 0;
+  /** The highest high watermark of the current leadership. */
+  #committedTo: Offset = 0;
 
   constructor(options: PartitionOptions, environment: LeaderEnvironment) {
     this.topic = options.log.topic;
@@ -103,6 +105,8 @@ export class Partition implements ServedPartition {
 
   /** Uses the copy of the log in another directory from now on. */
   replaceLog(log: Log): void {
+    // The copy of a damaged log can end earlier.
+    this.#committedTo = Math.min(this.#committedTo, log.endOffset);
     this.#log = log;
   }
 
@@ -177,6 +181,7 @@ export class Partition implements ServedPartition {
     this.#state = state;
     this.#leadership?.end();
     this.#leadership = undefined;
+    this.#committedTo = 0;
     this.failWaits(errorCode);
   }
 
@@ -221,6 +226,7 @@ export class Partition implements ServedPartition {
     const asLeader = { leaderEpoch, origin, produceVersion, transactionVersion, verification };
     const outcome = this.log.appendAsLeader(batches, asLeader);
     if (outcome.ok && !outcome.duplicate) {
+      assert(outcome.firstOffset >= this.#committedTo, 'an append does not replace committed records');
       this.#uncommittedBytes += batches.length;
       if (this.#followerFetches.size > 0) notify(this.#followerFetches, batches.length);
       this.#advanceHighWatermark();
@@ -276,7 +282,10 @@ export class Partition implements ServedPartition {
     if (leadership.inSync.committed.length < leadership.effectiveMinIsr(this.#minInSyncReplicas)) return;
     const { endOffset, highWatermark } = this.log;
     const committed = leadership.committedEndOffset(endOffset);
+    assert(highWatermark >= this.#committedTo, 'the high watermark of a leader never decreases');
     if (committed <= highWatermark) return;
+    assert(committed <= endOffset, 'the high watermark is within the log');
+    this.#committedTo = committed;
     this.log.updateHighWatermark(committed);
     if (this.#commitWaits !== undefined) this.#commitWaits.reached(committed, this.#checkMinIsr(leadership));
     const bytes = committed === endOffset ? this.#uncommittedBytes : UNKNOWN_BYTES;
@@ -298,6 +307,7 @@ export class Partition implements ServedPartition {
 
   /** Applies the high watermark and log start offset from a fetch response of the leader. */
   followLeaderOffsets(leaderHighWatermark: Offset, leaderStartOffset: Offset): void {
+    assert(!this.isLeader, 'only a follower takes offsets from another broker');
     const { log } = this;
     const before = log.highWatermark;
     const { startOffset, endOffset } = log;

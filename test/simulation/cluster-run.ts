@@ -102,7 +102,6 @@ export class ClusterRun {
     const pendingAction = this.#pendingAction;
     this.#pendingAction = undefined;
     pendingAction?.();
-    if (world.unhandled.length > 0) throw world.unhandled[0];
     const bug = world.trace.reportedBugs.shift();
     if (bug !== undefined && !this.#hostsWithDiskFault.has(world.hosts.find(({ name }) => name === bug.host)!)) {
       throw new InvariantViolation(`${bug.host}: ${bug.text}`);

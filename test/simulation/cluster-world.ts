@@ -2,6 +2,8 @@
  * A simulated cluster in one process: hosts with real brokers, clients, a network and a clock, all from one seed. It
  * runs one event after another. cluster-steps.ts defines the faults, and cluster-invariants.ts checks the invariants.
  */
+
+import { AssertionError } from '../../src/base/assert.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
@@ -61,7 +63,7 @@ export class ClusterWorld {
   readonly hosts: SimulatedHost[] = [];
   /** Machines that were cloned from one of `hosts`. */
   readonly copies: SimulatedHost[] = [];
-  /** Unhandled rejections, which are always bugs. */
+  /** Unhandled rejections and failed assertions, even those that a broker has caught. They are always bugs. */
   readonly unhandled: unknown[] = [];
   /** Called for each new broker before it starts. */
   onServices: (host: SimulatedHost, services: BrokerServices) => void = () => undefined;
@@ -97,6 +99,7 @@ export class ClusterWorld {
     };
     for (let id = 1; id <= nodeCount(this.#plan); id++) this.hosts.push(this.createHost(`b${id}`, id));
     process.on('unhandledRejection', this.#onUnhandled);
+    AssertionError.onCreated = this.#onUnhandled;
   }
 
   /** Creates a machine with an empty disk and the properties of a node. */
@@ -185,6 +188,7 @@ export class ClusterWorld {
       for (const host of this.hosts) host.afterTurn();
       for (const copy of this.copies) copy.afterTurn();
       if (this.clock.endTurn()) continue;
+      if (this.unhandled.length > 0) throw this.unhandled[0];
       this.events++;
       this.afterEvent();
       return;
@@ -228,5 +232,6 @@ export class ClusterWorld {
     this.ensemble?.close();
     this.clock.clear();
     process.off('unhandledRejection', this.#onUnhandled);
+    AssertionError.onCreated = undefined;
   }
 }

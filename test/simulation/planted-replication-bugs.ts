@@ -1,5 +1,6 @@
 import type { LeaderEpoch } from '../../src/base/units.ts';
 import { Controller } from '../../src/controller/controller.ts';
+import { type Decision, PendingImage } from '../../src/controller/pending-image.ts';
 import { InSyncReplicas } from '../../src/replication/in-sync-replicas.ts';
 import { Leadership } from '../../src/replication/leadership.ts';
 import { Partition } from '../../src/replication/partition.ts';
@@ -35,6 +36,41 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
     title: 'a leader acknowledges records that no follower has',
     expectedMessage: /has the high watermark \d+, but the log of in-sync \w+ ends at/,
     install: () => [replace(Leadership.prototype, 'committedEndOffset', { value: (leaderEnd: number) => leaderEnd })],
+  },
+  {
+    // The Fetch handler catches this assertion and responds with an error.
+    title: 'a leader commits the offset after the end of its log',
+    expectedMessage: /^the high watermark is within the log$/,
+    install: () => {
+      const { committedEndOffset } = Leadership.prototype;
+      return [
+        replace(Leadership.prototype, 'committedEndOffset', {
+          value(this: Leadership, leaderEnd: number) {
+            const committed = committedEndOffset.call(this, leaderEnd);
+            return committed === leaderEnd && leaderEnd > 0 && this.followers.length > 0 ? leaderEnd + 1 : committed;
+          },
+        }),
+      ];
+    },
+  },
+  {
+    title: 'the controller elects a broker but does not unfence it',
+    expectedMessage: /^a new leader is not fenced$/,
+    stepKinds: ['produce', 'killAll'],
+    install: () => {
+      const { run } = PendingImage.prototype;
+      const withoutUnfencing = ({ records, result }: Decision<unknown>): Decision<unknown> => {
+        const elects = records[0]?.kind === 'brokerRegistrationChange' && records.length > 1;
+        return { records: elects ? records.slice(1) : records, result };
+      };
+      return [
+        replace(PendingImage.prototype, 'run', {
+          value(this: PendingImage, decide: Parameters<typeof run>[0]) {
+            return run.call(this, (image) => withoutUnfencing(decide(image)));
+          },
+        }),
+      ];
+    },
   },
   {
     title: 'a follower joins the ISR before it has reached the start of the leader epoch',

@@ -2,6 +2,8 @@
  * The partitions of one fetch session, in the order in which they are read. A follower fetches thousands of partitions, of which
  * few have new records. Its requests skip idle partitions, so that their cost depends only on the busy ones.
  */
+
+import { assert } from '../../base/assert.ts';
 import type { Offset } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { PartitionFetch, ReadResult } from '../../replication/partition-fetch.ts';
@@ -65,6 +67,7 @@ export class SessionPartitions {
 
   /** Returns the partitions that a new request reads. Until `endRequest`, `onWake` gets those that it must read in addition. */
   beginRequest(nowMs: number, onWake: (partition: SessionPartition) => void): SessionPartition[] {
+    assert(this.#busy.size + this.#idle.size === this.#all.size, 'a partition of a session is either read or watched');
     if (nowMs >= this.#nextFullReadMs) {
       this.stopWatching();
       this.#nextFullReadMs = nowMs + FULL_READ_INTERVAL_MS;

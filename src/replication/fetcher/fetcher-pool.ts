@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Partition } from '../partition.ts';
 import { type FetcherDependencies, ReplicaFetcher } from './replica-fetcher.ts';
@@ -21,6 +22,7 @@ export class FetcherPool {
 
   /** Fetches the partition from its current leader. Stops fetching it if it has none. */
   follow(partition: Partition): void {
+    assert(!partition.isLeader, 'a leader does not fetch');
     const { leader } = partition.state;
     if (this.#isStopped || leader < 0) {
       this.unfollow(partition);

@@ -8,11 +8,12 @@ import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { type DiskSpace, isFullDisk } from '../directories/disk-reserve.ts';
 import { isSegmentMissing } from '../directories/log-directory-errors.ts';
-import { DamageReports } from '../recovery/damage-reports.ts';
 import type { DirectoryPath } from '../segment/open-files.ts';
 
 /** A full disk refuses every append; one log line per minute is enough. */
 const WARNING_INTERVAL_MS = 60_000;
+/** Consumers retry a damaged offset many times a second, so repeat a report only after ten minutes. */
+const DAMAGE_INTERVAL_MS = 600_000;
 const TRANSIENT_ERRORS = new Set(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN', 'EINTR']);
 
 /** Whether the same call can succeed later, because a resource such as disk space is exhausted, but nothing is broken. */
@@ -34,7 +35,8 @@ export class LogHealth {
   readonly #options: LogHealthOptions;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #damage: DamageReports;
+  /** Time of the last report, by damage. */
+  readonly #reportedMs = new Map<string, number>();
   #failure: Error | undefined;
   #isClosed = false;
   #isSuperseded = false;
@@ -45,7 +47,6 @@ export class LogHealth {
     this.#options = options;
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
-    this.#damage = new DamageReports(dependencies);
   }
 
   /** The I/O error that took the log out of service. */
@@ -82,7 +83,7 @@ export class LogHealth {
 
   /** Handles an I/O error: fails the log unless the error is transient or one segment is missing. Returns a message. */
   noteError(error: unknown, doing: string): string {
-    if (isSegmentMissing(error)) this.#damage.report(error.message, { remedy: error.remedy });
+    if (isSegmentMissing(error)) this.reportDamage(error.message, { remedy: error.remedy });
     else if (isTransient(error)) {
       if (isFullDisk(error)) this.#options.diskSpace?.noteFull();
       this.#warn(error, doing);
@@ -109,9 +110,13 @@ export class LogHealth {
     this.#logger.info('The log can be written again', { directory: this.#options.partitionDirectory.path, forMs });
   }
 
-  /** Reports a part of the log that cannot be read. The log stays in service. */
-  reportDamage(damage: string, fields?: { readonly remedy: string }): void {
-    this.#damage.report(damage, fields);
+  /** Reports a part of the log that cannot be read; the log stays in service. The same text is the same damage. */
+  reportDamage(damage: string, fields?: { readonly remedy: string | undefined }): void {
+    const nowMs = this.#clock.monotonicMs();
+    const reportedMs = this.#reportedMs.get(damage);
+    if (reportedMs !== undefined && nowMs - reportedMs < DAMAGE_INTERVAL_MS) return;
+    this.#reportedMs.set(damage, nowMs);
+    this.#logger.error('Cannot read a part of a log', { damage, ...fields });
   }
 
   /** Takes the log out of service. Incomplete writes stay after the log's end, where recovery truncates them. */

@@ -516,7 +516,7 @@ export class Segment {
   }
 }
 
-/** Describes a corrupt batch. `DamageReports` recognizes repeated damage by this text. */
+/** Describes a corrupt batch. `LogHealth` recognizes repeated damage by this text. */
 export function corruptBatchAt({ file }: Segment, position: number): string {
   return `${file.path} has a corrupt batch at position ${position}`;
 }

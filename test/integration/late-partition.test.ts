@@ -1,0 +1,185 @@
+/** The handlers in front of a partition whose appends finish later, and whose reads return bytes instead of file regions. */
+import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
+import { type TestContext, test } from 'node:test';
+import { systemClock } from '../../src/base/clock.ts';
+import { disk } from '../../src/base/disk.ts';
+import { isFileRegion } from '../../src/base/file-region.ts';
+import { silentLogger } from '../../src/base/logger.ts';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import type { BrokerServices } from '../../src/broker/services.ts';
+import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import { Client } from '../../src/index.ts';
+import { connect } from '../../src/network/channel.ts';
+import { startNode } from '../../src/node/node.ts';
+import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
+import { fetch } from '../../src/protocol/apis/fetch.ts';
+import { produce } from '../../src/protocol/apis/produce.ts';
+import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import type { ServedPartition } from '../../src/replication/served-partition.ts';
+import { type AppendOutcome, refuseAppend } from '../../src/storage/log/prepare-append.ts';
+import { batchOf, valuesIn } from '../harness/protocol/partition-io.ts';
+
+const TOPIC = 'late';
+/** The broker reuses only the buffers of large requests. */
+const VALUE_BYTES = 20_000;
+
+interface HeldWrite {
+  /** Writes the batches as they are now, so a buffer that was reused too early shows. */
+  finish(): void;
+  fail(outcome: AppendOutcome | Promise<AppendOutcome>): void;
+}
+
+/** Holds every write until the test ends it, or until the next turn if `isAutomatic`. */
+class LateWrites extends EventEmitter {
+  readonly held: HeldWrite[] = [];
+  isAutomatic = false;
+  readsOfBytes = 0;
+
+  async take(count: number): Promise<HeldWrite[]> {
+    while (this.held.length < count) await once(this, 'held');
+    return this.held.splice(0, count);
+  }
+
+  wrap(found: ServedPartition | ErrorCode): ServedPartition | ErrorCode {
+    if (typeof found === 'number' || found.topic !== TOPIC) return found;
+    const late: Partial<ServedPartition> = {
+      append: (...parameters) =>
+        new Promise((resolve) => {
+          const write = { finish: () => resolve(found.append(...parameters)), fail: resolve };
+          if (this.isAutomatic) setImmediate(write.finish);
+          else this.held.push(write);
+          this.emit('held');
+        }),
+      read: (...parameters) => {
+        const result = found.read(...parameters);
+        if (result.records === undefined || !isFileRegion(result.records)) return result;
+        const records = Buffer.alloc(result.records.length);
+        result.records.file.readSync(records, result.records.position);
+        result.records.release();
+        this.readsOfBytes++;
+        return { ...result, records };
+      },
+    };
+    return new Proxy(found, {
+      get(target, name: keyof ServedPartition) {
+        const member = late[name] ?? target[name];
+        return typeof member === 'function' ? member.bind(target) : member;
+      },
+    });
+  }
+}
+
+async function start(context: TestContext) {
+  const writes = new LateWrites();
+  const onServices = ({ replicas }: BrokerServices): void => {
+    const [find, findById] = [replicas.find.bind(replicas), replicas.findById.bind(replicas)];
+    replicas.find = (topic, partition) => writes.wrap(find(topic, partition));
+    replicas.findById = (topicId, partition) => writes.wrap(findById(topicId, partition));
+  };
+  const directory = makeTemporaryDirectory('sluice-late');
+  const overrides = { 'log.dirs': directory, listeners: 'PLAINTEXT://127.0.0.1:0' };
+  const node = await startNode({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger, onServices });
+  const { host, port } = node.advertised[0]!;
+  const client = new Client({ brokers: `${host}:${port}` });
+  const channel = await connect({ host, port, clientId: 'late', requestTimeoutMs: 120_000 }, { clock: systemClock });
+  context.after(async () => {
+    await Promise.all([client.close(), channel.close()]);
+    await node.close();
+    await disk.removeTree(directory);
+  });
+  await client.admin().createTopic({ name: TOPIC, partitions: 2 });
+  const send = async (acks: number, ...values: string[]) => {
+    const { responses } = await channel.request(produce, 9, request(acks, values));
+    return responses[0]!.partitionResponses.map(({ errorCode, baseOffset }) => [errorCode, baseOffset]);
+  };
+  const read = async (more: { readonly maxWaitMs?: number } = {}): Promise<string[]> => {
+    const topics = [{ topic: TOPIC, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 2 ** 20 }] }];
+    const body = { maxWaitMs: 0, minBytes: 1, topics, forgottenTopicsData: [], ...more };
+    const { responses } = await channel.request(fetch, 11, body);
+    return valuesIn(responses[0]!.partitions[0]!.records!).map((value) => value.trim());
+  };
+  return { writes, client, channel, send, read };
+}
+
+/** One value for each partition. */
+function request(acks: number, values: readonly string[]) {
+  const partitionData = values.map((value, index) => ({ index, records: batchOf([value.padEnd(VALUE_BYTES)]) }));
+  return { acks, timeoutMs: 60_000, topicData: [{ name: TOPIC, partitionData }] };
+}
+
+for (const acks of [1, -1]) {
+  test(`with acks=${acks}, pipelined requests get their offsets in order, after their writes`, async (context) => {
+    const { writes, channel, send, read } = await start(context);
+    const responses = [];
+    const held: HeldWrite[] = [];
+    for (const value of ['a', 'b', 'c']) {
+      responses.push(send(acks, value));
+      held.push(...(await writes.take(1)));
+    }
+    // This response is ready first. The channel fails if responses are not in the order of their requests.
+    const versions = channel.request(apiVersions, 0, { clientSoftwareName: '', clientSoftwareVersion: '' });
+    assert.equal(channel.requestsInFlight, 4);
+    for (const write of held) write.finish();
+    assert.deepEqual(await Promise.all(responses), [[[0, 0]], [[0, 1]], [[0, 2]]]);
+    await versions;
+    assert.deepEqual(await read(), ['a', 'b', 'c']);
+    assert.equal(writes.readsOfBytes, 1);
+  });
+}
+
+test('a late error is the result of its partition only, and its response does not overtake', async (context) => {
+  const { writes, send } = await start(context);
+  const responses = Promise.all([send(-1, 'a'), send(-1, 'b', 'c')]);
+  const [a, b, c] = await writes.take(3);
+  b!.fail(refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'the disk is full'));
+  c!.finish();
+  await new Promise(setImmediate);
+  a!.finish();
+  assert.deepEqual(await responses, [
+    [[ErrorCode.NONE, 0]],
+    [
+      [ErrorCode.KAFKA_STORAGE_ERROR, -1],
+      [ErrorCode.NONE, 0],
+    ],
+  ]);
+});
+
+test('a late append that rejects fails its request, and the connection stays open', async (context) => {
+  const { writes, send, read } = await start(context);
+  const response = send(1, 'a');
+  (await writes.take(1))[0]!.fail(Promise.reject(new Error('a bug')));
+  assert.equal((await response)[0]![0], ErrorCode.UNKNOWN_SERVER_ERROR);
+  assert.deepEqual(await read(), []);
+});
+
+test('with acks=0, a late write wakes a fetch, and a late error closes the connection', async (context) => {
+  const { writes, channel, read } = await start(context);
+  channel.send(produce, 9, request(0, ['a']));
+  const waiting = read({ maxWaitMs: 100_000 });
+  (await writes.take(1))[0]!.finish();
+  assert.deepEqual(await waiting, ['a']);
+  channel.send(produce, 9, request(0, ['b']));
+  (await writes.take(1))[0]!.fail(refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'another broker leads'));
+  await new Promise((resolve) => channel.onClose(resolve));
+});
+
+test('transactions work with late records and late markers', async (context) => {
+  const { writes, client } = await start(context);
+  writes.isAutomatic = true;
+  const producer = client.producer({ transactionalId: 'late', batchBytes: VALUE_BYTES, lingerMs: 0 });
+  const sendAll = (values: readonly string[]) =>
+    Promise.all(values.map((value) => producer.send({ topic: TOPIC, partition: 0, value: value.padEnd(VALUE_BYTES) })));
+  await producer.transaction(() => sendAll(['a', 'b', 'c']));
+  const aborted = producer.transaction(async () => {
+    await sendAll(['x', 'y']);
+    throw new Error('abort');
+  });
+  await assert.rejects(aborted, /abort/);
+  await producer.transaction(() => sendAll(['d', 'e']));
+  const consumer = client.consumer({ isolation: 'read_committed', offsetReset: 'earliest' });
+  consumer.assign([{ topic: TOPIC, partition: 0 }]);
+  const values: string[] = [];
+  for await (const { value } of consumer) if (values.push(String(value).trim()) === 5) break;
+  assert.deepEqual(values, ['a', 'b', 'c', 'd', 'e']);
+});
