@@ -26,11 +26,18 @@ import type { FoundGroup } from '../modern-groups.ts';
 import { withEpoch } from '../partitions.ts';
 import { isRequestError, type RequestError, requestError } from '../request-error.ts';
 import { ConsumerGroup } from './consumer-group.ts';
-import type { ConsumerGroups } from './consumer-groups.ts';
 import { type ConsumerMember, newMember } from './member.ts';
+import type { ConsumerGroupSettings } from './settings.ts';
+
+/** What the conversions need from `ConsumerGroups`. */
+interface Consumers {
+  readonly shard: GroupContext;
+  settings(groupId: string): ConsumerGroupSettings;
+  startSession(groupId: string, member: ConsumerMember): void;
+}
 
 /** Converts a classic group that has members. Once the joining member is accepted, the others must join again. */
-export function upgrade(consumers: ConsumerGroups, group: ClassicGroup): FoundGroup<ConsumerGroup> | RequestError {
+export function upgrade(consumers: Consumers, group: ClassicGroup): FoundGroup<ConsumerGroup> | RequestError {
   const { groupId } = group;
   const cannotUpgrade = (reason: string): RequestError =>
     requestError(ErrorCode.GROUP_ID_NOT_FOUND, `Classic group ${groupId} cannot become a consumer group: ${reason}.`);
@@ -69,7 +76,7 @@ export function upgrade(consumers: ConsumerGroups, group: ClassicGroup): FoundGr
 
 /** Converts a classic member. Its assignment becomes both its current and its target assignment. */
 function toConsumerMember(
-  consumers: ConsumerGroups,
+  consumers: Consumers,
   group: ClassicGroup,
   classic: ClassicMember,
 ): { readonly member: ConsumerMember; readonly target: TopicPartitions } | RequestError {
@@ -104,7 +111,7 @@ function toConsumerMember(
 }
 
 function readTargetAssignment(
-  consumers: ConsumerGroups,
+  consumers: Consumers,
   { assignment }: ClassicMember,
 ): TopicPartitions | 'has user data' | undefined {
   if (assignment.length === 0) return new Map();
@@ -122,7 +129,7 @@ function readTargetAssignment(
 
 /** Whether the remaining members can form a classic group. */
 export function canDowngrade(
-  consumers: ConsumerGroups,
+  consumers: Consumers,
   group: ConsumerGroup,
   remaining: readonly ConsumerMember[],
 ): boolean {
