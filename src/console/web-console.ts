@@ -16,7 +16,6 @@ import { clusterClientRoutes } from './api/views/clients.ts';
 import { configRoutes } from './api/views/configs.ts';
 import { groupRoutes } from './api/views/groups.ts';
 import { problemRoutes } from './api/views/problems.ts';
-import { quorumRoutes } from './api/views/quorum.ts';
 import { reassignmentRoutes } from './api/views/reassignments.ts';
 import { securityRoutes } from './api/views/security.ts';
 import { topicRoutes } from './api/views/topics.ts';
@@ -47,7 +46,6 @@ export const ROUTES: readonly Route[] = [
   ...groupRoutes,
   ...configRoutes,
   ...problemRoutes,
-  ...quorumRoutes,
   ...reassignmentRoutes,
   ...transactionRoutes,
   ...securityRoutes,

@@ -8,14 +8,17 @@ import { invalidRequest, RequestError } from './request-error.ts';
 const MAX_BODY_BYTES = 2 ** 20;
 const BODY_TIMEOUT_MS = 10_000;
 
-/** Returns a JSON body without its fields that are null. Throws INVALID_REQUEST with the name of the first wrong field. */
+/** Returns the fields of a JSON body that have a check and are not null. Throws INVALID_REQUEST with the name of the first wrong field. */
 export function checkedBody<Body>(body: unknown, ...checks: Parameters<typeof fields<Body>>): Body {
   try {
     checked('', checked('the body', body, anObject), fields<Body>(...checks));
   } catch (error) {
     throw invalidRequest(messageOf(error));
   }
-  return Object.fromEntries(Object.entries(body as object).filter(([, value]) => value !== null)) as Body;
+  const isChecked = (name: string): boolean => checks.some((each) => Object.hasOwn(each, name));
+  return Object.fromEntries(
+    Object.entries(body as object).filter(([name, value]) => isChecked(name) && value !== null),
+  ) as Body;
 }
 
 /** A whole number from 0 to `max`, or undefined if the parameter is missing or empty. Throws INVALID_ARGUMENT. */

@@ -61,7 +61,7 @@ function headOf({ name, type, help }: Metric, format: Format): string {
   return `# TYPE ${family} ${type === 'counter' && !isCounter ? 'unknown' : type}\n# HELP ${family} ${text}\n`;
 }
 
-export type LabelledValue = readonly [labels: readonly (string | number)[], value: number];
+type LabelledValue = readonly [labels: readonly (string | number)[], value: number];
 
 export function single(metric: Metric, value: number): Family {
   return { metric, samples: [['', value]] };

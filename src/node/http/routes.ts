@@ -6,7 +6,7 @@ import { type HttpRoute, serveRoutes } from '../../http/routes.ts';
 import type { HttpSettings } from '../../http/settings.ts';
 import type { BrokerStatus } from './broker-status.ts';
 import { nodeHealthRoutes } from './health.ts';
-import { nodeMetricsRoutes } from './metrics/routes.ts';
+import { nodeMetricsRoutes } from './metrics/collect.ts';
 
 export interface RouteContext extends HttpSettings {
   /** The listener opens before the node has its services. */

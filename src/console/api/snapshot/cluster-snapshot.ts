@@ -1,10 +1,12 @@
 /** What the console knows about a cluster at one time. Lists and the overview are computed from it. */
+
 import type { BrokerId, Offset, Timestamp } from '../../../base/units.ts';
 import type { GroupOverview } from '../../../client/admin/all-groups.ts';
 import type { ClusterDescription, LogDirectory } from '../../../client/admin/brokers.ts';
 import type { Lag, LagTimes } from '../../../client/admin/lag-times.ts';
 import type { Outcome } from '../../../client/admin/outcome.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
+import { JsonText } from '../../../http/responses.ts';
 
 export interface TopicState {
   readonly info: TopicInfo;
@@ -65,4 +67,20 @@ export function sumOf(values: Iterable<number | undefined>): number | undefined 
   let sum: number | undefined;
   for (const value of values) if (value !== undefined) sum = (sum ?? 0) + value;
   return sum;
+}
+
+/**
+ * Computes a response once for each snapshot. The pages ask for the same lists again and again, and writing 10,000 topics as text
+ * takes longer than everything else.
+ */
+export function perSnapshot(compute: (snapshot: ClusterSnapshot) => unknown): (snapshot: ClusterSnapshot) => JsonText {
+  const responses = new WeakMap<ClusterSnapshot, JsonText>();
+  return (snapshot) => {
+    let response = responses.get(snapshot);
+    if (response === undefined) {
+      response = new JsonText(JSON.stringify(compute(snapshot)));
+      responses.set(snapshot, response);
+    }
+    return response;
+  };
 }

@@ -1,15 +1,18 @@
-/** The overview and the brokers. */
+/** The overview, the brokers and the controllers. */
+
 import type { ClusterDescription } from '../../../client/admin/brokers.ts';
+import { availableBrokers } from '../../../client/admin/cluster-state.ts';
+import { describeQuorum, quorumProblem } from '../../../client/admin/quorum.ts';
 import { RequestError } from '../../../http/request-error.ts';
-import type { Broker, BrokerDetails, BrokerDisk, BrokerReplica, Overview } from '../api-types.ts';
+import type { Broker, BrokerDetails, BrokerDisk, BrokerReplica, Overview, Quorum } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
-import { type ClusterSnapshot, sumOf } from '../snapshot/cluster-snapshot.ts';
-import { perSnapshot } from '../snapshot/per-snapshot.ts';
+import { type ClusterSnapshot, perSnapshot, sumOf } from '../snapshot/cluster-snapshot.ts';
 
 export const brokerRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/overview', handle: async ({ snapshots }) => overviewOf(await snapshots.read()) },
   { method: 'GET', path: '/api/brokers', handle: async ({ snapshots }) => brokerList(await snapshots.read()) },
   { method: 'GET', path: '/api/brokers/:id', handle: describeBroker },
+  { method: 'GET', path: '/api/quorum', handle: readQuorum },
 ];
 
 const overviewOf = perSnapshot((snapshot): Overview => {
@@ -112,4 +115,9 @@ async function describeBroker({ params, snapshots }: ApiRequest): Promise<Broker
       ),
   );
   return { ...broker, partitionList };
+}
+
+async function readQuorum({ cluster, admin }: ApiRequest): Promise<Quorum> {
+  const report = await describeQuorum(cluster, availableBrokers(await admin.describeCluster()));
+  return { problem: quorumProblem(report) ?? null, voters: 'voters' in report ? report.voters : [] };
 }

@@ -47,7 +47,7 @@ export function clientRoutes(readClients: () => readonly MeasuredClient[]): read
   const handle = async ({ admin, signal }: ApiRequest): Promise<ClientList> => {
     // Authorization check: a user who may list the client metrics subscriptions may also see the metrics.
     await admin.listConfigResources(['client-metrics'], { signal });
-    const clients = readClients().map(({ software, measuredAt = null, ...client }) => {
+    const clients = readClients().map(({ software, measuredAt = null, port: _, ...client }) => {
       return { ...client, measuredAt, software: software?.name ?? null, version: software?.version ?? null };
     });
     return { clients: summariesOf(clients), isOfOneBroker: true };
@@ -59,20 +59,10 @@ function summariesOf(clients: readonly ClientMetrics[]): ClientSummary[] {
   return clients.map(summaryOf).sort((left, right) => (left.clientId < right.clientId ? -1 : 1));
 }
 
-function summaryOf(client: ClientMetrics): ClientSummary {
-  const { clientId, instanceId, address, software, version, measuredAt, metrics } = client;
+function summaryOf({ metrics, ...client }: ClientMetrics): ClientSummary {
   const valuesOf = <Names extends string>(names: Readonly<Record<Names, string>>) =>
     Object.fromEntries(
       Object.entries<string>(names).map(([name, metric]) => [name, metrics.get(metric) ?? null]),
     ) as Record<Names, number | null>;
-  return {
-    clientId,
-    instanceId,
-    address,
-    software,
-    version,
-    measuredAt,
-    producer: valuesOf(PRODUCER_METRICS),
-    consumer: valuesOf(CONSUMER_METRICS),
-  };
+  return { ...client, producer: valuesOf(PRODUCER_METRICS), consumer: valuesOf(CONSUMER_METRICS) };
 }

@@ -20,8 +20,7 @@ import type {
   ResetOffsetsRequest,
 } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
-import { type GroupState, sumOf } from '../snapshot/cluster-snapshot.ts';
-import { perSnapshot } from '../snapshot/per-snapshot.ts';
+import { type GroupState, perSnapshot, sumOf } from '../snapshot/cluster-snapshot.ts';
 import { topicsOf } from './topics.ts';
 
 export const groupRoutes: readonly Route[] = [

@@ -33,12 +33,7 @@ type Credential = { readonly name: string; readonly mechanism?: (typeof SCRAM_ME
 const FILLED = must('a string that is not empty', (value) => typeof value === 'string' && value !== '');
 
 function credentialIn(body: unknown): Credential {
-  const { name, mechanism } = checkedBody<Credential>(
-    body,
-    { name: FILLED },
-    { mechanism: oneOf(...SCRAM_MECHANISMS) },
-  );
-  return mechanism === undefined ? { name } : { name, mechanism };
+  return checkedBody<Credential>(body, { name: FILLED }, { mechanism: oneOf(...SCRAM_MECHANISMS) });
 }
 
 async function saveUser({ admin, body }: ApiRequest): Promise<Done> {
@@ -97,10 +92,7 @@ async function listQuotas({ admin }: ApiRequest): Promise<Quota[]> {
 
 function entityIn(body: unknown): ClientEntity {
   const names = checkedBody<Partial<QuotaEntity>>(body, {}, { user: text, clientId: text, ip: text });
-  const parts = (['user', 'clientId', 'ip'] as const).flatMap((part) => {
-    const name = names[part];
-    return name === undefined ? [] : [[part, name === DEFAULT ? null : name] as const];
-  });
+  const parts = Object.entries(names).map(([part, name]) => [part, name === DEFAULT ? null : name] as const);
   if (parts.length === 0) throw invalidRequest('give a user, a clientId or an ip');
   return Object.fromEntries(parts);
 }

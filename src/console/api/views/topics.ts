@@ -17,8 +17,7 @@ import type {
   TopicSummary,
 } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
-import { type ClusterSnapshot, sumOf, type TopicState } from '../snapshot/cluster-snapshot.ts';
-import { perSnapshot } from '../snapshot/per-snapshot.ts';
+import { type ClusterSnapshot, perSnapshot, sumOf, type TopicState } from '../snapshot/cluster-snapshot.ts';
 
 const listOf = perSnapshot((snapshot): readonly TopicSummary[] => {
   const groups = groupsByTopic(snapshot);
@@ -151,20 +150,12 @@ function consumersOf(name: string, { groups }: ClusterSnapshot): TopicConsumer[]
 }
 
 async function createTopic({ body, admin, cluster }: ApiRequest): Promise<{ readonly name: string }> {
-  const { name, partitions, replicationFactor, configs } = checkedBody<CreateTopicRequest>(
-    body,
-    { name: text },
-    { partitions: wholeNumber(1), replicationFactor: wholeNumber(1), configs: mapOf(text) },
-  );
-  await admin.createTopic({
-    name,
-    ...(partitions === undefined ? {} : { partitions }),
-    ...(replicationFactor === undefined ? {} : { replicationFactor }),
-    ...(configs === undefined ? {} : { configs }),
-  });
+  const optional = { partitions: wholeNumber(1), replicationFactor: wholeNumber(1), configs: mapOf(text) };
+  const topic = checkedBody<CreateTopicRequest>(body, { name: text }, optional);
+  await admin.createTopic(topic);
   // The broker that the page asks next may not know the topic yet.
-  await cluster.topic(name).catch(() => undefined);
-  return { name };
+  await cluster.topic(topic.name).catch(() => undefined);
+  return { name: topic.name };
 }
 
 async function deleteTopic({ params, admin }: ApiRequest): Promise<Done> {

@@ -59,11 +59,8 @@ async function findHanging({ admin, cluster, clock, signal }: ApiRequest): Promi
 }
 
 async function abortHanging({ cluster, body }: ApiRequest): Promise<Done> {
-  const { topic, partition, ...given } = checkedBody<AbortHangingRequest>(
-    body,
-    { topic: text, partition: wholeNumber(0), startOffset: text },
-    {},
-  );
+  const checks = { topic: text, partition: wholeNumber(0), startOffset: text };
+  const { topic, partition, ...given } = checkedBody<AbortHangingRequest>(body, checks, {});
   const startOffset = Number(given.startOffset || Number.NaN);
   if (!Number.isSafeInteger(startOffset) || startOffset < 0) throw invalidRequest('startOffset must be an offset');
   await transactions.abortTransaction(cluster, { topic, partition }, startOffset);

@@ -1,18 +1,15 @@
-/** Reads the values of all metrics from the state of a broker. */
+/** Reads the values of all metrics from the state of a broker, and serves them. */
 
+import type { Clock } from '../../../base/clock.ts';
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { eventLoopLoad } from '../../../base/event-loop.ts';
 import { readProcessStatistics } from '../../../base/process-statistics.ts';
 import type { BrokerServices } from '../../../broker/services.ts';
-import type { Metric } from '../../../http/metrics/exposition.ts';
-import {
-  type Family,
-  family,
-  type LabelledValue,
-  labelText,
-  mapped,
-  single,
-} from '../../../http/metrics/exposition.ts';
+import { type Family, family, labelText, type Metric, mapped, single } from '../../../http/metrics/exposition.ts';
+import { metricsRoute } from '../../../http/metrics/route.ts';
+import { RequestError } from '../../../http/request-error.ts';
+import type { HttpRoute } from '../../../http/routes.ts';
+import type { HttpSettings } from '../../../http/settings.ts';
 import { changedPartitions } from '../../../metadata/delta.ts';
 import { LEADER_RECOVERY, NO_LEADER, type TopicImage } from '../../../metadata/image.ts';
 import type { Partition } from '../../../replication/partition.ts';
@@ -24,7 +21,21 @@ import { quorumFamilies } from './quorum-metrics.ts';
 
 const QUANTILES = [0.5, 0.95, 0.99, 0.999];
 
-export class MetricsCollector {
+/** Nothing is measured before the first scrape. */
+export function nodeMetricsRoutes(
+  context: HttpSettings & { readonly status: BrokerStatus; readonly clock: Clock },
+): HttpRoute[] {
+  const { status } = context;
+  let collector: MetricsCollector | undefined;
+  const collect = () => {
+    if (status.services === undefined) throw new RequestError(503, 'STARTING', status.reason);
+    collector ??= new MetricsCollector(status.services, status);
+    return collector.collect();
+  };
+  return [{ ...metricsRoute(collect, context), close: () => collector?.close() }];
+}
+
+class MetricsCollector {
   readonly #services: BrokerServices;
   readonly #status: BrokerStatus;
   readonly #lags: GroupLags;
@@ -201,28 +212,18 @@ function groupFamilies(groups: readonly GroupLag[]): Family[] {
   return [
     family(METRICS.members, groups, ({ groupId, members }) => [[groupId], members]),
     family(METRICS.committed, partitions, ({ labels, committed }) => [labels, committed]),
-    family(
-      METRICS.committedSum,
-      sumsByTopic(groups, ({ committed }) => committed),
-      (sum) => sum,
-    ),
+    sumsByTopic(METRICS.committedSum, groups, 'committed'),
     family(METRICS.lag, withRecords, ({ labels, records }) => [labels, records!]),
-    family(
-      METRICS.lagSum,
-      sumsByTopic(groups, ({ records }) => records),
-      (sum) => sum,
-    ),
+    sumsByTopic(METRICS.lagSum, groups, 'records'),
     family(METRICS.lagSeconds, withSeconds, ({ labels, seconds }) => [labels, seconds!]),
   ];
 }
 
-function sumsByTopic(
-  groups: readonly GroupLag[],
-  read: (lag: GroupLag['partitions'][number]) => number | undefined,
-): LabelledValue[] {
-  return groups.flatMap(({ groupId, partitions }) => {
+function sumsByTopic(metric: Metric, groups: readonly GroupLag[], field: 'committed' | 'records'): Family {
+  const all = groups.flatMap(({ groupId, partitions }) => {
     const sums = new Map<string, number>();
-    for (const lag of partitions) sums.set(lag.topic, (sums.get(lag.topic) ?? 0) + (read(lag) ?? 0));
-    return Array.from(sums, ([topic, sum]): LabelledValue => [[groupId, topic], sum]);
+    for (const lag of partitions) sums.set(lag.topic, (sums.get(lag.topic) ?? 0) + (lag[field] ?? 0));
+    return Array.from(sums, ([topic, sum]) => ({ labels: [groupId, topic], sum }));
   });
+  return family(metric, all, ({ labels, sum }) => [labels, sum]);
 }

@@ -1,8 +1,7 @@
 /** The metrics of the metadata quorum. */
 
 import type { BrokerServices } from '../../../broker/services.ts';
-import type { Metric } from '../../../http/metrics/exposition.ts';
-import { type Family, family, single } from '../../../http/metrics/exposition.ts';
+import { type Family, family, type Metric, single } from '../../../http/metrics/exposition.ts';
 import { latestEpoch } from '../../../metadata/quorums/raft/log-summary.ts';
 import { latestVoters } from '../../../metadata/quorums/raft/quorum-history.ts';
 import type { RaftState } from '../../../metadata/quorums/raft/raft-state.ts';
