@@ -74,7 +74,7 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'a follower joins the ISR before it has reached the start of the leader epoch',
-    firstSeeds: [51],
+    firstSeeds: [71],
     isRare: true,
     expectedMessage: NEW_LEADER_LACKS_RECORDS,
     stepKinds: ['produce', 'produce', 'kill', 'slow', 'killLeaderAfterIsrExpansion', 'killLeaderAfterIsrExpansion'],

@@ -56,7 +56,7 @@ export async function compact(
   tools: CompactionTools,
 ): Promise<Compaction | undefined> {
   assert(!log.compaction.isRunning, 'a log is compacted once at a time');
-  log.compaction.begin();
+  log.compaction.isRunning = true;
   try {
     return await new CompactionRun(log, range, tools).run();
   } catch (error) {
@@ -66,7 +66,7 @@ export async function compact(
     log.health.noteError(error, 'compact the log');
     return undefined;
   } finally {
-    log.compaction.end();
+    log.compaction.isRunning = false;
   }
 }
 
@@ -100,7 +100,7 @@ class CompactionRun {
     });
     for (const group of groups) await this.#replace(group);
     const summary = await engine.end();
-    log.compaction.advanceTo(endOffset);
+    log.compaction.cleanedTo = endOffset;
     return {
       ...summary,
       upTo: endOffset,

@@ -8,7 +8,6 @@ import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
 import { type Offset, partitionName } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { CompactionProgress } from '../cleaner/compaction-progress.ts';
 import type { DiskSpace } from '../directories/disk-reserve.ts';
 import { ProducerStates } from '../producers/producer-state.ts';
 import { SnapshotFiles } from '../producers/snapshot-files.ts';
@@ -47,6 +46,13 @@ export interface LogOptions {
   readonly producerIdExpirationMs?: number | undefined;
   /** Everything below is compacted, according to the cleaner's checkpoint; undefined if the log was never compacted. */
   readonly cleanedTo?: Offset | undefined;
+}
+
+interface CompactionProgress {
+  /** Everything below is compacted; undefined if this log was never compacted. */
+  cleanedTo: Offset | undefined;
+  /** Retention waits meanwhile: compaction would bring back what retention deletes from the same segments. */
+  isRunning: boolean;
 }
 
 const MAX_OPEN_FILES = 256;
@@ -95,7 +101,7 @@ export class LogState {
     this.epochs = new LeaderEpochs(partitionDirectory, fileSystem);
     this.snapshots = new SnapshotFiles({ partitionDirectory, names: fileNames }, fileSystem);
     this.producers = new ProducerStates(options.producerIdExpirationMs);
-    this.compaction = new CompactionProgress(options.cleanedTo);
+    this.compaction = { cleanedTo: options.cleanedTo, isRunning: false };
     this.health = new LogHealth(
       { name: this.name, partitionDirectory, diskSpace, onFailure: (error) => this.listeners.onFailure?.(error) },
       { clock, logger: this.logger },

@@ -484,12 +484,13 @@ export class Log {
   }
 
   #afterTruncation(): void {
-    const { segments } = this.#parts;
+    const { segments, partitionDirectory, checkpoints, durability, compaction } = this.#parts;
     // The removal of producer snapshots must be durable, or they would come back beside other records.
-    this.#parts.partitionDirectory.noteChange();
-    this.#parts.checkpoints.truncated();
-    this.#parts.durability.markTruncated();
-    this.#parts.compaction.truncateTo(segments.active.baseOffset);
+    partitionDirectory.noteChange();
+    checkpoints.truncated();
+    durability.markTruncated();
+    // Later appends to the active segment are not compacted.
+    compaction.cleanedTo &&= Math.min(compaction.cleanedTo, segments.active.baseOffset);
     segments.tail.reset();
   }
 
