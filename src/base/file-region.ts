@@ -8,6 +8,8 @@ export interface FileRegion {
   readonly file: FileHandle;
   readonly position: number;
   readonly length: number;
+  /** This process has just written the bytes, so nobody needs to ask whether they are in the page cache. */
+  readonly isRecent?: boolean;
   release(): void;
 }
 

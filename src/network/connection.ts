@@ -3,6 +3,7 @@
  * in the order of the requests. Does not know what a request means.
  *
  *     onData -> FrameReader -> #serve (handler, in order) -> ReplyQueue -> SocketWriter -> socket
+ *        └────> #serveInPlace (whole requests, no copy) ─────────^
  *
  * It stops reading if too many requests are in flight, too many responses are queued, or the memory budget is
  * exhausted.
@@ -11,15 +12,25 @@
 import { type Clock, nextTick, type Timer } from '../base/clock.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import { messageOf } from '../base/errors.ts';
+import type { LatencyHistogram } from '../base/latency-histogram.ts';
 import type { Libc } from '../base/libc.ts';
 import type { Logger } from '../base/logger.ts';
+import { WakeUp } from '../base/wake-up.ts';
 import type { ConnectionLimits } from './connection-limits.ts';
 import { type ConnectionEvent, type ConnectionState, TRANSITIONS } from './connection-state.ts';
 import type { FrameMemory } from './frame-memory.ts';
 import { FRAME_PREFIX_BYTES, FrameReader, FrameRejected } from './frame-reader.ts';
 import { LoginBudget, type LoginMemory } from './login-memory.ts';
 import type { BudgetWaiter, MemoryBudget, RequestBudget } from './memory-budget.ts';
-import { type Reply, ReplyQueue, type ReplySlot, releaseReply } from './reply-queue.ts';
+import {
+  hasParts,
+  type Reply,
+  type ReplyOwner,
+  ReplyQueue,
+  type ReplyRange,
+  ReplySlot,
+  releaseReply,
+} from './reply-queue.ts';
 import { PeerGone, type SendStatistics } from './send-file.ts';
 import { SessionSlots } from './session-slots.ts';
 import { SocketWriter } from './socket-writer.ts';
@@ -62,7 +73,19 @@ export interface Connection {
  * Handles a request (without its length prefix). Requests are passed in order of arrival, and what a handler does
  * before its first `await` is done before the next request is passed. An error closes the connection.
  */
-export type RequestHandler = (frame: Buffer, connection: Connection) => Reply | Promise<Reply>;
+export interface RequestHandler {
+  (frame: Buffer, connection: Connection): Reply | Promise<Reply>;
+  /** Is asked first, after the client has authenticated. */
+  readonly inPlace?: InPlaceHandler;
+}
+
+/** Serves the request from `start` to `end` of bytes that are valid only until it returns, or returns false. */
+export type InPlaceHandler = (bytes: Buffer, start: number, end: number, connection: InPlaceConnection) => boolean;
+
+export interface InPlaceConnection extends Connection {
+  /** Takes the next place in the order of responses. */
+  openReply(latency: LatencyHistogram | undefined): ReplySlot;
+}
 
 export interface ConnectionDependencies {
   readonly clock: Clock;
@@ -74,18 +97,14 @@ export interface ConnectionDependencies {
   readonly statistics: SendStatistics;
   readonly limits: ConnectionLimits;
   readonly handler: RequestHandler;
-  /** The connection of the listener that has received bytes last. */
-  readonly lastRead: { connectionId: number };
 }
 
 /** API key, API version and correlation id: the shortest request header. */
 const MIN_REQUEST_BYTES = 8;
 /** Clients that send at least 64 KiB/s are slow, but not stalled. */
 const SLOWEST_UPLOAD_BYTES_PER_MS = 64;
-/** Minimum size of a read that is part of a large request. */
-const LARGE_READ_BYTES = 16 * 1024;
 
-export class ServedConnection implements Connection {
+export class ServedConnection implements InPlaceConnection, ReplyOwner {
   readonly id: number;
   readonly listenerName: string;
   readonly remoteAddress: string;
@@ -95,13 +114,14 @@ export class ServedConnection implements Connection {
   authenticated: boolean;
   /** Receives the events of the socket. */
   readonly socketListener: SocketListener = {
-    onData: (chunk) => this.#onData(chunk),
+    onData: (chunk) => this.#wakeUp.read(this.#onData, chunk),
     readInto: () => this.#reader.readInto(),
     onEnd: () => this.#onEnd(),
     onDrain: () => this.#onProgress(),
     onClose: (error) => this.#onGone(error),
   };
   readonly #socket: TransportSocket;
+  readonly #wakeUp: WakeUp;
   readonly #deps: ConnectionDependencies;
   readonly #limits: ConnectionLimits;
   readonly #budget: RequestBudget;
@@ -153,6 +173,7 @@ export class ServedConnection implements Connection {
     this.localPort = socket.localPort;
     this.#socket = socket;
     this.#deps = deps;
+    this.#wakeUp = WakeUp.of(deps.clock);
     this.#limits = deps.limits;
     this.#openedMs = this.#lastActiveMs = this.#phaseSinceMs = deps.clock.monotonicMs();
     const maxBytes = (): number =>
@@ -220,19 +241,61 @@ export class ServedConnection implements Connection {
     this.#fail('unfinished logins use too much memory, and this one is the oldest');
   }
 
-  #onData(chunk: Buffer): void {
+  readonly #onData = (chunk: Buffer): void => {
     if (this.#phase !== 'serving') return;
     this.#events++;
-    this.#reader.push(chunk);
-    this.#serveCompleteRequests();
-    const { lastRead } = this.#deps;
-    const areOthersActive = lastRead.connectionId !== this.id;
-    lastRead.connectionId = this.id;
-    if (chunk.length >= LARGE_READ_BYTES || (areOthersActive && this.#replies.readyBytes > 0)) this.#sendAfterTurn();
-    else this.#sendReady();
-    this.#reader.settle();
+    const served = this.#reader.heldBytes === 0 ? this.#serveInPlace(chunk) : 0;
+    if (served < chunk.length && this.#phase === 'serving') {
+      this.#reader.push(served === 0 ? chunk : chunk.subarray(served));
+      this.#serveCompleteRequests();
+      this.#reader.settle();
+      this.#scheduleSend();
+    }
+    this.#updateReading();
     this.#waitForBudget();
     if (!this.authenticated) this.#deps.loginMemory.evictExcess();
+  };
+
+  /** Serves whole requests from the start of the chunk, as long as that needs no copy. Returns their size. */
+  #serveInPlace(chunk: Buffer): number {
+    const { inPlace } = this.#deps.handler;
+    if (inPlace === undefined || !this.authenticated) return 0;
+    let at = 0;
+    while (chunk.length - at >= FRAME_PREFIX_BYTES && this.#mayServe()) {
+      const size = (chunk[at]! << 24) | (chunk[at + 1]! << 16) | (chunk[at + 2]! << 8) | chunk[at + 3]!;
+      const start = at + FRAME_PREFIX_BYTES;
+      if (size < MIN_REQUEST_BYTES || size > this.#limits.maxFrameBytes || start + size > chunk.length) break;
+      if (!this.#triesInPlace(inPlace, chunk, start, start + size)) break;
+      this.#reader.countFrame(size);
+      at = start + size;
+    }
+    return at;
+  }
+
+  #triesInPlace(inPlace: InPlaceHandler, bytes: Buffer, start: number, end: number): boolean {
+    try {
+      return inPlace(bytes, start, end, this);
+    } catch (error) {
+      this.#fail(`a request failed: ${messageOf(error)}`, error);
+      return true;
+    }
+  }
+
+  openReply(latency: LatencyHistogram | undefined): ReplySlot {
+    const slot = new ReplySlot(this);
+    slot.latency = latency;
+    if (latency !== undefined) slot.startMs = this.#wakeUp.monotonicMs();
+    this.#replies.add(slot);
+    return slot;
+  }
+
+  onAnswer(slot: ReplySlot, reply: Reply | ReplyRange): void {
+    if (slot.latency !== undefined) {
+      const nowMs = this.#wakeUp.monotonicMs();
+      slot.latency.record(nowMs - slot.startMs, nowMs);
+    }
+    this.#answered(slot, reply);
+    this.#scheduleSend();
   }
 
   onPeerEnd(listener: () => void): void {
@@ -276,15 +339,10 @@ export class ServedConnection implements Connection {
     this.#updateReading();
   }
 
-  /**
-   * Sends when all requests of this turn of the event loop have been handled. Several large requests then need one system call
-   * for their responses. With many connections, handling all and then answering all is a fifth faster than taking turns.
-   */
-  #sendAfterTurn(): void {
-    this.#updateReading();
+  #scheduleSend(): void {
     if (this.#sendScheduled) return;
     this.#sendScheduled = true;
-    this.#deps.clock.afterTurn(this.#sendLater);
+    this.#wakeUp.send(this.#sendLater);
   }
 
   /** Passes complete requests to the handler while the limits allow. */
@@ -329,7 +387,15 @@ export class ServedConnection implements Connection {
   }
 
   #serve(frame: Buffer): void {
-    const slot = this.#replies.open(frame.length + FRAME_PREFIX_BYTES);
+    const { inPlace } = this.#deps.handler;
+    const requestBytes = frame.length + FRAME_PREFIX_BYTES;
+    if (inPlace !== undefined && this.authenticated && this.#triesInPlace(inPlace, frame, 0, frame.length)) {
+      this.recycle(frame);
+      this.#budget.release(requestBytes);
+      return;
+    }
+    const slot = this.openReply(undefined);
+    slot.requestBytes = requestBytes;
     let outcome: Reply | Promise<Reply>;
     try {
       outcome = this.#deps.handler(frame, this);
@@ -348,11 +414,11 @@ export class ServedConnection implements Connection {
     } else this.#answered(slot, outcome);
   }
 
-  #answered(slot: ReplySlot, reply: Reply): void {
+  #answered(slot: ReplySlot, reply: Reply | ReplyRange): void {
     this.#events++;
     if (this.#phase === 'closed' || this.#dropsResponses) releaseReply(reply);
     else this.#replies.answer(slot, reply);
-    this.#budget.release(slot.requestBytes);
+    if (slot.requestBytes > 0) this.#budget.release(slot.requestBytes);
   }
 
   #handlerFailed(slot: ReplySlot, error: unknown): void {
@@ -387,14 +453,15 @@ export class ServedConnection implements Connection {
         this.#dropsResponses = true;
         this.#replies.discard();
         this.#move('stop');
-      } else if (reply !== 'none') this.#writer.enqueue(reply);
+      } else if (hasParts(reply)) this.#writer.enqueue(reply);
+      else if (reply !== 'none') this.#writer.enqueueRange(reply);
     }
     this.#writer.flush();
     if (this.#phase !== 'draining') return;
     if (this.#writer.idle && (this.#dropsResponses || this.#replies.length === 0)) this.#move('flushed');
   }
 
-  #takeReply(): Reply | undefined {
+  #takeReply(): Reply | ReplyRange | undefined {
     return this.#dropsResponses ? undefined : this.#replies.takeReady();
   }
 

@@ -137,6 +137,12 @@ export class FrameReader {
     return this.#assemble(size);
   }
 
+  /** Also for a frame that the caller has taken from a chunk itself. */
+  countFrame(bytes: number): void {
+    this.#framesRead++;
+    this.#lastFrameBytes = bytes;
+  }
+
   /** Reserves the rest of the incomplete frame, even if the budget is exhausted. Throws FrameRejected. */
   reserve(): void {
     if (this.#assembly !== undefined || this.#available < FRAME_PREFIX_BYTES) return;
@@ -184,8 +190,7 @@ export class FrameReader {
     if (this.#filled < whole) return undefined;
     this.#assembly = undefined;
     this.#filled = 0;
-    this.#framesRead++;
-    this.#lastFrameBytes = frame.length;
+    this.countFrame(frame.length);
     return frame;
   }
 

@@ -134,7 +134,6 @@ class SocketAcceptor implements Listener {
       statistics: this.statistics,
       limits,
       handler: options.handler,
-      lastRead: { connectionId: -1 },
     };
     this.#unauthenticated = new UnauthenticatedConnections(this.#deps.limits.maxUnauthenticatedPerAddress);
     this.#refusals = new RateLimitedLog(deps.clock, deps.logger, 'Connection refused');

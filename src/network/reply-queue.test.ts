@@ -2,16 +2,22 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../base/random.ts';
 import { firstSeed } from '../base/random-tests.test-support.ts';
-import { type Reply, ReplyQueue, releaseReply } from './reply-queue.ts';
+import { type Reply, ReplyQueue, ReplySlot, releaseReply } from './reply-queue.ts';
+
+function openSlot(queue: ReplyQueue): ReplySlot {
+  const slot = new ReplySlot({ onAnswer: (answered, reply) => queue.answer(answered, reply) });
+  queue.add(slot);
+  return slot;
+}
 
 test('responses are returned in the order of the requests', () => {
   const random = seededRandom(firstSeed);
   const queue = new ReplyQueue();
-  const open: { number: number; slot: ReturnType<ReplyQueue['open']> }[] = [];
+  const open: { number: number; slot: ReplySlot }[] = [];
   const taken: string[] = [];
   let opened = 0;
   for (let step = 0; step < 5000; step++) {
-    if (random.fraction() < 0.5) open.push({ number: opened++, slot: queue.open(1) });
+    if (random.fraction() < 0.5) open.push({ number: opened++, slot: openSlot(queue) });
     else if (open.length > 0) {
       const [one] = open.splice(random.below(open.length), 1);
       queue.answer(one!.slot, [Buffer.from(String(one!.number))]);
@@ -37,8 +43,8 @@ test('discarding the queue releases the regions of all responses', () => {
   let released = 0;
   const region = { file: undefined as never, position: 0, length: 10, release: () => void released++ };
   const queue = new ReplyQueue();
-  queue.open(1);
-  const second = queue.open(1);
+  openSlot(queue);
+  const second = openSlot(queue);
   queue.answer(second, [Buffer.alloc(4), region, region]);
   assert.equal(queue.readyBytes, 24);
   queue.discard();

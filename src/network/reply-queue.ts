@@ -2,7 +2,9 @@
  * Puts the responses of a connection in the order of its requests, whatever order their handlers finish in. Owns the
  * responses and their file regions until the writer takes them.
  */
+
 import { isFileRegion, partsLength, type ReplyPart } from '../base/file-region.ts';
+import type { LatencyHistogram } from '../base/latency-histogram.ts';
 
 /**
  * A response: parts that include the length prefix, `none` if the request has no response (acks=0), or `close` to close
@@ -10,22 +12,48 @@ import { isFileRegion, partsLength, type ReplyPart } from '../base/file-region.t
  */
 export type Reply = readonly ReplyPart[] | 'none' | 'close';
 
+/** A response in memory that it shares with others. Neighbours are sent as one part, and need no view of their own. */
+export interface ReplyRange {
+  readonly bytes: Buffer;
+  readonly start: number;
+  readonly end: number;
+}
+
+export interface ReplyOwner {
+  onAnswer(slot: ReplySlot, reply: Reply | ReplyRange): void;
+}
+
 /** The place of a request in the queue. */
-export interface ReplySlot {
+export class ReplySlot {
+  reply: Reply | ReplyRange | undefined = undefined;
+  next: ReplySlot | undefined = undefined;
   /** Size of the request in the memory budget. */
-  readonly requestBytes: number;
-  reply: Reply | undefined;
+  requestBytes = 0;
+  /** Gets the time from `startMs` to the answer. */
+  latency: LatencyHistogram | undefined = undefined;
+  startMs = 0;
+  readonly #owner: ReplyOwner;
+
+  constructor(owner: ReplyOwner) {
+    this.#owner = owner;
+  }
+
+  /** Call it once, also if the connection has closed. */
+  answer(reply: Reply | ReplyRange): void {
+    this.#owner.onAnswer(this, reply);
+  }
 }
 
 export class ReplyQueue {
-  readonly #slots: ReplySlot[] = [];
-  #head = 0;
+  #first: ReplySlot | undefined;
+  #last: ReplySlot | undefined;
+  #length = 0;
   #unanswered = 0;
   #readyBytes = 0;
 
   /** Requests whose response has not been taken. */
   get length(): number {
-    return this.#slots.length - this.#head;
+    return this.#length;
   }
 
   /** Requests whose handler has not finished. */
@@ -38,50 +66,52 @@ export class ReplyQueue {
     return this.#readyBytes;
   }
 
-  open(requestBytes: number): ReplySlot {
-    const slot: ReplySlot = { requestBytes, reply: undefined };
-    this.#slots.push(slot);
+  add(slot: ReplySlot): void {
+    if (this.#last === undefined) this.#first = slot;
+    else this.#last.next = slot;
+    this.#last = slot;
+    this.#length++;
     this.#unanswered++;
-    return slot;
   }
 
-  answer(slot: ReplySlot, reply: Reply): void {
+  answer(slot: ReplySlot, reply: Reply | ReplyRange): void {
     slot.reply = reply;
     this.#unanswered--;
-    if (typeof reply !== 'string') this.#readyBytes += partsLength(reply);
+    this.#readyBytes += sizeOf(reply);
   }
 
   /** The next response in order, or undefined. The caller must release its file regions. */
-  takeReady(): Reply | undefined {
-    const reply = this.#slots[this.#head]?.reply;
-    if (reply === undefined) return undefined;
-    if (typeof reply !== 'string') this.#readyBytes -= partsLength(reply);
-    this.#head++;
-    if (this.#head === this.#slots.length) {
-      this.#slots.length = 0;
-      this.#head = 0;
-    } else if (this.#head >= COMPACT_AT) {
-      this.#slots.splice(0, this.#head);
-      this.#head = 0;
-    }
-    return reply;
+  takeReady(): Reply | ReplyRange | undefined {
+    const slot = this.#first;
+    if (slot?.reply === undefined) return undefined;
+    this.#first = slot.next;
+    slot.next = undefined;
+    if (--this.#length === 0) this.#last = undefined;
+    this.#readyBytes -= sizeOf(slot.reply);
+    return slot.reply;
   }
 
   /** Releases all responses that will not be sent, and forgets the requests that are still being handled. */
   discard(): void {
-    for (let index = this.#head; index < this.#slots.length; index++) {
-      const { reply } = this.#slots[index]!;
-      if (reply !== undefined) releaseReply(reply);
+    for (let slot = this.#first; slot !== undefined; slot = slot.next) {
+      if (slot.reply !== undefined) releaseReply(slot.reply);
     }
-    this.#slots.length = 0;
-    this.#head = this.#unanswered = this.#readyBytes = 0;
+    this.#first = this.#last = undefined;
+    this.#length = this.#unanswered = this.#readyBytes = 0;
   }
 }
 
-const COMPACT_AT = 64;
+export function hasParts(reply: Reply | ReplyRange): reply is readonly ReplyPart[] {
+  return Array.isArray(reply);
+}
+
+function sizeOf(reply: Reply | ReplyRange): number {
+  if (typeof reply === 'string') return 0;
+  return hasParts(reply) ? partsLength(reply) : reply.end - reply.start;
+}
 
 /** Releases the file regions of a response that will not be sent. */
-export function releaseReply(reply: Reply): void {
-  if (typeof reply === 'string') return;
+export function releaseReply(reply: Reply | ReplyRange): void {
+  if (!hasParts(reply)) return;
   for (const part of reply) if (isFileRegion(part)) part.release();
 }

@@ -93,8 +93,9 @@ export class RegionSender {
   /** Starts a region. The previous one must be done. */
   start(region: FileRegion): void {
     this.#region = region;
-    this.#position = this.#residentUntil = region.position;
+    this.#position = region.position;
     this.#end = region.position + region.length;
+    this.#residentUntil = region.isRecent === true ? this.#end : region.position;
   }
 
   /**
@@ -196,7 +197,8 @@ export class RegionSender {
     const target = this.#chunk.subarray(0, Math.min(this.#chunk.length, this.#end - this.#position));
     const { libc } = this.#options;
     this.#isWaiting = true;
-    if (libc !== undefined && region.file.fd >= 0 && libc.isResident(region.file.fd, this.#position, target.length)) {
+    const { fd } = region.file;
+    if (fd >= 0 && (region.isRecent === true || libc?.isResident(fd, this.#position, target.length) === true)) {
       this.#writeChunk(region, target, region.file.readSync(target, this.#position));
       return 'waiting';
     }

@@ -4,8 +4,10 @@
  * end of the log is woken only once per response. Owns the parts from `enqueue` until they are sent or `abort` is
  * called.
  */
+
 import { type FileRegion, isFileRegion, type ReplyPart } from '../base/file-region.ts';
 import type { Libc } from '../base/libc.ts';
+import type { ReplyRange } from './reply-queue.ts';
 import { RegionSender, type RegionSenderOptions, type SendStatistics } from './send-file.ts';
 import type { TransportSocket } from './transport.ts';
 
@@ -16,10 +18,10 @@ export interface SocketWriterOptions extends Omit<RegionSenderOptions, 'onReady'
 
 /** Up to this size, reading a region is cheaper than another system call and packet. */
 const SMALL_REGION_BYTES = 16 * 1024;
-/** Maximum size of the regions that are read for one write. */
-const MAX_READ_BYTES = 256 * 1024;
-/** Up to this average size, copying buffers together is cheaper than passing each of them through the socket's queue. */
-const MAX_JOINED_PART_BYTES = 1024;
+/** Up to this size, a copy is cheaper than another system call. */
+const SMALL_PART_BYTES = 64 * 1024;
+/** All connections share it: what the kernel does not take at once is copied. */
+const gathered = Buffer.allocUnsafeSlow(256 * 1024);
 
 export class SocketWriter {
   readonly #socket: TransportSocket;
@@ -34,6 +36,10 @@ export class SocketWriter {
   };
   #parts: ReplyPart[] = [];
   #head = 0;
+  /** Ranges that follow each other in the same memory, and come after all parts. */
+  #rangeBytes: Buffer | undefined;
+  #rangeStart = 0;
+  #rangeEnd = 0;
   #waitingBytes = 0;
   #running = false;
   #aborted = false;
@@ -66,13 +72,34 @@ export class SocketWriter {
 
   /** Adds a response. `flush` writes it. */
   enqueue(parts: readonly ReplyPart[]): void {
+    this.#closeRange();
     for (const part of parts) {
       this.#waitingBytes += part.length;
       this.#parts.push(part);
     }
   }
 
+  enqueueRange({ bytes, start, end }: ReplyRange): void {
+    if (bytes !== this.#rangeBytes || start !== this.#rangeEnd) {
+      this.#closeRange();
+      this.#rangeBytes = bytes;
+      this.#rangeStart = start;
+    }
+    this.#rangeEnd = end;
+    this.#waitingBytes += end - start;
+  }
+
+  #closeRange(): void {
+    const bytes = this.#rangeBytes;
+    if (bytes === undefined) return;
+    this.#rangeBytes = undefined;
+    this.#parts.push(
+      new Uint8Array(bytes.buffer, bytes.byteOffset + this.#rangeStart, this.#rangeEnd - this.#rangeStart),
+    );
+  }
+
   flush(): void {
+    this.#closeRange();
     if (this.#running || this.#aborted) return;
     this.#running = true;
     while (!this.#aborted) {
@@ -104,20 +131,31 @@ export class SocketWriter {
     if (!this.#aborted) this.#onProgress();
   }
 
-  /** Sends the region at the head of the queue, or all buffers up to the next large region. */
+  /** Sends the small parts at the head of the queue together, or one large part. */
   #next(): void {
-    let end = this.#head;
-    for (let readBytes = 0; end < this.#parts.length; end++) {
-      const part = this.#parts[end]!;
-      if (!isFileRegion(part)) continue;
-      readBytes += part.length;
-      if (readBytes > MAX_READ_BYTES) break;
-      const bytes = this.#readSmall(part);
-      if (bytes === undefined) break;
-      this.#parts[end] = bytes;
+    const first = this.#parts[this.#head]!;
+    const isAlone = this.#head + 1 === this.#parts.length && !isFileRegion(first);
+    const length = isAlone ? 0 : this.#gather();
+    if (length > 0) this.#send(gathered, length);
+    else if (isFileRegion(first)) this.#startRegion(first);
+    else {
+      this.#head++;
+      this.#send(first, first.length);
     }
-    if (end > this.#head) this.#writeBuffers(end);
-    else this.#startRegion(this.#parts[end] as FileRegion);
+  }
+
+  /** Moves small parts from the queue to `gathered`, and returns their size. */
+  #gather(): number {
+    let length = 0;
+    for (; this.#head < this.#parts.length; this.#head++) {
+      const part = this.#parts[this.#head]!;
+      if (length + part.length > gathered.length || part.length > SMALL_PART_BYTES) break;
+      if (length === 0 && part.length === 0) break;
+      if (!isFileRegion(part)) gathered.set(part, length);
+      else if (!this.#readSmall(part, length)) break;
+      length += part.length;
+    }
+    return length;
   }
 
   #startRegion(region: FileRegion): void {
@@ -130,48 +168,33 @@ export class SocketWriter {
   }
 
   /** Reads and releases a small region if it is in the page cache and the socket is not full. */
-  #readSmall(region: FileRegion): Uint8Array | undefined {
+  #readSmall(region: FileRegion, at: number): boolean {
     const { file, position, length } = region;
-    if (length > SMALL_REGION_BYTES || this.#libc === undefined || file.fd < 0) return undefined;
-    if (this.#socket.writableLength > 0 || !this.#libc.isResident(file.fd, position, length)) return undefined;
-    const bytes = Buffer.allocUnsafe(length);
+    if (length > SMALL_REGION_BYTES || file.fd < 0 || this.#socket.writableLength > 0) return false;
+    if (region.isRecent !== true && this.#libc?.isResident(file.fd, position, length) !== true) return false;
     try {
-      if (file.readSync(bytes, position) < length) return undefined;
+      if (file.readSync(gathered.subarray(at, at + length), position) < length) return false;
     } catch {
       // Leave it in the queue: sending it fails as well and closes the connection.
-      return undefined;
+      return false;
     }
     this.#statistics.copiedBytes += length;
     region.release();
-    return bytes;
+    return true;
   }
 
   /**
-   * A write before a region needs a callback to continue with the region if the kernel does not take all bytes at once.
-   * Without a region, the queue of the socket is enough.
+   * If the kernel does not take all bytes at once, a write before a region needs a callback to continue with the region.
+   * Otherwise the queue of the socket is enough.
    */
-  #writeBuffers(end: number): void {
-    const needsCallback = end < this.#parts.length;
-    if (end - this.#head > 1) this.#joinSmall(end);
-    const several = end - this.#head > 1;
-    if (several) this.#socket.cork();
-    for (let index = this.#head; index < end; index++) {
-      const bytes = this.#parts[index] as Uint8Array;
-      this.#waitingBytes -= bytes.length;
-      this.#write(bytes, needsCallback && index === end - 1);
-    }
-    this.#head = end;
+  #send(bytes: Uint8Array, length: number): void {
+    const needsCallback = this.#head < this.#parts.length;
+    this.#waitingBytes -= length;
     this.#compact();
-    if (several) this.#socket.uncork();
-  }
-
-  /** Replaces the buffers up to `end` by a single one, if they are small. */
-  #joinSmall(end: number): void {
-    let bytes = 0;
-    for (let index = this.#head; index < end; index++) bytes += this.#parts[index]!.length;
-    if (bytes > MAX_JOINED_PART_BYTES * (end - this.#head)) return;
-    this.#parts[end - 1] = Buffer.concat(this.#parts.slice(this.#head, end) as Uint8Array[], bytes);
-    this.#head = end - 1;
+    const taken = this.#socket.writeNow?.(bytes, length) ?? 0;
+    if (taken === length) return;
+    const rest = bytes.subarray(taken, length);
+    this.#write(bytes === gathered ? Buffer.from(rest) : rest, needsCallback);
   }
 
   #write(bytes: Uint8Array, needsCallback: boolean): void {

@@ -2,6 +2,7 @@
  * TCP and TLS as a dependency, so that tests can replace them with a simulated network. `nodeTransport` is the real
  * implementation.
  */
+import { writeSync } from 'node:fs';
 import { connect as connectSocket, createServer, isIP, type OnReadOpts, type Server, Socket } from 'node:net';
 import { type ConnectionOptions, connect as secureConnect, TLSSocket, type TlsOptions } from 'node:tls';
 import { assert } from '../base/assert.ts';
@@ -45,6 +46,11 @@ export interface TransportSocket {
    * them.
    */
   write(bytes: Uint8Array, flushed?: (error?: Error | null) => void): boolean;
+  /**
+   * Passes the first `length` bytes straight to the kernel, if nothing is queued. Returns how many it has taken; the caller
+   * writes the rest. Keeps no reference to the bytes.
+   */
+  writeNow?(bytes: Uint8Array, length: number): number;
   /** Writes between `cork` and `uncork` are combined into one system call. */
   cork(): void;
   uncork(): void;
@@ -157,6 +163,17 @@ class NodeSocket implements TransportSocket {
 
   write(bytes: Uint8Array, flushed?: (error?: Error | null) => void): boolean {
     return this.#socket.write(bytes, flushed);
+  }
+
+  writeNow(bytes: Uint8Array, length: number): number {
+    const descriptor = this.descriptor();
+    if (descriptor < 0 || this.#socket.writableLength > 0 || !this.#socket.writable) return 0;
+    try {
+      return writeSync(descriptor, bytes, 0, length);
+    } catch {
+      // The socket is full or broken. `write` waits or reports it.
+      return 0;
+    }
   }
 
   cork(): void {
@@ -373,6 +390,10 @@ class OutgoingSocket implements TransportSocket {
   write(bytes: Uint8Array, flushed?: (error?: Error | null) => void): boolean {
     assert(this.#socket !== undefined, 'nothing is written before the connection is made');
     return this.#socket.write(bytes, flushed);
+  }
+
+  writeNow(bytes: Uint8Array, length: number): number {
+    return this.#socket?.writeNow(bytes, length) ?? 0;
   }
 
   cork(): void {

@@ -14,6 +14,7 @@ import { createDispatch, type RequestInterceptor } from '../broker/requests/disp
 import { FetchSessions } from '../broker/requests/fetch-sessions.ts';
 import { HandlerFailures } from '../broker/requests/handler-failures.ts';
 import { createHandlers } from '../broker/requests/handlers.ts';
+import { createInPlaceDispatch } from '../broker/requests/in-place.ts';
 import { type FrameHandler, frameHandlerOf, internalConnection } from '../broker/requests/internal-requests.ts';
 import { listenerRoles } from '../broker/requests/listener-apis.ts';
 import { RequestStatistics } from '../broker/requests/request-statistics.ts';
@@ -123,7 +124,7 @@ function createRequestHandlers(
   internal.handleEnveloped = frameHandlerOf(
     createDispatch(forController, dependencies, { accessControl, quotas, controllerProblem }),
   );
-  const dispatch = createDispatch(handlers, dependencies, {
+  const options = {
     accessControl,
     audit: auditLog.isEnabled ? new RequestAudit(auditLog, { clock, topicName: accessControl.topicName }) : undefined,
     authenticator: saslAuthenticator,
@@ -133,8 +134,10 @@ function createRequestHandlers(
     servingGate,
     controllerProblem,
     interceptor,
-  });
-  return services.requestStatistics.measure(handlers, dispatch);
+  };
+  const statistics = services.requestStatistics;
+  const inPlace = createInPlaceDispatch(handlers, { ...dependencies, statistics }, options);
+  return Object.assign(statistics.measure(handlers, createDispatch(handlers, dependencies, options)), { inPlace });
 }
 
 /** Until the metadata is complete, only controller listeners are open. */

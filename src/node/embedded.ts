@@ -187,7 +187,7 @@ class EmbeddedBrokerProcess {
     });
     const logger = logLevel === undefined ? silentLogger : createLogger(logLevel);
     const http = this.#options.http ? new (await import('./http/node-http.ts')).NodeHttp(loaded, logger) : undefined;
-    this.#broker = await startNode({ config: loaded }, { logger, interceptor: this.#faults.intercept, http });
+    this.#broker = await startNode({ config: loaded }, { logger, interceptor: this.#faults, http });
     this.#httpUrl = http?.url;
     this.#running = new AbortController();
     const { host: advertisedHost, port: openPort } = this.#broker.advertised[0]!;

@@ -77,7 +77,7 @@ export async function startNode(
     transport: nodeTransport,
     onServices: () => undefined,
     onFailure: () => undefined,
-    interceptor: () => undefined,
+    interceptor: { isActive: false, intercept: () => undefined },
     auditLogger: dependencies.logger,
     ...dependencies,
     clock,

@@ -25,7 +25,7 @@ interface ActiveFault {
 /** Clients need the response to ApiVersions for every other request. */
 const EXEMPT = 'ApiVersions';
 
-export class RequestFaults {
+export class RequestFaults implements RequestInterceptor {
   readonly #requestNames: readonly string[];
   readonly #sleep: (ms: number) => Promise<void>;
   #faults: ActiveFault[] = [];
@@ -61,13 +61,16 @@ export class RequestFaults {
     this.#faults = [];
   }
 
-  readonly intercept: RequestInterceptor = (name) => {
-    if (this.#faults.length === 0) return undefined;
+  get isActive(): boolean {
+    return this.#faults.length > 0;
+  }
+
+  intercept(name: string): Promise<ErrorCode | 'close' | undefined> | undefined {
     const active = this.#faults.find(({ requests }) => requests?.includes(name) ?? name !== EXEMPT);
     if (active === undefined) return undefined;
     if (--active.timesLeft <= 0) this.#faults = this.#faults.filter((each) => each !== active);
     return this.#apply(active.fault);
-  };
+  }
 
   async #apply({ delayMs = 0, error, disconnect = false }: RequestFault): Promise<ErrorCode | 'close' | undefined> {
     if (delayMs > 0) await this.#sleep(delayMs);

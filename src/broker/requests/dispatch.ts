@@ -50,11 +50,15 @@ export interface DispatchDependencies {
   readonly failures: HandlerFailures;
 }
 
-/**
- * Decides about a request before its handler, by the name of its API: an error code is the response, `close` closes the
- * connection, and undefined handles the request as usual.
- */
-export type RequestInterceptor = (name: string) => Promise<ErrorCode | 'close' | undefined> | undefined;
+export interface RequestInterceptor {
+  /** False while it has nothing to decide. */
+  readonly isActive: boolean;
+  /**
+   * Decides about a request before its handler, by the name of its API: an error code is the response, `close` closes the
+   * connection, and undefined handles the request as usual.
+   */
+  intercept(name: string): Promise<ErrorCode | 'close' | undefined> | undefined;
+}
 
 export interface AccessControl {
   accessOf(connection: Connection): Access;
@@ -152,7 +156,7 @@ class Dispatch {
     } catch (error) {
       return this.#closeConnection(connection, `malformed request: ${messageOf(error)}`);
     }
-    const intercepted = this.#options.interceptor?.(request.handler.api.name);
+    const intercepted = this.#options.interceptor?.intercept(request.handler.api.name);
     const reply = intercepted === undefined ? this.#route(request) : this.#routeAfter(intercepted, request);
     request.usage?.endWork();
     const { api } = request.handler;

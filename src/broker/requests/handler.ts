@@ -1,4 +1,6 @@
 import type { Connection } from '../../network/connection.ts';
+import type { ReplySlot } from '../../network/reply-queue.ts';
+import type { Reader } from '../../protocol/reader.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../../protocol/schema.ts';
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
 import type { Access } from '../../security/access.ts';
@@ -22,6 +24,16 @@ export interface RequestContext {
   readonly usage?: RequestUsage | undefined;
   /** A handler with `releasesRequest` sets this before it returns if it still needs the bytes of the request. */
   needsRequestUntil?: Promise<unknown> | undefined;
+}
+
+/** A request on the short path (in-place.ts). It is valid only until the handler returns. */
+export interface InPlaceRequest extends RequestHeader {
+  readonly isFlexible: boolean;
+  readonly connection: Connection;
+  /** The handler checks the rights itself. */
+  readonly access: Access;
+  /** Takes the request. The handler must answer the slot once, now or later. */
+  accept(): ReplySlot;
 }
 
 /** Sends no response: Produce with acks=0. */
@@ -50,6 +62,11 @@ export interface CheckedRequest {
 }
 
 export interface HandlerTraits {
+  /**
+   * Serves the usual requests without decoding them. It reads the whole body before it calls `accept`, and changes nothing
+   * before that. If it does not accept, `handle` gets the request. The bytes are valid only until it returns.
+   */
+  readonly inPlace?: (body: Reader, request: InPlaceRequest) => void;
   /** Only the active controller can handle the request. Other brokers forward it. */
   readonly forController?: boolean;
   /** With `forController`: returns true while this node responds itself, although it is not the active controller. */

@@ -11,6 +11,7 @@ export interface ApiStatistics {
 
 export class RequestStatistics {
   readonly #clock: Clock;
+  readonly #names = new Map<number, string>();
   readonly #byKey: (ApiStatistics | undefined)[] = [];
 
   constructor(dependencies: { readonly clock: Clock }) {
@@ -22,17 +23,22 @@ export class RequestStatistics {
     return this.#byKey.filter((api) => api !== undefined && api.latency.count > 0) as ApiStatistics[];
   }
 
+  /** For a request that does not pass through `measure`. */
+  latencyOf(key: number): LatencyHistogram | undefined {
+    return (this.#byKey[key] ?? this.#addApi(key))?.latency;
+  }
+
   /** Measures all requests for `handlers` that pass through `handle`. */
   measure(handlers: readonly Handler[], handle: RequestHandler): RequestHandler {
-    const names = new Map(handlers.map(({ api }) => [api.key, api.name]));
+    for (const { api } of handlers) this.#names.set(api.key, api.name);
     return (frame, connection) => {
       const key = frame.length >= 2 ? frame.readInt16BE(0) : -1;
-      const api = this.#byKey[key] ?? this.#addApi(key, names.get(key));
-      if (api === undefined) return handle(frame, connection);
+      const latency = this.latencyOf(key);
+      if (latency === undefined) return handle(frame, connection);
       const startMs = this.#clock.monotonicMs();
       const record = (): void => {
         const nowMs = this.#clock.monotonicMs();
-        api.latency.record(nowMs - startMs, nowMs);
+        latency.record(nowMs - startMs, nowMs);
       };
       const reply = handle(frame, connection);
       if (reply instanceof Promise) reply.then(record, record);
@@ -42,7 +48,8 @@ export class RequestStatistics {
   }
 
   /** Most APIs are never requested, so each gets its histogram with its first request. */
-  #addApi(key: number, name: string | undefined): ApiStatistics | undefined {
+  #addApi(key: number): ApiStatistics | undefined {
+    const name = this.#names.get(key);
     if (name !== undefined) this.#byKey[key] = { name, latency: new LatencyHistogram() };
     return this.#byKey[key];
   }

@@ -29,9 +29,9 @@ export async function startHeldBroker(settings: Readonly<Record<string, string>>
   });
   const waiting: ((decision: undefined) => void)[] = [];
   let heldApi: string | undefined;
-  const interceptor = (api: string) =>
+  const intercept = (api: string) =>
     api === heldApi ? new Promise<undefined>((resolve) => waiting.push(resolve)) : undefined;
-  const broker = await startNode({ config }, { logger: silentLogger, interceptor });
+  const broker = await startNode({ config }, { logger: silentLogger, interceptor: { isActive: true, intercept } });
   const untilHeld = () => until(`a ${heldApi} request arrives`, () => waiting.length > 0);
   const release = (): void => {
     heldApi = undefined;

@@ -1,0 +1,106 @@
+/**
+ * The short path of Produce and Fetch. A handler with the trait `inPlace` reads the request in the memory that the socket has
+ * filled, and nothing is copied, decoded into objects or awaited. Whatever is unusual takes the path through dispatch.ts, which
+ * defines the behaviour: both paths give the same response.
+ */
+import { assert } from '../../base/assert.ts';
+import type { InPlaceConnection, InPlaceHandler } from '../../network/connection.ts';
+import type { ReplySlot } from '../../network/reply-queue.ts';
+import { decodeRequestBody } from '../../protocol/frames.ts';
+import { MalformedMessage } from '../../protocol/message-errors.ts';
+import { MAX_REQUEST_ELEMENTS, Reader } from '../../protocol/reader.ts';
+import { includesVersion } from '../../protocol/versions.ts';
+import { type Access, FULL_ACCESS } from '../../security/access.ts';
+import type { DispatchDependencies, DispatchOptions } from './dispatch.ts';
+import type { Handler, InPlaceRequest } from './handler.ts';
+import type { RequestStatistics } from './request-statistics.ts';
+
+export function createInPlaceDispatch(
+  handlers: readonly Handler[],
+  dependencies: DispatchDependencies & { readonly statistics: RequestStatistics },
+  options: DispatchOptions,
+): InPlaceHandler {
+  const dispatch = new InPlaceDispatch(handlers, dependencies, options);
+  return (bytes, start, end, connection) => dispatch.serve(bytes, start, end, connection);
+}
+
+/** It is also the request that the handler sees, because one request is served at a time. */
+class InPlaceDispatch implements InPlaceRequest {
+  apiKey = 0;
+  apiVersion = 0;
+  correlationId = 0;
+  clientId: string | null = null;
+  isFlexible = false;
+  connection!: InPlaceConnection;
+  access: Access = FULL_ACCESS;
+  #slot: ReplySlot | undefined;
+  readonly #handlersByKey: (Handler | undefined)[] = [];
+  readonly #dependencies: DispatchDependencies & { readonly statistics: RequestStatistics };
+  readonly #options: DispatchOptions;
+
+  constructor(
+    handlers: readonly Handler[],
+    dependencies: DispatchDependencies & { readonly statistics: RequestStatistics },
+    options: DispatchOptions,
+  ) {
+    for (const handler of handlers) {
+      if (handler.traits.inPlace === undefined) continue;
+      assert(options.audit?.covers(handler.api) !== true, 'a request that is audited is decoded');
+      this.#handlersByKey[handler.api.key] = handler;
+    }
+    this.#dependencies = dependencies;
+    this.#options = options;
+  }
+
+  serve(bytes: Buffer, start: number, end: number, connection: InPlaceConnection): boolean {
+    const handler = bytes[start] === 0 ? this.#handlersByKey[bytes[start + 1]!] : undefined;
+    if (handler === undefined || !this.#isUsual(connection)) return false;
+    const reader = new Reader(bytes, start, end, MAX_REQUEST_ELEMENTS);
+    this.#slot = undefined;
+    let bodyAt = start;
+    try {
+      this.apiKey = reader.int16();
+      this.apiVersion = reader.int16();
+      const { versions, flexible } = handler.api.request;
+      if (!includesVersion(versions, this.apiVersion)) return false;
+      this.correlationId = reader.int32();
+      this.clientId = reader.nullableString();
+      this.isFlexible = includesVersion(flexible, this.apiVersion);
+      if (this.isFlexible) reader.skipTagged();
+      this.connection = connection;
+      this.access = this.#options.accessControl?.accessOf(connection) ?? FULL_ACCESS;
+      bodyAt = reader.at;
+      handler.traits.inPlace!(reader, this);
+    } catch (error) {
+      this.#fail(handler, bytes.subarray(bodyAt, end), error);
+    }
+    return this.#slot !== undefined;
+  }
+
+  /** Whether dispatch.ts would pass the request straight to its handler. */
+  #isUsual(connection: InPlaceConnection): boolean {
+    const { authenticator, rolesOf, quotas, interceptor, servingGate } = this.#options;
+    return (
+      servingGate?.isOpen !== false &&
+      quotas?.isActive !== true &&
+      interceptor?.isActive !== true &&
+      rolesOf?.(connection.listenerName).broker !== false &&
+      authenticator?.hasExpired(connection) !== true
+    );
+  }
+
+  accept(): ReplySlot {
+    this.#slot = this.connection.openReply(this.#dependencies.statistics.latencyOf(this.apiKey));
+    return this.#slot;
+  }
+
+  /** Dispatch reports a malformed request, when it finds the same fault. */
+  #fail({ api }: Handler, body: Buffer, error: unknown): void {
+    if (this.#slot === undefined && error instanceof MalformedMessage) return;
+    const slot = this.#slot ?? this.accept();
+    if (slot.reply !== undefined) throw error;
+    slot.answer(
+      this.#dependencies.failures.replyTo(api, this, decodeRequestBody(api, this.apiVersion, body, 0), error),
+    );
+  }
+}
