@@ -1,5 +1,6 @@
 /** Creates and deletes topics with requests, because Kafka's command line would start a JVM for each. */
 import { systemClock } from '../src/base/clock.ts';
+import { until } from '../src/base/until.test-support.ts';
 import { type Channel, connect } from '../src/network/channel.ts';
 import { createTopics } from '../src/protocol/apis/create-topics.ts';
 import { deleteTopics } from '../src/protocol/apis/delete-topics.ts';
@@ -83,14 +84,12 @@ async function findLeaders(channel: Channel, name: string): Promise<Leaders> {
 
 async function waitForLeaders(channel: Channel, name: string, indexes: readonly number[]): Promise<void> {
   const asked = indexes.map((partitionIndex) => ({ partitionIndex, timestamp: LATEST }));
-  const deadline = performance.now() + TIMEOUT_MS;
-  while (performance.now() < deadline) {
-    const request = { replicaId: -1, topics: [{ name, partitions: asked }] };
+  const request = { replicaId: -1, topics: [{ name, partitions: asked }] };
+  const hasLeaders = async (): Promise<boolean> => {
     const { topics } = await channel.request(listOffsets, LIST_OFFSETS_VERSION, request);
-    if (topics.every((topic) => topic.partitions.every(({ errorCode }) => errorCode === 0))) return;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
-  throw new Error(`some partitions of topic ${name} have no leader`);
+    return topics.every((topic) => topic.partitions.every(({ errorCode }) => errorCode === 0));
+  };
+  await until(hasLeaders, `all partitions of topic ${name} have a leader`, { timeoutMs: TIMEOUT_MS, pauseMs: POLL_MS });
 }
 
 export async function withChannel<T>(port: number, use: (channel: Channel) => Promise<T>): Promise<T> {

@@ -2,11 +2,13 @@
  * Starts RabbitMQ and ActiveMQ from their Debian packages, on free loopback ports and with all files in a temporary
  * directory. README.md explains the settings, which follow the documentation of each system.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createWriteStream, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
+import { until } from '../src/base/until.test-support.ts';
 import { JVM_FLAGS } from '../test/harness/kafka/apache-kafka.ts';
 import { unusedPorts } from '../test/harness/system/ports.ts';
 import { endChild, endWithThisProcess } from '../test/harness/system/program.ts';
@@ -30,9 +32,7 @@ export interface QueueSystem {
 const RABBITMQ_SERVER = '/usr/lib/rabbitmq/bin/rabbitmq-server';
 const ACTIVEMQ_HOME = '/usr/share/activemq';
 const ACTIVEMQ_LAUNCHER = join(ACTIVEMQ_HOME, 'bin', 'activemq.jar');
-const START_TIMEOUT_MS = 60_000;
 const STOP_GRACE_MS = 15_000;
-const POLL_MS = 50;
 
 export const rabbitMq: QueueSystem = {
   label: 'RabbitMQ',
@@ -172,12 +172,10 @@ function launch(command: string, parameters: readonly string[], { home, port, en
 }
 
 async function waitUntilAccepting(child: ChildProcess, port: number): Promise<void> {
-  const deadline = performance.now() + START_TIMEOUT_MS;
-  while (!(await accepts(port))) {
+  await until(() => {
     if (child.exitCode !== null || child.signalCode !== null) throw new Error('the process exited before it listened');
-    if (performance.now() > deadline) throw new Error(`the process did not listen within ${START_TIMEOUT_MS} ms`);
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
+    return accepts(port);
+  }, 'the process listens');
 }
 
 function accepts(port: number): Promise<boolean> {

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { disk } from '../base/disk.ts';
 import { silentLogger } from '../base/logger.ts';
+import { until } from '../base/until.test-support.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { brokerListeners } from '../config/listeners.ts';
 import { loadBrokerConfig } from '../config/load-broker-config.ts';
-import { eventually, framed, ManualClock, RawClient } from '../network/loopback.test-support.ts';
+import { framed, ManualClock, RawClient } from '../network/loopback.test-support.ts';
 import { nodeTransport } from '../network/transport.ts';
 import { connectionQuotaConfig } from './connection-limits.ts';
 import { type OpenListeners, openListeners } from './open-listeners.ts';
@@ -43,7 +44,7 @@ async function start(overrides: Readonly<Record<string, string>>) {
 async function serves(client: RawClient): Promise<void> {
   const answered = client.frames().length;
   client.socket.write(framed('a request'));
-  await eventually('the request is answered', () => client.frames().length > answered);
+  await until(() => client.frames().length > answered, 'the request is answered');
 }
 
 test('an idle connection stays open if connections.max.idle.ms is -1', async () => {
@@ -63,9 +64,9 @@ test('listeners can have their own idle timeout and request size limit', async (
   await serves(client);
   await serves(broker);
   large.socket.write(framed('x'.repeat(200)));
-  await eventually('the connection with the large request is closed', () => large.closed);
+  await until(() => large.closed, 'the connection with the large request is closed');
   for (let second = 0; second < 5; second++) clock.advance(1000);
-  await eventually('the idle connection is closed', () => client.closed);
+  await until(() => client.closed, 'the idle connection is closed');
   await serves(broker);
 });
 
@@ -79,7 +80,7 @@ test('a broker that connects at max.connections replaces the least recently used
   late.socket.write(framed('a request'));
   const broker = connect('BROKERS');
   await serves(broker);
-  await eventually('the unused connection is closed', () => unused.closed);
+  await until(() => unused.closed, 'the unused connection is closed');
   await serves(used);
   assert.deepEqual(
     listeners.connections(),
@@ -90,7 +91,7 @@ test('a broker that connects at max.connections replaces the least recently used
   );
   assert.deepEqual([late.received, late.closed], [0, false], 'a client above the limit waits');
   used.socket.destroy();
-  await eventually('it is served in its turn', () => late.frames().length === 1);
+  await until(() => late.frames().length === 1, 'it is served in its turn');
 });
 
 test('a lower max.connections closes the least recently used connections', async () => {
@@ -101,7 +102,7 @@ test('a lower max.connections closes the least recently used connections', async
   clock.advance(5000);
   await serves(used);
   await listeners.configure(configOf({ 'max.connections': '2' }));
-  await eventually('the unused connection is closed', () => unused.closed);
+  await until(() => unused.closed, 'the unused connection is closed');
   await serves(used);
   await serves(broker);
 });
@@ -115,7 +116,7 @@ test('listeners can have their own max.connections', async () => {
   for (const client of [connect('CLIENTS'), connect('CLIENTS')]) await serves(client);
   assert.deepEqual([second.received, second.closed], [0, false], 'the second one waits');
   broker.socket.destroy();
-  await eventually('it is served in its turn', () => second.frames().length === 1);
+  await until(() => second.frames().length === 1, 'it is served in its turn');
 });
 
 test('connections above max.connection.creation.rate are delayed', async () => {
@@ -128,7 +129,7 @@ test('connections above max.connection.creation.rate are delayed', async () => {
   await serves(connect('BROKERS'));
   assert.equal(second.frames().length, 0);
   clock.advance(1000);
-  await eventually('the delayed request is served a second later', () => second.frames().length === 1);
+  await until(() => second.frames().length === 1, 'the delayed request is served a second later');
 });
 
 test('max.connections.per.ip.overrides resolves host names to addresses', async () => {

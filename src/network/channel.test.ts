@@ -3,11 +3,12 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { after, test } from 'node:test';
 import { systemClock } from '../base/clock.ts';
 import { silentLogger } from '../base/logger.ts';
+import { until } from '../base/until.test-support.ts';
 import { apiVersions } from '../protocol/apis/api-versions.ts';
 import { decodeRequestHeader, encodeResponseFrame } from '../protocol/frames.ts';
 import { type Channel, type ChannelOptions, connect } from './channel.ts';
 import { listen } from './listener.ts';
-import { countingTransport, eventually, framed, ManualClock, sleep } from './loopback.test-support.ts';
+import { countingTransport, framed, ManualClock, sleep } from './loopback.test-support.ts';
 import { nodeTransport, type TransportSocket } from './transport.ts';
 
 const CLIENT_SOFTWARE = { clientSoftwareName: '', clientSoftwareVersion: '' };
@@ -156,7 +157,7 @@ test('a request without a response is sent even if the channel is closed right a
   channel.send(apiVersions, 2, CLIENT_SOFTWARE);
   assert.equal(channel.requestsInFlight, 0);
   await channel.close();
-  await eventually('both requests arrive', () => received === 2 * (4 + 8 + 2 + 4));
+  await until(() => received === 2 * (4 + 8 + 2 + 4), 'both requests arrive');
   assert.throws(() => channel.send(apiVersions, 2, CLIENT_SOFTWARE), { code: 'CHANNEL_CLOSED' });
 });
 
@@ -184,11 +185,11 @@ test('a request times out if nothing is received for its silence limit, but not 
   const options = { host: '127.0.0.1', port, clientId: 'test', requestTimeoutMs: 5_000 };
   const channel = await connect(options, { clock, transport });
   const request = channel.request(apiVersions, 2, CLIENT_SOFTWARE, { timeoutMs: 60_000, silenceMs: 1000 });
-  await eventually('the request arrives', () => socket !== undefined);
+  await until(() => socket !== undefined, 'the request arrives');
   for (let sent = 0; sent < bytes.length - 1; sent++) {
     clock.advance(900);
     socket!.write(bytes.subarray(sent, sent + 1));
-    await eventually('the byte arrives', () => transport.receivedBytes === sent + 1);
+    await until(() => transport.receivedBytes === sent + 1, 'the byte arrives');
   }
   socket!.write(bytes.subarray(-1));
   assert.equal((await request).errorCode, 7);

@@ -8,13 +8,13 @@ import { disk } from '../base/disk.ts';
 import { libc } from '../base/libc.ts';
 import { silentLogger } from '../base/logger.ts';
 import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
+import { until } from '../base/until.test-support.ts';
 import type { Connection, RequestHandler } from './connection.ts';
 import type { ConnectionLimits } from './connection-limits.ts';
 import { ConnectionQuotas } from './connection-quotas.ts';
 import { type ListenDependencies, type Listener, type ListenOptions, listen } from './listener.ts';
 import {
   countingTransport,
-  eventually,
   framed,
   ManualClock,
   patternBytes,
@@ -62,7 +62,7 @@ test('pipelined requests are handled and answered in order, even if later ones f
   });
   const client = new RawClient(listener.port);
   client.socket.write(Buffer.concat(upTo(50).map(request)));
-  await eventually('all responses arrive', () => client.frames().length === 50);
+  await until(() => client.frames().length === 50, 'all responses arrive');
   assert.deepEqual(started, upTo(50));
   assert.deepEqual(numbers(client), upTo(50));
   client.socket.destroy();
@@ -82,7 +82,7 @@ test('requests above the limit of requests in flight wait and are not lost', asy
   );
   const client = new RawClient(listener.port);
   client.socket.write(Buffer.concat(upTo(100).map(request)));
-  await eventually('all responses arrive', () => client.frames().length === 100);
+  await until(() => client.frames().length === 100, 'all responses arrive');
   assert.equal(maxRunning, 4);
   assert.deepEqual(numbers(client), upTo(100));
   client.socket.destroy();
@@ -92,7 +92,7 @@ test('synchronous handlers can serve more pipelined requests than the limit of r
   const { listener } = await start(echo, { limits: { maxRequestsInFlight: 3 } });
   const client = new RawClient(listener.port);
   client.socket.write(Buffer.concat(upTo(1000).map(request)));
-  await eventually('all responses arrive', () => client.frames().length === 1000);
+  await until(() => client.frames().length === 1000, 'all responses arrive');
   assert.deepEqual(numbers(client), upTo(1000));
   client.socket.destroy();
 });
@@ -101,7 +101,7 @@ test('a request without a response does not block others', async () => {
   const { listener } = await start((frame) => (Number(frame.toString()) % 2 === 0 ? 'none' : [framed(frame)]));
   const client = new RawClient(listener.port);
   client.socket.write(Buffer.concat(upTo(10).map(request)));
-  await eventually('the responses to odd numbers arrive', () => client.frames().length === 5);
+  await until(() => client.frames().length === 5, 'the responses to odd numbers arrive');
   assert.deepEqual(numbers(client), [1, 3, 5, 7, 9]);
   client.socket.destroy();
 });
@@ -114,10 +114,10 @@ test('a `close` response closes the connection after the earlier responses, and 
   });
   const client = new RawClient(listener.port);
   client.socket.write(Buffer.concat(upTo(6).map(request)));
-  await eventually('the connection is closed', () => client.closed);
+  await until(() => client.closed, 'the connection is closed');
   assert.deepEqual(numbers(client), [0, 1, 2]);
   assert.equal(client.error, undefined, 'the connection was closed normally, without a reset');
-  await eventually('the listener has removed the connection', () => listener.connections() === 0);
+  await until(() => listener.connections() === 0, 'the listener has removed the connection');
 });
 
 test('a client that has closed its sending side still gets all responses', async () => {
@@ -130,9 +130,9 @@ test('a client that has closed its sending side still gets all responses', async
   );
   const client = new RawClient(listener.port);
   client.socket.end(Buffer.concat(upTo(20).map(request)));
-  await eventually('the connection is closed', () => client.closed);
+  await until(() => client.closed, 'the connection is closed');
   assert.deepEqual(numbers(client), upTo(20));
-  await eventually('the listener has removed the connection', () => listener.connections() === 0);
+  await until(() => listener.connections() === 0, 'the listener has removed the connection');
 });
 
 for (const [what, bytes, reason] of [
@@ -146,14 +146,14 @@ for (const [what, bytes, reason] of [
     const { listener, logger } = await start(echo, { limits: { maxFrameBytes: 10_000 } });
     const client = new RawClient(listener.port);
     client.socket.write(Buffer.concat([request(1), bytes]));
-    await eventually('the connection is closed', () => client.closed);
-    await eventually('the listener has removed the connection', () => listener.connections() === 0);
+    await until(() => client.closed, 'the connection is closed');
+    await until(() => listener.connections() === 0, 'the listener has removed the connection');
     assert.equal(logger.warnings().length, 1);
     assert.match(String(logger.warnings()[0]!.fields['reason']), reason);
     assert.match(String(logger.warnings()[0]!.fields['peer']), /^127\.0\.0\.1:\d+$/);
     const next = new RawClient(listener.port);
     next.socket.write(request(7));
-    await eventually('other clients are served', () => next.frames().length === 1);
+    await until(() => next.frames().length === 1, 'other clients are served');
     next.socket.destroy();
   });
 }
@@ -179,18 +179,18 @@ test('before authentication, requests are small and served one at a time', async
   );
   const client = new RawClient(listener.port);
   client.socket.write(Buffer.concat([request(0), request(1), request(2)]));
-  await eventually('three responses arrive', () => client.frames().length === 3);
+  await until(() => client.frames().length === 3, 'three responses arrive');
   assert.equal(maxRunning, 1);
   client.socket.write(framed('   login'));
   client.socket.write(framed(Buffer.alloc(100_000)));
   client.socket.write(Buffer.concat(upTo(5).map(request)));
-  await eventually('all other responses arrive', () => client.frames().length === 10);
+  await until(() => client.frames().length === 10, 'all other responses arrive');
   assert.ok(maxRunning > 1);
   client.socket.destroy();
 
   const unauthenticated = new RawClient(listener.port);
   unauthenticated.socket.write(prefixed(65_537));
-  await eventually('the unauthenticated client is disconnected', () => unauthenticated.closed);
+  await until(() => unauthenticated.closed, 'the unauthenticated client is disconnected');
   assert.match(String(logger.warnings()[0]!.fields['reason']), /over the limit of 65536/);
 });
 
@@ -198,7 +198,7 @@ test('a client that sends many requests without authentication is disconnected',
   const { listener, logger } = await start(echo, { authenticated: false, limits: { maxUnauthenticatedRequests: 3 } });
   const client = new RawClient(listener.port);
   client.socket.write(Buffer.concat(upTo(5).map(request)));
-  await eventually('the client is disconnected', () => client.closed);
+  await until(() => client.closed, 'the client is disconnected');
   assert.deepEqual(numbers(client), upTo(3));
   assert.match(String(logger.warnings()[0]!.fields['reason']), /more than 3 requests before authentication/);
 });
@@ -214,15 +214,15 @@ test('an address can have only some connections that are not authenticated', asy
   });
   const first = new RawClient(listener.port);
   const second = new RawClient(listener.port);
-  await eventually('both are connected', () => listener.connections() === 2);
+  await until(() => listener.connections() === 2, 'both are connected');
   const third = new RawClient(listener.port);
-  await eventually('the third is refused', () => third.closed);
+  await until(() => third.closed, 'the third is refused');
   assert.match(String(logger.warnings()[0]!.fields['reason']), /2 connections from this address/);
   first.socket.write(request(1));
-  await eventually('the first is authenticated', () => first.frames().length === 1);
+  await until(() => first.frames().length === 1, 'the first is authenticated');
   const fourth = new RawClient(listener.port);
   fourth.socket.write(request(1));
-  await eventually('the fourth has the free place', () => fourth.frames().length === 1);
+  await until(() => fourth.frames().length === 1, 'the fourth has the free place');
   for (const { socket } of [first, second, fourth]) socket.destroy();
 });
 
@@ -230,11 +230,11 @@ test('a connection is closed if the client does not authenticate in time', async
   const clock = new ManualClock();
   const { listener, logger } = await start(echo, { clock, authenticated: false });
   const client = new RawClient(listener.port);
-  await eventually('the client is connected', () => listener.connections() === 1);
+  await until(() => listener.connections() === 1, 'the client is connected');
   clock.advance(9_000);
   assert.equal(listener.connections(), 1);
   clock.advance(1_500);
-  await eventually('the connection is closed', () => client.closed);
+  await until(() => client.closed, 'the connection is closed');
   assert.match(String(logger.warnings()[0]!.fields['reason']), /not authenticated within 10000 ms/);
 });
 
@@ -248,9 +248,9 @@ test('a connection is closed if a request arrives too slowly', async () => {
   const send = async (client: RawClient, bytes: Buffer): Promise<void> => {
     client.socket.write(bytes);
     sentBytes += bytes.length;
-    await eventually('the bytes arrive', () => transport.receivedBytes === sentBytes);
+    await until(() => transport.receivedBytes === sentBytes, 'the bytes arrive');
   };
-  await eventually('both are connected', () => listener.connections() === 2);
+  await until(() => listener.connections() === 2, 'both are connected');
   await send(slow, prefixed(1000));
   for (let second = 0; second < 4; second++) {
     await send(slow, Buffer.from('x'));
@@ -260,8 +260,8 @@ test('a connection is closed if a request arrives too slowly', async () => {
   }
   assert.equal(listener.connections(), 2);
   clock.advance(3_000);
-  await eventually('the slow connection is closed', () => slow.closed);
-  await eventually('the other client has its responses', () => normal.frames().length === 4);
+  await until(() => slow.closed, 'the slow connection is closed');
+  await until(() => normal.frames().length === 4, 'the other client has its responses');
   assert.match(String(logger.warnings()[0]!.fields['reason']), /not completed within 5000 ms/);
   normal.socket.destroy();
 });
@@ -279,10 +279,10 @@ test('a large request at a normal rate may take longer than the limit for stalle
   for (let at = 0; at < frame.length; at += 500_000) {
     client.socket.write(frame.subarray(at, at + 500_000));
     const sentBytes = Math.min(frame.length, at + 500_000);
-    await eventually('the bytes arrive', () => transport.receivedBytes === sentBytes);
+    await until(() => transport.receivedBytes === sentBytes, 'the bytes arrive');
     clock.advance(2_000);
   }
-  await eventually('the response arrives', () => client.frames().length === 1);
+  await until(() => client.frames().length === 1, 'the response arrives');
   assert.deepEqual(logger.warnings(), []);
   client.socket.destroy();
 });
@@ -297,14 +297,14 @@ test('an idle connection is closed, but not one with a request in flight', async
   const idle = new RawClient(listener.port);
   const waiting = new RawClient(listener.port);
   waiting.socket.write(request(1));
-  await eventually('both clients are connected', () => listener.connections() === 2 && finish !== undefined);
+  await until(() => listener.connections() === 2 && finish !== undefined, 'both clients are connected');
   clock.advance(50_000);
   assert.equal(listener.connections(), 2);
   clock.advance(15_000);
-  await eventually('the idle connection is closed', () => idle.closed);
+  await until(() => idle.closed, 'the idle connection is closed');
   clock.advance(100_000);
   finish!();
-  await eventually('the other client has its response', () => waiting.frames().length === 1);
+  await until(() => waiting.frames().length === 1, 'the other client has its response');
   waiting.socket.destroy();
 });
 
@@ -322,7 +322,7 @@ test('responses for a slow client take limited memory, and none is lost', async 
   // The contents of two socket buffers in the kernel, the limit of the listener, and one response.
   assert.ok(served * reply.length < 16_000_000, `${served} requests were served`);
   client.socket.resume();
-  await eventually('all responses arrive', () => client.received === 500 * reply.length);
+  await until(() => client.received === 500 * reply.length, 'all responses arrive');
   assert.equal(served, 500);
   client.socket.destroy();
 });
@@ -346,14 +346,14 @@ test('responses with file regions are sent in order, and each region is released
     );
     const client = new RawClient(listener.port);
     client.socket.write(Buffer.concat(upTo(40).map(request)));
-    await eventually('all responses arrive', () => client.frames().length === 40);
+    await until(() => client.frames().length === 40, 'all responses arrive');
     for (const [number, frame] of client.frames().entries()) {
       const expected =
         number % 2 === 0 ? request(number).subarray(4) : content.subarray(number, number + 1 + number * 20_000);
       assert.ok(frame.equals(expected), `reply ${number}`);
     }
     client.socket.destroy();
-    await eventually('the connection is closed', () => listener.connections() === 0);
+    await until(() => listener.connections() === 0, 'the connection is closed');
   }
   assert.deepEqual([regions.released, regions.releasedTwice], [regions.created, 0]);
   file.close();
@@ -372,14 +372,14 @@ test('regions of responses that finish after the client has disconnected are rel
   );
   const client = new RawClient(listener.port);
   client.socket.write(Buffer.concat(upTo(5).map(request)));
-  await eventually('all five requests are handled', () => finish.length === 5);
+  await until(() => finish.length === 5, 'all five requests are handled');
   finish[0]!();
   finish[2]!();
-  await eventually('some bytes arrive', () => client.received > 1_000_000);
+  await until(() => client.received > 1_000_000, 'some bytes arrive');
   client.socket.resetAndDestroy();
-  await eventually('the connection is closed', () => listener.connections() === 0);
+  await until(() => listener.connections() === 0, 'the connection is closed');
   for (const index of [1, 3, 4]) finish[index]!();
-  await eventually('all regions are released', () => regions.released === 5);
+  await until(() => regions.released === 5, 'all regions are released');
   await sleep(20);
   assert.equal(regions.releasedTwice, 0);
   file.close();
@@ -400,12 +400,12 @@ test('an error in a handler closes only its connection and is logged once', asyn
   ] as const) {
     const client = new RawClient(listener.port);
     client.socket.write(request(number));
-    await eventually('the connection is closed', () => client.closed);
+    await until(() => client.closed, 'the connection is closed');
     assert.match(String(logger.warnings().at(-1)!.fields['reason']), reason);
   }
   assert.equal(logger.warnings().length, 2);
   other.socket.write(request(5));
-  await eventually('the other client is served', () => other.frames().length === 1);
+  await until(() => other.frames().length === 1, 'the other client is served');
   other.socket.destroy();
 });
 
@@ -414,17 +414,17 @@ test('connections above max.connections.per.ip are closed and logged once, until
   const { listener, logger } = await start(echo, { quotas });
   const clients = upTo(8).map(() => new RawClient(listener.port, '127.0.0.1'));
   const others = [new RawClient(listener.port, '127.0.0.2'), new RawClient(listener.port, '127.0.0.2')];
-  await eventually(
-    'six connections are closed',
+  await until(
     () => [...clients, ...others].filter((client) => client.closed).length === 6,
+    'six connections are closed',
   );
   assert.equal(listener.connections(), 4);
   assert.equal(logger.warnings().length, 1, 'the messages are rate-limited');
   for (const client of clients) client.socket.destroy();
-  await eventually('the connections are closed', () => quotas.total === 1);
+  await until(() => quotas.total === 1, 'the connections are closed');
   const again = new RawClient(listener.port);
   again.socket.write(request(1));
-  await eventually('a new client is served', () => again.frames().length === 1);
+  await until(() => again.frames().length === 1, 'a new client is served');
   again.socket.destroy();
   for (const client of others) client.socket.destroy();
 });
@@ -433,19 +433,19 @@ test('all requests of a connection above max.connections are served once another
   const { listener, logger } = await start(echo, { quotas: new ConnectionQuotas({ maxConnections: 1 }) });
   const first = new RawClient(listener.port);
   first.socket.write(request(1));
-  await eventually('the first one is served', () => first.frames().length === 1);
+  await until(() => first.frames().length === 1, 'the first one is served');
   const halfClosed = new RawClient(listener.port);
   halfClosed.socket.end(request(2));
-  await eventually('the second client waits', () => logger.warnings().length === 1);
+  await until(() => logger.warnings().length === 1, 'the second client waits');
   const waiting = new RawClient(listener.port);
   waiting.socket.write(Buffer.concat(upTo(5).map(request)));
   // The response to this later request shows that the waiting clients are not just slow.
   await sleep();
   first.socket.write(request(3));
-  await eventually('the first one is served again', () => first.frames().length === 2);
+  await until(() => first.frames().length === 2, 'the first one is served again');
   assert.deepEqual([halfClosed.received, waiting.received, waiting.closed], [0, 0, false]);
   first.socket.destroy();
-  await eventually('the others are served', () => waiting.frames().length === 5 && halfClosed.closed);
+  await until(() => waiting.frames().length === 5 && halfClosed.closed, 'the others are served');
   assert.deepEqual([numbers(halfClosed), numbers(waiting)], [[2], upTo(5)]);
   waiting.socket.destroy();
 });
@@ -453,9 +453,9 @@ test('all requests of a connection above max.connections are served once another
 test('closing a listener closes the connections that wait', async () => {
   const { listener, logger } = await start(echo, { quotas: new ConnectionQuotas({ maxConnections: 0 }) });
   const client = new RawClient(listener.port);
-  await eventually('the client waits', () => logger.warnings().length === 1);
+  await until(() => logger.warnings().length === 1, 'the client waits');
   await listener.close({ graceMs: 0 });
-  await eventually('the connection is closed', () => client.closed);
+  await until(() => client.closed, 'the connection is closed');
 });
 
 test('requests above the memory budget wait, and incomplete ones that together exceed it still finish', async () => {
@@ -472,11 +472,11 @@ test('requests above the memory budget wait, and incomplete ones that together e
   const clients = upTo(20).map(() => new RawClient(listener.port));
   const frame = framed(Buffer.alloc(1_500_000));
   for (const client of clients) for (let count = 0; count < 3; count++) client.socket.write(frame);
-  await eventually('all responses arrive', () => clients.every((client) => client.frames().length === 3));
+  await until(() => clients.every((client) => client.frames().length === 3), 'all responses arrive');
   // The limit, one frame over it, and one chunk for each connection.
   assert.ok(maxBytes < 2_000_000 + 1_600_000 + 20 * SHARED_READ_BYTES, `${maxBytes} bytes were in use`);
   for (const client of clients) client.socket.destroy();
-  await eventually('the budget is released', () => budget.usedBytes === 0 && listener.connections() === 0);
+  await until(() => budget.usedBytes === 0 && listener.connections() === 0, 'the budget is released');
   assert.equal(budget.waiting, 0);
 });
 
@@ -487,13 +487,13 @@ test('the budget is released when clients disconnect during requests', async () 
   const clients = upTo(6).map(() => new RawClient(listener.port));
   for (const client of clients)
     client.socket.write(Buffer.concat([request(1), framed(Buffer.alloc(900_000)).subarray(0, 500_000)]));
-  await eventually('a connection waits for the budget', () => budget.waiting > 0 && finish.length > 0);
+  await until(() => budget.waiting > 0 && finish.length > 0, 'a connection waits for the budget');
   for (const client of clients) client.socket.resetAndDestroy();
   // A connection that waits for the budget does not read, so it notices the reset only when it may continue.
-  await eventually('all connections are closed and the budget is released', () => {
+  await until(() => {
     for (const run of finish.splice(0)) run();
     return listener.connections() === 0 && budget.usedBytes === 0;
-  });
+  }, 'all connections are closed and the budget is released');
   assert.equal(budget.waiting, 0);
 });
 
@@ -507,12 +507,12 @@ test('closing a listener finishes the requests in flight and refuses new connect
   const client = new RawClient(listener.port);
   const idle = new RawClient(listener.port);
   client.socket.write(Buffer.concat([request(1), request(2)]));
-  await eventually('both requests are in flight', () => started === 2);
+  await until(() => started === 2, 'both requests are in flight');
   const closing = listener.close({ graceMs: 5_000 });
   client.socket.write(request(3));
   const late = new RawClient(listener.port);
   await closing;
-  await eventually('all connections are closed', () => client.closed && idle.closed && late.closed);
+  await until(() => client.closed && idle.closed && late.closed, 'all connections are closed');
   assert.deepEqual(numbers(client), [1, 2]);
   assert.notEqual(late.error, undefined);
 });
@@ -523,7 +523,7 @@ test('connections that are still open after the grace period are closed', async 
   client.socket.write(request(1));
   await sleep(20);
   await listener.close({ graceMs: 50 });
-  await eventually('the connection is closed', () => client.closed);
+  await until(() => client.closed, 'the connection is closed');
   assert.equal(listener.connections(), 0);
 });
 
@@ -554,11 +554,11 @@ test('a connection stores typed values, and reports when it closes', async () =>
   });
   const client = new RawClient(listener.port);
   client.socket.write(Buffer.concat([request(1), request(2)]));
-  await eventually('both responses arrive', () => client.frames().length === 2);
+  await until(() => client.frames().length === 2, 'both responses arrive');
   assert.deepEqual(seen, [undefined, '00000001']);
   assert.equal(kept!.listenerName, 'PLAINTEXT');
   kept!.close();
-  await eventually('the connection reports its end', () => ended === 1 && client.closed);
+  await until(() => ended === 1 && client.closed, 'the connection reports its end');
   kept!.onClose(() => ended++);
   assert.equal(ended, 2);
 });
@@ -576,13 +576,13 @@ test('a throttled connection gets its response at once, and its next request is 
   const { listener } = await start(handler, { clock });
   const [throttled, other] = [new RawClient(listener.port), new RawClient(listener.port)];
   throttled.socket.write(Buffer.concat([request(0), request(1)]));
-  await eventually('the response arrives', () => throttled.frames().length === 1);
+  await until(() => throttled.frames().length === 1, 'the response arrives');
   clock.advance(999);
   other.socket.write(request(2));
-  await eventually('another client is served', () => other.frames().length === 1);
+  await until(() => other.frames().length === 1, 'another client is served');
   assert.deepEqual(numbers(throttled), [0]);
   clock.advance(1);
-  await eventually('the throttled client is served again', () => throttled.frames().length === 2);
+  await until(() => throttled.frames().length === 2, 'the throttled client is served again');
 });
 
 test('a throttled connection finishes a large request, which would hold memory that all connections share', async () => {
@@ -596,13 +596,13 @@ test('a throttled connection finishes a large request, which would hold memory t
   const { listener } = await start(handler, { clock, budget });
   const client = new RawClient(listener.port);
   client.socket.write(request(0));
-  await eventually('the connection is open', () => connection !== undefined);
+  await until(() => connection !== undefined, 'the connection is open');
   const large = framed(patternBytes(600_000));
   client.socket.write(large.subarray(0, 400_000));
-  await eventually('the request has its memory', () => budget.usedBytes >= 600_000);
+  await until(() => budget.usedBytes >= 600_000, 'the request has its memory');
   connection!.throttle(1000);
   client.socket.write(Buffer.concat([large.subarray(400_000), request(1)]));
-  await eventually('the request is served', () => client.frames().length === 2);
-  await eventually('its memory is free', () => budget.usedBytes < 100);
+  await until(() => client.frames().length === 2, 'the request is served');
+  await until(() => budget.usedBytes < 100, 'its memory is free');
   assert.deepEqual(numbers(client), [8, 600_000]);
 });

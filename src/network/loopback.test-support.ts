@@ -161,15 +161,6 @@ export function countingTransport(): Transport & { readonly receivedBytes: numbe
   };
 }
 
-/** Waits for a condition. Fails with its description after a minute. */
-export async function eventually(what: string, condition: () => boolean): Promise<void> {
-  const startMs = performance.now();
-  while (!condition()) {
-    if (performance.now() - startMs > 60_000) throw new Error(`not within a minute: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 2));
-  }
-}
-
 /** Waits for a short time, in which something must not happen. */
 export function sleep(ms = 60): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));

@@ -13,7 +13,8 @@ import { Errno, type Libc, libc } from '../base/libc.ts';
 import { seededRandom } from '../base/random.ts';
 import { atDepth, freshSeed } from '../base/random-tests.test-support.ts';
 import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
-import { eventually, patternBytes, RawClient, RegionCounter, sleep } from './loopback.test-support.ts';
+import { until } from '../base/until.test-support.ts';
+import { patternBytes, RawClient, RegionCounter, sleep } from './loopback.test-support.ts';
 import { createSendStatistics, type SendStatistics } from './send-file.ts';
 import { SocketWriter } from './socket-writer.ts';
 import { nodeTransport, type TransportSocket } from './transport.ts';
@@ -74,7 +75,7 @@ async function createHarness(systemCalls: Libc | undefined): Promise<Harness> {
     },
   );
   client = new RawClient(server.port);
-  await eventually('the connection is accepted', () => harness !== undefined);
+  await until(() => harness !== undefined, 'the connection is accepted');
   server.close();
   return harness!;
 }
@@ -86,7 +87,7 @@ function send(target: Harness, parts: readonly ReplyPart[]): void {
 
 async function finish(target: Harness): Promise<void> {
   target.client.socket.destroy();
-  await eventually('the server side is closed', () => target.closed);
+  await until(() => target.closed, 'the server side is closed');
 }
 
 const variants: { name: string; calls: Libc | undefined; skip: string | false }[] = [
@@ -115,7 +116,7 @@ for (const { name, calls, skip } of variants) {
       send(target, parts);
       if (random.fraction() < 0.3) await sleep(random.below(4));
     }
-    await eventually(`${total} bytes arrive (SLUICE_SEED=${freshSeed})`, () => target.client.received >= total);
+    await until(() => target.client.received >= total, `${total} bytes arrive (SLUICE_SEED=${freshSeed})`);
     assert.ok(target.client.bytes().equals(Buffer.concat(expected)), `SLUICE_SEED=${freshSeed}`);
     assert.equal(target.writer.idle, true);
     assert.equal(target.writer.queuedBytes, 0);
@@ -139,7 +140,7 @@ for (const { name, calls, skip } of variants) {
     send(target, [regions.region(file, 100, 1_000_000)]);
     send(target, [regions.region(file, 5, 10), Buffer.from('end')]);
     target.client.socket.resume();
-    await eventually('all bytes arrive', () => target.client.received === large.length + 1_000_013);
+    await until(() => target.client.received === large.length + 1_000_013, 'all bytes arrive');
     const expected = Buffer.concat([
       large,
       CONTENT.subarray(100, 1_000_100),
@@ -155,10 +156,10 @@ for (const { name, calls, skip } of variants) {
     const target = await createHarness(calls);
     const regions = new RegionCounter();
     for (let count = 0; count < 10; count++) send(target, [Buffer.from('head'), regions.region(file, 0, 20_000_000)]);
-    await eventually('the first bytes arrive', () => target.client.received > 5_000_000);
+    await until(() => target.client.received > 5_000_000, 'the first bytes arrive');
     target.client.socket.resetAndDestroy();
-    await eventually('the server side is closed', () => target.closed);
-    await eventually('all regions are released', () => regions.released === regions.created);
+    await until(() => target.closed, 'the server side is closed');
+    await until(() => regions.released === regions.created, 'all regions are released');
     await sleep();
     assert.deepEqual([regions.created, regions.released, regions.releasedTwice], [10, 10, 0]);
     assert.equal(target.writer.queuedBytes, 0);
@@ -173,14 +174,14 @@ for (const { name, calls, skip } of variants) {
     assert.ok(target.socket.writableLength <= 256 * 1024, `${target.socket.writableLength} bytes are held`);
     assert.equal(regions.released, 0);
     await finish(target);
-    await eventually('the region is released', () => regions.released === 1);
+    await until(() => regions.released === 1, 'the region is released');
   });
 
   test(`a file shorter than its region fails the connection ${name}`, { skip }, async () => {
     const target = await createHarness(calls);
     const regions = new RegionCounter();
     send(target, [regions.region(file, CONTENT.length - 1000, 5000)]);
-    await eventually('the connection fails', () => target.failures.length > 0 && target.closed);
+    await until(() => target.failures.length > 0 && target.closed, 'the connection fails');
     assert.match(String(target.failures[0]), /FILE_TRUNCATED|shorter than the response/);
     assert.equal(regions.released, 1);
   });
@@ -202,7 +203,7 @@ test('a file without a descriptor is copied', async () => {
     close: () => undefined,
   };
   send(target, [regions.region(simulated, 3, 1_000_000), regions.region(file, 0, 50_000)]);
-  await eventually('all bytes arrive', () => target.client.received === 1_050_000);
+  await until(() => target.client.received === 1_050_000, 'all bytes arrive');
   assert.ok(target.client.bytes().equals(Buffer.concat([CONTENT.subarray(3, 1_000_003), CONTENT.subarray(0, 50_000)])));
   assert.equal(target.statistics.copiedBytes, libc === undefined ? 1_050_000 : 1_000_000);
   await finish(target);
@@ -214,11 +215,11 @@ test('a file stays open until a pending read ends, even if the client disconnect
   let endRead: ((count: number) => void) | undefined;
   const slow = { ...simulatedReads(), read: () => new Promise<number>((resolve) => (endRead = resolve)) };
   send(target, [regions.region(slow, 0, 1000), regions.region(file, 0, 10)]);
-  await eventually('the read starts', () => endRead !== undefined);
+  await until(() => endRead !== undefined, 'the read starts');
   await finish(target);
   assert.equal(regions.released, 1, 'only the region without a pending read is released');
   endRead!(1000);
-  await eventually('the other region is released', () => regions.released === 2);
+  await until(() => regions.released === 2, 'the other region is released');
   assert.equal(regions.releasedTwice, 0);
 });
 
@@ -242,7 +243,7 @@ test('a read error fails the connection and releases the region', async () => {
   const regions = new RegionCounter();
   const broken = { ...simulatedReads(), read: () => Promise.reject(new Error('EIO: i/o error')) };
   send(target, [Buffer.from('head'), regions.region(broken, 0, 1000)]);
-  await eventually('the connection fails', () => target.closed);
+  await until(() => target.closed, 'the connection fails');
   assert.match(String(target.failures[0]), /EIO/);
   assert.equal(regions.released, 1);
 });
@@ -261,7 +262,7 @@ test('bytes outside the page cache are read on the thread pool and then sent wit
   const target = await createHarness(libc);
   const regions = new RegionCounter();
   send(target, [regions.region(cold, 0, CONTENT.length)]);
-  await eventually('all bytes arrive', () => target.client.received === CONTENT.length);
+  await until(() => target.client.received === CONTENT.length, 'all bytes arrive');
   assert.ok(target.client.bytes().equals(CONTENT));
   assert.ok(target.statistics.coldReads > 0);
   assert.ok(target.statistics.sendfileBytes > CONTENT.length * 0.98);
@@ -284,10 +285,10 @@ test('reading cold data does not block the event loop or other readers', async (
   const regions = new RegionCounter();
   send(cold, [regions.region(slowDisk, 1_000_000, 1_000_000)]);
   send(warm, [regions.region(file, 0, 900_000)]);
-  await eventually('the warm reader has its bytes', () => warm.client.received === 900_000);
+  await until(() => warm.client.received === 900_000, 'the warm reader has its bytes');
   assert.equal(cold.client.received, 0);
   endRead();
-  await eventually('the cold reader gets its bytes', () => cold.client.received === 1_000_000);
+  await until(() => cold.client.received === 1_000_000, 'the cold reader gets its bytes');
   assert.equal(cold.statistics.coldReads, 1);
   await finish(cold);
   await finish(warm);
@@ -305,7 +306,7 @@ test('a fast reader does not block the event loop', async (context) => {
   const target = await createHarness(calls);
   send(target, [new RegionCounter().region(file, 0, CONTENT.length)]);
   assert.ok(sent <= 4 * 1024 * 1024, `${sent} bytes in one turn`);
-  await eventually('all bytes are sent', () => sent === CONTENT.length);
+  await until(() => sent === CONTENT.length, 'all bytes are sent');
   await finish(target);
 });
 
@@ -319,7 +320,7 @@ test('small regions are sent together with the bytes before them, up to a limit'
   assert.deepEqual([target.statistics.copiedBytes, target.statistics.sendfileCalls], [5100, 0]);
   const many = Array.from({ length: 1000 }, (_, index) => regions.region(file, index, 10_000));
   send(target, many);
-  await eventually('all bytes arrive', () => target.client.received === 5108 + 1000 * 10_000);
+  await until(() => target.client.received === 5108 + 1000 * 10_000, 'all bytes arrive');
   const expected = ['head', CONTENT.subarray(7, 5007), 'head', CONTENT.subarray(1, 101)].map((part) =>
     Buffer.from(part),
   );
@@ -338,7 +339,7 @@ test('with a small send buffer, the kernel holds few unsent bytes', {
     target.client.socket.pause();
     if (bytes !== undefined) assert.equal(libc!.setSendBuffer(target.socket.descriptor(), bytes), 0);
     send(target, [new RegionCounter().region(file, 0, CONTENT.length)]);
-    await eventually('the kernel takes no more', () => target.statistics.fullSockets > 0);
+    await until(() => target.statistics.fullSockets > 0, 'the kernel takes no more');
     taken.push(target.statistics.sendfileBytes);
     await finish(target);
   }
@@ -375,7 +376,7 @@ test('records are sent only with sendfile, as the system calls show', {
     { stdio: ['ignore', 'inherit', 'inherit'] },
   );
   const status = await new Promise<number | null>((resolve) => child.on('exit', resolve));
-  await eventually('all bytes arrive', () => received >= length + 4);
+  await until(() => received >= length + 4, 'all bytes arrive');
   server.close();
   assert.equal(status, 0);
   assert.equal(

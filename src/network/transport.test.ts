@@ -9,17 +9,10 @@ import { systemClock } from '../base/clock.ts';
 import { disk } from '../base/disk.ts';
 import { silentLogger } from '../base/logger.ts';
 import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
+import { until } from '../base/until.test-support.ts';
 import { ConnectionQuotas } from './connection-quotas.ts';
 import { listen } from './listener.ts';
-import {
-  eventually,
-  framed,
-  patternBytes,
-  RawClient,
-  RegionCounter,
-  recordingLogger,
-  sleep,
-} from './loopback.test-support.ts';
+import { framed, patternBytes, RawClient, RegionCounter, recordingLogger, sleep } from './loopback.test-support.ts';
 
 const directory = makeTemporaryDirectory('sluice-transport');
 after(() => rmSync(directory, { recursive: true, force: true }));
@@ -59,7 +52,7 @@ test('over TLS, responses with file regions are complete, and a failed handshake
 
   const withoutTls = new RawClient(listener.port);
   withoutTls.socket.write('this is no handshake');
-  await eventually('the client without TLS is disconnected', () => withoutTls.closed);
+  await until(() => withoutTls.closed, 'the client without TLS is disconnected');
 
   const chunks: Buffer[] = [];
   let received = 0;
@@ -70,16 +63,16 @@ test('over TLS, responses with file regions are complete, and a failed handshake
     chunks.push(chunk);
     received += chunk.length;
   });
-  await eventually('both responses arrive', () => received === 2 * (4 + content.length));
+  await until(() => received === 2 * (4 + content.length), 'both responses arrive');
   assert.ok(Buffer.concat(chunks).equals(Buffer.concat([head, content, head, content])));
   assert.equal(listener.statistics.sendfileBytes, 0);
   assert.equal(listener.statistics.copiedBytes, 2 * content.length);
   assert.deepEqual([regions.released, regions.releasedTwice], [2, 0]);
 
   const silent = new RawClient(listener.port);
-  await eventually('the silent client is accepted', () => quotas.total === 2);
+  await until(() => quotas.total === 2, 'the silent client is accepted');
   await listener.close({ graceMs: 2_000 });
-  await eventually('the client without a handshake is disconnected', () => silent.closed && quotas.total === 0);
+  await until(() => silent.closed && quotas.total === 0, 'the client without a handshake is disconnected');
   client.destroy();
   file.close();
 });
@@ -93,7 +86,7 @@ test('a client that does not finish its TLS handshake in time is disconnected', 
     { clock: systemClock, logger },
   );
   const silent = new RawClient(listener.port);
-  await eventually('the silent client is disconnected', () => silent.closed);
+  await until(() => silent.closed, 'the silent client is disconnected');
   assert.match(String(logger.warnings()[0]!.fields['reason']), /did not finish it in time/);
   await listener.close({ graceMs: 0 });
 });
@@ -108,18 +101,18 @@ test('the handshake of a TLS connection above max.connections waits until anothe
     { clock: systemClock, logger, quotas: new ConnectionQuotas({ maxConnections: 1 }) },
   );
   const first = new RawClient(listener.port);
-  await eventually('the first connection is open', () => first.socket.readyState === 'open');
+  await until(() => first.socket.readyState === 'open', 'the first connection is open');
   let isServed = false;
   const second = connectTls({ host: '127.0.0.1', port: listener.port, ca: cert });
   second.once('secureConnect', () => second.write(framed('12345678')));
   second.once('data', () => {
     isServed = true;
   });
-  await eventually('the second connection waits', () => logger.warnings().length === 1);
+  await until(() => logger.warnings().length === 1, 'the second connection waits');
   await sleep();
   assert.equal(second.authorized, false);
   first.socket.destroy();
-  await eventually('the second connection is served', () => isServed);
+  await until(() => isServed, 'the second connection is served');
   second.destroy();
   await listener.close({ graceMs: 0 });
 });
@@ -136,19 +129,19 @@ test('without free descriptors, connections are refused until others close', {
   child.stdout.on('data', (bytes: Buffer) => {
     output += bytes.toString();
   });
-  await eventually('the process listens', () => output.includes('\n'));
+  await until(() => output.includes('\n'), 'the process listens');
   const port = Number(output.split('\n')[0]);
   const clients = Array.from({ length: 120 }, () => new RawClient(port));
   for (const client of clients) client.socket.write(framed('12345678'));
   const countServed = (): number => clients.filter((client) => client.frames().length === 1).length;
-  await eventually('some clients are served', () => countServed() > 10);
+  await until(() => countServed() > 10, 'some clients are served');
   await sleep(300);
   assert.ok(countServed() < 60, `${countServed()} of 120 clients are served`);
   for (const client of clients) client.socket.destroy();
   await sleep(100);
   const late = new RawClient(port);
   late.socket.write(framed('12345678'));
-  await eventually('a late connection is served', () => late.frames().length === 1);
+  await until(() => late.frames().length === 1, 'a late connection is served');
   late.socket.destroy();
   assert.equal(child.exitCode, null, 'the process still runs');
   const exited = new Promise((resolve) => child.on('exit', resolve));

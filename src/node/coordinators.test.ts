@@ -1,7 +1,8 @@
 /** A coordinator that consists of this file and its entries in the tables of coordinators and of internal topics. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../test/harness/sluice/held-broker.ts';
+import { until } from '../base/until.test-support.ts';
 import { Cluster } from '../client/cluster.ts';
 import { Client } from '../client/public/client.ts';
 import { INTERNAL_TOPICS } from '../controller/topic-names.ts';
@@ -75,17 +76,19 @@ test('a new coordinator is found, gets its topic, follows leadership, is closed,
   const find = async (keyType: number) =>
     (await connection.request(findCoordinator, { key: '', keyType, coordinatorKeys: ['visits'] })).coordinators[0]!;
   const loaded = () =>
-    until('the shard is loaded', () =>
-      running.read(
-        'visits',
-        () => true,
-        () => false,
-      ),
+    until(
+      () =>
+        running.read(
+          'visits',
+          () => true,
+          () => false,
+        ),
+      'the shard is loaded',
     );
 
   assert.deepEqual(await running.increase('visits'), { errorCode: ErrorCode.NOT_COORDINATOR });
   assert.equal((await find(KEY_TYPE + 1)).errorCode, ErrorCode.INVALID_REQUEST);
-  await until('the coordinator is found', async () => (await find(KEY_TYPE)).port === broker.port);
+  await until(async () => (await find(KEY_TYPE)).port === broker.port, 'the coordinator is found');
   const { topics } = await connection.request(metadata, { topics: [{ name: TOPIC }], allowAutoTopicCreation: false });
   assert.deepEqual([topics[0]!.isInternal, topics[0]!.partitions.length], [true, 3]);
   const [described] = await client

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { childrenOf } from '../../bench/process-usage.ts';
 import { availableCores } from '../../src/base/cores.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { createNetwork, type Host } from '../harness/cluster/network.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';
 import { projectRoot } from '../harness/system/paths.ts';
@@ -53,12 +54,8 @@ function start(machine: Machine, command: readonly string[], output: string[]): 
   return child;
 }
 
-async function waitUntil(what: string, condition: () => boolean, output: readonly string[]): Promise<void> {
-  const deadline = Date.now() + READY_MS;
-  while (!condition()) {
-    assert.ok(Date.now() < deadline, `${what}:\n${output.join('').slice(-4000)}`);
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
+async function untilOrShowOutput(what: string, condition: () => boolean, output: readonly string[]): Promise<void> {
+  await until(condition, () => `${what}:\n${output.join('').slice(-4000)}`);
 }
 
 /** Runs a line of the page in a shell where `sluice` is this build. */
@@ -115,7 +112,7 @@ async function startThreeMachines(context: TestContext, options: readonly string
     children.push(start(machine, command, lines));
   }
   for (const lines of output) {
-    await waitUntil('the brokers are ready', () => / (is|are) ready after /.test(lines.join('')), lines);
+    await untilOrShowOutput('the brokers are ready', () => / (is|are) ready after /.test(lines.join('')), lines);
   }
   return { machines, children, steps, run: (step) => run(useTestAddresses(`${environment}; ${step}`, machines)) };
 }
@@ -167,7 +164,7 @@ test(
 
     const killed = childrenOf(children[1]!.pid!)[0]!;
     process.kill(killed, 'SIGKILL');
-    await waitUntil('another process runs the broker', () => {
+    await untilOrShowOutput('another process runs the broker', () => {
       return !childrenOf(children[1]!.pid!).includes(killed) && childrenOf(children[1]!.pid!).length > moreCores.length;
     }, []);
     // The brokers of the first machine stop together with the process that started them.

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { Client, string } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { type Ensemble, findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
 import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
 import { type BrokerProcess, MAIN, startBrokerProcess } from '../harness/sluice/sluice-process.ts';
@@ -17,7 +18,6 @@ import { LAYOUT_PORTS, NODE_IDS, raftNodeConfig, waitUntilHealthy } from '../rel
 const TOPIC = 'orders';
 const LAST_VALUE = 'end';
 const TIMEOUT_MS = 300_000;
-const POLL_MS = 50;
 const WRITE_INTERVAL_MS = 10;
 
 /** With `local`, node 1 is the only controller, as in `sluice start --brokers 3`. `grown` began as that node alone. */
@@ -53,7 +53,7 @@ class VersionedCluster {
     if (this.#quorum === 'grown') await (await startBrokerProcess(join(this.#root, '1'), { main })).stop();
     await Promise.all(NODE_IDS.map((id) => this.start(id, main)));
     if (this.#quorum !== 'grown') return;
-    while ((await votersAt(this.#port)).length < NODE_IDS.length) await setTimeout(POLL_MS);
+    await until(async () => (await votersAt(this.#port)).length >= NODE_IDS.length);
   }
 
   /** Starts a broker, or restarts it with its data. */

@@ -1,10 +1,12 @@
 /** Tests the metadata quorum on a real ensemble of three servers: what it writes, and how it handles failed servers. */
+
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
 import { SluiceError } from '../../src/base/errors.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { systemRandom } from '../../src/base/random.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { probeEnsemble } from '../../src/metadata/quorums/zookeeper/ensemble-health.ts';
 import { channelTo, registrationOf } from '../../src/metadata/quorums/zookeeper/quorum-world.test-support.ts';
 import { ZooKeeperQuorum } from '../../src/metadata/quorums/zookeeper/zookeeper-quorum.ts';
@@ -30,7 +32,7 @@ class Cluster {
 
   async start(count: number, credentials?: string): Promise<void> {
     for (let id = 1; id <= count; id++) await this.startOne(id, credentials);
-    await waitUntil(() => this.all.every((quorum) => quorum.controllerEpoch() === this.leader?.controllerEpoch()));
+    await until(() => this.all.every((quorum) => quorum.controllerEpoch() === this.leader?.controllerEpoch()));
   }
 
   async startOne(id: number, credentials?: string): Promise<void> {
@@ -53,7 +55,7 @@ class Cluster {
     this.quorums.set(id, quorum);
     await quorum.clusterId();
     const started = quorum.start(`directory-${id}`);
-    await waitUntil(() => quorum.controllerId() >= 0);
+    await until(() => quorum.controllerId() >= 0);
     await quorum.registerBroker(registrationOf(id, 1, `directory-${id}`));
     await started;
   }
@@ -68,14 +70,6 @@ class Cluster {
 
   async close(): Promise<void> {
     for (const quorum of this.all) await quorum.close();
-  }
-}
-
-async function waitUntil(condition: () => boolean): Promise<void> {
-  const deadline = performance.now() + WAIT_TIMEOUT_MS;
-  while (!condition()) {
-    assert.ok(performance.now() < deadline, `not true within ${WAIT_TIMEOUT_MS} ms: ${condition}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
   }
 }
 
@@ -248,11 +242,11 @@ describe('the metadata quorum on ZooKeeper', { skip }, () => {
     await withCluster(2, async (cluster) => {
       await cluster.leader!.append(topicRecords('three', 1));
       await ensemble.nodes[0]!.kill();
-      await waitUntil(() => cluster.leader !== undefined);
+      await until(() => cluster.leader !== undefined);
       // The outcome of a write is unknown if its connection closes.
       const two = topicRecords('two', 1);
       await cluster.leader!.append(two).catch(async () => {
-        await waitUntil(() => cluster.leader !== undefined);
+        await until(() => cluster.leader !== undefined);
         if (!cluster.leader!.image().topics.byName.has('two')) await cluster.leader!.append(two);
       });
       const [down, , still] = await probeEnsemble(ensemble.connect, dependencies);
@@ -264,17 +258,17 @@ describe('the metadata quorum on ZooKeeper', { skip }, () => {
       const refused =
         active === undefined ? undefined : await active.append(topicRecords('one', 1)).catch((error) => error);
       if (refused !== undefined) assert.ok(refused instanceof SluiceError && refused.code === 'NOT_CONTROLLER');
-      await waitUntil(() => cluster.leader === undefined);
+      await until(() => cluster.leader === undefined);
       for (const quorum of cluster.all) {
         assert.ok(quorum.image().topics.byName.has('two'), 'brokers keep the metadata that they know');
         await assert.rejects(quorum.append(topicRecords('none', 1)), { code: 'NOT_CONTROLLER' });
       }
       assert.ok((await probeEnsemble(ensemble.connect, dependencies)).every(({ state }) => state !== 'serving'));
       for (const node of ensemble.nodes) if (!node.running) await node.start();
-      await waitUntil(() => cluster.leader !== undefined);
+      await until(() => cluster.leader !== undefined);
       await cluster.leader!.append(topicRecords('back', 1));
       const { offset } = cluster.leader!.image();
-      await waitUntil(() => cluster.all.every((quorum) => quorum.image().offset === offset));
+      await until(() => cluster.all.every((quorum) => quorum.image().offset === offset));
       assert.ok(!cluster.leader!.image().topics.byName.has('none'));
     });
   });
@@ -318,11 +312,11 @@ describe('an ensemble that lost its data', { skip }, () => {
       await quorum.append(topicRecords('kept', 1));
       const [node] = ensembleWithoutData.nodes;
       await node!.kill();
-      await waitUntil(() => quorum.controllerProblem !== undefined);
+      await until(() => quorum.controllerProblem !== undefined);
       assert.match(quorum.controllerProblem!, /no majority of ZooKeeper servers .* is available \(.*ECONNREFUSED/);
       node!.wipe();
       await node!.start();
-      await waitUntil(() => quorum.controllerProblem?.includes('wiped') === true);
+      await until(() => quorum.controllerProblem?.includes('wiped') === true);
       assert.match(quorum.controllerProblem!, /has older data \(zxid 0x\w+\) than this broker has seen \(0x\w+\)/);
       assert.equal(quorum.controllerId(), -1);
       assert.ok(quorum.image().topics.byName.has('kept'));

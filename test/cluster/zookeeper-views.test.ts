@@ -1,8 +1,10 @@
 /** `sluice doctor`, `sluice cluster describe`, health and metrics show that ZooKeeper has no majority. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
-import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 
 const skip = (await findZooKeeper()).reason ?? false;
 

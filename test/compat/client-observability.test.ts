@@ -1,16 +1,17 @@
 /** Sluice's client on three secured brokers: its spans in OpenTelemetry's SDK, and its metrics in the console. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { Kafka } from '../../src/client/kafkajs/index.ts';
 import { Client } from '../../src/client/public/client.ts';
 import type { ClientList } from '../../src/console/api/api-types.ts';
 import { hasNodeTools, requireTool } from '../harness/clients/node-tools.ts';
 import { openConsole } from '../harness/console/console-client.ts';
-import { eventually } from '../harness/sluice/node-processes.ts';
 import { ended, SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { endWithThisProcess, runSuccessfully } from '../harness/system/program.ts';
@@ -61,25 +62,28 @@ test('the console shows the metrics of a producer and a consumer', async () => {
   await silentProducer.send({ topic: 'measured', value: 'a' });
   const seen = new Set<string>();
   // A broker that learns the subscription late tells a client to ask again in five minutes.
-  await eventually(async () => {
-    await using producer = client.producer({ lingerMs: 0 });
-    await using consumer = client.consumer({ groupId: 'billing', topics: ['measured'], offsetReset: 'earliest' });
-    let rounds = 0;
-    await producer.send({ topic: 'measured', value: 'a' });
-    for await (const _ of consumer) {
-      await Promise.all([producer.send({ topic: 'measured', value: 'a' }), consumer.commit()]);
-      for (const each of (await page.call<ClientList>('GET', '/api/clients')).clients ?? []) {
-        for (const role of ['producer', 'consumer'] as const) {
-          const isComplete = Object.values(each[role]).every((value) => value !== null);
-          if (each.clientId === 'silent' || (isComplete && each[role].recordsPerSecond! > 0)) {
-            seen.add(`${each.clientId} ${each.software} ${role}`);
+  await eventually(
+    async () => {
+      await using producer = client.producer({ lingerMs: 0 });
+      await using consumer = client.consumer({ groupId: 'billing', topics: ['measured'], offsetReset: 'earliest' });
+      let rounds = 0;
+      await producer.send({ topic: 'measured', value: 'a' });
+      for await (const _ of consumer) {
+        await Promise.all([producer.send({ topic: 'measured', value: 'a' }), consumer.commit()]);
+        for (const each of (await page.call<ClientList>('GET', '/api/clients')).clients ?? []) {
+          for (const role of ['producer', 'consumer'] as const) {
+            const isComplete = Object.values(each[role]).every((value) => value !== null);
+            if (each.clientId === 'silent' || (isComplete && each[role].recordsPerSecond! > 0)) {
+              seen.add(`${each.clientId} ${each.software} ${role}`);
+            }
           }
         }
+        if (seen.size >= 2 || ++rounds > 1000) break;
       }
-      if (seen.size >= 2 || ++rounds > 1000) break;
-    }
-    assert.deepEqual([...seen].sort(), ['checkout sluice consumer', 'checkout sluice producer']);
-  }, 3);
+      assert.deepEqual([...seen].sort(), ['checkout sluice consumer', 'checkout sluice producer']);
+    },
+    { timeoutMs: 200 },
+  );
 });
 
 test('a producer that is never used or closed lets the process end', async () => {

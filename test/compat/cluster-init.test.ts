@@ -1,13 +1,15 @@
 /** Follows "A new secured cluster" in docs/security.md. */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { type RequestOptions, request } from 'node:https';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { it, type TestContext } from 'node:test';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { assertRefusesAnonymous, sendRequest } from '../harness/security/refused-clients.ts';
 import { blocksIn, runLines } from '../harness/security/security-guide.ts';
-import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { unusedConsecutivePorts } from '../harness/system/ports.ts';
 
@@ -47,14 +49,17 @@ it('three nodes start from the files, admit only who they should, and survive a 
   const { nodes, sluice, home, port, path } = await createCluster(context, local(INIT), ids);
   const address = (id: number, offset = 0): string => `127.0.0.1:${port + 10 * (id - 1) + offset}`;
   const [, password] = /^billing +\S+ +(\S+)$/m.exec(await runLines(USE, sluice, home))!;
-  await eventually(async () => {
-    const { findings } = await sluice.json<{ findings: Record<string, string>[] }>('doctor', ['doctor']);
-    const ofMachine = ['disk', 'descriptors', 'memory', 'native'];
-    assert.deepEqual(
-      findings.filter(({ severity, check }) => severity !== 'ok' && !ofMachine.includes(check!)),
-      [],
-    );
-  }, 20);
+  await eventually(
+    async () => {
+      const { findings } = await sluice.json<{ findings: Record<string, string>[] }>('doctor', ['doctor']);
+      const ofMachine = ['disk', 'descriptors', 'memory', 'native'];
+      assert.deepEqual(
+        findings.filter(({ severity, check }) => severity !== 'ok' && !ofMachine.includes(check!)),
+        [],
+      );
+    },
+    { timeoutMs: 1900 },
+  );
 
   const asUser = async (user: string, secret: string, words: string) => {
     const environment = {
@@ -69,9 +74,12 @@ it('three nodes start from the files, admit only who they should, and survive a 
   // This is the name in the certificates of the nodes.
   const [user] = await sluice.json<{ password: string }[]>('users create', ['users', 'create', 'CN=broker']);
   for (const words of ['produce orders', 'topics create other', 'users list']) {
-    await eventually(async () => {
-      assert.match((await asUser('CN=broker', user!.password, words)).stderr, /AUTHORIZATION_FAILED|not authorized/i);
-    }, 20);
+    await eventually(
+      async () => {
+        assert.match((await asUser('CN=broker', user!.password, words)).stderr, /AUTHORIZATION_FAILED|not authorized/i);
+      },
+      { timeoutMs: 1900 },
+    );
   }
 
   await runLines(local(RENEW), sluice, home);

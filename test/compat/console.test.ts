@@ -1,14 +1,15 @@
 /** `sluice console` reads a cluster of Apache Kafka: every GET route of its API has what a client has put there. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
 import type * as Api from '../../src/console/api/api-types.ts';
 import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
-import { until } from '../harness/sluice/held-broker.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';
 
@@ -124,8 +125,8 @@ async function checkTopics(api: string): Promise<void> {
 async function checkOptionalParts(api: string): Promise<void> {
   const transaction = { transactionalId: 'pay', coordinator: 1, state: 'CompleteCommit' };
   await until(
-    'the commit is complete',
     async () => (await get<Api.TransactionDetails>(`${api}/transactions/pay`)).state !== 'PrepareCommit',
+    'the commit is complete',
   );
   checkFields((await get<Api.TransactionSummary[]>(`${api}/transactions`))[0], transaction);
   checkFields(await get<Api.TransactionDetails>(`${api}/transactions/pay`), transaction);

@@ -2,13 +2,14 @@
  * Sluice and Apache Kafka take over each other's data directories. Clients must see the same data before and after each move,
  * and both systems must be able to append to it.
  */
+
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { disk } from '../../src/base/disk.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { Client as SluiceClient } from '../../src/client/public/client.ts';
 import { verifyDirectory } from '../../src/storage/verify/verify.ts';
 import { type Client, type CodecName, type Operation, runAll, runOne } from '../harness/clients/client.ts';
@@ -24,7 +25,6 @@ import { type Available, absent, requireToolchain } from '../harness/system/tool
 const CODECS: readonly CodecName[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
 const NODE_ID = { 'node.id': '1' };
 const DAY_MS = 86_400_000;
-const WAIT_TIMEOUT_MS = 60_000;
 /** Makes the log cleaner and the retention check run often. */
 const CLEANER_SETTINGS = { 'log.cleaner.backoff.ms': '100', 'log.retention.check.interval.ms': '1000' };
 /** All other tests connect without a user. */
@@ -191,27 +191,19 @@ async function assertValidDirectory(directory: string): Promise<void> {
   assert.deepEqual(problems, []);
 }
 
-async function waitFor(condition: string, isMet: () => boolean): Promise<void> {
-  const deadline = performance.now() + WAIT_TIMEOUT_MS;
-  while (!isMet()) {
-    assert.ok(performance.now() < deadline, `not within ${WAIT_TIMEOUT_MS} ms: ${condition}`);
-    await sleep(100);
-  }
-}
-
 /**
  * Waits until all segments of `compacted` except the active one are cleaned. Then prevents further cleaning, because from now
  * on the records are compared.
  */
 async function finishCompaction(client: Client, directory: string): Promise<void> {
   const checkpoint = join(directory, 'cleaner-offset-checkpoint');
-  await waitFor('the topic is compacted', () => {
+  await until(() => {
     if (!existsSync(checkpoint)) return false;
     const cleanedOffset = Number(/^compacted 0 (\d+)$/m.exec(readFileSync(checkpoint, 'utf8'))?.[1] ?? 0);
     const segments = readdirSync(join(directory, 'compacted-0')).filter((name) => name.endsWith('.log'));
     const activeSegmentOffset = Math.max(...segments.map((name) => Number.parseInt(name, 10)));
     return cleanedOffset > 0 && cleanedOffset >= activeSegmentOffset;
-  });
+  }, 'the topic is compacted');
   const set = { 'min.compaction.lag.ms': String(1000 * DAY_MS) };
   await runOne(client, { op: 'alterConfigs', type: 'topic', name: 'compacted', set });
 }
@@ -254,7 +246,7 @@ async function startLiveProducer(client: Client, home: string): Promise<LiveProd
   ]);
   // If the test fails before `resume` is called, an error of the script must not become an unhandled rejection.
   script.catch(() => undefined);
-  await Promise.race([script, waitFor('the producer has sent its first records', () => existsSync(pausedFile))]);
+  await Promise.race([script, until(() => existsSync(pausedFile), 'the producer has sent its first records')]);
   const resume = (): Promise<unknown> => {
     writeFileSync(resumeFile, '');
     return script;

@@ -7,8 +7,10 @@
  * SLUICE_GROUPS_FULL=1 writes a million records for each group, grows to eight members one by one, and runs one group after
  * another. SLUICE_GROUPS selects groups, for example 'java consumer,kafkajs classic'.
  */
+
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { BackgroundProducer } from '../harness/clients/background-producer.ts';
 import { runOne } from '../harness/clients/client.ts';
 import { findFirst } from '../harness/clients/clients.ts';
@@ -94,7 +96,8 @@ class GrowingGroup {
   /** Fails if the broker has a lower committed offset than the one that it acknowledged to a member. */
   async assertCommitsKept(acknowledged: ReadonlyMap<number, number>): Promise<void> {
     const connection = new TestConnection(broker.port);
-    const committed = await retryUntilLoaded(() => this.#monitor.committedOffsets(connection)).finally(() =>
+    // After a restart, requests fail until the broker has loaded its groups.
+    const committed = await eventually(() => this.#monitor.committedOffsets(connection)).finally(() =>
       connection.close(),
     );
     if (COMMITS_OLD_OFFSETS.has(this.#client) && this.#monitor.offsetRegressions.length > 0) return;
@@ -160,19 +163,6 @@ class GrowingGroup {
 
 function topicOf(client: MemberClient, protocol: GroupProtocol): string {
   return `growth-${client}-${protocol}`;
-}
-
-/** After a restart, requests fail until the broker has loaded its groups. */
-async function retryUntilLoaded<T>(request: () => Promise<T>): Promise<T> {
-  const deadlineMs = performance.now() + TIMEOUT_MS;
-  for (;;) {
-    try {
-      return await request();
-    } catch (error) {
-      if (performance.now() > deadlineMs) throw error;
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-  }
 }
 
 /** Kills the broker with SIGKILL, restarts it, and checks that no committed offset is lost. */

@@ -1,12 +1,13 @@
 /** A service written for kafkajs, on three brokers with TLS, SASL and ACLs, with several clients at the same time. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually, until } from '../../src/base/until.test-support.ts';
 import { CompressionTypes, type Consumer, Kafka, logLevel, type Producer } from '../../src/client/kafkajs/index.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
-import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
-import { waitUntil } from './kafkajs-scenarios/scenario.ts';
+import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 
 const IDS = [1, 2, 3];
 const ORDERS = 300;
@@ -134,7 +135,7 @@ test('concurrent producers, transactions and consumers process each valid order 
     );
     const valid = orders.filter(({ key }) => key !== null).map(({ value }) => value);
     const isRead = () => invoices.length >= valid.length && [...lags.values()].every((lag) => lag === '0');
-    await waitUntil(isRead, 'all invoices are read, and the lag is 0');
+    await until(isRead, 'all invoices are read, and the lag is 0');
     assert.deepEqual(invoices.sort(), valid.sort());
   } finally {
     await Promise.allSettled(clients.map((each) => each.disconnect()));

@@ -2,11 +2,13 @@
  * An old kcat, which uses Produce versions below 10, writes while the leader of the partition changes between two running
  * brokers. The former leader rejects its requests, but every record must be delivered.
  */
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { startSluice } from '../harness/sluice/sluice-process.ts';
 import { endWithThisProcess, runSuccessfully } from '../harness/system/program.ts';
@@ -23,7 +25,7 @@ test('every record is delivered while the leader changes', async (context) => {
   context.after(() => brokers.remove());
   await using client = new Client({ brokers: brokers.bootstrap });
   const admin = client.admin();
-  while ((await admin.describeCluster()).brokers.length < 2) await sleep(20);
+  await until(async () => (await admin.describeCluster()).brokers.length >= 2);
   const partition = { topic: TOPIC, partition: 0 };
   await admin.createTopic({ name: TOPIC, partitions: 1, replicationFactor: 2 });
   const { replicas } = (await admin.describeTopics([TOPIC]))[0]!.partitions[0]!;

@@ -1,15 +1,16 @@
 /** `sluice doctor` and `sluice cluster describe` show the controllers of Apache Kafka, and that their majority is lost. */
+
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { newUuid } from '../../src/base/uuid.ts';
 import { encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
 import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
-import { eventually } from '../harness/sluice/node-processes.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 import { randomClusterId } from '../harness/system/running-broker.ts';
@@ -44,9 +45,9 @@ test('two nodes of Apache Kafka lose their majority', { skip: classPath === unde
     const [, leader] = /^ +(\d) +127\S+ +\d+ +leader /m.exec(described) ?? [];
     assert.match(described, new RegExp(`controller: broker ${leader}, quorum: controllers 1, 2`));
     assert.match(described, /^ +\d +127\S+ +\d+ +follower +\d+ +\d+ /m);
-  }, 100);
+  });
 
   await second.stop();
-  await eventually(async () => assert.match((await sluice.run(['doctor'])).stdout, /^✗ .*majority/m), 100);
+  await eventually(async () => assert.match((await sluice.run(['doctor'])).stdout, /^✗ .*majority/m));
   assert.match(await sluice.output(['cluster', 'describe']), /majority/);
 });

@@ -1,8 +1,10 @@
 /** `sluice/kafkajs` passes the client suite with the program for kafkajs, and shares a consumer group with kafkajs. */
+
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { until } from '../../src/base/until.test-support.ts';
 import * as sluiceKafkajs from '../../src/client/kafkajs/index.ts';
 import { clientSuite } from '../harness/clients/suite.ts';
 import { startTarget } from '../harness/clients/target.ts';
@@ -10,16 +12,6 @@ import { clientsDirectory } from '../harness/system/paths.ts';
 import { findNodeClient, requireToolchain } from '../harness/system/toolchain.ts';
 
 clientSuite('sluice-kafkajs');
-
-const TIMEOUT_MS = 60_000;
-
-async function waitFor(condition: string, isMet: () => boolean): Promise<void> {
-  const deadline = performance.now() + TIMEOUT_MS;
-  while (!isMet()) {
-    assert.ok(performance.now() < deadline, `not within ${TIMEOUT_MS} ms: ${condition}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 test('kafkajs and sluice/kafkajs share a group, and each of them can be its leader', async (context) => {
   if (requireToolchain(context, await findNodeClient('kafkajs')) === undefined) return;
@@ -54,9 +46,9 @@ test('kafkajs and sluice/kafkajs share a group, and each of them can be its lead
   };
   const members = [await joinWith(kafkajs)];
   members.push(await joinWith(sluiceKafkajs));
-  await waitFor('kafkajs as leader shares the partitions', () => {
+  await until(() => {
     return members.every(({ partitionCount }) => partitionCount === 2);
-  });
+  }, 'kafkajs as leader shares the partitions');
   const producer = new sluiceKafkajs.Kafka(config).producer();
   await producer.connect();
   const write = (from: number, end: number) =>
@@ -68,15 +60,15 @@ test('kafkajs and sluice/kafkajs share a group, and each of them can be its lead
       })),
     });
   await write(0, 40);
-  await waitFor('the first messages are read', () => deliveries.size === 40);
+  await until(() => deliveries.size === 40, 'the first messages are read');
   await members[0]!.consumer.disconnect();
-  await waitFor('sluice/kafkajs has all partitions', () => members[1]!.partitionCount === 4);
+  await until(() => members[1]!.partitionCount === 4, 'sluice/kafkajs has all partitions');
   members.push(await joinWith(kafkajs));
-  await waitFor('sluice/kafkajs as leader shares the partitions', () => {
+  await until(() => {
     return members[1]!.partitionCount === 2 && members[2]!.partitionCount === 2;
-  });
+  }, 'sluice/kafkajs as leader shares the partitions');
   await write(40, 80);
-  await waitFor('the other messages are read', () => deliveries.size === 80);
+  await until(() => deliveries.size === 80, 'the other messages are read');
   for (const { consumer } of members.slice(1)) await consumer.disconnect();
   await producer.disconnect();
   assert.equal(Math.max(...deliveries.values()), 1, 'a message was delivered twice');

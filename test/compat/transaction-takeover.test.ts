@@ -1,11 +1,12 @@
 /** Sluice and Apache Kafka complete the transactions that the other one has left in a data directory. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { cpSync, readFileSync, renameSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { describeTransaction } from '../../src/client/admin/transactions.ts';
 import { Cluster } from '../../src/client/cluster.ts';
@@ -79,7 +80,7 @@ for (const [from, to] of [
 
     await untilStates(cluster, 'CompleteCommit,CompleteAbort,CompleteCommit');
     // Each log has a record and its marker.
-    await until(() => stableOffsets(cluster), '2,2,2');
+    await eventually(async () => assert.equal(await stableOffsets(cluster), '2,2,2'));
     await using consumer = client.consumer({ until: 'end', isolation: 'read_committed', offsetReset: 'earliest' });
     const partitions = TOPICS.map((topic) => ({ topic, partition: 0 }));
     consumer.assign(partitions);
@@ -109,17 +110,12 @@ async function fenceBroker(dataDirectory: string, startKafka: () => Promise<Runn
 async function untilStates(cluster: Cluster, expected: string): Promise<void> {
   const states = async () =>
     (await Promise.all(TOPICS.map((id) => describeTransaction(cluster, id)))).map(({ state }) => state).join();
-  await until(states, expected);
+  await eventually(async () => assert.equal(await states(), expected));
 }
 
 async function stableOffsets(cluster: Cluster): Promise<string> {
   const partitions = TOPICS.map((topic) => ({ topic, partition: 0, at: 'latest' as const }));
   return (await listOffsets(cluster, partitions, { isolation: 'read_committed' })).map(({ offset }) => offset).join();
-}
-
-async function until(read: () => Promise<string>, expected: string): Promise<void> {
-  for (let attempt = 0; attempt < 300 && (await read()) !== expected; attempt++) await sleep(100);
-  assert.equal(await read(), expected);
 }
 
 /** The newest version of TxnOffsetCommit names topics only by their ids. */

@@ -1,9 +1,11 @@
 /** Replicas that move from broker 2 to broker 1. Broker 2 holds the fetches back, so a move lasts until the test lets it end. */
+
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { until } from '../../src/base/until.test-support.ts';
 import type { Client } from '../../src/client/public/client.ts';
 import { type ConsolePage, type Context, serveConsoleOf } from '../harness/console/browser.ts';
-import { startHeldBroker, until } from '../harness/sluice/held-broker.ts';
+import { startHeldBroker } from '../harness/sluice/held-broker.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 import { checkFitsPhone, onPhone } from './phone.ts';
 
@@ -91,8 +93,8 @@ async function copiedBytes(client: Client): Promise<number> {
 }
 
 function untilReplicas(client: Client, expected: string): Promise<void> {
-  return until(`the replicas are ${expected}`, async () => {
+  return until(async () => {
     const [topic] = await client.admin().describeTopics([TOPIC]);
     return topic!.partitions.map(({ replicas }) => replicas.join()).join(' ') === expected;
-  });
+  }, `the replicas are ${expected}`);
 }

@@ -6,11 +6,7 @@ export function pause(ms: number): Promise<void> {
 }
 
 /** Reads until the condition is true or the time is over. Returns what was read last, for the caller to compare. */
+import { poll } from '../../src/base/until.test-support.ts';
 export async function waitFor<T>(read: () => Promise<T>, condition: (value: T) => boolean): Promise<T> {
-  const deadline = performance.now() + TIMEOUT_MS;
-  for (;;) {
-    const value = await read();
-    if (condition(value) || performance.now() > deadline) return value;
-    await pause(POLL_MS);
-  }
+  return poll(read, condition, { timeoutMs: TIMEOUT_MS, pauseMs: POLL_MS });
 }

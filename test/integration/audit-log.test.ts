@@ -5,10 +5,11 @@ import { mkdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { type Acl, Client } from '../../src/index.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
 import { consoleAt } from '../harness/console/console-client.ts';
-import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const JAAS =

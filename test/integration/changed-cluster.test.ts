@@ -1,12 +1,13 @@
 /** What operators do to a cluster of three controllers: they move it, restore and copy nodes, and edit its files. */
+
 import assert from 'node:assert/strict';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
-import { eventually } from '../harness/sluice/node-processes.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 
@@ -106,7 +107,7 @@ class ThreeNodes {
       const [described] = await client.admin().describeConfigs([{ type: 'broker', name: '' }]);
       assert.ok(described?.ok);
       assert.equal(described.entries.find(({ name }) => name === 'min.insync.replicas')?.value, String(expected));
-    }, 100);
+    });
   }
 }
 

@@ -1,7 +1,9 @@
 /** What consumers read from a topic while the broker compacts it, and after it becomes compacted. */
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
+import { until } from '../../src/base/until.test-support.ts';
 import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts';
 import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
 import { batchBytes, codecOf, LOG_OVERHEAD } from '../../src/records/batch.ts';
@@ -71,11 +73,8 @@ async function produceMany(connection: TestConnection, topic: string, from: numb
 
 /** Waits for the broker's log message. Polling the topic instead would keep the broker busy and delay the compaction. */
 async function waitForCompaction({ lines }: TestBroker): Promise<void> {
-  const end = performance.now() + COMPACTION_TIMEOUT_MS;
-  while (!lines.some(({ message }) => message === 'Compacted a log')) {
-    assert.ok(performance.now() < end, `nothing was compacted: ${JSON.stringify(lines)}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  const isCompacted = () => lines.some(({ message }) => message === 'Compacted a log');
+  await until(isCompacted, () => `a compaction: ${JSON.stringify(lines)}`, { timeoutMs: COMPACTION_TIMEOUT_MS });
 }
 
 async function brokerFor(context: TestContext) {

@@ -1,4 +1,5 @@
 /** `/health/ready` through the life of a broker. Each phase lasts until the test ends it. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
@@ -7,11 +8,12 @@ import { it } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { BrokerStatus } from '../../src/node/http/broker-status.ts';
 import { openHttpListener } from '../../src/node/http/routes.ts';
 import type { RunningNode } from '../../src/node/node.ts';
-import { startHeldBroker, until } from '../harness/sluice/held-broker.ts';
+import { startHeldBroker } from '../harness/sluice/held-broker.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
@@ -86,7 +88,7 @@ it('sluice start is ready only between the recovery of its logs and the handover
     controller.release();
     await once(command.stdout, 'data');
     await checkHealthAndMetric(url, 'ready');
-    await until('the broker is in sync', async () => (await partition()).inSync.includes(2));
+    await until(async () => (await partition()).inSync.includes(2), 'the broker is in sync');
     await admin.electLeaders('preferred');
     controller.hold('BrokerHeartbeat');
   } finally {

@@ -1,7 +1,9 @@
 /** Consumers with a broker: groups with the classic and the consumer protocol, and partitions assigned by hand. */
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { type Clock, systemClock } from '../../src/base/clock.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { createTopics } from '../../src/client/admin/topics.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { Consumer } from '../../src/client/consumer/consumer.ts';
@@ -72,14 +74,6 @@ const numbers = (from: number, before: number) =>
   Array.from({ length: before - from }, (_, index) => `${from + index}`);
 const sorted = (values: readonly string[]) => [...values].sort((left, right) => Number(left) - Number(right));
 
-async function waitUntil(condition: () => boolean, what: string): Promise<void> {
-  const deadline = Date.now() + 60_000;
-  while (!condition()) {
-    assert.ok(Date.now() < deadline, `not within a minute: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
-
 for (const groupProtocol of PROTOCOLS) {
   test(`a ${groupProtocol} group continues after the last processed record, not after the last fetched one`, async () => {
     const topic = `resume-${groupProtocol}`;
@@ -134,16 +128,16 @@ for (const groupProtocol of PROTOCOLS) {
       return [...sizes.values()].sort().join();
     };
     join('a');
-    await waitUntil(() => seen.length === 300, 'one member reads everything');
+    await until(() => seen.length === 300, 'one member reads everything');
     join('b');
     join('c');
-    await waitUntil(() => shares() === '2,2,2', 'three members share the partitions');
+    await until(() => shares() === '2,2,2', 'three members share the partitions');
     await write(topic, 6, 300, 400);
-    await waitUntil(() => seen.length === 400, 'three members read everything');
+    await until(() => seen.length === 400, 'three members read everything');
     await readers[0]!.consumer.close();
-    await waitUntil(() => shares() === '3,3', 'two members share the partitions');
+    await until(() => shares() === '3,3', 'two members share the partitions');
     await write(topic, 6, 400, 500);
-    await waitUntil(() => seen.length === 500, 'two members read everything');
+    await until(() => seen.length === 500, 'two members read everything');
     await Promise.all(readers.map((each) => each.consumer.close()));
     await Promise.all(readers.map((each) => each.loop));
     assert.deepEqual(conflicts, []);
@@ -207,10 +201,10 @@ for (const groupProtocol of PROTOCOLS) {
     const loop = (async () => {
       for await (const { topic, value } of reader) seen.push(`${topic.at(-1)}${value}`);
     })();
-    await waitUntil(() => seen.length === 2, 'the first topic');
+    await until(() => seen.length === 2, 'the first topic');
     await fill(`pattern-${groupProtocol}-b`, 1, 2);
     aheadMs += PATTERN_REFRESH_MS;
-    await waitUntil(() => seen.length === 4, 'the second topic');
+    await until(() => seen.length === 4, 'the second topic');
     assert.deepEqual(seen, ['a0', 'a1', 'b0', 'b1']);
     await reader.close();
     await loop;

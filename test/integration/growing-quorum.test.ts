@@ -1,9 +1,11 @@
 /** A single node keeps its data when it becomes one of three controllers, and no second cluster begins. */
+
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { addRaftVoter } from '../../src/protocol/apis/add-raft-voter.ts';
 import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
@@ -57,7 +59,7 @@ async function votersAt(broker: TestBroker): Promise<number[]> {
 }
 
 async function untilVoters(broker: TestBroker, expected: readonly number[]): Promise<void> {
-  while (String(await votersAt(broker)) !== String(expected)) await new Promise((resolve) => setTimeout(resolve, 20));
+  await until(async () => String(await votersAt(broker)) === String(expected));
 }
 
 test('a single node becomes one of three controllers, and any two of them continue with its data', async (context) => {

@@ -1,9 +1,11 @@
 /** The wall clock of a broker's host jumps by an hour while the broker runs. libfaketime simulates the jumps. */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { until } from '../../src/base/until.test-support.ts';
 import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
 import { produce } from '../../src/protocol/apis/produce.ts';
 import {
@@ -97,11 +99,7 @@ async function waitForRetentionCheck(connection: TestConnection): Promise<void> 
     await append(connection, EXPIRING, Date.now() - 5 * HOUR_MS);
     const first = await startOffset(connection, EXPIRING);
     await append(connection, EXPIRING, Date.now() - 5 * HOUR_MS);
-    const deadline = performance.now() + TIMEOUT_MS;
-    while ((await startOffset(connection, EXPIRING)) <= first) {
-      assert.ok(performance.now() < deadline, 'retention has stopped');
-      await new Promise((resolve) => setTimeout(resolve, CHECK_MS));
-    }
+    await until(async () => (await startOffset(connection, EXPIRING)) > first, 'retention deletes a segment');
   }
 }
 

@@ -1,6 +1,8 @@
 /** `__consumer_offsets` has the same configs whichever request creates it, and gains replicas as brokers join. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { until } from '../../src/base/until.test-support.ts';
 import { describeConfigs } from '../../src/protocol/apis/describe-configs.ts';
 import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
@@ -48,6 +50,6 @@ test('an offsets topic that was created with one broker gets more replicas when 
   const follower = { ...CONFIG, 'process.roles': 'broker', 'controller.quorum.voters': voters };
   await using _second = await startTestBroker({ config: { ...follower, 'node.id': '2' } });
   await using _third = await startTestBroker({ config: { ...follower, 'node.id': '3' } });
-  while ((await inSync()).some((count) => count < 3)) await new Promise((resolve) => setTimeout(resolve, 20));
+  await until(async () => (await inSync()).every((count) => count >= 3));
   connection.close();
 });

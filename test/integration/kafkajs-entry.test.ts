@@ -6,6 +6,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { until } from '../../src/base/until.test-support.ts';
 import {
   CompressionTypes,
   ConfigResourceTypes,
@@ -40,14 +41,6 @@ before(async () => {
   });
 });
 after(() => broker?.close());
-
-async function waitUntil(condition: () => boolean, what: string): Promise<void> {
-  const deadline = Date.now() + 60_000;
-  while (!condition()) {
-    assert.ok(Date.now() < deadline, `not within a minute: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
 
 async function write(topic: string, values: readonly string[], partition = 0): Promise<void> {
   const producer = kafka.producer();
@@ -106,8 +99,8 @@ test("kafkajs's example programs run with the import changed", async (context) =
   await createTopicWith('topic-test', []);
   const consumer = start('consumer');
   const producer = start('producer');
-  await waitUntil(() => /topicName: 'topic-test'[^}]*baseOffset: '0'/.test(producer.output()), 'a receipt is printed');
-  await waitUntil(() => /- topic-test\[0 \| 0\] \/ \d+ key-\d+#value-/.test(consumer.output()), 'a record is printed');
+  await until(() => /topicName: 'topic-test'[^}]*baseOffset: '0'/.test(producer.output()), 'a receipt is printed');
+  await until(() => /- topic-test\[0 \| 0\] \/ \d+ key-\d+#value-/.test(consumer.output()), 'a record is printed');
   for (const { child, output } of [consumer, producer]) {
     const ended = new Promise((resolve) => child.once('exit', (_, signal) => resolve(signal)));
     child.kill('SIGTERM');
@@ -157,7 +150,7 @@ test('messages keep keys, headers, timestamps and null values with every codec',
       ]);
     },
   });
-  await waitUntil(() => seen.length === 10, 'all are read');
+  await until(() => seen.length === 10, 'all are read');
   assert.deepEqual(seen.slice(8), [
     [
       '8',
@@ -195,7 +188,7 @@ test('a message whose handler fails is processed again, and the messages before 
       if (String(message.value) === 'b' && failures++ < 2) throw new Error('not yet');
     },
   });
-  await waitUntil(() => seen.length === 5, 'all are handled');
+  await until(() => seen.length === 5, 'all are handled');
   assert.deepEqual(seen, ['a', 'b', 'b', 'b', 'c']);
   await consumer.disconnect();
   assert.equal(await committed('failing'), '3');
@@ -218,7 +211,7 @@ test('a handler that always fails crashes the consumer, and restartOnFailure dec
       if (String(message.value) === 'b') throw new Error('never');
     },
   });
-  await waitUntil(() => crashes.length === 2, 'the consumer has crashed twice');
+  await until(() => crashes.length === 2, 'the consumer has crashed twice');
   assert.ok(crashes[0]!.error instanceof KafkaJSNumberOfRetriesExceeded);
   assert.deepEqual(
     crashes.map(({ restart }) => restart),
@@ -254,7 +247,7 @@ test('messages that eachBatch does not resolve are delivered again', async () =>
       } else for (const { offset } of batch.messages) resolveOffset(offset);
     },
   });
-  await waitUntil(() => seen.length === 2, 'the unresolved messages are delivered again');
+  await until(() => seen.length === 2, 'the unresolved messages are delivered again');
   assert.deepEqual(seen, [
     ['a', 'b', 'c'],
     ['b', 'c'],
@@ -279,11 +272,11 @@ test('a consumer pauses, resumes, seeks and commits offsets itself', async () =>
       if (seen.length === 4) consumer.seek({ topic, partition, offset: '1' });
     },
   });
-  await waitUntil(() => seen.length === 2, 'two are handled');
+  await until(() => seen.length === 2, 'two are handled');
   await new Promise((resolve) => setTimeout(resolve, 100));
   assert.equal(seen.length, 2, 'nothing is delivered during the pause');
   resume();
-  await waitUntil(() => seen.length === 7, 'the remaining messages and those after the seek');
+  await until(() => seen.length === 7, 'the remaining messages and those after the seek');
   assert.deepEqual(seen, ['a', 'b', 'c', 'd', 'b', 'c', 'd']);
   assert.equal(await committed('moving'), '-1');
   await consumer.commitOffsets([{ topic: 'moving', partition: 0, offset: '2' }]);
@@ -309,7 +302,7 @@ test('partitions are processed concurrently, and each one in order', async () =>
       seen.push(`${partition}${message.value}`);
     },
   });
-  await waitUntil(() => seen.length === 9, 'all are handled');
+  await until(() => seen.length === 9, 'all are handled');
   assert.equal(maxRunning, 3);
   for (const partition of ['0', '1', '2']) {
     assert.deepEqual(
@@ -337,10 +330,10 @@ test('two consumers of a group share the partitions and process each message onc
   const values = Array.from({ length: 40 }, (_, index) => `${index}`);
   for (let partition = 0; partition < 4; partition++)
     await write('sharing', values.slice(partition * 10, partition * 10 + 10), partition);
-  await waitUntil(() => seen.size === 40, 'all are read');
+  await until(() => seen.size === 40, 'all are read');
   await first.disconnect();
   await write('sharing', ['last'], 3);
-  await waitUntil(() => seen.has('last'), 'the remaining consumer reads the partitions of the other');
+  await until(() => seen.has('last'), 'the remaining consumer reads the partitions of the other');
   await second.disconnect();
   assert.equal(Math.max(...seen.values()), 1);
 });
@@ -418,7 +411,7 @@ test('a handler that changes its messages and fails gets them again as they were
             eachMessage: async ({ message }) => store([Object.assign(message, { value: `<${message.value}>` }).value]),
           },
     );
-    await waitUntil(() => seen.length > 0 && String(seen.at(-1)).includes('3'), 'the last message');
+    await until(() => seen.length > 0 && String(seen.at(-1)).includes('3'), 'the last message');
     await consumer.disconnect();
     assert.deepEqual(seen, ['<1>', '<2>', '<3>'], handler);
   }

@@ -6,10 +6,10 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { atDepth } from '../../src/base/random-tests.test-support.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { declaredSchemas } from '../harness/protocol/declared-schemas.ts';
 import { largeRequests } from '../harness/protocol/large-requests.ts';
 import type { Body, TestConnection } from '../harness/protocol/test-connection.ts';
-import { eventually } from '../harness/sluice/node-processes.ts';
 import { isResponding, makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 /** Elements of a request. With the larger number, which `npm run test:simulation` uses, quadratic work takes minutes. */

@@ -2,6 +2,7 @@
  * A broker with several log directories. If one fails or is full, the others are not affected. Partitions move between
  * directories while clients read and write them.
  */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
@@ -12,6 +13,7 @@ import { seededRandom } from '../../src/base/random.ts';
 import { forEachSeed } from '../../src/base/random-tests.test-support.ts';
 import { SimulatedDisk } from '../../src/base/simulated-disk.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { alterReplicaLogDirs } from '../../src/protocol/apis/alter-replica-log-dirs.ts';
 import { deleteRecords } from '../../src/protocol/apis/delete-records.ts';
 import { describeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts';
@@ -53,12 +55,8 @@ async function move(connection: TestConnection, path: string, partition: number)
 }
 
 async function waitUntilMoved(connection: TestConnection, path: string): Promise<void> {
-  for (let attempt = 0; ; attempt++) {
-    const partitions = await partitionsIn(connection, path);
-    if (partitions.some(({ isFutureKey }) => !isFutureKey)) return;
-    assert.ok(attempt < 10_000, `${TOPIC} did not move to ${path}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
+  const hasMoved = async () => (await partitionsIn(connection, path)).some(({ isFutureKey }) => !isFutureKey);
+  await until(hasMoved, `${TOPIC} moves to ${path}`);
 }
 
 function startOn(disk: SimulatedDisk): Promise<TestBroker> {
@@ -221,7 +219,7 @@ test('a partition moves between directories while it is written and read, and a 
   assert.equal(await move(connection, second, 9), ErrorCode.REPLICA_NOT_AVAILABLE);
   for (const path of [second, first, second, first]) {
     const before = sent.length;
-    while (sent.length < before + 10) await new Promise((resolve) => setTimeout(resolve, 1));
+    await until(() => sent.length >= before + 10);
     assert.equal(await move(connection, path, 0), 0);
     await waitUntilMoved(connection, path);
     const read = await readAll(connection, { topic: TOPIC });

@@ -3,12 +3,13 @@
  * they use a value that is changed at run time. Clients use every feature of a cluster of two brokers, and the test
  * records which options the brokers read, and with which values.
  */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
-import { systemClock } from '../../src/base/clock.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { type BrokerOptionName, brokerOptionNames, brokerOptions } from '../../src/config/broker-options.ts';
@@ -30,7 +31,6 @@ let home = '';
 let client: Client;
 
 const TOPIC = 'watched';
-const TIMEOUT_MS = 60_000;
 const THROTTLED = { 'leader.replication.throttled.replicas': '*', 'follower.replication.throttled.replicas': '*' };
 
 /** Short intervals, so that periodic tasks soon read their options. */
@@ -131,14 +131,6 @@ async function writeAndRead(round: number): Promise<void> {
   await consumer.close();
 }
 
-async function waitUntil(what: () => string, condition: () => boolean): Promise<void> {
-  const deadlineMs = systemClock.monotonicMs() + TIMEOUT_MS;
-  while (!condition()) {
-    assert.ok(systemClock.monotonicMs() < deadlineMs, what());
-    await new Promise<void>((resolve) => systemClock.after(5, resolve, { keepsProcessAlive: true }));
-  }
-}
-
 /** Two brokers whose connections use TLS, SASL and ACLs, also between each other. */
 async function useSecuredCluster(): Promise<void> {
   const authority = new TestAuthority(home);
@@ -224,9 +216,9 @@ for (let group = 0; group < GROUPS; group++) {
     const unused = (): string[] =>
       values.filter(({ name, value }) => !isUsed(name, value)).map(({ name, value }) => `${name}=${value}`);
     for (let round = 0; round < 2 && unused().length > 0; round++) await useCluster();
-    await waitUntil(
-      () => `${unused().join(', ')}: not used`,
+    await until(
       () => unused().length === 0,
+      () => `${unused().join(', ')}: not used`,
     );
     await client.admin().alterConfigs(changes.map(({ target, set }) => ({ ...target, remove: Object.keys(set) })));
   });

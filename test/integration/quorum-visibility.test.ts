@@ -1,9 +1,11 @@
 /** `doctor`, `cluster describe`, the health routes, the metrics and the console show the voters and a lost majority. */
+
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { silentLogger } from '../../src/base/logger.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
 import type { ServingGate } from '../../src/broker/requests/serving-gate.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import type { Quorum } from '../../src/cli/commands/cluster/quorum-summary.ts';
@@ -12,7 +14,7 @@ import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import type { Quorum as ConsoleQuorum } from '../../src/console/api/api-types.ts';
 import { startNode } from '../../src/node/node.ts';
 import { openConsole } from '../harness/console/console-client.ts';
-import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
 const VOTERS = [1, 2, 3];

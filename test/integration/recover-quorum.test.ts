@@ -1,12 +1,14 @@
 /** Follows "A lost majority" in docs/operations.md. */
+
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
+import { eventually } from '../../src/base/until.test-support.ts';
 import type { Quorum } from '../../src/cli/commands/cluster/quorum-summary.ts';
 import { QUORUM_REQUEST } from '../../src/client/admin/quorum.ts';
 import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
 import { TestConnection } from '../harness/protocol/test-connection.ts';
-import { commandsIn, eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { commandsIn, NodeProcesses } from '../harness/sluice/node-processes.ts';
 
 type Six = [string, string, string, string, string, string];
 const [SHOW, RECOVER, COPY, RECOVER_FROM_COPY, REJOIN, DESCRIBE] = commandsIn('A lost majority') as Six;
@@ -23,7 +25,7 @@ function untilVoters(nodes: NodeProcesses, broker: number, expected: readonly nu
     const following = quorum.voters?.filter(({ lag, state }) => lag === 0 && state !== 'silent').map(({ id }) => id);
     assert.deepEqual(following, expected);
     return quorum;
-  }, 300);
+  });
 }
 
 async function createTopic(nodes: NodeProcesses, broker: number, name: string, replicas: number): Promise<void> {

@@ -1,8 +1,10 @@
 /** Follows "Stray logs" in docs/operations.md on directories that release 78167f8 has damaged. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { commandsIn, eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
+import { commandsIn, NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { type Damage, restoreDamage } from './stray-logs/damage.ts';
 
 const RECORDS = ['0a', '0b', '1a', '1b', '2a', '2b', '3a', '3b'];
@@ -134,5 +136,5 @@ test('logs with other replicas are copied, and serve their records again', async
     assert.match((await nodes.command(id).run([...COMMAND, '--rebuild-metadata'])).stderr, /needs a single node/);
   }
   await nodes.start(1, 2);
-  await eventually(async () => assert.deepEqual(await recordsOf(nodes), ['kept']), 3);
+  await eventually(async () => assert.deepEqual(await recordsOf(nodes), ['kept']), { timeoutMs: 200 });
 });

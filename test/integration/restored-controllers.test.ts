@@ -1,8 +1,10 @@
 /** Controllers that return with an older past than the other nodes, and brokers that become controllers. */
+
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { eventually, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
+import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 
 const ALL = [1, 2, 3];
 const RECOVER = ['cluster', 'recover-quorum', '--config', 'server.properties', '--execute'];
@@ -13,7 +15,7 @@ const createTopic = (nodes: NodeProcesses, name: string): Promise<string> =>
 function untilAllVote(nodes: NodeProcesses): Promise<void> {
   return eventually(async () => {
     assert.match(await nodes.command(1).output(['cluster', 'describe']), /quorum: controllers 1, 2, 3/);
-  }, 200);
+  });
 }
 
 /** Controller 1 runs with a backup. Broker 2 is stopped, and has seen `starts` later starts of the controller. */

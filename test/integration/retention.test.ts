@@ -1,8 +1,10 @@
 /** How a jump of the host's clock, a changed config and records without timestamps affect retention. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, utimesSync } from 'node:fs';
 import { test } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts';
 import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
 import { batchOf, produceTo } from '../harness/protocol/partition-io.ts';
@@ -14,7 +16,6 @@ const HOUR_MS = 3_600_000;
 const CHECK_MS = 20;
 /** After this many retention checks, a segment that still exists counts as retained. */
 const CHECKS = 10;
-const DELETION_TIMEOUT_MS = 60_000;
 const SMALL_SEGMENTS = { 'internal.segment.bytes': '300', 'file.delete.delay.ms': '0' };
 
 /** A clock whose wall time is `aheadMs` ahead of the host's; its monotonic time does not jump. */
@@ -60,11 +61,7 @@ async function setTopicConfig(connection: TestConnection, name: string, value: s
 const waitForChecks = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, CHECK_MS * CHECKS));
 
 async function waitUntilDeletedUpTo(connection: TestConnection, offset: number): Promise<void> {
-  const deadline = performance.now() + DELETION_TIMEOUT_MS;
-  while ((await startOffset(connection)) < offset) {
-    assert.ok(performance.now() < deadline, `the log starts at ${await startOffset(connection)}, not at ${offset}`);
-    await new Promise((resolve) => setTimeout(resolve, CHECK_MS));
-  }
+  await until(async () => (await startOffset(connection)) >= offset, `the log starts at ${offset}`);
 }
 
 test('a clock that jumps forwards or back by hours deletes nothing early', async () => {

@@ -1,4 +1,5 @@
 /** Clusters whose nodes log in to each other with SCRAM, whose users are in the metadata. */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { it, type TestContext } from 'node:test';
 import { silentLogger } from '../../src/base/logger.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { newUuid } from '../../src/base/uuid.ts';
 import { firstCredentials } from '../../src/broker/authentication/first-users.ts';
 import { Client } from '../../src/client/public/client.ts';
@@ -19,7 +21,6 @@ import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { describeCluster } from '../../src/protocol/apis/describe-cluster.ts';
 import { encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
 import { connectTo, sendRequest } from '../harness/security/refused-clients.ts';
-import { eventually } from '../harness/sluice/node-processes.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 import { unusedPorts } from '../harness/system/ports.ts';

@@ -1,4 +1,5 @@
 /** Traces a broker's system calls: the kernel sends fetched records from file to socket, and the broker never reads them. */
+
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -7,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { libc } from '../../src/base/libc.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { batchOf, fetchFrom, produceTo, readAll } from '../harness/protocol/partition-io.ts';
 import { startBrokerProcess } from '../harness/sluice/sluice-process.ts';
 import { makeTopic } from '../harness/sluice/test-broker.ts';
@@ -56,13 +58,14 @@ test('a fetch sends records by sendfile alone', {
 
 /** strace is attached once a system call appears in its output, so `makeCalls` is repeated until one does. */
 async function waitUntilTraced(trace: string, makeCalls: () => Promise<void>): Promise<void> {
-  const deadline = performance.now() + 60_000;
-  for (;;) {
-    await makeCalls();
-    if (spawnSync('test', ['-s', trace]).status === 0) return;
-    assert.ok(performance.now() < deadline, 'strace did not attach');
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  await until(
+    async () => {
+      await makeCalls();
+      return spawnSync('test', ['-s', trace]).status === 0;
+    },
+    'strace attaches',
+    { pauseMs: 50 },
+  );
 }
 
 /** Counts bytes by kind of call. If strace splits a call into two lines, the second one has the result. */

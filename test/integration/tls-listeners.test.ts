@@ -1,4 +1,5 @@
 /** Listeners with TLS: the settings of each, renewed certificates, and brokers that know each other by their certificates. */
+
 import assert from 'node:assert/strict';
 import { createPrivateKey } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
@@ -8,6 +9,7 @@ import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import type { SluiceError } from '../../src/base/errors.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { parseProperties } from '../../src/config/properties-file.ts';
 import {
@@ -161,7 +163,7 @@ test('brokers know each other and clients by their certificates, which can be re
   assert.equal(await subject(), 'broker');
   const renewed = storeOf('renewed', pairOf('renewed'));
   await run('config', 'alter', 'broker', '1', '--set', `listener.name.ssl.ssl.keystore.location=${renewed}`);
-  while ((await subject()) !== 'renewed') await new Promise((resolve) => setTimeout(resolve, 5));
+  await until(async () => (await subject()) === 'renewed');
 });
 
 test('a command takes the brokers and its certificate from a file of librdkafka', async () => {

@@ -1,4 +1,5 @@
 /** Who gets in with a certificate, and under which name. */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,6 +8,7 @@ import { after, before, test } from 'node:test';
 import { type ConnectionOptions, connect } from 'node:tls';
 import type { SluiceError } from '../../src/base/errors.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { clientTlsOptions } from '../../src/security/tls/tls-options.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
@@ -76,7 +78,7 @@ test('the authority in the key store of a broker admits nobody, and the log name
   assert.equal(await getsIn(broker.port, as('alice')), true);
   assert.equal(await getsIn(broker.port, as('intruder')), false);
   const refusal = () => broker.lines.find(({ fields }) => /certificate of the client/.test(String(fields['reason'])));
-  while (refusal() === undefined) await new Promise((resolve) => setTimeout(resolve, 5));
+  await until(() => refusal() !== undefined);
   assert.match(String(refusal()!.fields['peer']), /^(127\.0\.0\.1|::1)$/);
 });
 

@@ -1,8 +1,9 @@
 /** Transactions through whole brokers: with this package's client, with its kafkajs entry and on the command line. */
+
 import assert from 'node:assert/strict';
 import { after, before, it, type TestContext } from 'node:test';
-import { setTimeout as pause } from 'node:timers/promises';
 import { SluiceError } from '../../src/base/errors.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { Kafka, logLevel } from '../../src/client/kafkajs/index.ts';
 import { TransactionSession } from '../../src/client/producer/transaction-session.ts';
@@ -92,7 +93,7 @@ it('copies every record of a topic exactly once, although every other attempt fa
   assert.deepEqual((await committedIn('out', 'end')).sort(), [...values].sort());
   const lags = async () => (await client.admin().groupLag('copy')).map(({ lag }) => lag);
   // The last committed offsets count once their marker is written.
-  while ((await lags()).some((lag) => lag !== 0)) await pause(20);
+  await until(async () => (await lags()).every((lag) => lag === 0));
   assert.deepEqual(await lags(), [0, 0]);
 });
 

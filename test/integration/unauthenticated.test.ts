@@ -7,13 +7,13 @@ import { after, before, test } from 'node:test';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { seededRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import type { Api } from '../../src/protocol/schema.ts';
 import { declaredSchemas } from '../harness/protocol/declared-schemas.ts';
 import { randomValue } from '../harness/protocol/schema-values.ts';
 import { TestConnection } from '../harness/protocol/test-connection.ts';
 import { hasOpenssl, TestAuthority } from '../harness/security/certificates.ts';
-import { eventually } from '../harness/sluice/node-processes.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const LOGIN = new Set(['ApiVersions', 'SaslHandshake', 'SaslAuthenticate']);

@@ -12,8 +12,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import { Client, json, startBroker, string } from 'sluice';
+import { until } from '../../src/base/until.test-support.ts';
 import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
 import { saveTree } from './file-tree.ts';
 
@@ -32,7 +32,7 @@ type Contents = Record<string, unknown>;
 export async function fill(brokers: string, replicationFactor: number): Promise<Contents> {
   await using client = new Client({ brokers });
   const admin = client.admin();
-  while ((await admin.describeCluster()).brokers.length < replicationFactor) await setTimeout(100);
+  await until(async () => (await admin.describeCluster()).brokers.length >= replicationFactor);
   await admin.createTopic({
     name: 'orders',
     partitions: 3,

@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Client } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';
 import { CRC_START } from '../../src/records/batch.ts';
 import { buildBatch } from '../../src/records/builder.ts';
@@ -45,7 +46,6 @@ export const CAPTURES: Readonly<Record<string, Capture>> = {
 export const CAPTURE_PORT = 18_640;
 /** Of the records in the topic `sarama`, whose batches have no maximum timestamp. */
 export const TIMESTAMPS = [10, 20, 50, 30].map((ms) => 1_790_000_000_000 + ms);
-const POLL_MS = 100;
 const CHECKPOINT_WAIT_MS = 1000;
 
 /** Like `describe`, with users, ACLs and quotas. */
@@ -119,7 +119,7 @@ async function addBatchesWithoutMax(client: Client, count: number): Promise<void
 async function grow(single: Nodes, root: string): Promise<Nodes> {
   await single.stop('SIGTERM');
   const nodes = await startLayout('raft', { main: MAIN, root, port: CAPTURE_PORT });
-  while ((await votersAt(CAPTURE_PORT)).length < NODE_IDS.length) await setTimeout(POLL_MS);
+  await until(async () => (await votersAt(CAPTURE_PORT)).length >= NODE_IDS.length);
   await using client = new Client({ brokers: nodes.brokers });
   await waitUntilHealthy(client, nodes.count);
   const rebalance = ['cluster', 'rebalance', '--replication-factor', '3', '--execute', '--watch', '-b', nodes.brokers];

@@ -6,15 +6,16 @@
  * SLUICE is the file dist/bundle/cli/main.js of the released version, whose brokers this program starts. It stops them in
  * the order 3, 2, 1. After it stops broker 3, it starts to move a replica there, so the reassignment stays incomplete.
  */
+
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import { Client, string } from 'sluice';
 import { systemClock } from '../../src/base/clock.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { nodeTransport } from '../../src/network/transport.ts';
 import { openSession } from '../../src/zookeeper/session.ts';
 import type { ZooKeeper } from '../../src/zookeeper/zookeeper.ts';
@@ -72,7 +73,7 @@ export async function describeMetadata(brokers: string): Promise<Record<string, 
 async function fill(brokers: string): Promise<void> {
   await using client = new Client({ brokers });
   const admin = client.admin();
-  while ((await admin.describeCluster()).brokers.length < 3) await setTimeout(50);
+  await until(async () => (await admin.describeCluster()).brokers.length >= 3);
   const created = await admin.createTopics([
     {
       name: 'orders',

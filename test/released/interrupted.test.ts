@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { describe } from './capture-data.ts';
@@ -34,7 +34,7 @@ for (const [index, title] of Object.keys(INTERRUPTIONS).entries()) {
       const address = `127.0.0.1:${broker.port}`;
       assert.deepEqual(await describe(address), contents[title]);
       // The broker continues the move and removes the files in the background.
-      while (filesIn(root).some((path) => TEMPORARY.test(path))) await setTimeout(20);
+      await until(() => !filesIn(root).some((path) => TEMPORARY.test(path)));
       assert.equal(directoryOfReplica(), `${destination}/moving-0`);
       assert.deepEqual(await describe(address), contents[title], 'after the move');
       assert.deepEqual(

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { Client, string } from 'sluice';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { isFree, unusedConsecutivePorts } from '../harness/system/ports.ts';
@@ -14,7 +14,6 @@ import { CAPTURE_PORT, CAPTURES, describeAll, TIMESTAMPS, votersAt } from './cap
 import { restoreTree } from './file-tree.ts';
 import { LAYOUT_PORTS, NODE_IDS, startLayout, waitUntilHealthy } from './layouts.ts';
 
-const POLL_MS = 100;
 const TIMEOUT_MS = 240_000;
 const folder = join(projectRoot, 'test/released/78167f8');
 const contents: Readonly<Record<string, unknown>> = JSON.parse(readFileSync(join(folder, 'layouts.json'), 'utf8'));
@@ -22,7 +21,7 @@ const contents: Readonly<Record<string, unknown>> = JSON.parse(readFileSync(join
 /** An upgrade keeps the addresses that the voters have stored. Another run of this test may use them for a moment. */
 async function capturedPort(): Promise<number> {
   const ports = Array.from({ length: LAYOUT_PORTS }, (_, index) => CAPTURE_PORT + index);
-  while ((await Promise.all(ports.map(isFree))).includes(false)) await setTimeout(POLL_MS);
+  await until(async () => (await Promise.all(ports.map(isFree))).every(Boolean));
   return CAPTURE_PORT;
 }
 

@@ -1,8 +1,8 @@
 /** The ways in which the nodes of a released version were run, to capture their data and to open it again. */
 
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import type { Client } from 'sluice';
+import { until } from '../../src/base/until.test-support.ts';
 import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
 
 /** `single`: one node. `local`: `--brokers 3`. `raft`: three nodes that are brokers and controllers. */
@@ -25,7 +25,6 @@ export interface Nodes {
 
 export const LAYOUT_PORTS = 6;
 export const NODE_IDS = [1, 2, 3] as const;
-const POLL_MS = 50;
 
 const SETTINGS = {
   'offsets.topic.num.partitions': '3',
@@ -81,11 +80,10 @@ function flagsOf(config: Readonly<Record<string, string>>): string[] {
 /** Waits until `count` brokers are registered and all replicas are in sync. */
 export async function waitUntilHealthy(client: Client, count: number): Promise<void> {
   const admin = client.admin();
-  for (;;) {
+  await until(async () => {
     const { brokers } = await admin.describeCluster();
     const partitions = (await admin.listTopics()).flatMap((topic) => topic.partitions);
     const isInSync = partitions.every(({ inSync, replicas }) => inSync.length === replicas.length);
-    if (isInSync && brokers.filter(({ fenced }) => !fenced).length === count) return;
-    await setTimeout(POLL_MS);
-  }
+    return isInSync && brokers.filter(({ fenced }) => !fenced).length === count;
+  }, `${count} brokers serve, and all replicas are in sync`);
 }

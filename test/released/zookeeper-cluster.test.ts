@@ -4,12 +4,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
-import { isDeepStrictEqual } from 'node:util';
 import { Client } from 'sluice';
 import { systemClock } from '../../src/base/clock.ts';
 import { seededRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually, until } from '../../src/base/until.test-support.ts';
 import { nodeTransport, type Transport } from '../../src/network/transport.ts';
 import { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
@@ -26,9 +25,6 @@ interface ReleasedCluster {
 
 const folder = join(projectRoot, 'test/released/786f72c');
 const released = JSON.parse(readFileSync(join(folder, 'zookeeper-cluster.json'), 'utf8')) as ReleasedCluster;
-
-const MAX_ATTEMPTS = 500;
-const ATTEMPT_INTERVAL_MS = 50;
 
 /** An ensemble in memory, on the real clock, with the released znodes. */
 function startEnsemble(): SimulatedEnsemble {
@@ -51,11 +47,7 @@ function transportTo(ensemble: SimulatedEnsemble, client: string): Transport {
 
 /** Waits until the replicas of both brokers are in sync. */
 async function waitForMetadata(address: string, expected: Readonly<Record<string, unknown>>): Promise<void> {
-  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-    if (isDeepStrictEqual(await describeMetadata(address), expected)) return;
-    await setTimeout(ATTEMPT_INTERVAL_MS);
-  }
-  assert.deepEqual(await describeMetadata(address), expected);
+  await eventually(async () => assert.deepEqual(await describeMetadata(address), expected));
 }
 
 async function producerIds(client: Client): Promise<number[]> {
@@ -84,7 +76,7 @@ test('brokers continue the cluster that 786f72c had on ZooKeeper', async () => {
     assert.deepEqual(await describe(address), contents);
     await waitForMetadata(address, metadata);
     await start(3);
-    while ((await admin.ongoingReassignments()).length > 0) await setTimeout(20);
+    await until(async () => (await admin.ongoingReassignments()).length === 0);
     const [orders] = await admin.describeTopics(['orders']);
     assert.ok(orders!.ok);
     assert.deepEqual(orders!.partitions[0]!.replicas, [3, 2]);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { until } from '../../base/until.test-support.ts';
 import { Cluster } from '../../client/cluster.ts';
 import { ScriptedBroker } from '../../client/scripted-broker.test-support.ts';
 import { describeConfigs } from '../../protocol/apis/describe-configs.ts';
@@ -51,7 +52,7 @@ test('an unknown topic is reported after a few requests if no broker creates top
 test('a topic may appear late if one of the brokers creates topics', () =>
   withBrokers([false, true], async (brokers, cluster) => {
     const found = waitForTopic(cluster, 'orders', {});
-    while (requests(brokers) < 10) await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => requests(brokers) >= 10);
     for (const broker of brokers) broker.topics = [{ name: 'orders', leaders: [1] }];
     await found;
   }));

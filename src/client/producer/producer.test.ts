@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { SluiceError } from '../../base/errors.ts';
 import { seededRandom } from '../../base/random.ts';
 import { atDepth, freshSeed } from '../../base/random-tests.test-support.ts';
+import { until } from '../../base/until.test-support.ts';
 import { produce } from '../../protocol/apis/produce.ts';
 import { CODECS } from '../../records/compression/codecs.ts';
 import { Cluster } from '../cluster.ts';
@@ -81,7 +82,7 @@ test('a full batch is sent without waiting for lingerMs', () =>
   withProducer({ batchBytes: 1000, lingerMs: 10_000 }, async ({ producer, log }) => {
     const value = 'x'.repeat(300);
     for (let record = 0; record < 7; record++) producer.write({ topic: 'orders', value });
-    while (log.partitions[0]!.length < 4) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => log.partitions[0]!.length >= 4);
     await producer.flush();
     assert.ok(log.batchCounts[0]!.every((count) => count <= 3));
     assert.equal(log.partitions[0]!.length, 7);
@@ -239,7 +240,7 @@ test('with acks 0, records are sent without a response', () =>
     assert.equal(receipt.offset, -1);
     for (const value of numbers(50)) producer.write({ topic: 'orders', value });
     await producer.flush();
-    while (log.partitions[0]!.length < 51) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => log.partitions[0]!.length >= 51);
   }));
 
 for (const compression of ['none', 'gzip'] as const) {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { closeSync, openSync, readdirSync, rmSync, statSync, utimesSync, writeSync } from 'node:fs';
 import { test } from 'node:test';
+import { until } from '../../base/until.test-support.ts';
 import { ControlType } from '../../records/control.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
 import {
@@ -9,7 +10,6 @@ import {
   newLog,
   readAll,
   testDependencies,
-  until,
   withDirectory,
 } from '../log/log.test-support.ts';
 import { Log } from '../log/log.ts';

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
+import { until } from '../../base/until.test-support.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
 import { LogManager } from '../directories/log-manager.ts';
 import { ManualClock, newLog, testDependencies } from '../log/log.test-support.ts';
@@ -24,14 +25,6 @@ async function withTemporary(run: (path: string) => Promise<void>): Promise<void
     await run(path);
   } finally {
     rmSync(path, { recursive: true, force: true });
-  }
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  const deadline = performance.now() + 60_000;
-  while (!condition()) {
-    assert.ok(performance.now() < deadline, 'the condition holds within a minute');
-    await new Promise((resolve) => setImmediate(resolve));
   }
 }
 

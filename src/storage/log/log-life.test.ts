@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { seededRandom } from '../../base/random.ts';
+import { until } from '../../base/until.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { CODECS } from '../../records/compression/codec-numbers.ts';
@@ -15,7 +16,6 @@ import {
   newLog,
   readAll,
   testDependencies,
-  until,
   withDirectory,
 } from './log.test-support.ts';
 import { Log } from './log.ts';

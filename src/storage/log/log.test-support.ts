@@ -80,14 +80,6 @@ export function readAll(log: Log, from: Offset, upTo: Offset = log.endOffset, ma
   return Buffer.concat(parts);
 }
 
-/** Waits until `condition` holds. */
-export async function until(condition: () => boolean): Promise<void> {
-  for (const end = Date.now() + 60_000; !condition(); ) {
-    assert.ok(Date.now() < end, 'the condition holds within a minute');
-    await new Promise((resolve) => setTimeout(resolve, 1));
-  }
-}
-
 /** A clock that moves only in `advance`. */
 export class ManualClock implements Clock {
   wall = FIRST_TIMESTAMP;

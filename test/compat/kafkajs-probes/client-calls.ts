@@ -1,6 +1,6 @@
 /** The options and methods of `Kafka`, producers, transactions and consumers. */
+import { until } from '../../../src/base/until.test-support.ts';
 import type { Consumer, ConsumerRunConfig } from '../../../src/client/kafkajs/index.ts';
-import { waitUntil } from '../kafkajs-scenarios/scenario.ts';
 import { type Call, type Loose, outcomeOf, type ProbeContext } from './probe.ts';
 
 export const QUICK_CONSUMER = { maxWaitTimeInMs: 50, retry: { retries: 1, restartOnFailure: async () => false } };
@@ -30,9 +30,9 @@ export async function consume(consumer: Consumer, context: ProbeContext, config:
   consumer.on('consumer.fetch', () => (hasFetched = true));
   consumer.on('consumer.crash', ({ payload }) => (crash = payload.error));
   await consumer.run({ eachMessage: async ({ message }) => void values.push(String(message.value)), ...config });
-  await waitUntil(() => hasFetched || crash !== undefined, 'the consumer has fetched');
+  await until(() => hasFetched || crash !== undefined, 'the consumer has fetched');
   await context.write('new');
-  await waitUntil(() => values.includes('new') || crash !== undefined, 'the consumer has read the new message');
+  await until(() => values.includes('new') || crash !== undefined, 'the consumer has read the new message');
   if (crash !== undefined) throw crash;
   return values;
 }

@@ -1,7 +1,7 @@
 /** Programs that observe results, events, errors and logs with valid arguments. */
+import { until } from '../../../src/base/until.test-support.ts';
 import type { Admin, Consumer, LogEntry, Producer } from '../../../src/client/kafkajs/index.ts';
 import { unusedPorts } from '../../harness/system/ports.ts';
-import { waitUntil } from '../kafkajs-scenarios/scenario.ts';
 import { committed, consume, newConsumer, QUICK_CONSUMER, subscribed } from './client-calls.ts';
 import { type Loose, outcomeOf, type ProbeContext, type Program } from './probe.ts';
 
@@ -209,7 +209,7 @@ const consumer: Program = async (context) => {
       seen['uncommittedOffsets'] = uncommittedOffsets();
     },
   });
-  await waitUntil(
+  await until(
     () => 'consumer.commit_offsets' in events && 'consumer.heartbeat' in events,
     'the consumer has committed',
   );
@@ -220,7 +220,7 @@ const consumer: Program = async (context) => {
   client.pause(all);
   let fetches = 0;
   client.on('consumer.fetch', () => void fetches++);
-  await waitUntil(() => fetches > 2, 'a paused consumer emits the events of fetches');
+  await until(() => fetches > 2, 'a paused consumer emits the events of fetches');
   client.resume(all);
   const manual = await eventsDuring(client, () =>
     client.commitOffsets([{ topic: context.name, partition: 0, offset: '2' }]),
@@ -256,7 +256,7 @@ const crash: Program = async (context) => {
       return Promise.reject(new Error('the handler fails'));
     },
   });
-  await waitUntil(() => 'consumer.crash' in events, 'the consumer has crashed');
+  await until(() => 'consumer.crash' in events, 'the consumer has crashed');
   return { fields, event: events['consumer.crash'], handler: line('Error when calling'), log: line('Crash') };
 };
 
@@ -273,7 +273,7 @@ const transactions: Program = async (context) => {
     const transaction = await writer.transaction();
     await transaction.send({ topic, messages: [{ value: ending, partition: 0 }] });
     await transaction[ending]();
-    await waitUntil(() => ends.at(-1)?.highWatermark === high && ends.at(-1).offsetLag === '0', 'the lag is 0');
+    await until(() => ends.at(-1)?.highWatermark === high && ends.at(-1).offsetLag === '0', 'the lag is 0');
     seen[`last event after ${ending}`] = ends.at(-1);
   };
   const values: string[] = [];
@@ -294,7 +294,7 @@ const transactions: Program = async (context) => {
       seen['uncommittedOffsets'] = uncommittedOffsets();
     },
   });
-  await waitUntil(() => 'uncommittedOffsets' in seen, 'the offsets are sent');
+  await until(() => 'uncommittedOffsets' in seen, 'the offsets are sent');
   return { ...seen, values };
 };
 
@@ -308,7 +308,7 @@ const headers: Program = async (context) => {
   const seen: Record<string, unknown> = {};
   const client = await subscribed(context);
   await client.run({ eachMessage: async ({ message }) => void Object.assign(seen, message.headers) });
-  await waitUntil(() => 'none' in seen, 'the message is read');
+  await until(() => 'none' in seen, 'the message is read');
   await client.stop();
   return { ...seen, committed: await committed(context) };
 };

@@ -1,7 +1,9 @@
 /** Custom partition assigners and `AssignerProtocol`. */
+
 import assert from 'node:assert/strict';
+import { until } from '../../../src/base/until.test-support.ts';
 import type { Assigner, PartitionAssigner } from '../../../src/client/kafkajs/index.ts';
-import { type Scenario, type Scenarios, waitUntil } from './scenario.ts';
+import type { Scenario, Scenarios } from './scenario.ts';
 
 const encodeAndDecode: Scenario = async ({ AssignerProtocol: { MemberMetadata, MemberAssignment } }) => {
   const userData = Buffer.from('{"a":1}');
@@ -70,7 +72,7 @@ const customAssigner: Scenario = async (library, { kafka, unique, writeTopic }) 
     await consumer.run({ eachMessage: async () => undefined });
     consumers.push(consumer);
   }
-  await waitUntil(
+  await until(
     () => assigned.get('first')?.length === 0 && assigned.get('second')?.length === 2,
     'the second member has all partitions',
   );
@@ -98,7 +100,7 @@ const failingAssigner: Scenario = async (_, { kafka, unique, writeTopic }) => {
   await consumer.connect();
   await consumer.subscribe({ topics: [topic] });
   await consumer.run({ eachMessage: async () => undefined });
-  await waitUntil(() => crashes.length > 0, 'the consumer crashes');
+  await until(() => crashes.length > 0, 'the consumer crashes');
   await consumer.disconnect();
   return crashes;
 };

@@ -1,8 +1,10 @@
 /** How a client finds its brokers and opens connections: `brokers` as a function, `socketFactory`, and timeouts. */
+
 import { connect, Socket } from 'node:net';
+import { until } from '../../../src/base/until.test-support.ts';
 import type { ISocketFactory, KafkaConfig } from '../../../src/client/kafkajs/index.ts';
 import { failureOf } from './failures.ts';
-import { type KafkaJS, type Scenario, type Scenarios, sleep, waitUntil } from './scenario.ts';
+import { type KafkaJS, type Scenario, type Scenarios, sleep } from './scenario.ts';
 
 /** Nothing listens on this port. */
 const UNREACHABLE = '127.0.0.1:1';
@@ -29,7 +31,7 @@ const brokersFunction: Scenario = async ({ Kafka }, { bootstrap, unique, writeTo
   await consumer.connect();
   await consumer.subscribe({ topic, fromBeginning: true });
   await consumer.run({ eachMessage: async ({ message }) => void seen.add(String(message.value)) });
-  await waitUntil(() => seen.size === 3, 'all messages are read');
+  await until(() => seen.size === 3, 'all messages are read');
   await consumer.disconnect();
   return { calls: calls > 0, seen: [...seen] };
 };

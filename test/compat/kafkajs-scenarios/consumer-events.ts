@@ -1,6 +1,7 @@
 /** The order and the payloads of a consumer's events. */
+import { until } from '../../../src/base/until.test-support.ts';
 import type { Consumer } from '../../../src/client/kafkajs/index.ts';
-import { type Scenario, type Scenarios, waitUntil } from './scenario.ts';
+import type { Scenario, Scenarios } from './scenario.ts';
 
 /** Fields whose value differs between runs. */
 const VARYING = new Set(['memberId', 'leaderId', 'groupId', 'duration', 'topic', 'memberAssignment', 'topics']);
@@ -29,7 +30,7 @@ const allEvents: Scenario = async (_, { kafka, unique, writeTopic }) => {
   await consumer.connect();
   await consumer.subscribe({ topics: [topic], fromBeginning: true });
   await consumer.run({ eachBatch: async () => undefined });
-  await waitUntil(
+  await until(
     () => payloadFields.has(events.HEARTBEAT) && payloadFields.has(events.FETCH) && seen.length > 5,
     'all events have occurred',
   );
@@ -80,7 +81,7 @@ const failingHandler: Scenario = async (_, { kafka, unique, writeTopic }) => {
       if (++calls < 3) throw new Error('not yet');
     },
   });
-  await waitUntil(() => calls === 3, 'the consumer has restarted');
+  await until(() => calls === 3, 'the consumer has restarted');
   await consumer.disconnect();
   return seen;
 };

@@ -1,5 +1,7 @@
 /** Programs that use kafkajs as its documentation shows. */
+
 import { isDeepStrictEqual } from 'node:util';
+import { until } from '../../../src/base/until.test-support.ts';
 import type {
   EachBatchPayload,
   KafkaConfig,
@@ -8,7 +10,7 @@ import type {
   PartitionAssigner,
 } from '../../../src/client/kafkajs/index.ts';
 import { failureOf } from './failures.ts';
-import { committedOffset, createTopic, type Scenario, type Scenarios, sleep, waitUntil } from './scenario.ts';
+import { committedOffset, createTopic, type Scenario, type Scenarios, sleep } from './scenario.ts';
 
 const QUICK = { maxWaitTimeInMs: 100, heartbeatInterval: 100 };
 const LETTERS = ['a', 'b', 'c', 'd', 'e'];
@@ -40,7 +42,7 @@ const producesAndConsumes: Scenario = async ({ CompressionTypes }, { kafka, uniq
       seen.push([topics.indexOf(topic), partition, key && String(key), String(value), time, texts, offset, attributes]);
     },
   });
-  await waitUntil(() => seen.length === 4, 'all messages are read');
+  await until(() => seen.length === 4, 'all messages are read');
   await consumer.disconnect();
   return seen.map((each) => JSON.stringify(each)).sort();
 };
@@ -72,7 +74,7 @@ const consumesBatches: Scenario = async (_, { kafka, unique, writeTopic }) => {
       }
     },
   });
-  await waitUntil(() => seen.length === 11, 'the batch is read');
+  await until(() => seen.length === 11, 'the batch is read');
   await consumer.disconnect();
   return { seen, committed: await committedOffset(kafka, topic, topic) };
 };
@@ -99,7 +101,7 @@ const threshold: Scenario = async (_, { kafka, unique, writeTopic }) => {
       isRead = true;
     },
   });
-  await waitUntil(() => isRead, 'the batch is read');
+  await until(() => isRead, 'the batch is read');
   await consumer.disconnect();
   return commits;
 };
@@ -123,7 +125,7 @@ const concurrently: Scenario = async (_, { kafka, unique, writeTopic }) => {
       seen.set(partition, (seen.get(partition) ?? new Set()).add(String(message.value)));
     },
   });
-  await waitUntil(() => [...seen.values()].filter(({ size }) => size === 5).length === 3, 'all messages are read');
+  await until(() => [...seen.values()].filter(({ size }) => size === 5).length === 3, 'all messages are read');
   await consumer.disconnect();
   return { most, seen: [...seen].sort(([left], [right]) => left - right) };
 };
@@ -143,10 +145,10 @@ const callsDuringRun: Scenario = async (_, { kafka, unique, writeTopic }) => {
   consumer.pause([{ topic, partitions: [1] }]);
   const committing = await failureOf(() => consumer.commitOffsets([{ topic, partition: 1, offset: '1' }]));
   await running;
-  await waitUntil(() => seen.length === 2, 'the remaining messages of partition 0 are read');
+  await until(() => seen.length === 2, 'the remaining messages of partition 0 are read');
   const paused = consumer.paused();
   consumer.resume([{ topic, partitions: [1] }]);
-  await waitUntil(() => seen.length === 7, 'partition 1 is read');
+  await until(() => seen.length === 7, 'partition 1 is read');
   await consumer.disconnect();
   return { seen, committing, paused: paused.map(({ partitions }) => partitions) };
 };
@@ -173,7 +175,7 @@ const seeksWhileRunning =
         stale.push(isStale());
       },
     });
-    await waitUntil(() => seen.length === 3, 'the last message is read');
+    await until(() => seen.length === 3, 'the last message is read');
     // There are no messages at this offset, so only the seek itself can commit it.
     consumer.seek({ topic, partition: 0, offset: '5' });
     await sleep(500);
@@ -202,12 +204,12 @@ const pausesPartition: Scenario = async (_, { kafka, unique, writeTopic }) => {
       seen.push(`${partition} ${message.value}`);
     },
   });
-  await waitUntil(() => seen.length === 7, 'the other messages are read');
+  await until(() => seen.length === 7, 'the other messages are read');
   await sleep(500);
   const paused = consumer.paused().map(({ partitions }) => partitions);
   const whilePaused = seen.length;
   resume!();
-  await waitUntil(() => seen.length === 10, 'all messages are read');
+  await until(() => seen.length === 10, 'all messages are read');
   await consumer.disconnect();
   return { whilePaused, paused, after: consumerState(seen) };
 };
@@ -228,7 +230,7 @@ const stopsPaused: Scenario = async (_, { kafka, unique, writeTopic }) => {
   const whilePaused = seen.length;
   await consumer.stop();
   await run();
-  await waitUntil(() => seen.length === 5, 'the topic is read');
+  await until(() => seen.length === 5, 'the topic is read');
   await consumer.disconnect();
   return { whilePaused, paused: consumer.paused() };
 };
@@ -248,7 +250,7 @@ const commitsByHand: Scenario = async (_, { kafka, unique, writeTopic }) => {
     autoCommit: false,
     eachMessage: async ({ message }) => void seen.push(String(message.value)),
   });
-  await waitUntil(() => seen.length === 5, 'all messages are read');
+  await until(() => seen.length === 5, 'all messages are read');
   const before = await committedOffset(kafka, topic, topic);
   const commit = (offset: string, more = {}) =>
     failureOf(() => consumer.commitOffsets([{ topic, partition: 0, offset, ...more }]));
@@ -354,7 +356,7 @@ const restarts: Scenario = async (_, { kafka, unique, writeTopic }) => {
       throw new Error('fails');
     },
   });
-  await waitUntil(() => crashes.at(-1) === false, 'the consumer stops');
+  await until(() => crashes.at(-1) === false, 'the consumer stops');
   await consumer.disconnect();
   return { errors, calls };
 };
@@ -437,7 +439,7 @@ const assignsWithThis: Scenario = async ({ AssignerProtocol, PartitionAssigners 
   await consumer.connect();
   await consumer.subscribe({ topic, fromBeginning: true });
   await consumer.run({ eachMessage: async ({ message }) => void seen.push(String(message.value)) });
-  await waitUntil(() => seen.length > 0, 'the first partition is read');
+  await until(() => seen.length > 0, 'the first partition is read');
   await sleep(300);
   await consumer.disconnect();
   return seen;

@@ -1,8 +1,10 @@
 /** The events that clients emit for their requests. */
+
 import { connect, type Socket } from 'node:net';
+import { until } from '../../../src/base/until.test-support.ts';
 import type { InstrumentationEvent, Kafka, RequestTimeoutEvent } from '../../../src/client/kafkajs/index.ts';
 import { failureOf } from './failures.ts';
-import { type KafkaJS, type Scenario, type ScenarioContext, type Scenarios, waitUntil } from './scenario.ts';
+import type { KafkaJS, Scenario, ScenarioContext, Scenarios } from './scenario.ts';
 
 /** Replaces values that differ between runs by their type. */
 function shapeOf(payload: object): unknown {
@@ -30,7 +32,7 @@ const requests: Scenario = async (_, { kafka, unique, writeTopic }) => {
   await consumer.connect();
   await consumer.subscribe({ topics: [topic], fromBeginning: true });
   await consumer.run({ eachMessage: async () => undefined });
-  await waitUntil(() => shapes.has('consumer OffsetCommit'), 'the message is read');
+  await until(() => shapes.has('consumer OffsetCommit'), 'the message is read');
   await consumer.disconnect();
   const common = ['admin CreateTopics', 'consumer JoinGroup', 'consumer SyncGroup', 'consumer Fetch'];
   return [...common, 'consumer GroupCoordinator', 'consumer OffsetCommit'].map((name) => [name, shapes.get(name)]);

@@ -1,5 +1,4 @@
 /** The types of the scenarios, and functions that many scenarios use. */
-import assert from 'node:assert/strict';
 import type * as sluiceKafkajs from '../../../src/client/kafkajs/index.ts';
 
 export type KafkaJS = typeof sluiceKafkajs;
@@ -28,8 +27,6 @@ export interface ScenarioCase {
 /** Scenarios by the behaviour that they test. */
 export type Scenarios = Readonly<Record<string, ScenarioCase>>;
 
-const WAIT_TIMEOUT_MS = 60_000;
-
 /**
  * Returns false if the topic already exists. Waits until the broker has metadata of the topic, because kafkajs does not always
  * wait for Apache Kafka.
@@ -52,14 +49,6 @@ export async function committedOffset(kafka: sluiceKafkajs.Kafka, groupId: strin
   const [found] = await admin.fetchOffsets({ groupId, topics: [topic] });
   await admin.disconnect();
   return found!.partitions[0]!.offset;
-}
-
-export async function waitUntil(isMet: () => boolean, condition: string): Promise<void> {
-  const deadline = performance.now() + WAIT_TIMEOUT_MS;
-  while (!isMet()) {
-    assert.ok(performance.now() < deadline, `not within ${WAIT_TIMEOUT_MS} ms: ${condition}`);
-    await sleep(10);
-  }
 }
 
 export function sleep(delayMs: number): Promise<void> {

@@ -1,6 +1,7 @@
 /** Subscriptions: the start position, patterns, and topics that do not exist. */
+import { until } from '../../../src/base/until.test-support.ts';
 import type { PartitionAssigner } from '../../../src/client/kafkajs/index.ts';
-import { type KafkaJS, type Scenario, type Scenarios, sleep, waitUntil } from './scenario.ts';
+import { type KafkaJS, type Scenario, type Scenarios, sleep } from './scenario.ts';
 
 const POLL_MS = 100;
 const MAX_ATTEMPTS = 600;
@@ -16,7 +17,7 @@ const fromBeginningPerTopic: Scenario = async (_, { kafka, unique, writeTopic })
   await consumer.run({
     eachMessage: async ({ topic, message }) => void seen.add(`${topic === old ? 'old' : 'fresh'} ${message.value}`),
   });
-  await waitUntil(() => seen.size > 0, 'the old message is read');
+  await until(() => seen.size > 0, 'the old message is read');
   const producer = kafka.producer();
   await producer.connect();
   const topicMessages = [old, fresh].map((topic) => ({ topic, messages: [{ value: 'after' }] }));
@@ -42,7 +43,7 @@ const patterns: Scenario = async (_, { kafka, unique, writeTopic }) => {
   // If several calls match a topic, the last one applies.
   await consumer.subscribe({ topics: [new RegExp(`${prefix}\\.refund`)], fromBeginning: true });
   await consumer.run({ eachMessage: async ({ topic, message }) => void seen.push(`${topic} ${message.value}`) });
-  await waitUntil(() => seen.length === 3, 'the old messages are read');
+  await until(() => seen.length === 3, 'the old messages are read');
   // A pattern matches only the topics that exist when the program subscribes.
   await writeTopic(`${prefix}.orders.new`, [['old']]);
   await sleep(500);
@@ -51,7 +52,7 @@ const patterns: Scenario = async (_, { kafka, unique, writeTopic }) => {
   const topicMessages = names.map((name) => ({ topic: `${prefix}.${name}`, messages: [{ value: 'new' }] }));
   await producer.sendBatch({ topicMessages });
   await producer.disconnect();
-  await waitUntil(() => seen.length >= 7, 'the new messages are read');
+  await until(() => seen.length >= 7, 'the new messages are read');
   await sleep(300);
   await consumer.disconnect();
   return seen.map((each) => each.replace(prefix, '')).sort();
@@ -64,7 +65,7 @@ const patternWithoutMatch: Scenario = async (_, { kafka, unique }) => {
   await consumer.connect();
   await consumer.subscribe({ topics: [new RegExp(unique('nothing'))] });
   await consumer.run({ eachMessage: async () => undefined });
-  await waitUntil(() => joined.length > 0, 'the consumer joins');
+  await until(() => joined.length > 0, 'the consumer joins');
   await consumer.disconnect();
   return joined;
 };
@@ -111,7 +112,7 @@ const unsubscribedTopics: Scenario = async (library, { kafka, unique, writeTopic
     await consumer.run({ eachMessage: async () => undefined });
     consumers.push(consumer);
   }
-  await waitUntil(() => events.length > 0, 'a member gets a topic of the other member');
+  await until(() => events.length > 0, 'a member gets a topic of the other member');
   await Promise.all(consumers.map((consumer) => consumer.disconnect()));
   return JSON.parse(JSON.stringify(events[0]).replaceAll(names[0]!, 'first').replaceAll(names[1]!, 'second'));
 };

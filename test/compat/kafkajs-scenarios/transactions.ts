@@ -1,7 +1,8 @@
 /** Transactions of a producer: what consumers read, committed offsets, and errors. */
+import { until } from '../../../src/base/until.test-support.ts';
 import { type Consumer, Kafka, logLevel } from '../../../src/client/kafkajs/index.ts';
 import { failureOf } from './failures.ts';
-import { committedOffset, type Scenario, type Scenarios, sleep, waitUntil } from './scenario.ts';
+import { committedOffset, type Scenario, type Scenarios, sleep } from './scenario.ts';
 
 const QUICK = { maxWaitTimeInMs: 100, heartbeatInterval: 100 };
 
@@ -12,7 +13,7 @@ async function readTo(last: string, kafka: Kafka, topic: string, readUncommitted
   await consumer.connect();
   await consumer.subscribe({ topic, fromBeginning: true });
   await consumer.run({ eachMessage: async ({ message }) => void seen.push(`${message.offset} ${message.value}`) });
-  await waitUntil(() => seen.at(-1)?.startsWith(last) === true, 'all messages are read');
+  await until(() => seen.at(-1)?.startsWith(last) === true, 'all messages are read');
   await consumer.disconnect();
   return seen;
 }

@@ -1,6 +1,7 @@
 /** Messages that a handler is still processing when the consumer disconnects, the group rebalances or the handler throws. */
+import { until } from '../../../src/base/until.test-support.ts';
 import type { Consumer, ConsumerRunConfig, Kafka } from '../../../src/client/kafkajs/index.ts';
-import { committedOffset, type Scenario, type Scenarios, sleep, waitUntil } from './scenario.ts';
+import { committedOffset, type Scenario, type Scenarios, sleep } from './scenario.ts';
 
 const VALUES = ['0', '1', '2', '3', '4'];
 /** In this time, a consumer that does not wait for its handler would disconnect or start the next message. */
@@ -20,7 +21,7 @@ async function readRemaining(kafka: Kafka, topic: string): Promise<string[]> {
   const consumer = await startConsumer(kafka, topic, {
     eachMessage: async ({ message }) => void remaining.push(`${message.value}`),
   });
-  await waitUntil(() => remaining.at(-1) === '4', 'the remaining messages are read');
+  await until(() => remaining.at(-1) === '4', 'the remaining messages are read');
   await consumer.disconnect();
   return remaining;
 }
@@ -36,7 +37,7 @@ const disconnectDuringMessage: Scenario = async (_, { kafka, unique, writeTopic 
       if (started.length === 2) await new Promise<void>((resolve) => (finish = resolve));
     },
   });
-  await waitUntil(() => started.length === 2, 'the second message is being processed');
+  await until(() => started.length === 2, 'the second message is being processed');
   const disconnected = consumer.disconnect();
   await sleep(WRONG_REACTION_MS);
   finish();
@@ -56,7 +57,7 @@ const disconnectDuringBatch: Scenario = async (_, { kafka, unique, writeTopic })
       await new Promise<void>((resolve) => (finish = resolve));
     },
   });
-  await waitUntil(() => batches === 1, 'the batch is being processed');
+  await until(() => batches === 1, 'the batch is being processed');
   const disconnected = consumer.disconnect();
   await sleep(WRONG_REACTION_MS);
   finish();
@@ -76,9 +77,9 @@ const rebalanceDuringMessage: Scenario = async (_, { kafka, unique, writeTopic }
     },
   };
   const first = await startConsumer(kafka, topic, run);
-  await waitUntil(() => seen.length > 1, 'the first member reads');
+  await until(() => seen.length > 1, 'the first member reads');
   const second = await startConsumer(kafka, topic, run);
-  await waitUntil(() => new Set(seen).size === 20, 'all messages are read');
+  await until(() => new Set(seen).size === 20, 'all messages are read');
   await Promise.all([first.disconnect(), second.disconnect()]);
   return seen.sort((left, right) => Number(left) - Number(right));
 };
@@ -96,7 +97,7 @@ const failingBatch: Scenario = async (_, { kafka, unique, writeTopic }) => {
       throw new Error('the third message fails');
     },
   });
-  await waitUntil(() => calls.length === 2, 'the batch is retried');
+  await until(() => calls.length === 2, 'the batch is retried');
   await consumer.disconnect();
   return { calls, committed: await committedOffset(kafka, topic, topic) };
 };
@@ -114,13 +115,13 @@ const pauseAndFail: Scenario = async (_, { kafka, unique, writeTopic }) => {
       throw new Error('too many requests');
     },
   });
-  await waitUntil(() => calls > 0, 'the message is delivered');
+  await until(() => calls > 0, 'the message is delivered');
   // The consumer must not deliver the message again while the topic is paused.
   await sleep(2000);
   const whilePaused = calls;
   isRateLimited = false;
   consumer.resume([{ topic }]);
-  await waitUntil(() => calls > whilePaused, 'the message is delivered again');
+  await until(() => calls > whilePaused, 'the message is delivered again');
   await consumer.disconnect();
   return { whilePaused, calls, committed: await committedOffset(kafka, topic, topic) };
 };
@@ -142,7 +143,7 @@ const typeErrorInHandler: Scenario = async (_, { kafka, unique, writeTopic }) =>
       throw new TypeError('undefined is not a function');
     },
   });
-  await waitUntil(() => crashes.length > 0, 'the consumer crashes');
+  await until(() => crashes.length > 0, 'the consumer crashes');
   await consumer.disconnect();
   return { calls, crashes };
 };

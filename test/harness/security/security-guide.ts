@@ -6,11 +6,12 @@ import { randomUUID } from 'node:crypto';
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { eventually } from '../../../src/base/until.test-support.ts';
 import { readClientProperties } from '../../../src/cli/connection/client-file.ts';
 import { clientSecurity } from '../../../src/cli/connection/client-properties.ts';
 import type { ClientOptions } from '../../../src/client/public/client.ts';
 import { parseProperties } from '../../../src/config/properties-file.ts';
-import { eventually, NodeProcesses } from '../sluice/node-processes.ts';
+import { NodeProcesses } from '../sluice/node-processes.ts';
 import { SluiceCommand } from '../sluice/sluice-command.ts';
 import { projectRoot } from '../system/paths.ts';
 import { isFree, unusedPorts } from '../system/ports.ts';
@@ -101,10 +102,13 @@ export class SecurityGuide {
     );
     const doctor = this.#next().replace('sluice doctor', 'sluice doctor -v');
     // Each broker learns of the user and its rights a moment later.
-    await eventually(async () => {
-      const findings = await runLines(doctor, this.sluice, this.#home);
-      assert.match(findings, /may read and write topic orders[\s\S]*may use the group billing/);
-    }, 50);
+    await eventually(
+      async () => {
+        const findings = await runLines(doctor, this.sluice, this.#home);
+        assert.match(findings, /may read and write topic orders[\s\S]*may use the group billing/);
+      },
+      { timeoutMs: 4900 },
+    );
     await this.#checkConsoles({ needsLogin: true });
     return { brokers: this.brokers(9094), ...clientSecurity(readClientProperties(path), path) };
   }

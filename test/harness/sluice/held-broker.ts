@@ -1,8 +1,9 @@
 /** A broker in this process that holds requests back, so that a test can look at an operation while it is in progress. */
+
 import { rmSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { silentLogger } from '../../../src/base/logger.ts';
 import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
+import { until } from '../../../src/base/until.test-support.ts';
 import { loadBrokerConfig } from '../../../src/config/load-broker-config.ts';
 import { startNode } from '../../../src/node/node.ts';
 
@@ -18,10 +19,6 @@ export interface HeldBroker extends AsyncDisposable {
   release(): void;
 }
 
-const POLL_MS = 10;
-/** Only ends a test that would hang. */
-const MAX_POLLS = 6000;
-
 export async function startHeldBroker(settings: Readonly<Record<string, string>>): Promise<HeldBroker> {
   const directory = makeTemporaryDirectory('sluice-held');
   const config = loadBrokerConfig({
@@ -32,7 +29,7 @@ export async function startHeldBroker(settings: Readonly<Record<string, string>>
   const intercept = (api: string) =>
     api === heldApi ? new Promise<undefined>((resolve) => waiting.push(resolve)) : undefined;
   const broker = await startNode({ config }, { logger: silentLogger, interceptor: { isActive: true, intercept } });
-  const untilHeld = () => until(`a ${heldApi} request arrives`, () => waiting.length > 0);
+  const untilHeld = () => until(() => waiting.length > 0, `a ${heldApi} request arrives`);
   const release = (): void => {
     heldApi = undefined;
     for (const handle of waiting.splice(0)) handle(undefined);
@@ -55,11 +52,4 @@ export async function startHeldBroker(settings: Readonly<Record<string, string>>
       rmSync(directory, { recursive: true, force: true });
     },
   };
-}
-
-export async function until(what: string, isTrue: () => boolean | Promise<boolean>): Promise<void> {
-  for (let polls = 0; !(await isTrue()); polls++) {
-    if (polls === MAX_POLLS) throw new Error(`gave up waiting until ${what}`);
-    await sleep(POLL_MS);
-  }
 }

@@ -4,7 +4,6 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
 import { projectRoot } from '../system/paths.ts';
@@ -15,8 +14,6 @@ import { MAIN, SluiceProcess } from './sluice-process.ts';
 type Options = Readonly<Record<string, string>>;
 
 const MAX_NODES = 5;
-/** A limit for tests that would otherwise hang. It is far above any expected time. */
-const MAX_ATTEMPTS = 600;
 
 export class NodeProcesses {
   readonly #root = makeTemporaryDirectory('sluice-nodes');
@@ -133,16 +130,4 @@ export function commandsIn(heading: string): string[] {
   const page = readFileSync(join(projectRoot, 'docs', 'operations.md'), 'utf8');
   const section = page.split(`# ${heading}\n`)[1]!.split(/\n##+ /)[0]!;
   return [...section.matchAll(/```sh\n(.*?)```/gs)].map((match) => match[1]!);
-}
-
-/** Repeats `attempt` until it does not throw, and rejects with its last error if it never succeeds. */
-export async function eventually<T>(attempt: () => Promise<T>, maxAttempts = MAX_ATTEMPTS): Promise<T> {
-  for (let attempts = 1; ; attempts++) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (attempts >= maxAttempts) throw error;
-    }
-    await pause(100);
-  }
 }

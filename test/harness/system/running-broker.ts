@@ -2,9 +2,11 @@
  * A broker under test, Sluice or Apache Kafka, as tests see it: a process, a port and a data directory. The broker is ready
  * when it answers an ApiVersions request.
  */
+
 import type { ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
+import { until } from '../../../src/base/until.test-support.ts';
 
 export interface RunningBroker {
   readonly name: 'sluice' | 'kafka';
@@ -43,14 +45,12 @@ export interface WaitOptions {
 
 /** Rejects if the process ends or the time runs out before the broker is ready. */
 export async function waitUntilServing({ child, port, timeoutMs }: WaitOptions): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
-  while (!(await answersApiVersions(port))) {
-    if (child.exitCode !== null || child.signalCode !== null) {
-      throw new Error(`the broker ended with ${child.exitCode ?? child.signalCode} before it was ready`);
-    }
-    if (performance.now() > deadline) throw new Error(`the broker was not ready within ${timeoutMs} ms`);
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
+  const isServing = async (): Promise<boolean> => {
+    const end = child.exitCode ?? child.signalCode;
+    if (end !== null) throw new Error(`the broker ended with ${end} before it was ready`);
+    return answersApiVersions(port);
+  };
+  await until(isServing, `the broker is ready within ${timeoutMs} ms`, { timeoutMs, pauseMs: POLL_MS });
 }
 
 /** ApiVersions version 0, correlation id 7, a null client id. */
