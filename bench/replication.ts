@@ -1,6 +1,6 @@
 /**
- * Compares clusters of three brokers with replication factor 3, acks=all and min.insync.replicas=2: Sluice with ZooKeeper
- * (`sluice`), on a Raft quorum (`sluice-raft`), as started by `start --brokers 3` (`sluice-one-voter`), and Apache Kafka
+ * Compares clusters of three brokers with replication factor 3, acks=all and min.insync.replicas=2: Sluice on a Raft quorum
+ * (`sluice`), as started by `start --brokers 3` (`sluice-one-voter`), with ZooKeeper (`sluice-zookeeper`), and Apache Kafka
  * (`kafka`). Rounds alternate on the same machine with the same load. Prints a table and all samples as JSON.
  *
  * usage: node dist/bench/replication.js [--systems sluice,sluice-one-voter,kafka] [--rounds 3] [--only NAME,...] [--smoke]
@@ -19,9 +19,9 @@ import { FULL, MEASURES, measureRound, type ReplicatedSize, SMOKE } from './repl
 import { markdownTable, quantile, type Sample, summarize } from './report.ts';
 
 const LABELS: Readonly<Record<SystemName, string>> = {
-  sluice: 'Sluice, ZooKeeper',
-  'sluice-raft': 'Sluice, Raft quorum',
+  sluice: 'Sluice, Raft quorum',
   'sluice-one-voter': 'Sluice, one voter',
+  'sluice-zookeeper': 'Sluice, ZooKeeper',
   kafka: `Apache Kafka ${KAFKA_VERSION}`,
 };
 const GAP = 'kill -9 of a leader: longest gap in acknowledged writes';

@@ -32,7 +32,7 @@ test('concurrent transactions of Java and franz-go commit and abort without an e
     clients.set(name, found);
   }
   const directory = mkdtempSync(join(tmpdir(), 'cluster-transactions-'));
-  const cluster = await startCluster({ system: 'sluice-raft', secured: true });
+  const cluster = await startCluster({ system: 'sluice', secured: true });
   context.after(() => cluster.close());
   await cluster.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
   const file = join(directory, 'history.jsonl');

@@ -1,16 +1,16 @@
 /**
  * Brings clusters of drawn layouts into being, and kills all their nodes at once. SLUICE_CLUSTER_LAYOUTS is their number, or
- * `all` for a round with every pair of values.
+ * `all` for a round with every pair of values. Only that round and SLUICE_LAYOUT add ZooKeeper.
  */
 import { test } from 'node:test';
 import { freshSeed } from '../../src/base/random-tests.test-support.ts';
-import { layoutSeed, layoutsUnderTest } from '../harness/cluster/drawn-cluster.ts';
+import { KRAFT_NODES, layoutSeed, layoutsUnderTest } from '../harness/cluster/drawn-cluster.ts';
 import { drawLayout, formatLayout, roundLength } from '../harness/cluster/layouts.ts';
 import { expectFirstRecords } from '../harness/cluster/origins.ts';
 import { startCluster } from '../harness/cluster/start-cluster.ts';
 
-const choices = layoutsUnderTest({});
 const count = process.env['SLUICE_CLUSTER_LAYOUTS'] ?? '1';
+const choices = layoutsUnderTest(count === 'all' ? {} : { nodes: ['single', ...KRAFT_NODES] });
 const seeds =
   count === 'all'
     ? Array.from({ length: roundLength(choices) }, (_, index) => 1 + index)

@@ -9,7 +9,6 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { freshSeed } from '../../src/base/random-tests.test-support.ts';
 import { clusterUnderTest, describeSetup, LIGHT_LAYOUTS } from '../harness/cluster/drawn-cluster.ts';
-import type { LayoutChoices } from '../harness/cluster/layouts.ts';
 import { startCluster } from '../harness/cluster/start-cluster.ts';
 import type { Invocation } from '../harness/system/toolchain.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';
@@ -28,7 +27,6 @@ const KILL_INTERVAL_MS = 2000;
 /** Clients that support the consumer group protocol of KIP-848. */
 const CONSUMER_PROTOCOL: readonly WorkloadClient[] = ['confluent-kafka', 'franz-go', 'java'];
 const READS_TIMEOUT_MS = 60_000;
-const LAYOUTS: LayoutChoices = { ...LIGHT_LAYOUTS, nodes: [...LIGHT_LAYOUTS.nodes, 'zookeeper', 'migrating'] };
 
 test('every client continues to write and read after leaders and coordinators are killed', async (context) => {
   const clients = new Map<string, Invocation>();
@@ -38,7 +36,7 @@ test('every client continues to write and read after leaders and coordinators ar
     clients.set(name, found);
   }
   const directory = mkdtempSync(join(tmpdir(), 'cluster-clients-'));
-  const setup = clusterUnderTest(freshSeed, LAYOUTS);
+  const setup = clusterUnderTest(freshSeed, LIGHT_LAYOUTS);
   context.diagnostic(describeSetup(freshSeed, setup));
   const cluster = await startCluster(setup);
   context.after(() => cluster.close());

@@ -31,7 +31,7 @@ test('the metadata moves from ZooKeeper to controllers while clients write and r
   const invocation = requireToolchain(context, await findWorkloadClient(CLIENT));
   if (invocation === undefined) return;
   const directory = mkdtempSync(join(tmpdir(), 'zookeeper-migration-'));
-  const cluster = await startCluster({ system: 'sluice' });
+  const cluster = await startCluster({ system: 'sluice-zookeeper' });
   context.after(() => cluster.close());
   await cluster.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
   const file = join(directory, 'history.jsonl');

@@ -16,9 +16,9 @@ import { mountSmallDisk } from './small-disk.ts';
 import type { SystemName, SystemOptions } from './system.ts';
 
 const NODES_OF_SYSTEMS: Readonly<Record<SystemName, Layout['nodes']>> = {
-  sluice: 'zookeeper',
-  'sluice-raft': 'combined',
+  sluice: 'combined',
   'sluice-one-voter': 'one-voter',
+  'sluice-zookeeper': 'zookeeper',
   kafka: 'combined',
 };
 const PORT = 19_092;

@@ -47,8 +47,8 @@ export interface RunningSystem {
   close(): Promise<void>;
 }
 
-/** Short names: Sluice in the plain layouts `zookeeper`, `combined` and `one-voter`, and Apache Kafka. */
-export const SYSTEM_NAMES = ['sluice', 'sluice-raft', 'sluice-one-voter', 'kafka'] as const;
+/** Short names: Sluice in the plain layouts `combined`, `one-voter` and `zookeeper`, and Apache Kafka. */
+export const SYSTEM_NAMES = ['sluice', 'sluice-one-voter', 'sluice-zookeeper', 'kafka'] as const;
 export type SystemName = (typeof SYSTEM_NAMES)[number];
 
 /** The properties that all test clusters share. */
