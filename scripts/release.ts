@@ -77,6 +77,8 @@ async function pack(root: string, commit: string, folder: string): Promise<strin
   await npm(clone, 'ci', ...INSTALL_OPTIONS);
   await npm(clone, 'run', 'build');
   await npm(clone, 'run', 'check');
+  // The package has no source maps, so its files must not refer to them.
+  await npm(clone, 'run', 'prepare', '--if-present');
   await npm(clone, 'pack', '--ignore-scripts', '--pack-destination', folder);
   return readdirSync(folder).find((name) => name.endsWith('.tgz'))!;
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PAGE_BYTES, PagedBytes } from './paged-bytes.ts';
+import { PAGE_BYTES, PagedBytes } from './paged-bytes.test-support.ts';
 import { fc } from './random-tests.test-support.ts';
 
 const MAX_PAGES = 2;

@@ -3,7 +3,7 @@
  * and the changes between the two in order. `survivor` decides which of these changes survive a power loss. Names belong
  * to simulated-directory.test-support.ts.
  */
-import { PagedBytes } from './paged-bytes.ts';
+import { PagedBytes } from './paged-bytes.test-support.ts';
 import type { Random } from './random.ts';
 
 /**

@@ -1,0 +1,75 @@
+/** What `npm pack` puts into the package. */
+import assert from 'node:assert/strict';
+import { execSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, posix, relative } from 'node:path';
+import { before, test } from 'node:test';
+import { importGraph } from '../../scripts/import-cycles.ts';
+import { readSourceFiles } from '../../scripts/source-files.ts';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { builtPath, projectRoot } from '../harness/system/paths.ts';
+
+const manifest = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
+let packed: readonly string[];
+
+/** Packs empty files with the names of the built ones. In the repository, `prepare` would replace the build that other tests use. */
+before(() => {
+  const copy = makeTemporaryDirectory('sluice-package');
+  try {
+    writeFileSync(join(copy, 'package.json'), JSON.stringify({ ...manifest, scripts: {} }));
+    const built = ['src', 'bundle', 'commonjs', 'kafkajs', 'test/harness'].flatMap((folder) =>
+      readdirSync(builtPath(folder), { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile()),
+    );
+    for (const path of built.map(({ parentPath, name }) => relative(builtPath('.'), join(parentPath, name)))) {
+      if (!isCurrent(path)) continue;
+      mkdirSync(join(copy, 'dist', dirname(path)), { recursive: true });
+      writeFileSync(join(copy, 'dist', path), '');
+    }
+    const output = execSync('npm pack --dry-run --json --offline', { cwd: copy, encoding: 'utf8', stdio: 'pipe' });
+    packed = JSON.parse(output)[0].files.map(({ path }: { path: string }) => path);
+  } finally {
+    rmSync(copy, { recursive: true, force: true });
+  }
+});
+
+/** False for the output of a deleted source, which the fresh build of a release does not have. */
+function isCurrent(path: string): boolean {
+  const stem = /^(src\b.*)\.(js|js\.map|d\.ts)$/.exec(path)?.[1];
+  return stem === undefined || existsSync(join(projectRoot, `${stem}.ts`));
+}
+
+test('the package has every file that its manifest names', () => {
+  const named = JSON.stringify([manifest.bin, manifest.main, manifest.types, manifest.exports]).match(
+    /\.\/dist[^"]+/g,
+  )!;
+  assert.ok(named.length >= 10);
+  assert.deepEqual(
+    named.filter((path) => !packed.includes(posix.normalize(path))),
+    [],
+  );
+});
+
+test('the package has no tests, simulations or source maps', () => {
+  assert.deepEqual(
+    packed.filter((path) => /\.test(-support)?\.|simulat|^dist\/test\/|\.map$/.test(path)),
+    [],
+  );
+});
+
+test('each module in the package has all its imports there, and is not only for tests', () => {
+  const modules = new Set(packed.flatMap((path) => /^dist\/(src\/.*)\.js$/.exec(path)?.[1]?.concat('.ts') ?? []));
+  assert.ok(modules.size > 500, `${modules.size} modules`);
+  const graph = importGraph(readSourceFiles());
+  const importsOf = (paths: readonly string[]) => new Set(paths.flatMap((path) => graph.get(path)!));
+  assert.deepEqual(
+    [...importsOf([...modules])].filter((path) => !modules.has(path)),
+    [],
+  );
+  const isTest = (path: string) => /^test\/|\.test(-support)?\.ts$/.test(path);
+  const ofTests = importsOf([...graph.keys()].filter(isTest));
+  const ofOthers = importsOf([...graph.keys()].filter((path) => !isTest(path)));
+  assert.deepEqual(
+    [...modules].filter((path) => ofTests.has(path) && !ofOthers.has(path)),
+    [],
+  );
+});
