@@ -51,6 +51,8 @@ const SLOW_FILES = [
   'integration/host-clock.',
   'zookeeper/unreadable-znodes.',
   'integration/cli.',
+  'integration/package-contents.',
+  'scripts/recipes.',
   'integration/first-process-ends.',
   'released/data.',
   'released/layouts.',
@@ -168,7 +170,8 @@ async function runFiles(files: readonly TestFile[], pattern: string | undefined)
     for (const group of groupsOf(files)) {
       if (stop.signal.aborted) return exitCode || 1;
       const suites = [...new Set(group.map(({ suite }) => suite))];
-      console.log(`run-tests: ${suites.join(', ')}: ${group.length} ${isSource ? 'source' : 'compiled'} files`);
+      const noun = group.length === 1 ? 'file' : 'files';
+      console.log(`run-tests: ${suites.join(', ')}: ${group.length} ${isSource ? 'source' : 'compiled'} ${noun}`);
       const paths = group.map(({ path }) => path);
       exitCode = (await runGroup(paths, SUITES[suites[0]!], { flags, directory, signal: stop.signal })) || exitCode;
     }
