@@ -8,11 +8,12 @@
 import { relative } from 'node:path';
 import { after, before, describe } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { isSource } from '../test/harness/system/paths.ts';
 import { followSockets } from './open-sockets.ts';
 import { stopTracking } from './test-tracking.ts';
 
-/** A test file that takes longer hangs, even on a slow machine. */
-const FILE_TIMEOUT_MS = 180_000;
+/** A test file that takes longer hangs, even on a slow machine. From source, each process that it starts needs longer. */
+const FILE_TIMEOUT_MS = isSource ? 540_000 : 180_000;
 /** The time in which a process must end after its last test. */
 const LEFT_OPEN_MS = 10_000;
 
