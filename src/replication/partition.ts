@@ -367,9 +367,9 @@ export class Partition implements ServedPartition {
   #readForConsumer(fetch: PartitionFetch, isolation: Isolation, { maxBytes, minOneBatch }: ReadLimits): ReadResult {
     const collectAborted = isolation === 'read_committed';
     const upTo = collectAborted ? this.lastStableOffset : this.highWatermark;
-    const outcome = this.log.read(fetch.offset, { maxBytes, minOneBatch, upTo, collectAborted });
+    const outcome = this.log.read(fetch.offset, { maxBytes, minOneBatch, upTo, collectAborted, allowsCopy: true });
     if (!outcome.ok) return failedRead(outcome.errorCode);
-    return this.#readResult(outcome.region, outcome.aborted ?? null);
+    return this.#readResult(outcome.copy ?? outcome.region, outcome.aborted ?? null);
   }
 
   #readForFollower(
@@ -378,21 +378,28 @@ export class Partition implements ServedPartition {
     { maxBytes, minOneBatch, isRetry }: ReadLimits,
   ): ReadResult {
     const upTo = this.log.endOffset;
-    const outcome = this.log.read(fetch.offset, { maxBytes, minOneBatch, upTo, collectAborted: false });
+    const outcome = this.log.read(fetch.offset, {
+      maxBytes,
+      minOneBatch,
+      upTo,
+      collectAborted: false,
+      allowsCopy: true,
+    });
     if (!outcome.ok) return failedRead(outcome.errorCode);
     const { region } = outcome;
     if (!isRetry && !this.#recordFetch(fetch, follower)) {
       region?.release();
       return failedRead(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     }
-    if (region === undefined) return this.#emptyRead();
+    const records = outcome.copy ?? region;
+    if (records === undefined) return this.#emptyRead();
     if (this.#isThrottled(follower.brokerId)) {
-      region.release();
+      region?.release();
       return this.#emptyRead();
     }
-    this.throttle.leader?.record(region.length);
-    this.#leadership?.follower(follower.brokerId)?.recordSent(region.length);
-    return this.#readResult(region, null);
+    this.throttle.leader?.record(records.length);
+    this.#leadership?.follower(follower.brokerId)?.recordSent(records.length);
+    return this.#readResult(records, null);
   }
 
   /** A follower that fetches from an offset has all records below it. */

@@ -24,6 +24,7 @@ import { beginIncarnation, newestBrokerEpoch } from '../recovery/incarnations.ts
 import { type InterruptedMove, settleInterruptedMoves } from '../recovery/interrupted-moves.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
 import { OpenFiles } from '../segment/open-files.ts';
+import { TailMemory } from '../segment/tail-memory.ts';
 import { DelayedRemovals } from './delayed-removals.ts';
 import { inParallel } from './in-parallel.ts';
 import { type DirectoryContent, emptiest, LogDirectory } from './log-directory.ts';
@@ -56,6 +57,7 @@ export class LogManager {
   readonly #random: Random;
   readonly #files: OpenFiles;
   readonly #indexes: IndexMemory;
+  readonly #tailMemory = new TailMemory();
   readonly #directories: LogDirectory[];
   /** By partition name, including the logs of failed directories. */
   readonly #logs = new Map<string, { readonly log: Log; readonly directory: LogDirectory }>();
@@ -360,6 +362,7 @@ export class LogManager {
       random: this.#random,
       files: this.#files,
       indexes: this.#indexes,
+      tailMemory: this.#tailMemory,
     };
   }
 

@@ -1,6 +1,6 @@
 /**
  * Finds the bytes in a segment file that answer a fetch. A read is synchronous and takes a few microseconds: it copies
- * no record, and for consumers at the end of the log it reads nothing from disk. `warm` loads cold data on the thread
+ * no record from a file, and for readers at the end of the log it makes no system call. `warm` loads cold data on the thread
  * pool before a read, so that the read does not block the event loop.
  */
 import type { FileRegion } from '../../base/file-region.ts';
@@ -21,12 +21,16 @@ export interface ReadOptions {
   readonly upTo: Offset;
   /** Also return the aborted transactions of the returned batches. */
   readonly collectAborted?: boolean;
+  /** The reader follows the end of the log, and takes `copy` in place of `region`. */
+  readonly allowsCopy?: boolean;
 }
 
 export interface Read {
   readonly ok: true;
   /** Whole batches, but the last one may be incomplete; undefined if there is nothing to read. Release it once. */
   readonly region: FileRegion | undefined;
+  /** In place of `region`, if the batches were in memory. It stays valid. Other readers may share it, so do not change it. */
+  readonly copy: Buffer | undefined;
   readonly bytes: number;
   /** Base offset of the first batch, which may be below the requested offset. */
   readonly startOffset: Offset;
@@ -52,13 +56,15 @@ class SegmentRegion implements FileRegion {
   readonly file: FileHandle;
   readonly position: number;
   readonly length: number;
+  readonly isRecent: boolean;
   readonly #slot: FileSlot;
   #isReleased = false;
 
-  constructor(slot: FileSlot, position: number, length: number) {
+  constructor(slot: FileSlot, position: number, length: number, isRecent: boolean) {
     this.file = slot.borrow();
     this.position = position;
     this.length = length;
+    this.isRecent = isRecent;
     this.#slot = slot;
   }
 
@@ -76,7 +82,10 @@ export function read(log: LogState, offset: Offset, options: ReadOptions): ReadO
     return refuse(ErrorCode.OFFSET_OUT_OF_RANGE, `offset ${offset} is not in ${offsets.localStart}..${offsets.end}`);
   }
   const limit = Math.min(options.upTo, offsets.end);
-  if (offset >= limit) return emptyRead(offset, options);
+  if (offset >= limit) {
+    if (options.allowsCopy === true) log.recentWrites.expectReader();
+    return emptyRead(offset, options);
+  }
   try {
     return readSegments(log, offset, limit, options);
   } catch (error) {
@@ -91,12 +100,12 @@ function refuse(errorCode: ErrorCode, message: string): ReadRefused {
 
 function emptyRead(offset: Offset, { collectAborted }: ReadOptions, tooLarge = false): Read {
   const aborted = collectAborted === true ? [] : undefined;
-  return { ok: true, region: undefined, bytes: 0, startOffset: offset, tooLarge, aborted };
+  return { ok: true, region: undefined, copy: undefined, bytes: 0, startOffset: offset, tooLarge, aborted };
 }
 
 /** Reads from one segment: that of `offset`, or a later one if compaction removed the rest of that segment. */
 function readSegments(log: LogState, offset: Offset, limit: Offset, options: ReadOptions): ReadOutcome {
-  const { segments } = log;
+  const { segments, recentWrites } = log;
   const { all, active, tail } = segments;
   for (let index = segments.indexOf(offset); index < all.length; index++) {
     const segment = all[index]!;
@@ -118,8 +127,12 @@ function readSegments(log: LogState, offset: Offset, limit: Offset, options: Rea
       options.collectAborted === true
         ? segments.abortedTransactionsOfRead(offset, { index, position: position + length, limit })
         : undefined;
-    const region = new SegmentRegion(segment.file, position, length);
-    return { ok: true, region, bytes: length, startOffset: baseOffset, tooLarge: false, aborted };
+    const copy = options.allowsCopy === true ? recentWrites.read(segment, position, length) : undefined;
+    const region =
+      copy === undefined
+        ? new SegmentRegion(segment.file, position, length, recentWrites.isRecent(segment, position))
+        : undefined;
+    return { ok: true, region, copy, bytes: length, startOffset: baseOffset, tooLarge: false, aborted };
   }
   return emptyRead(offset, options);
 }

@@ -8,12 +8,15 @@ import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
 import { type Offset, partitionName } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import { WakeUp } from '../../base/wake-up.ts';
 import type { DiskSpace } from '../directories/disk-reserve.ts';
 import { ProducerStates } from '../producers/producer-state.ts';
 import { SnapshotFiles } from '../producers/snapshot-files.ts';
 import { TransactionVerifications } from '../producers/transaction-verification.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
 import { OpenFiles } from '../segment/open-files.ts';
+import { RecentWrites } from '../segment/recent-writes.ts';
+import { TailMemory } from '../segment/tail-memory.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
 import { LogCheckpoints, type LogListeners } from './log-checkpoints.ts';
 import type { LogConfig } from './log-config.ts';
@@ -31,6 +34,7 @@ export interface LogDependencies {
   /** Shared by all logs of a process. The log creates its own if undefined. */
   readonly files?: OpenFiles;
   readonly indexes?: IndexMemory;
+  readonly tailMemory?: TailMemory;
   /** Free space on the log's disk. If undefined, appends do not check for space first. */
   readonly diskSpace?: DiskSpace;
 }
@@ -67,6 +71,7 @@ export class LogState {
   readonly listeners: LogListeners = {};
   readonly partitionDirectory: PartitionDirectory;
   readonly segments: LogSegments;
+  readonly recentWrites: RecentWrites;
   readonly offsets = new LogOffsets();
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerStates;
@@ -117,6 +122,7 @@ export class LogState {
         indexes: dependencies.indexes ?? new IndexMemory({ limitBytes: MAX_INDEX_BYTES }),
       },
     );
+    this.recentWrites = new RecentWrites(dependencies.tailMemory ?? new TailMemory(), WakeUp.of(clock));
     this.durability = new LogDurability(this, { fileSystem, clock, logger: this.logger });
   }
 

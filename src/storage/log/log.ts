@@ -262,6 +262,7 @@ export class Log {
   #update(bytes: Buffer): void {
     const { segments, offsets, producers } = this.#parts;
     const segment = segments.active;
+    this.#parts.recentWrites.add(segment, bytes);
     for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) {
       segments.tail.add(bytes, at, segment.size);
       segment.added(bytes, at);
