@@ -2,7 +2,9 @@
  * The time limits of waiting requests, with one timer for all. Nearly every request ends long before its limit, and a timer of
  * its own would cost more than the request.
  */
+
 import type { Clock, Timer } from './clock.ts';
+import { WakeUp } from './wake-up.ts';
 
 /** Each expiry looks at all waits, so later ones wait this long for the next look. */
 const MIN_PAUSE_MS = 1;
@@ -17,6 +19,7 @@ export interface Expiring {
 
 export class Deadlines {
   readonly #clock: Clock;
+  readonly #wakeUp: WakeUp;
   readonly #waits: (Expiring | undefined)[] = [];
   readonly #timesMs: number[] = [];
   #count = 0;
@@ -25,6 +28,11 @@ export class Deadlines {
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.#wakeUp = WakeUp.of(clock);
+  }
+
+  addAfter(wait: Expiring, timeoutMs: number): void {
+    this.add(wait, this.#wakeUp.monotonicMs() + timeoutMs);
   }
 
   /** `atMs` is on the monotonic clock. The timer does not keep the process alive: the request's connection does. */

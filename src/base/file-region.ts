@@ -16,6 +16,13 @@ export interface FileRegion {
 /** A part of a response: bytes in memory or a range of a file. Parts are sent in order. */
 export type ReplyPart = Uint8Array | FileRegion;
 
+/** A response in memory that it shares with others. Neighbours are sent as one part, and need no view of their own. */
+export interface ReplyRange {
+  readonly bytes: Buffer;
+  readonly start: number;
+  readonly end: number;
+}
+
 export function isFileRegion(part: object): part is FileRegion {
   return 'file' in part;
 }

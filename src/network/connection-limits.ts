@@ -30,7 +30,7 @@ export const DEFAULT_CONNECTION_LIMITS: ConnectionLimits = {
   maxUnauthenticatedFrameBytes: 65_536,
   maxUnauthenticatedRequests: 20,
   maxUnauthenticatedPerAddress: 1_000,
-  maxRequestsInFlight: 64,
+  maxRequestsInFlight: 256,
   maxQueuedReplyBytes: 1_048_576,
   idleMs: 600_000,
   authenticationMs: 10_000,

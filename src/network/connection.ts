@@ -12,6 +12,7 @@
 import { type Clock, nextTick, type Timer } from '../base/clock.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import { messageOf } from '../base/errors.ts';
+import type { ReplyRange } from '../base/file-region.ts';
 import type { LatencyHistogram } from '../base/latency-histogram.ts';
 import type { Libc } from '../base/libc.ts';
 import type { Logger } from '../base/logger.ts';
@@ -22,15 +23,7 @@ import type { FrameMemory } from './frame-memory.ts';
 import { FRAME_PREFIX_BYTES, FrameReader, FrameRejected } from './frame-reader.ts';
 import { LoginBudget, type LoginMemory } from './login-memory.ts';
 import type { BudgetWaiter, MemoryBudget, RequestBudget } from './memory-budget.ts';
-import {
-  hasParts,
-  type Reply,
-  type ReplyOwner,
-  ReplyQueue,
-  type ReplyRange,
-  ReplySlot,
-  releaseReply,
-} from './reply-queue.ts';
+import { hasParts, type Reply, type ReplyOwner, ReplyQueue, ReplySlot, releaseReply } from './reply-queue.ts';
 import { PeerGone, type SendStatistics } from './send-file.ts';
 import { SessionSlots } from './session-slots.ts';
 import { SocketWriter } from './socket-writer.ts';

@@ -3,7 +3,7 @@
  * responses and their file regions until the writer takes them.
  */
 
-import { isFileRegion, partsLength, type ReplyPart } from '../base/file-region.ts';
+import { isFileRegion, partsLength, type ReplyPart, type ReplyRange } from '../base/file-region.ts';
 import type { LatencyHistogram } from '../base/latency-histogram.ts';
 
 /**
@@ -11,13 +11,6 @@ import type { LatencyHistogram } from '../base/latency-histogram.ts';
  * the connection after the earlier responses.
  */
 export type Reply = readonly ReplyPart[] | 'none' | 'close';
-
-/** A response in memory that it shares with others. Neighbours are sent as one part, and need no view of their own. */
-export interface ReplyRange {
-  readonly bytes: Buffer;
-  readonly start: number;
-  readonly end: number;
-}
 
 export interface ReplyOwner {
   onAnswer(slot: ReplySlot, reply: Reply | ReplyRange): void;

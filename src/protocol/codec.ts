@@ -2,7 +2,7 @@
  * Encodes and decodes messages by their schema. The functions for a schema and version are generated on first use and
  * cached. See codec/ for the code generation, and reader.ts and writer.ts for the primitives and their limits.
  */
-import { isFileRegion, type ReplyPart } from '../base/file-region.ts';
+import { isFileRegion, type ReplyPart, type ReplyRange } from '../base/file-region.ts';
 import { compileDecoder, compileEncoder, type Decoder, type Encoder } from './codec/compile.ts';
 import { MalformedMessage, UnencodableMessage } from './message-errors.ts';
 import { MAX_ELEMENTS, Reader } from './reader.ts';
@@ -74,6 +74,26 @@ export function encodeWith(framed: boolean, write: (target: Writer) => void): Re
     if (framed) writer.int32(0);
     write(writer);
     return framed ? writer.finishFrame() : writer.finish();
+  } catch (error) {
+    writer.abandon();
+    throw error;
+  }
+}
+
+/** Encodes a response frame without record bytes, whose header is the correlation id and perhaps no tagged fields. */
+export function encodeRange<S extends MessageSchema>(
+  schema: S,
+  version: number,
+  correlationId: number,
+  value: Encodable<S>,
+): ReplyRange {
+  writer.begin();
+  try {
+    writer.int32(0);
+    writer.int32(correlationId);
+    if (includesVersion(schema.flexible, version)) writer.unsignedVarint(0);
+    writeMessage(writer, schema, version, value);
+    return writer.finishRange();
   } catch (error) {
     writer.abandon();
     throw error;

@@ -7,7 +7,7 @@
  * between.
  */
 import { assert } from '../base/assert.ts';
-import { isFileRegion, type ReplyPart } from '../base/file-region.ts';
+import { isFileRegion, type ReplyPart, type ReplyRange } from '../base/file-region.ts';
 import { type Int64, nearestInt64 } from '../base/int64.ts';
 import { UnencodableMessage, UnsupportedField } from './message-errors.ts';
 import { INT64_MAX, type RecordsSource } from './schema.ts';
@@ -63,6 +63,17 @@ export class Writer {
     const parts = this.finish();
     (parts[0] as Buffer).writeInt32BE(size, 0);
     return parts;
+  }
+
+  /** Like `finishFrame` for a message without record bytes, but returns its place in the slab instead of a view. */
+  finishRange(): ReplyRange {
+    assert(this.parts.length === 0, 'the message is in one piece');
+    const { bytes, start, at: end } = this;
+    this.at = start;
+    this.put32(end - start - 4);
+    this.at = end;
+    this.open = false;
+    return { bytes, start, end };
   }
 
   /** Discards the message. */

@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.ts';
-import type { Clock } from '../base/clock.ts';
+import { type Deadlines, type Expiring, NO_DEADLINE } from '../base/deadlines.ts';
+import type { Offset } from '../base/units.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { Appended } from '../storage/log/prepare-append.ts';
 import type { CommitWait } from './commit-waits.ts';
@@ -10,80 +11,110 @@ export interface AppendResult {
   errorCode: number;
 }
 
+export interface SettledListener {
+  /** All results are final. */
+  onSettled(): void;
+}
+
 export const ALL_REPLICAS = -1;
 
-/**
- * What one request waits for after its appends: writes that finish later, the disk, and the other replicas. All share one
- * promise and one timer, because those would cost more than a small append.
- */
-export class Acknowledgements {
+/** What one request waits for after its appends: the write, the disk, and the other replicas. */
+export class Acknowledgements implements Expiring {
+  deadlineIndex = NO_DEADLINE;
   readonly #requiredAcks: number;
-  #commits: Map<CommitWait, ServedPartition> | undefined;
+  #lastWait: AppendWait | undefined;
   #pendingCount = 0;
-  #isExpired = false;
-  #resolve: (() => void) | undefined;
-  #reject: ((error: unknown) => void) | undefined;
+  #listener: SettledListener | undefined;
+  #deadlines: Deadlines | undefined;
 
   constructor(requiredAcks: number) {
     this.#requiredAcks = requiredAcks;
   }
 
+  get isSettled(): boolean {
+    return this.#pendingCount === 0;
+  }
+
   /**
-   * Waits for written records, and reports a failure in `result`. Call it in the turn in which the append finishes: after a
-   * change of the leader, the same offsets can belong to other records.
+   * Waits for the records, and reports a failure in `result`. Call it in the turn of the append: after a change of the
+   * leader, the same offsets can belong to other records.
    */
   add(partition: ServedPartition, { lastOffset, durable }: Appended, result: AppendResult): void {
-    if (this.#requiredAcks === 0) return;
-    if (durable !== undefined) this.waitFor(durable.catch(() => report(result, ErrorCode.KAFKA_STORAGE_ERROR)));
-    if (this.#requiredAcks !== ALL_REPLICAS) return;
-    const outcome = partition.commitOutcome(lastOffset + 1);
-    if (outcome !== undefined || this.#isExpired) {
-      report(result, outcome ?? ErrorCode.REQUEST_TIMED_OUT);
+    if (durable !== undefined && this.#requiredAcks !== 0) this.#waitForFlush(durable, result);
+    const needsReplicas = this.#requiredAcks === ALL_REPLICAS;
+    const outcome = needsReplicas ? partition.commitOutcome(lastOffset + 1) : partition.writeOutcome(lastOffset + 1);
+    if (outcome !== undefined) {
+      report(result, outcome);
       return;
     }
-    const wait: CommitWait = {
-      requiredOffset: lastOffset + 1,
-      settle: (errorCode) => {
-        assert(this.#commits?.delete(wait), 'a wait for replicas ends once');
-        report(result, errorCode);
-        this.#finishOne();
-      },
-    };
     this.#pendingCount++;
-    this.#commits ??= new Map();
-    this.#commits.set(wait, partition);
-    partition.awaitCommit(wait);
+    this.#lastWait = new AppendWait(this, partition, lastOffset + 1, result, this.#lastWait);
+    if (needsReplicas) partition.awaitCommit(this.#lastWait);
+    else partition.awaitWrite(this.#lastWait);
   }
 
-  waitFor(work: Promise<unknown>): void {
+  #waitForFlush(durable: Promise<void>, result: AppendResult): void {
     this.#pendingCount++;
-    work.then(
-      () => this.#finishOne(),
-      (error: unknown) => this.#reject?.(error),
-    );
+    void durable.catch(() => report(result, ErrorCode.KAFKA_STORAGE_ERROR)).then(() => this.finishOne());
   }
 
-  #finishOne(): void {
-    if (--this.#pendingCount === 0) this.#resolve?.();
+  /** Call it once, unless `isSettled`. As in Kafka, only the wait for replicas times out. */
+  whenSettled(listener: SettledListener, deadlines: Deadlines, timeoutMs: number): void {
+    assert(!this.isSettled, 'a request waits only for what is pending');
+    this.#listener = listener;
+    if (this.#requiredAcks !== ALL_REPLICAS) return;
+    this.#deadlines = deadlines;
+    deadlines.addAfter(this, timeoutMs);
   }
 
-  /** Resolves when all results are final; undefined if they are now. As in Kafka, only the wait for replicas times out. */
-  settled(timeoutMs: number, clock: Clock): Promise<void> | undefined {
-    if (this.#pendingCount === 0) return undefined;
-    const timer = clock.after(timeoutMs, () => {
-      this.#isExpired = true;
-      for (const [wait, partition] of this.#commits ?? []) {
-        partition.stopAwaiting(wait);
-        wait.settle(ErrorCode.REQUEST_TIMED_OUT);
-      }
-    });
-    return new Promise((resolve, reject) => {
-      this.#reject = reject;
-      this.#resolve = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
+  /** The same as a promise; undefined if the results are final now. */
+  settled(deadlines: Deadlines, timeoutMs: number): Promise<void> | undefined {
+    if (this.isSettled) return undefined;
+    return new Promise((onSettled) => this.whenSettled({ onSettled }, deadlines, timeoutMs));
+  }
+
+  expire(): void {
+    for (let wait = this.#lastWait; wait !== undefined; wait = wait.previous) {
+      if (wait.isSettled) continue;
+      wait.partition.stopAwaiting(wait);
+      wait.settle(ErrorCode.REQUEST_TIMED_OUT);
+    }
+  }
+
+  finishOne(): void {
+    if (--this.#pendingCount > 0) return;
+    this.#deadlines?.remove(this);
+    this.#listener?.onSettled();
+  }
+}
+
+class AppendWait implements CommitWait {
+  readonly partition: ServedPartition;
+  readonly requiredOffset: Offset;
+  readonly previous: AppendWait | undefined;
+  isSettled = false;
+  readonly #owner: Acknowledgements;
+  readonly #result: AppendResult;
+
+  constructor(
+    owner: Acknowledgements,
+    partition: ServedPartition,
+    requiredOffset: Offset,
+    result: AppendResult,
+    previous: AppendWait | undefined,
+  ) {
+    this.partition = partition;
+    this.requiredOffset = requiredOffset;
+    this.previous = previous;
+    this.#owner = owner;
+    this.#result = result;
+  }
+
+  settle(errorCode: ErrorCode): void {
+    assert(!this.isSettled, 'a wait for records ends once');
+    this.isSettled = true;
+    report(this.#result, errorCode);
+    this.#owner.finishOne();
   }
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Deadlines } from '../base/deadlines.ts';
 import { silentLogger } from '../base/logger.ts';
 import { seededRandom } from '../base/random.ts';
 import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
@@ -96,11 +97,12 @@ test('waiting producers get NOT_LEADER_OR_FOLLOWER when the broker stops', async
   const pending = new Acknowledgements(-1);
   const result = { errorCode: ErrorCode.NONE };
   pending.add(partition, append(partition), result);
-  const waiting = pending.settled(30_000, clock);
+  const waiting = pending.settled(new Deadlines(clock), 30_000);
   partition.failWaits();
   await waiting;
   assert.equal(result.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER);
-  assert.equal(clock.nextMs, undefined);
+  clock.advance(30_000);
+  assert.equal(result.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER);
 });
 
 test('a partition ignores a state with an older partition epoch', () => {
@@ -111,22 +113,15 @@ test('a partition ignores a state with an older partition epoch', () => {
   assert.equal(partition.highWatermark, 0, 'the follower has not fetched the record');
 });
 
-test('a write that finishes late waits for the follower, or times out if the request has', async () => {
+test('when a request times out, only the records that the follower lacks have an error', async () => {
   const partition = leaderOfTwo();
   const clock = new SimulatedClock();
   const pending = new Acknowledgements(-1);
   const results = [0, 1, 2].map(() => ({ errorCode: ErrorCode.NONE }));
-  const finishers: (() => void)[] = [];
-  for (const result of results) {
-    const written = new Promise<void>((resolve) => finishers.push(resolve));
-    pending.waitFor(written.then(() => pending.add(partition, append(partition), result)));
-  }
-  const settled = pending.settled(1000, clock);
-  for (const finish of finishers.splice(0, 2)) finish();
-  await new Promise(setImmediate);
+  for (const result of results) pending.add(partition, append(partition), result);
+  const settled = pending.settled(new Deadlines(clock), 1000);
   followerFetches(partition, 1);
   clock.advance(1000);
-  finishers[0]!();
   await settled;
   assert.deepEqual(
     results.map(({ errorCode }) => errorCode),

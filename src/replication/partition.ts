@@ -237,6 +237,14 @@ export class Partition implements ServedPartition {
     return outcome;
   }
 
+  writeOutcome(_requiredOffset: Offset): ErrorCode | undefined {
+    return ErrorCode.NONE;
+  }
+
+  awaitWrite(_wait: CommitWait): void {
+    assert(false, 'an append of this partition is written before it returns');
+  }
+
   commitOutcome(requiredOffset: Offset): ErrorCode | undefined {
     const leadership = this.#leadership;
     if (this.log.failure !== undefined) return ErrorCode.KAFKA_STORAGE_ERROR;

@@ -24,11 +24,13 @@ export interface ServedPartition extends TopicPartition {
   /**
    * Checks the batches and assigns their offsets before it returns, so records are in the order of the calls. With
    * `requiredAcks` -1 it fails if fewer than min.insync.replicas are in sync.
-   *
-   * Returns a promise only if the write finishes later. The partition uses `batches` until then. The promise resolves with
-   * an error if the write fails or this broker stops leading first; it rejects only because of a bug.
+   * The write may follow later, from a copy: the caller can use `batches` again at once.
    */
-  append(batches: Buffer, options: AppendOptions, requiredAcks: number): AppendOutcome | Promise<AppendOutcome>;
+  append(batches: Buffer, options: AppendOptions, requiredAcks: number): AppendOutcome;
+  /** The response to a producer with acks=1 for records below `requiredOffset`; undefined until they are written. */
+  writeOutcome(requiredOffset: Offset): ErrorCode | undefined;
+  /** Settles `wait` when `writeOutcome`, which must be undefined now, has a result. */
+  awaitWrite(wait: CommitWait): void;
   /** The response to a producer with acks=all for records below `requiredOffset`; undefined until they are committed. */
   commitOutcome(requiredOffset: Offset): ErrorCode | undefined;
   /** Settles `wait` when `commitOutcome`, which must be undefined now, has a result. */

@@ -39,7 +39,7 @@ export interface Denial {
   readonly resourceName: string;
 }
 
-const MAX_DECISIONS = 1000;
+const MAX_REMEMBERED_NAMES = 1000;
 /** The longest name of a topic. A longer name comes from the client alone, and could have 32 KiB or more. */
 const MAX_REMEMBERED_NAME_LENGTH = 249;
 
@@ -48,7 +48,8 @@ export class AclAccess implements Access {
   readonly authorizer: AclAuthorizer;
   readonly #requester: Requester;
   readonly #onDenied: (denial: Denial) => void;
-  readonly #decisions = new Map<string, boolean>();
+  /** By name, then by operation and resource type. A key of all three would be a new string for each request. */
+  readonly #decisions = new Map<string, Map<number, boolean>>();
 
   constructor(authorizer: AclAuthorizer, requester: Requester, onDenied: (denial: Denial) => void) {
     this.authorizer = authorizer;
@@ -63,14 +64,13 @@ export class AclAccess implements Access {
   }
 
   has(operation: Operation, resourceType: ResourceType, resourceName: string): boolean {
-    const key = `${operation} ${resourceType} ${resourceName}`;
-    let isAllowed = this.#decisions.get(key);
-    if (isAllowed === undefined) {
-      isAllowed = this.authorizer.decide(this.#requester, operation, resourceType, resourceName).isAllowed;
-      if (resourceName.length > MAX_REMEMBERED_NAME_LENGTH) return isAllowed;
-      if (this.#decisions.size >= MAX_DECISIONS) this.#decisions.clear();
-      this.#decisions.set(key, isAllowed);
-    }
+    const key = (operation << 8) | resourceType;
+    const known = this.#decisions.get(resourceName)?.get(key);
+    if (known !== undefined) return known;
+    const { isAllowed } = this.authorizer.decide(this.#requester, operation, resourceType, resourceName);
+    if (resourceName.length > MAX_REMEMBERED_NAME_LENGTH) return isAllowed;
+    if (this.#decisions.size >= MAX_REMEMBERED_NAMES) this.#decisions.clear();
+    this.#decisions.set(resourceName, (this.#decisions.get(resourceName) ?? new Map()).set(key, isAllowed));
     return isAllowed;
   }
 

@@ -1,4 +1,5 @@
 /** The handlers in front of a partition whose appends finish later, and whose reads return bytes instead of file regions. */
+
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { type TestContext, test } from 'node:test';
@@ -16,8 +17,8 @@ import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
 import { fetch } from '../../src/protocol/apis/fetch.ts';
 import { produce } from '../../src/protocol/apis/produce.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import type { CommitWait } from '../../src/replication/commit-waits.ts';
 import type { ServedPartition } from '../../src/replication/served-partition.ts';
-import { type AppendOutcome, refuseAppend } from '../../src/storage/log/prepare-append.ts';
 import { batchOf, valuesIn } from '../harness/protocol/partition-io.ts';
 
 const TOPIC = 'late';
@@ -25,9 +26,8 @@ const TOPIC = 'late';
 const VALUE_BYTES = 20_000;
 
 interface HeldWrite {
-  /** Writes the batches as they are now, so a buffer that was reused too early shows. */
   finish(): void;
-  fail(outcome: AppendOutcome | Promise<AppendOutcome>): void;
+  fail(errorCode: ErrorCode): void;
 }
 
 /** Holds every write until the test ends it, or until the next turn if `isAutomatic`. */
@@ -41,16 +41,20 @@ class LateWrites extends EventEmitter {
     return this.held.splice(0, count);
   }
 
+  #hold(wait: CommitWait): void {
+    const write = { finish: () => wait.settle(ErrorCode.NONE), fail: (errorCode: ErrorCode) => wait.settle(errorCode) };
+    if (this.isAutomatic) setImmediate(write.finish);
+    else this.held.push(write);
+    this.emit('held');
+  }
+
   wrap(found: ServedPartition | ErrorCode): ServedPartition | ErrorCode {
     if (typeof found === 'number' || found.topic !== TOPIC) return found;
     const late: Partial<ServedPartition> = {
-      append: (...parameters) =>
-        new Promise((resolve) => {
-          const write = { finish: () => resolve(found.append(...parameters)), fail: resolve };
-          if (this.isAutomatic) setImmediate(write.finish);
-          else this.held.push(write);
-          this.emit('held');
-        }),
+      writeOutcome: () => undefined,
+      commitOutcome: () => undefined,
+      awaitWrite: (wait) => this.#hold(wait),
+      awaitCommit: (wait) => this.#hold(wait),
       read: (...parameters) => {
         const result = found.read(...parameters);
         if (result.records === undefined || !isFileRegion(result.records)) return result;
@@ -132,25 +136,17 @@ test('a late error is the result of its partition only, and its response does no
   const { writes, send } = await start(context);
   const responses = Promise.all([send(-1, 'a'), send(-1, 'b', 'c')]);
   const [a, b, c] = await writes.take(3);
-  b!.fail(refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'the disk is full'));
+  b!.fail(ErrorCode.KAFKA_STORAGE_ERROR);
   c!.finish();
   await new Promise(setImmediate);
   a!.finish();
   assert.deepEqual(await responses, [
     [[ErrorCode.NONE, 0]],
     [
-      [ErrorCode.KAFKA_STORAGE_ERROR, -1],
+      [ErrorCode.KAFKA_STORAGE_ERROR, 1],
       [ErrorCode.NONE, 0],
     ],
   ]);
-});
-
-test('a late append that rejects fails its request, and the connection stays open', async (context) => {
-  const { writes, send, read } = await start(context);
-  const response = send(1, 'a');
-  (await writes.take(1))[0]!.fail(Promise.reject(new Error('a bug')));
-  assert.equal((await response)[0]![0], ErrorCode.UNKNOWN_SERVER_ERROR);
-  assert.deepEqual(await read(), []);
 });
 
 test('with acks=0, a late write wakes a fetch, and a late error closes the connection', async (context) => {
@@ -160,7 +156,7 @@ test('with acks=0, a late write wakes a fetch, and a late error closes the conne
   (await writes.take(1))[0]!.finish();
   assert.deepEqual(await waiting, ['a']);
   channel.send(produce, 9, request(0, ['b']));
-  (await writes.take(1))[0]!.fail(refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'another broker leads'));
+  (await writes.take(1))[0]!.fail(ErrorCode.NOT_LEADER_OR_FOLLOWER);
   await new Promise((resolve) => channel.onClose(resolve));
 });
 

@@ -26,7 +26,7 @@ test('a disk error before the marker is committed is the result for its partitio
     append: () => ({ ok: true, lastOffset: 0, durable: Promise.reject(new Error('no space left')) }),
     commitOutcome: () => undefined,
     // The commit comes late enough for Node to report the disk error if its rejection is unhandled.
-    awaitCommit: ({ settle }: CommitWait) => setTimeout(() => settle(ErrorCode.NONE), 20),
+    awaitCommit: (wait: CommitWait) => setTimeout(() => wait.settle(ErrorCode.NONE), 20),
   };
   const { markers } = await writerFor([partition]).write([
     { ...MARKER, topics: [{ name: 'a', partitionIndexes: [0] }] },
@@ -40,9 +40,9 @@ test('each partition gets its own result, whether its marker is committed at onc
   const later = (errorCode: ErrorCode) => ({
     append,
     commitOutcome: () => undefined,
-    awaitCommit: ({ requiredOffset, settle }: CommitWait) => {
-      assert.equal(requiredOffset, 5);
-      setImmediate(() => settle(errorCode));
+    awaitCommit: (wait: CommitWait) => {
+      assert.equal(wait.requiredOffset, 5);
+      setImmediate(() => wait.settle(errorCode));
     },
   });
   const writer = writerFor([

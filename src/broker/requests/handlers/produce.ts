@@ -4,18 +4,33 @@
  * exception, because the transaction coordinator is asked before.
  */
 
+import { Deadlines } from '../../../base/deadlines.ts';
 import { isInternalTopic } from '../../../controller/topic-names.ts';
+import type { Connection } from '../../../network/connection.ts';
+import type { ReplySlot } from '../../../network/reply-queue.ts';
 import { type ProduceRequest, type ProduceResponse, produce } from '../../../protocol/apis/produce.ts';
+import { decoderFor, encodeRange } from '../../../protocol/codec.ts';
 import { type ErrorCode as Code, ErrorCode, errorMessage } from '../../../protocol/error-codes.ts';
+import type { Reader } from '../../../protocol/reader.ts';
 import * as batch from '../../../records/batch.ts';
-import { Acknowledgements, type AppendResult } from '../../../replication/acknowledgements.ts';
+import { Acknowledgements, type AppendResult, type SettledListener } from '../../../replication/acknowledgements.ts';
 import type { ServedPartition } from '../../../replication/served-partition.ts';
+import { FULL_ACCESS } from '../../../security/access.ts';
+import { ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
-import type { AppendOutcome, AppendRefused } from '../../../storage/log/log.ts';
+import type { AppendRefused } from '../../../storage/log/log.ts';
 import type { BrokerServices } from '../../services.ts';
 import type { TransactionalWrite, Verification } from '../../transactions/transaction-verifier.ts';
 import { appendInOrder } from '../../transactions/transactional-order.ts';
-import { CLOSE, handler, NO_REPLY, type Outcome, type RequestContext } from '../handler.ts';
+import {
+  CLOSE,
+  handler,
+  type InPlaceRequest,
+  NO_REPLY,
+  type Outcome,
+  type RequestContext,
+  type RequestHeader,
+} from '../handler.ts';
 import { LeaderHints } from '../leader-hints.ts';
 import { onTopics, onTransactionalId } from '../rights.ts';
 
@@ -35,17 +50,35 @@ type Verifications = ReadonlyMap<PartitionData, Verification>;
 
 /** Kafka's admin client id, which may write to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client';
+const NO_ERRORS = [] as const;
+const NO_LEADER = {};
 
 export const handleProduce = (services: BrokerServices) => {
+  const deadlines = new Deadlines(services.clock);
   const handle = (request: ProduceRequest, context: RequestContext): ProduceOutcome | Promise<ProduceOutcome> => {
-    if (request.transactionalId === null) return appendAll(services, request, context);
+    const append = (verifications?: Verifications): ProduceOutcome | Promise<ProduceOutcome> => {
+      const produced = new Produced(services, request, context.header, context.connection, verifications);
+      const settled = produced.pending.settled(deadlines, request.timeoutMs);
+      return settled === undefined ? produced.response() : settled.then(() => produced.response());
+    };
+    if (request.transactionalId === null) return append();
     return appendInOrder<Verifications, ProduceOutcome>(context.connection.state, {
       verify: () => verifyTransaction(services, request, context),
-      append: (verifications) => appendAll(services, request, context, verifications),
+      append,
       onDelayed: (response) => {
         context.needsRequestUntil = response;
       },
     });
+  };
+  const inPlace = (body: Reader, header: InPlaceRequest): void => {
+    const request = decoderFor(produce.request, header.apiVersion)(body) as ProduceRequest;
+    // A transaction may have to wait for its coordinator, and needs its records until then.
+    if (request.transactionalId !== null || !mayWriteAll(services, request, header)) return;
+    const slot = header.accept();
+    const produced = new Produced(services, request, header, header.connection, undefined);
+    produced.slot = slot;
+    if (produced.pending.isSettled) produced.onSettled();
+    else produced.pending.whenSettled(produced, deadlines, request.timeoutMs);
   };
   const rights = [
     onTransactionalId(Operation.write, {
@@ -53,8 +86,24 @@ export const handleProduce = (services: BrokerServices) => {
     }),
     onTopics(Operation.write, 'topicData'),
   ];
-  return handler(produce, rights, handle, { releasesRequest: true });
+  return handler(produce, rights, handle, { releasesRequest: true, inPlace });
 };
+
+function mayWriteAll(
+  services: BrokerServices,
+  request: ProduceRequest,
+  { access, apiVersion }: InPlaceRequest,
+): boolean {
+  if (access === FULL_ACCESS) return true;
+  for (const topic of request.topicData) {
+    if (!access.has(Operation.write, ResourceType.topic, nameOf(services, topic, apiVersion))) return false;
+  }
+  return !hasTransaction(request);
+}
+
+function nameOf({ topics }: BrokerServices, topic: TopicData, version: number): string {
+  return version < produce.since.topicIds ? topic.name : (topics.topicName(topic.topicId) ?? '');
+}
 
 function verifyTransaction(
   services: BrokerServices,
@@ -94,114 +143,111 @@ function findPartition(
   return version < produce.since.topicIds ? replicas.find(topic.name, index) : replicas.findById(topic.topicId, index);
 }
 
-function appendAll(
-  services: BrokerServices,
-  request: ProduceRequest,
-  context: RequestContext,
-  verifications?: Verifications,
-): ProduceOutcome | Promise<ProduceOutcome> {
-  const { acks, timeoutMs } = request;
-  const version = context.header.apiVersion;
-  const isAdmin = context.header.clientId === ADMIN_CLIENT_ID;
-  const requestError = checkRequest(request);
-  const pending = new Acknowledgements(acks);
-  let lateWrites: Promise<void>[] | undefined;
-  const responses = request.topicData.map((topic): PendingTopicResponse => {
-    const name = version < produce.since.topicIds ? topic.name : (services.topics.topicName(topic.topicId) ?? '');
-    const partitionResponses = topic.partitionData.map((data): PartitionResponse => {
-      const response = emptyResponse(data.index);
-      const found = requestError ?? findPartition(services, topic, data.index, version);
-      if (typeof found === 'number') return refuse(response, appendFailure(found));
-      const verification = verifications?.get(data);
-      const outcome = append(found, data.records, { acks, version, isAdmin, verification });
-      // If the transaction was refused, no append was attempted, so the response has no log start offset.
-      if (outcome === verification) return refuse(response, outcome);
-      if (outcome instanceof Promise) {
-        lateWrites ??= [];
-        lateWrites.push(outcome.then((late) => complete(response, late, found, data, pending)));
-      } else complete(response, outcome, found, data, pending);
-      return response;
-    });
-    return { name, topicId: topic.topicId, partitionResponses };
-  });
-  if (lateWrites !== undefined) {
-    context.needsRequestUntil = Promise.all(lateWrites);
-    pending.waitFor(context.needsRequestUntil);
+/** A request whose records have their offsets. It keeps no record bytes. */
+class Produced implements SettledListener {
+  readonly pending: Acknowledgements;
+  /** Set on the short path. */
+  slot: ReplySlot | undefined = undefined;
+  readonly #responses: PendingTopicResponse[];
+  readonly #services: BrokerServices;
+  readonly #connection: Connection;
+  readonly #acks: number;
+  readonly #version: number;
+  readonly #correlationId: number;
+
+  constructor(
+    services: BrokerServices,
+    request: ProduceRequest,
+    header: RequestHeader,
+    connection: Connection,
+    verifications: Verifications | undefined,
+  ) {
+    const { acks, topicData } = request;
+    this.pending = new Acknowledgements(acks);
+    this.#services = services;
+    this.#connection = connection;
+    this.#acks = acks;
+    this.#version = header.apiVersion;
+    this.#correlationId = header.correlationId;
+    this.#responses = new Array(topicData.length);
+    const requestError = checkRequest(request);
+    for (let topicAt = 0; topicAt < topicData.length; topicAt++) {
+      const topic = topicData[topicAt]!;
+      const { partitionData, topicId } = topic;
+      const partitionResponses: PartitionResponse[] = new Array(partitionData.length);
+      this.#responses[topicAt] = { name: nameOf(services, topic, this.#version), topicId, partitionResponses };
+      for (let at = 0; at < partitionData.length; at++) {
+        const data = partitionData[at]!;
+        const found = requestError ?? findPartition(services, topic, data.index, this.#version);
+        partitionResponses[at] = this.#appendTo(found, data, header, verifications?.get(data));
+      }
+    }
   }
-  const settled = pending.settled(timeoutMs, services.clock);
-  if (settled === undefined) return respond(services, context, responses, acks);
-  return settled.then(() => respond(services, context, responses, acks));
-}
 
-interface AppendOptions {
-  readonly acks: number;
-  readonly version: number;
-  readonly isAdmin: boolean;
-  readonly verification: Verification;
-}
-
-function append(
-  partition: ServedPartition,
-  records: Buffer | null,
-  options: AppendOptions,
-): AppendOutcome | Promise<AppendOutcome> {
-  const { acks, version: produceVersion, isAdmin, verification } = options;
-  if (acks < -1 || acks > 1) return appendFailure(ErrorCode.INVALID_REQUIRED_ACKS);
-  if (isInternalTopic(partition.topic) && !isAdmin) return appendFailure(ErrorCode.INVALID_TOPIC_EXCEPTION);
-  if (records === null) return appendFailure(ErrorCode.INVALID_RECORD);
-  if (verification !== undefined && 'errorCode' in verification) return verification;
-  return partition.append(records, { origin: 'client', produceVersion, verification }, acks);
-}
-
-/** Puts the outcome of an append into its response. */
-function complete(
-  response: PartitionResponse,
-  outcome: AppendOutcome,
-  partition: ServedPartition,
-  { records }: PartitionData,
-  pending: Acknowledgements,
-): void {
-  if (outcome.ok) {
+  #appendTo(
+    found: ServedPartition | Code,
+    { index, records }: PartitionData,
+    { clientId }: RequestHeader,
+    verification: Verification,
+  ): PartitionResponse {
+    const response = emptyResponse(index);
+    const acks = this.#acks;
+    if (typeof found === 'number') return refuse(response, appendFailure(found));
+    if (acks < -1 || acks > 1) return refuse(response, appendFailure(ErrorCode.INVALID_REQUIRED_ACKS));
+    if (isInternalTopic(found.topic) && clientId !== ADMIN_CLIENT_ID) {
+      return refuse(response, appendFailure(ErrorCode.INVALID_TOPIC_EXCEPTION));
+    }
+    if (records === null) return refuse(response, appendFailure(ErrorCode.INVALID_RECORD));
+    if (verification !== undefined && 'errorCode' in verification) return refuse(response, verification);
+    const outcome = found.append(records, { origin: 'client', produceVersion: this.#version, verification }, acks);
+    if (!outcome.ok) {
+      if (LOG_ERRORS.has(outcome.errorCode) && isSingleBatch(records)) response.logStartOffset = found.startOffset;
+      return refuse(response, outcome);
+    }
     response.baseOffset = outcome.firstOffset;
     response.logAppendTimeMs = outcome.appendTimeMs;
     response.logStartOffset = outcome.startOffset;
-    pending.add(partition, outcome, response);
-    return;
+    this.pending.add(found, outcome, response);
+    return response;
   }
-  refuse(response, outcome);
-  if (LOG_ERRORS.has(outcome.errorCode) && isSingleBatch(records)) response.logStartOffset = partition.startOffset;
-}
 
-function respond(
-  { quorum }: BrokerServices,
-  { connection }: RequestContext,
-  responses: readonly PendingTopicResponse[],
-  acks: number,
-): ProduceOutcome {
-  let hints: LeaderHints | undefined;
-  for (const { name, partitionResponses } of responses) {
-    for (const response of partitionResponses) {
-      if (response.errorCode === ErrorCode.NONE) continue;
-      if (acks === 0) return CLOSE;
-      response.errorMessage ??= errorMessage(response.errorCode as Code);
-      if (response.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) continue;
-      hints ??= new LeaderHints(quorum.image(), connection.listenerName);
-      response.currentLeader = hints.leaderOf(name, response.index) ?? {};
-    }
+  onSettled(): void {
+    const outcome = this.response();
+    if (outcome === NO_REPLY) this.slot!.answer('none');
+    else if (outcome === CLOSE) this.slot!.answer('close');
+    else this.slot!.answer(encodeRange(produce.response, this.#version, this.#correlationId, outcome));
   }
-  if (acks === 0) return NO_REPLY;
-  return hints === undefined ? { responses } : { responses, nodeEndpoints: hints.endpoints() };
+
+  response(): ProduceOutcome {
+    const responses = this.#responses;
+    let hints: LeaderHints | undefined;
+    for (const { name, partitionResponses } of responses) {
+      for (const response of partitionResponses) {
+        if (response.errorCode === ErrorCode.NONE) continue;
+        if (this.#acks === 0) return CLOSE;
+        response.errorMessage ??= errorMessage(response.errorCode as Code);
+        if (response.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) continue;
+        hints ??= new LeaderHints(this.#services.quorum.image(), this.#connection.listenerName);
+        response.currentLeader = hints.leaderOf(name, response.index) ?? NO_LEADER;
+      }
+    }
+    if (this.#acks === 0) return NO_REPLY;
+    return hints === undefined ? { responses } : { responses, nodeEndpoints: hints.endpoints() };
+  }
 }
 
 /** Returns an error that applies to all partitions of the request. */
-function checkRequest({ transactionalId, topicData }: ProduceRequest): Code | undefined {
-  if (transactionalId !== null) return undefined;
+function checkRequest(request: ProduceRequest): Code | undefined {
+  if (request.transactionalId !== null) return undefined;
   // A transaction without a transactional id could never end, and would block `read_committed` consumers forever.
-  return hasTransaction({ topicData }) ? ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED : undefined;
+  return hasTransaction(request) ? ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED : undefined;
 }
 
-function hasTransaction({ topicData }: Pick<ProduceRequest, 'topicData'>): boolean {
-  return topicData.some(({ partitionData }) => partitionData.some(({ records }) => isTransactional(records)));
+function hasTransaction({ topicData }: ProduceRequest): boolean {
+  for (const { partitionData } of topicData) {
+    for (const { records } of partitionData) if (isTransactional(records)) return true;
+  }
+  return false;
 }
 
 function isTransactional(records: Buffer | null): boolean {
@@ -220,8 +266,8 @@ function emptyResponse(index: number): PartitionResponse {
     baseOffset: -1,
     logAppendTimeMs: -1,
     logStartOffset: -1,
-    recordErrors: [],
-    currentLeader: {},
+    recordErrors: NO_ERRORS,
+    currentLeader: NO_LEADER,
   };
 }
 
