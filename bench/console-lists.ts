@@ -20,7 +20,7 @@ import { ConsolePage, skipReason } from '../test/harness/console/browser.ts';
 import { startSluice } from '../test/harness/sluice/sluice-process.ts';
 import { unusedPorts } from '../test/harness/system/ports.ts';
 import { cpuSeconds } from './process-usage.ts';
-import { quantile } from './report.ts';
+import { quantile } from './results.ts';
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,

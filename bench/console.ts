@@ -22,7 +22,7 @@ import { unusedPorts } from '../test/harness/system/ports.ts';
 import { endChild } from '../test/harness/system/program.ts';
 import { waitUntilServing } from '../test/harness/system/running-broker.ts';
 import { cpuSeconds, residentMebibytes } from './process-usage.ts';
-import { quantile } from './report.ts';
+import { quantile } from './results.ts';
 
 const TOPICS = 100;
 const PARTITIONS = 3;

@@ -2,7 +2,7 @@
  * Runs a benchmark under Linux's `perf`, and prints what each program has spent its CPU time on: system calls by name, JavaScript,
  * garbage collection, and so on. Unlike a profile of V8, it includes the kernel and the load generators.
  *
- * usage: node dist/bench/profile.js BENCHMARK [OPTION...]     for example: profile.js limit --rounds 1
+ * usage: node dist/bench/profile.js BENCHMARK [OPTION...]     for example: profile.js main --quick --only 128k
  *
  * It needs perf (Debian: apt install linux-perf) and the right to profile the kernel.
  */

@@ -11,6 +11,13 @@ import { LARGE_BYTES, PARTITIONS, prepareMemory, SMALL_BYTES, storedTopic, withN
 const WARM_UP: WarmUp = { flatWindows: 1, maxSeconds: 12 };
 const SINGLE_NODE = { topology: 'one node', warmUp: WARM_UP, isComparedWithKafka: true } as const;
 
+const SECURE_NODE = {
+  topology: 'TLS',
+  warmUp: { flatWindows: 3, maxSeconds: 90 },
+  isOptional: true,
+  isComparedWithKafka: true,
+} as const;
+
 /** Compilers count calls, so a higher rate at first shortens the warm-up. */
 const PRIMING = { recordsPerSecond: 2000, seconds: 5 };
 const primed = new WeakSet<Nodes>();
@@ -21,7 +28,7 @@ export const everyday: Load = {
   topology: 'three nodes',
   unit: 'record',
   figures: [cpuPer('record'), p99('p99 end to end')],
-  warmUp: { flatWindows: 3, maxSeconds: 200, minJvmSeconds: 120 },
+  warmUp: { flatWindows: 3, maxSeconds: 180, minJvmSeconds: 120 },
   isComparedWithKafka: true,
   async run(nodes, size) {
     if (size.maxWarmUpSeconds > 0 && !primed.has(nodes)) {
@@ -43,13 +50,13 @@ async function sendEveryday(nodes: Nodes, recordsPerSecond: number, seconds: num
 
 type JavaLoad = Pick<ProduceLoad, 'records' | 'recordBytes' | 'batched' | 'batchBytes' | 'commitIntervalMs'>;
 
-function javaProducer(name: string, title: string, load: JavaLoad): Load {
+function javaProducer(name: string, title: string, load: JavaLoad, isSecure = false): Load {
   return {
     name,
     title: `Java producer, ${title}`,
     unit: 'record',
     figures: [rate('records/s')],
-    ...SINGLE_NODE,
+    ...(isSecure ? SECURE_NODE : SINGLE_NODE),
     run: (nodes, size) =>
       withNewTopic(nodes, load.batched ? PARTITIONS : 1, async (topic) => {
         const { value: classPath, reason } = await kafkaClassPath();
@@ -59,7 +66,13 @@ function javaProducer(name: string, title: string, load: JavaLoad): Load {
         const count = records + warmUpRecords;
         await prepareMemory(count * load.recordBytes);
         const used = watchCpu(nodes.pids);
-        const target = { classPath, bootstrap: nodes.bootstrap, topic, acks: 'all' } as const;
+        const trust = [
+          'security.protocol=SSL',
+          'ssl.truststore.type=PEM',
+          `ssl.truststore.location=${nodes.home}/ca.crt`,
+        ];
+        const properties = isSecure ? trust : [];
+        const target = { classPath, bootstrap: nodes.bootstrap, topic, acks: 'all', properties } as const;
         const { recordsPerSecond } = await produce({ ...load, ...target, records, warmUpRecords });
         return { count, seconds: count / recordsPerSecond, cpu: used() };
       }),
@@ -82,21 +95,24 @@ function consumer(name: string, label: string, recordBytes: number): Load {
   };
 }
 
-const kcat: Load = {
-  name: 'kcat',
-  title: 'kcat, 1 KB records from the start',
-  unit: 'MB',
-  figures: [rate('MB/s')],
-  ...SINGLE_NODE,
-  async run(nodes, size) {
-    const stored = await storedTopic(nodes, LARGE_BYTES, size);
-    const bytes = stored.records * LARGE_BYTES;
-    const used = watchCpu(nodes.pids);
-    const bytesPerSecond = await readWithKcat({ ...stored, bytes });
-    if (bytesPerSecond === undefined) throw new Error('kcat is not installed');
-    return { count: bytes / 1e6, seconds: bytes / bytesPerSecond, cpu: used() };
-  },
-};
+function kcat(name: string, title: string, isSecure = false): Load {
+  return {
+    name,
+    title: `kcat, ${title}`,
+    unit: 'MB',
+    figures: [rate('MB/s')],
+    ...(isSecure ? SECURE_NODE : SINGLE_NODE),
+    async run(nodes, size) {
+      const stored = await storedTopic(nodes, LARGE_BYTES, size);
+      const bytes = stored.records * LARGE_BYTES;
+      const options = isSecure ? ['-X', 'security.protocol=ssl', '-X', `ssl.ca.location=${nodes.home}/ca.crt`] : [];
+      const used = watchCpu(nodes.pids);
+      const bytesPerSecond = await readWithKcat({ ...stored, bytes }, options);
+      if (bytesPerSecond === undefined) throw new Error('kcat is not installed');
+      return { count: bytes / 1e6, seconds: bytes / bytesPerSecond, cpu: used() };
+    },
+  };
+}
 
 const transactions: Load = {
   name: 'transactions',
@@ -141,6 +157,8 @@ const commits: Load = {
     }),
 };
 
+const LARGE_BATCHES: JavaLoad = { records: 250_000, recordBytes: LARGE_BYTES, batched: true };
+
 export const CLIENT_LOADS: readonly Load[] = [
   javaProducer('java-single', 'one 100 B record per request', {
     records: 20_000,
@@ -153,20 +171,19 @@ export const CLIENT_LOADS: readonly Load[] = [
     batched: true,
     batchBytes: 16_384,
   }),
-  javaProducer('java-1000', '1 KB records, batches of 128 KB', {
-    records: 250_000,
-    recordBytes: LARGE_BYTES,
-    batched: true,
-  }),
+  javaProducer('java-1000', '1 KB records, batches of 128 KB', LARGE_BATCHES),
   javaProducer('java-committing', '1 KB records, batches of 128 KB, a commit every 100 ms', {
-    records: 250_000,
-    recordBytes: LARGE_BYTES,
-    batched: true,
+    ...LARGE_BATCHES,
     commitIntervalMs: 100,
   }),
   consumer('consume-100', '100 B', SMALL_BYTES),
   consumer('consume-1000', '1 KB', LARGE_BYTES),
-  kcat,
+  kcat('kcat', '1 KB records from the start'),
   transactions,
   commits,
+];
+
+export const TLS_LOADS: readonly Load[] = [
+  javaProducer('java-tls', '1 KB records, batches of 128 KB, over TLS', LARGE_BATCHES, true),
+  kcat('kcat-tls', '1 KB records from the start, over TLS', true),
 ];

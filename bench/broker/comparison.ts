@@ -10,7 +10,8 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { KAFKA_VERSION, kafkaClassPath } from '../../test/harness/kafka/kafka-jars.ts';
 import { projectRoot } from '../../test/harness/system/paths.ts';
 import { formatNumber, writeResults } from '../results.ts';
-import { CLIENT_LOADS, everyday } from './client-loads.ts';
+import { CLIENT_LOADS, everyday, TLS_LOADS } from './client-loads.ts';
+import { catchUp, failover } from './failure-loads.ts';
 import { cpuMicroseconds, type Load, type Server, type Size, type WarmUp, type Window } from './load.ts';
 import { type Nodes, type Product, startNodes } from './nodes.ts';
 import { peakMemory, start } from './process-loads.ts';
@@ -36,12 +37,15 @@ export interface ComparisonOptions {
 export const LOADS: readonly Load[] = [
   everyday,
   replicated,
+  failover,
+  catchUp,
   ...RECORDED_LOADS,
   ...CLIENT_LOADS,
   peakMemory,
   start,
   ...SCALE_LOADS,
   slowDisk,
+  ...TLS_LOADS,
 ];
 
 /** A window is cheaper than another if it needs less than this share of its CPU time. */
@@ -69,6 +73,7 @@ export async function compare(options: ComparisonOptions): Promise<void> {
       // The figures of the other loads are still worth having.
       failures.push(new Error(`the load ${load.name} failed`, { cause: error }));
       console.error(error);
+      await servers.removeAll();
     }
   }
   await servers.removeAll();

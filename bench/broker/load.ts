@@ -83,3 +83,10 @@ export function cpuPer(unit: string): Figure {
 export function p99(name: string): Figure {
   return { name: `${name}, ms`, better: 'lower', of: ({ p99Ms }) => p99Ms! };
 }
+
+export function duration(name: string): Figure {
+  return { name: `${name}, s`, better: 'lower', of: ({ seconds }) => seconds };
+}
+
+/** For measurements that are not about CPU time. */
+export const NO_CPU: CpuTime = { user: 0, system: 0 };

@@ -4,7 +4,8 @@ import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, write
 import { join } from 'node:path';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { JVM_FLAGS } from '../../test/harness/kafka/apache-kafka.ts';
-import { unusedPorts } from '../../test/harness/system/ports.ts';
+import { TestAuthority } from '../../test/harness/security/certificates.ts';
+import { unusedPort, unusedPorts } from '../../test/harness/system/ports.ts';
 import { endChild, endWithThisProcess, runSuccessfully } from '../../test/harness/system/program.ts';
 import { randomClusterId, waitUntilServing } from '../../test/harness/system/running-broker.ts';
 import { compileProgram } from '../native-program.ts';
@@ -15,8 +16,11 @@ export type Product =
   | { readonly kind: 'sluice'; readonly checkout: string; readonly node: string; readonly flags: readonly string[] }
   | { readonly kind: 'kafka'; readonly classPath: string };
 
-/** `two disks` is one node with a second log directory, `SLOW_DISK`, which is slow while the file `SLOW_DISK_SWITCH` exists. */
-export type Topology = 'one node' | 'three nodes' | 'two disks';
+/**
+ * `two disks` is one node with a second log directory, `SLOW_DISK`, which is slow while the file `SLOW_DISK_SWITCH` exists.
+ * `TLS` is one node with a second listener, whose certificate is signed by `ca.crt` in `home`.
+ */
+export type Topology = 'one node' | 'three nodes' | 'two disks' | 'TLS';
 /** Names in `home`. */
 export const SLOW_DISK = 'slow-disk';
 export const SLOW_DISK_SWITCH = 'is-slow';
@@ -24,12 +28,17 @@ export const SLOW_DISK_MS = 50;
 
 export interface Nodes extends Server {
   readonly product: Product;
+  /** One for each node. `port` is the first. */
+  readonly ports: readonly number[];
+  /** For real clients: the listener with TLS if there is one. */
   readonly bootstrap: string;
   /** The first node's first log directory. */
   readonly dataDirectory: string;
   /** performance.now() just before the processes were started. */
   readonly startedAt: number;
   waitUntilServing(): Promise<void>;
+  /** Sends SIGKILL to a node, and returns a function that starts it again. */
+  kill(index: number): Promise<() => Promise<void>>;
   /** Creates the topic with a replica on each node, unless an earlier call has done so. */
   topic(name: string, partitions: number): Promise<Leaders>;
 }
@@ -47,7 +56,9 @@ export async function startNodes(product: Product, topology: Topology): Promise<
     home,
     ports: await unusedPorts(count),
     controllerPorts: await unusedPorts(count),
+    securePort: await unusedPort(),
   };
+  if (topology === 'TLS') new TestAuthority(home).certify('broker');
   const files = layout.ports.map((_, index) => writeProperties(layout, index));
   if (product.kind === 'kafka') await format(product.classPath, files);
   const env = { ...process.env, ...(topology === 'two disks' && (await slowDiskVariables(home))) };
@@ -55,20 +66,31 @@ export async function startNodes(product: Product, topology: Topology): Promise<
   const children = files.map((file) => startNode(product, file, env));
   const port = layout.ports[0]!;
   const topics = new Map<string, Leaders>();
-  return {
+  const nodes: Nodes = {
     product,
     home,
     port,
     startedAt,
-    bootstrap: `127.0.0.1:${port}`,
+    ports: layout.ports,
+    bootstrap: topology === 'TLS' ? `localhost:${layout.securePort}` : `127.0.0.1:${port}`,
     dataDirectory: join(home, 'data-1'),
-    pids: children.map(({ pid }) => pid!),
+    get pids() {
+      return children.map(({ pid }) => pid!);
+    },
     async waitUntilServing() {
       for (const [index, child] of children.entries()) {
         await waitUntilServing({ child, port: layout.ports[index]!, timeoutMs: START_TIMEOUT_MS }).catch((cause) => {
           throw new Error(`${product.kind} did not start:\n${readFileSync(`${files[index]}.log`, 'utf8')}`, { cause });
         });
       }
+    },
+    async kill(index) {
+      children[index]!.kill('SIGKILL');
+      await endChild(children[index]!, 0);
+      return () => {
+        children[index] = startNode(product, files[index]!, env);
+        return nodes.waitUntilServing();
+      };
     },
     async topic(name, partitions) {
       if (!topics.has(name)) topics.set(name, await createTopic(port, { name, partitions, replicas: count }));
@@ -79,6 +101,7 @@ export async function startNodes(product: Product, topology: Topology): Promise<
       rmSync(home, { recursive: true, force: true });
     },
   };
+  return nodes;
 }
 
 /** A temporary directory that is also removed if the benchmark is interrupted. */
@@ -99,13 +122,17 @@ interface Layout {
   readonly home: string;
   readonly ports: readonly number[];
   readonly controllerPorts: readonly number[];
+  readonly securePort: number;
 }
 
-function writeProperties({ product, topology, home, ports, controllerPorts }: Layout, index: number): string {
+function writeProperties(
+  { product, topology, home, ports, controllerPorts, securePort }: Layout,
+  index: number,
+): string {
   const id = index + 1;
   const directories = [`data-${id}`, ...(topology === 'two disks' ? [SLOW_DISK] : [])].map((name) => join(home, name));
   for (const directory of directories) mkdirSync(directory);
-  const listener = `PLAINTEXT://127.0.0.1:${ports[index]}`;
+  const listener = `PLAINTEXT://127.0.0.1:${ports[index]}${topology === 'TLS' ? `,SSL://localhost:${securePort}` : ''}`;
   const quorum = {
     'process.roles': 'broker,controller',
     listeners: `${listener},CONTROLLER://127.0.0.1:${controllerPorts[index]}`,
@@ -117,6 +144,12 @@ function writeProperties({ product, topology, home, ports, controllerPorts }: La
     'log.dirs': directories.join(','),
     // A single node of Sluice needs no listener for its controller.
     ...(product.kind === 'sluice' && ports.length === 1 ? { listeners: listener } : quorum),
+    ...(topology === 'TLS' && {
+      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
+      'ssl.keystore.type': 'PKCS12',
+      'ssl.keystore.location': join(home, 'broker.p12'),
+      'ssl.keystore.password': 'secret',
+    }),
     'min.insync.replicas': Math.min(2, ports.length),
     'offsets.topic.replication.factor': ports.length,
     'transaction.state.log.replication.factor': ports.length,
@@ -152,7 +185,7 @@ function startNode(product: Product, file: string, env: NodeJS.ProcessEnv): Chil
     product.kind === 'kafka'
       ? ['java', ...JVM_FLAGS.benchmark, LOG_LEVEL, '-cp', product.classPath, 'kafka.Kafka', file]
       : [product.node, ...product.flags, commandLineOf(product.checkout), 'start', '--config', file];
-  const log = openSync(`${file}.log`, 'w');
+  const log = openSync(`${file}.log`, 'a');
   const child = spawn(command!, parameters, { env, cwd: join(file, '..'), stdio: ['ignore', log, log] });
   endWithThisProcess(child);
   closeSync(log);

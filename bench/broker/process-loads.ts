@@ -2,15 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { firstAcknowledgement } from '../first-record.ts';
 import { residentMebibytes, watchCpu } from '../process-usage.ts';
-import type { Figure, Load } from './load.ts';
+import { duration, type Figure, type Load, NO_CPU } from './load.ts';
 import { startNodes } from './nodes.ts';
 
 const IDLE_MS = 2000;
-const NO_CPU = { user: 0, system: 0 };
-
-function duration(name: string): Figure {
-  return { name: `${name}, s`, better: 'lower', of: ({ seconds }) => seconds };
-}
 
 function memory(name: string): Figure {
   return { name: `${name}, MiB`, better: 'lower', of: ({ mebibytes }) => mebibytes! };

@@ -1,19 +1,18 @@
 /** Profiles the processes of Sluice during the rounds of a load, and prints the functions with the most time of their own. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { codePath } from '../../test/harness/system/paths.ts';
 import { endWithThisProcess } from '../../test/harness/system/program.ts';
 import type { Nodes } from './nodes.ts';
+import { retry } from './retry.ts';
 
 export type ProfileKind = 'v8' | 'perf';
 
 const SHOWN_FUNCTIONS = 40;
 const POLL_MS = 50;
-const MAX_POLLS = 600;
 const MAX_OUTPUT_BYTES = 100_000_000;
 
 export function profileFlags(kind: ProfileKind | undefined): string[] {
@@ -36,8 +35,7 @@ function startV8({ pids, home }: Nodes, path: string): () => Promise<void> {
     const profiles: Profiler.Profile[] = [];
     for (const [index, pid] of pids.entries()) {
       const written = join(home, `${pid}.cpuprofile`);
-      for (let poll = 0; poll < MAX_POLLS && !existsSync(written); poll++) await sleep(POLL_MS);
-      const text = readFileSync(written, 'utf8');
+      const text = await retry(POLL_MS, () => readFileSync(written, 'utf8'));
       rmSync(written);
       writeFileSync(`${path}-${index + 1}.cpuprofile`, text);
       profiles.push(JSON.parse(text));

@@ -16,7 +16,7 @@ export const SMALL_BYTES = 100;
 export const LARGE_BYTES = 1000;
 export const WARM_UP: WarmUp = { flatWindows: 2, maxSeconds: 15 };
 /** Windows with small requests end after a time, those with large ones after a size that the page cache holds. */
-const WINDOW_SECONDS = 1.5;
+const WINDOW_SECONDS = 1.2;
 const WINDOW_BYTES = 1e9;
 const MAX_REQUESTS = 20_000_000;
 const STORED_RECORDS = 1_000_000;

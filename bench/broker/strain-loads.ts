@@ -1,7 +1,6 @@
 /** Loads that compare Sluice with itself: with ten times the connections, partitions or groups, and beside a slow disk. */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
 import { offsetCommit } from '../../src/protocol/apis/offset-commit.ts';
 import { encodeRequestFrame } from '../../src/protocol/frames.ts';
@@ -10,6 +9,7 @@ import { replay } from '../recorded-frames.ts';
 import { cpuPer, type Load, p99, type Size, type Window } from './load.ts';
 import { type Nodes, SLOW_DISK, SLOW_DISK_MS, SLOW_DISK_SWITCH } from './nodes.ts';
 import { PARTITIONS, SMALL_BYTES, sendFor } from './recorded-loads.ts';
+import { retry } from './retry.ts';
 
 const FEW = 100;
 const MANY = 1000;
@@ -19,7 +19,6 @@ const OFFSET_COMMIT_VERSION = 7;
 const FIND_COORDINATOR_VERSION = 2;
 const MAX_COMMITS = 10_000_000;
 const COORDINATOR_POLL_MS = 100;
-const MAX_COORDINATOR_POLLS = 300;
 
 function tenTimes(
   name: string,
@@ -73,15 +72,7 @@ async function commitForGroups(nodes: Nodes, groups: number, maxSeconds: number)
   await withChannel(port, (channel) =>
     channel.request(findCoordinator, FIND_COORDINATOR_VERSION, { key: 'group', keyType: 0, coordinatorKeys: [] }),
   );
-  for (let poll = 0; ; poll++) {
-    try {
-      await replay({ port, frames, requests: groups, warmUpRequests: 0 });
-      break;
-    } catch (error) {
-      if (poll === MAX_COORDINATOR_POLLS) throw error;
-      await sleep(COORDINATOR_POLL_MS);
-    }
-  }
+  await retry(COORDINATOR_POLL_MS, () => replay({ port, frames, requests: groups, warmUpRequests: 0 }));
   const sent = await replay({ port, pids, frames, requests: MAX_COMMITS, warmUpRequests: 0, maxSeconds });
   return { count: sent.requests, seconds: sent.seconds, cpu: sent.cpu };
 }

@@ -15,6 +15,8 @@
 #define TIMEOUT_S 90.0
 /* Records that arrive faster than this show that their partition is being read at its end. */
 #define CAUGHT_UP_S 0.25
+/* A cold JVM may never be that fast. After this time, any record will do. */
+#define MAX_CATCH_UP_S 5.0
 
 struct stamp {
   double sent_at;
@@ -22,6 +24,7 @@ struct stamp {
 };
 
 static rd_kafka_t *consumer;
+static double started;
 static uint32_t *times;
 static atomic_long received;
 static atomic_int partitions_behind;
@@ -64,7 +67,7 @@ static void *consume(void *unused) {
       if (stamp.is_measured) {
         times[received] = took * 1e6;
         received++;
-      } else if (took < CAUGHT_UP_S && !is_caught_up[message->partition]) {
+      } else if (!is_caught_up[message->partition] && (took < CAUGHT_UP_S || now() - started > MAX_CATCH_UP_S)) {
         is_caught_up[message->partition] = 1;
         partitions_behind--;
       }
@@ -99,7 +102,8 @@ int main(int argc, char **argv) {
     return 2;
   }
   size_t bytes = atol(argv[4]);
-  double rate = atof(argv[5]), started = now(), measured_from = 0, seconds = 0;
+  double rate = atof(argv[5]), measured_from = 0, seconds = 0;
+  started = now();
   long count = rate * atof(argv[6]), measured = 0;
   char *value = malloc(bytes);
   for (size_t i = 0; i < bytes; i++) value[i] = random();
@@ -121,7 +125,7 @@ int main(int argc, char **argv) {
       end_measuring();
     }
     if (now() - started > TIMEOUT_S + count / rate) {
-      fprintf(stderr, "only %ld of %ld records arrived\n", received, count);
+      fprintf(stderr, "only %ld of %ld records arrived, none from %d partitions\n", received, count, partitions_behind);
       _Exit(1);
     }
   }
