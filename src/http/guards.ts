@@ -4,8 +4,8 @@
  */
 
 import type { IncomingHttpHeaders } from 'node:http';
+import { isLoopback } from '../base/ip-address.ts';
 import type { Exchange } from './listener.ts';
-import { isAllowedHost, isLoopback } from './loopback-hosts.ts';
 import { RequestError } from './request-error.ts';
 
 /** Throws a RequestError if a listener on the loopback interface is used through DNS rebinding. */
@@ -17,7 +17,7 @@ export function checkHost({ request, isLocalListener }: Exchange): void {
 /** Throws a RequestError if a console without a login is used from another machine, or through DNS rebinding. */
 export function checkLocal({ request: { headers, socket }, sender }: Exchange): void {
   const isForwardedFromOutside = sender.proxy !== 'none' && !isLoopback(sender.address ?? '');
-  if (!isLoopback((socket.localAddress ?? '').replace(/^::ffff:/, '')) || isForwardedFromOutside) {
+  if (!isLoopback(socket.localAddress ?? '') || isForwardedFromOutside) {
     throw new RequestError(
       403,
       'LOCAL_ONLY',
@@ -29,6 +29,14 @@ export function checkLocal({ request: { headers, socket }, sender }: Exchange): 
     const remedy = 'Use localhost in the URL.';
     throw new RequestError(403, 'WRONG_HOST', 'This address serves only its own machine.', remedy);
   }
+}
+
+/**
+ * With DNS rebinding, a page gives its own host name the address 127.0.0.1, and the browser then lets it read the responses.
+ * The Host header still has the name of the page.
+ */
+function isAllowedHost(header: string | undefined): boolean {
+  return header !== undefined && isLoopback(header.replace(/:\d+$/, ''));
 }
 
 /** Throws a RequestError for a request to the API that comes from a page of another site. */

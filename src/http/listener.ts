@@ -4,9 +4,9 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Clock } from '../base/clock.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
+import { isLoopback } from '../base/ip-address.ts';
 import type { Logger } from '../base/logger.ts';
 import { HttpConnections } from './connections.ts';
-import { isLoopback } from './loopback-hosts.ts';
 import { sendPlainText } from './responses.ts';
 import { type Sender, TrustedProxies } from './sender.ts';
 import type { HttpSettings } from './settings.ts';

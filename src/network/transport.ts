@@ -2,11 +2,12 @@
  * TCP and TLS as a dependency, so that tests can replace them with a simulated network. `nodeTransport` is the real
  * implementation.
  */
-import { writeSync } from 'node:fs';
+
 import { connect as connectSocket, createServer, isIP, type OnReadOpts, type Server, Socket } from 'node:net';
 import { type ConnectionOptions, connect as secureConnect, TLSSocket, type TlsOptions } from 'node:tls';
 import { assert } from '../base/assert.ts';
 import { nextTick } from '../base/clock.ts';
+import { descriptorOf, writeToSocket } from '../base/socket-descriptor.ts';
 import { HostConnector } from './host-connector.ts';
 import { subjectOf, TlsAcceptor } from './tls-acceptor.ts';
 
@@ -155,10 +156,7 @@ class NodeSocket implements TransportSocket {
   }
 
   descriptor(): number {
-    if (this.#encrypted) return -1;
-    // Node has no public API for the descriptor. Without it, bytes are copied.
-    const handle = (this.#socket as { _handle?: { fd?: unknown } | null })._handle;
-    return typeof handle?.fd === 'number' ? handle.fd : -1;
+    return this.#encrypted ? -1 : descriptorOf(this.#socket);
   }
 
   write(bytes: Uint8Array, flushed?: (error?: Error | null) => void): boolean {
@@ -168,12 +166,7 @@ class NodeSocket implements TransportSocket {
   writeNow(bytes: Uint8Array, length: number): number {
     const descriptor = this.descriptor();
     if (descriptor < 0 || this.#socket.writableLength > 0 || !this.#socket.writable) return 0;
-    try {
-      return writeSync(descriptor, bytes, 0, length);
-    } catch {
-      // The socket is full or broken. `write` waits or reports it.
-      return 0;
-    }
+    return writeToSocket(descriptor, bytes, length);
   }
 
   cork(): void {

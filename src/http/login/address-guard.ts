@@ -2,11 +2,12 @@
  * Makes sure that ACLs for hosts judge a user by the address of the browser, and not by that of the console. The console of a broker
  * proves the address on each connection. If that is not possible, the user gets in only while no such ACL applies.
  */
+
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { isLoopback } from '../../base/ip-address.ts';
 import type { Admin } from '../../client/admin/admin.ts';
 import type { Channel } from '../../network/channel.ts';
-import { isLoopback } from '../loopback-hosts.ts';
 import { RequestError } from '../request-error.ts';
 import type { Origin } from '../sender.ts';
 

@@ -1,9 +1,11 @@
 /** Serves the web console of a cluster until a signal stops it. */
+
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '../../../base/clock.ts';
 import { disk } from '../../../base/disk.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { isLoopback } from '../../../base/ip-address.ts';
 import { createLogger } from '../../../base/logger.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import { Cluster } from '../../../client/cluster.ts';
@@ -14,7 +16,6 @@ import { clusterHistory } from '../../../console/history/cluster-history.ts';
 import { openHttpServer } from '../../../http/listener.ts';
 import { type Access, findAccess } from '../../../http/login/access.ts';
 import { describedHostAcls } from '../../../http/login/described-acls.ts';
-import { isLoopback } from '../../../http/loopback-hosts.ts';
 import { checkHttpStores, consoleSettings, httpSettings } from '../../../http/settings.ts';
 import { type ClientOptions, clusterOptionsOf } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';

@@ -1,0 +1,19 @@
+/** The descriptor of a socket, for system calls that go past Node's streams. */
+import { writeSync } from 'node:fs';
+import type { Socket } from 'node:net';
+
+/** -1 on Windows and after the socket was closed. Node has no public API for this. */
+export function descriptorOf(socket: Socket): number {
+  const handle = (socket as { _handle?: { fd?: unknown } | null })._handle;
+  return typeof handle?.fd === 'number' ? handle.fd : -1;
+}
+
+/** Returns the number of bytes that the kernel has taken: 0 if the socket is full or broken. */
+export function writeToSocket(descriptor: number, bytes: Uint8Array, length: number): number {
+  try {
+    return writeSync(descriptor, bytes, 0, length);
+  } catch {
+    // The caller writes the bytes to the stream, which waits or reports the error.
+    return 0;
+  }
+}
