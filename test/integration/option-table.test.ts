@@ -244,6 +244,8 @@ const isRaftOption = (name: string): boolean =>
   /^controller\.quorum\.(election|fetch|request|retry|auto\.join)\./.test(name);
 /** live-changes.test.ts shows their effect. */
 const isForCertificateChange = (name: string): boolean => name.startsWith('ssl.allow.');
+/** Read only when offsets expire, every ten minutes. offsets.test.ts shows its effect. */
+const isForOffsetExpiry = (name: string): boolean => name === 'offsets.retention.minutes';
 /** `sluice start` reads these, because it owns what they configure. */
 const READ_BY_COMMAND = new Set(['config.providers', ...Object.keys(httpOptions)]);
 
@@ -256,7 +258,11 @@ it('brokers read an option if and only if it is declared to have an effect', asy
   for (const name of brokerOptionNames) {
     const honoured = brokerOptions[name].effect.kind === 'honoured';
     const isReadElsewhere =
-      isForCertificateChange(name) || isZooKeeperOption(name) || isRaftOption(name) || READ_BY_COMMAND.has(name);
+      isForCertificateChange(name) ||
+      isForOffsetExpiry(name) ||
+      isZooKeeperOption(name) ||
+      isRaftOption(name) ||
+      READ_BY_COMMAND.has(name);
     if (honoured && !reads.has(name) && !isReadIndirectly(name) && !isReadElsewhere) unread.push(name);
     if (!honoured && reads.has(name) && !describedByTopics.has(name)) readWithoutEffect.push(name);
   }
