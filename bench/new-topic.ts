@@ -51,7 +51,7 @@ export async function createTopic(port: number, topic: NewTopic): Promise<Leader
     if (created?.errorCode !== 0)
       throw new Error(`topic ${name}: error ${created?.errorCode} ${created?.errorMessage}`);
   });
-  const leaders = await withChannel(on?.port ?? port, (channel) => findLeaders(channel, name));
+  const leaders = await findLeaders(on?.port ?? port, name);
   for (const [leader, led] of leaders) await withChannel(leader, (channel) => waitForLeaders(channel, name, led));
   return leaders;
 }
@@ -64,11 +64,16 @@ export async function deleteTopic(port: number, name: string): Promise<void> {
   if (responses[0]?.errorCode !== 0) throw new Error(`deletion of topic ${name}: error ${responses[0]?.errorCode}`);
 }
 
-async function findLeaders(channel: Channel, name: string): Promise<Leaders> {
+/** Null means all topics. */
+export function describeTopics(port: number, names: readonly string[] | null) {
+  const request = { topics: names?.map((name) => ({ name })) ?? null, allowAutoTopicCreation: false };
+  return withChannel(port, (channel) => channel.request(metadata, METADATA_VERSION, request));
+}
+
+async function findLeaders(port: number, name: string): Promise<Leaders> {
   const deadline = performance.now() + TIMEOUT_MS;
   while (performance.now() < deadline) {
-    const request = { topics: [{ name }], allowAutoTopicCreation: false };
-    const { brokers, topics } = await channel.request(metadata, METADATA_VERSION, request);
+    const { brokers, topics } = await describeTopics(port, [name]);
     const partitions = topics[0]?.partitions ?? [];
     if (partitions.length > 0 && partitions.every(({ leaderId }) => leaderId >= 0)) {
       const ledBy = (id: number) =>

@@ -72,7 +72,7 @@ export async function compare(options: ComparisonOptions): Promise<void> {
     } catch (error) {
       // The figures of the other loads are still worth having.
       failures.push(new Error(`the load ${load.name} failed`, { cause: error }));
-      console.error(error);
+      console.error(error, servers.output());
       await servers.removeAll();
     }
   }
@@ -173,6 +173,10 @@ class Servers {
 
   reference(reference: Reference, node: string): Promise<Server> {
     return this.#once(reference, () => reference.start(node));
+  }
+
+  output(): string {
+    return [...this.#running.values()].map((server) => server.output?.() ?? '').join('\n');
   }
 
   async removeAll(): Promise<void> {

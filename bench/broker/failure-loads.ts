@@ -1,9 +1,8 @@
 /** Loads in which one of three nodes is killed: the gap in writes, and how fast the node catches up. */
 import type { Timestamp } from '../../src/base/units.ts';
-import { metadata } from '../../src/protocol/apis/metadata.ts';
 import { produce } from '../../src/protocol/apis/produce.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { withChannel } from '../new-topic.ts';
+import { describeTopics, withChannel } from '../new-topic.ts';
 import { flushPageCache } from '../page-cache.ts';
 import { duration, type Load, NO_CPU } from './load.ts';
 import type { Nodes } from './nodes.ts';
@@ -11,7 +10,6 @@ import { LARGE_BYTES, prepareMemory, sendFor, withNewTopic } from './recorded-lo
 import { retry } from './retry.ts';
 
 const NODES = 3;
-const METADATA_VERSION = 4;
 const PRODUCE_VERSION = 7;
 const RETRY_MS = 10;
 const IN_SYNC_POLL_MS = 100;
@@ -76,7 +74,7 @@ export const catchUp: Load = {
 
 /** Asks the node at `port` for the leader. Throws unless that acknowledges a record. */
 async function writeOne(port: number, topic: string, index: number): Promise<void> {
-  const { brokers, topics } = await describe(port, [{ name: topic }]);
+  const { brokers, topics } = await describeTopics(port, [topic]);
   const leaderId = topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === index)?.leaderId;
   const leader = brokers.find(({ nodeId }) => nodeId === leaderId);
   if (leader === undefined) throw new Error(`${topic}-${index} has no leader`);
@@ -90,13 +88,8 @@ async function writeOne(port: number, topic: string, index: number): Promise<voi
 
 function waitUntilInSync(port: number): Promise<void> {
   return retry(IN_SYNC_POLL_MS, async () => {
-    const { topics } = await describe(port, null);
+    const { topics } = await describeTopics(port, null);
     const behind = topics.find(({ partitions }) => partitions.some(({ isrNodes }) => isrNodes.length < NODES));
     if (behind !== undefined) throw new Error(`a replica of ${behind.name} is not in sync`);
   });
-}
-
-function describe(port: number, topics: readonly { readonly name: string }[] | null) {
-  const request = { topics, allowAutoTopicCreation: false };
-  return withChannel(port, (channel) => channel.request(metadata, METADATA_VERSION, request));
 }

@@ -65,6 +65,7 @@ export interface Server {
   readonly pids: readonly number[];
   /** A directory for its data and for files of the generators. */
   readonly home: string;
+  output?(): string;
   remove(): Promise<void>;
 }
 

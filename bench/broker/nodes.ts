@@ -9,8 +9,9 @@ import { unusedPort, unusedPorts } from '../../test/harness/system/ports.ts';
 import { endChild, endWithThisProcess, runSuccessfully } from '../../test/harness/system/program.ts';
 import { randomClusterId, waitUntilServing } from '../../test/harness/system/running-broker.ts';
 import { compileProgram } from '../native-program.ts';
-import { createTopic, type Leaders } from '../new-topic.ts';
+import { createTopic, describeTopics, type Leaders } from '../new-topic.ts';
 import type { Server } from './load.ts';
+import { retry } from './retry.ts';
 
 export type Product =
   | { readonly kind: 'sluice'; readonly checkout: string; readonly node: string; readonly flags: readonly string[] }
@@ -37,6 +38,8 @@ export interface Nodes extends Server {
   /** performance.now() just before the processes were started. */
   readonly startedAt: number;
   waitUntilServing(): Promise<void>;
+  /** The end of what the nodes have logged. */
+  output(): string;
   /** Sends SIGKILL to a node, and returns a function that starts it again. */
   kill(index: number): Promise<() => Promise<void>>;
   /** Creates the topic with a replica on each node, unless an earlier call has done so. */
@@ -44,6 +47,8 @@ export interface Nodes extends Server {
 }
 
 const START_TIMEOUT_MS = 120_000;
+const MAX_OUTPUT_LENGTH = 2000;
+const POLL_MS = 100;
 const LOG_LEVEL = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn';
 
 /** Returns as soon as the processes run. */
@@ -80,10 +85,11 @@ export async function startNodes(product: Product, topology: Topology): Promise<
     async waitUntilServing() {
       for (const [index, child] of children.entries()) {
         await waitUntilServing({ child, port: layout.ports[index]!, timeoutMs: START_TIMEOUT_MS }).catch((cause) => {
-          throw new Error(`${product.kind} did not start:\n${readFileSync(`${files[index]}.log`, 'utf8')}`, { cause });
+          throw new Error(`${product.kind} did not start:\n${nodes.output()}`, { cause });
         });
       }
     },
+    output: () => files.map((file) => readFileSync(`${file}.log`, 'utf8').slice(-MAX_OUTPUT_LENGTH)).join('\n'),
     async kill(index) {
       children[index]!.kill('SIGKILL');
       await endChild(children[index]!, 0);
@@ -93,7 +99,10 @@ export async function startNodes(product: Product, topology: Topology): Promise<
       };
     },
     async topic(name, partitions) {
-      if (!topics.has(name)) topics.set(name, await createTopic(port, { name, partitions, replicas: count }));
+      if (!topics.has(name)) {
+        await retry(POLL_MS, () => checkBrokerCount(port, count));
+        topics.set(name, await createTopic(port, { name, partitions, replicas: count }));
+      }
       return topics.get(name)!;
     },
     async remove() {
@@ -102,6 +111,12 @@ export async function startNodes(product: Product, topology: Topology): Promise<
     },
   };
   return nodes;
+}
+
+/** A node may serve before the others have registered. */
+async function checkBrokerCount(port: number, count: number): Promise<void> {
+  const { brokers } = await describeTopics(port, []);
+  if (brokers.length < count) throw new Error(`only ${brokers.length} of ${count} brokers have registered`);
 }
 
 /** A temporary directory that is also removed if the benchmark is interrupted. */
