@@ -7,7 +7,6 @@ import type { Clock } from '../base/clock.ts';
 import { SluiceError } from '../base/errors.ts';
 import { suppressRepeats } from '../base/limited-logger.ts';
 import type { Logger } from '../base/logger.ts';
-import { pauseOptimizerFor } from '../base/optimizer-pauses.ts';
 import type { Random } from '../base/random.ts';
 import type { Offset } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -477,7 +476,6 @@ export class Controller {
   async fenceBroker(broker: BrokerReference): Promise<void> {
     const config = this.#config();
     this.#sessions.clearContact(broker);
-    pauseOptimizerFor(this.#quorum.image().replicaCounts.get(broker.brokerId) ?? 0);
     throwIfError(await this.#pending.run((image) => fenceBroker(image, broker, config)));
   }
 

@@ -5,7 +5,6 @@
  */
 
 import { SluiceError } from '../../base/errors.ts';
-import { pauseOptimizerFor } from '../../base/optimizer-pauses.ts';
 import { pushAll } from '../../base/push-all.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
@@ -111,7 +110,6 @@ export function controlRecords(
  * CORRUPT_METADATA or UNSUPPORTED_METADATA.
  */
 export function unpack(bytes: Buffer, at: number): MetadataRecord[] {
-  pauseOptimizerFor(batch.recordCount(bytes, at));
   const records: MetadataRecord[] = [];
   for (const { value, offset } of readRecords(bytes, at)) {
     if (value === null)

@@ -3,7 +3,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { createLogger, type Logger, type LogLevel } from '../../../base/logger.ts';
-import { allowOptimizerPauses } from '../../../base/optimizer-pauses.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { controllerChoice, usesZooKeeper } from '../../../config/controller-quorum.ts';
 import { NodeHttp } from '../../../node/http/node-http.ts';
@@ -81,7 +80,6 @@ export async function runBroker(
     throw error;
   });
   letHeapGrow();
-  allowOptimizerPauses();
   return describeReady(broker, stop);
 }
 
