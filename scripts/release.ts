@@ -79,7 +79,8 @@ async function pack(root: string, commit: string, folder: string): Promise<strin
   await npm(clone, 'run', 'check');
   // The package has no source maps, so its files must not refer to them.
   await npm(clone, 'run', 'prepare', '--if-present');
-  await npm(clone, 'pack', '--ignore-scripts', '--pack-destination', folder);
+  // The script `prepare` compiles again, without source maps.
+  await npm(clone, 'pack', '--ignore-scripts=false', '--pack-destination', folder);
   return readdirSync(folder).find((name) => name.endsWith('.tgz'))!;
 }
 
