@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { systemClock } from '../src/base/clock.ts';
 import { createHandlers } from '../src/broker/requests/handlers.ts';
 import type { BrokerServices } from '../src/broker/services.ts';
 import { API_NAMES, apiName } from '../src/cli/output/api-names.ts';
@@ -143,8 +144,10 @@ function programs(): string {
 }
 
 function apis(): { readonly served: string; readonly missing: string } {
-  // Handlers use their services only when a request arrives.
-  const handlers = createHandlers({} as BrokerServices).sort((one, other) => one.api.key - other.api.key);
+  // Apart from the clock, handlers use their services only when a request arrives.
+  const handlers = createHandlers({ clock: systemClock } as BrokerServices).sort(
+    (one, other) => one.api.key - other.api.key,
+  );
   const names = new Set(handlers.map(({ api }) => apiName(api.key)));
   const unused = Object.keys(REMARKS).find((name) => !names.has(name));
   if (unused !== undefined) throw new Error(`${unused} has a remark but no handler`);
