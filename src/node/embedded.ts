@@ -293,9 +293,9 @@ class EmbeddedBrokerProcess {
   }
 }
 
-/** The requests that clients can send. Creating the handlers does not use the services. */
+/** The requests that clients can send. Creating the handlers uses only the clock. */
 function requestNames(): string[] {
-  return createHandlers({} as BrokerServices).map(({ api }) => api.name);
+  return createHandlers({ clock: systemClock } as BrokerServices).map(({ api }) => api.name);
 }
 
 function textsOf(config: EmbeddedBrokerConfig): Record<string, string> {

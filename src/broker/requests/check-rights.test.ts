@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { systemClock } from '../../base/clock.ts';
 import type { Field, Fields } from '../../protocol/schema.ts';
 import { type Access, FULL_ACCESS } from '../../security/access.ts';
 import { ResourceType } from '../../security/acl-types.ts';
@@ -10,7 +11,7 @@ import type { Handler } from './handler.ts';
 import { createHandlers } from './handlers.ts';
 
 /** Creating the handlers does not call the services, so stubs are enough. */
-const services = { quorum: {}, accessControl: {} } as unknown as BrokerServices;
+const services = { clock: systemClock, quorum: {}, accessControl: {} } as unknown as BrokerServices;
 const handlers = createHandlers(services);
 const named = (name: string): Handler => handlers.find(({ api }) => api.name === name)!;
 const context = (access: Access) => ({
