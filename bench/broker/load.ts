@@ -1,6 +1,6 @@
 /** What a load of the comparison is: the nodes that it needs, how it runs for one window, and the figures that it yields. */
 import type { CpuTime } from '../process-usage.ts';
-import type { Nodes, Topology } from './nodes.ts';
+import type { Nodes, Server, Topology } from './nodes.ts';
 import type { Reference } from './references.ts';
 
 export interface Size {
@@ -58,15 +58,6 @@ export interface Load {
   /** Another load on the same nodes of Sluice that this one is compared with. */
   readonly baseline?: { readonly label: string; run(nodes: Nodes, size: Size): Promise<Window> };
   run(nodes: Nodes, size: Size): Promise<Window>;
-}
-
-export interface Server {
-  readonly port: number;
-  readonly pids: readonly number[];
-  /** A directory for its data and for files of the generators. */
-  readonly home: string;
-  output?(): string;
-  remove(): Promise<void>;
 }
 
 export function rate(name: string, factor = 1): Figure {

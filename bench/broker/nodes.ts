@@ -10,7 +10,6 @@ import { endChild, endWithThisProcess, runSuccessfully } from '../../test/harnes
 import { randomClusterId, waitUntilServing } from '../../test/harness/system/running-broker.ts';
 import { compileProgram } from '../native-program.ts';
 import { createTopic, describeTopics, type Leaders } from '../new-topic.ts';
-import type { Server } from './load.ts';
 import { retry } from './retry.ts';
 
 export type Product =
@@ -26,6 +25,15 @@ export type Topology = 'one node' | 'three nodes' | 'two disks' | 'TLS';
 export const SLOW_DISK = 'slow-disk';
 export const SLOW_DISK_SWITCH = 'is-slow';
 export const SLOW_DISK_MS = 50;
+
+export interface Server {
+  readonly port: number;
+  readonly pids: readonly number[];
+  /** A directory for its data and for files of the generators. */
+  readonly home: string;
+  output?(): string;
+  remove(): Promise<void>;
+}
 
 export interface Nodes extends Server {
   readonly product: Product;

@@ -7,8 +7,8 @@ import { deleteTopic } from '../new-topic.ts';
 import { flushPageCache, touchFreeMemory } from '../page-cache.ts';
 import { watchCpu } from '../process-usage.ts';
 import { type FramesSpec, type Replay, replay, writeFrames } from '../recorded-frames.ts';
-import { cpuPer, type Load, rate, type Server, type Size, type WarmUp, type Window } from './load.ts';
-import type { Nodes } from './nodes.ts';
+import { cpuPer, type Load, rate, type Size, type WarmUp, type Window } from './load.ts';
+import type { Nodes, Server } from './nodes.ts';
 import { BARE_C, JETSTREAM, MINIMAL_NODE, type Reference } from './references.ts';
 
 export const PARTITIONS = 4;

@@ -8,8 +8,7 @@ import { unusedPort } from '../../test/harness/system/ports.ts';
 import { endChild, endWithThisProcess } from '../../test/harness/system/program.ts';
 import { findCommand } from '../../test/harness/system/toolchain.ts';
 import { compileProgram, type NativeServer, startServer } from '../native-program.ts';
-import type { Server } from './load.ts';
-import { makeDirectory } from './nodes.ts';
+import { makeDirectory, type Server } from './nodes.ts';
 
 export interface Reference {
   /** If a load has several references with the same label, its rows show the fastest. */
