@@ -8,6 +8,7 @@ import { type Clock, nextTick, type Timer } from '../base/clock.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import type { SluiceErrorCode } from '../base/error-codes.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
+import { WakeUp } from '../base/wake-up.ts';
 import { decodeResponseFrame, encodeRequestFrame, responseCorrelationId } from '../protocol/frames.ts';
 import { UnsupportedField } from '../protocol/message-errors.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
@@ -16,6 +17,7 @@ import { FRAME_PREFIX_BYTES, FrameReader } from './frame-reader.ts';
 import { MemoryBudget } from './memory-budget.ts';
 import { logIn, type SaslLogin } from './sasl-login.ts';
 import { nodeTransport, type SocketListener, type Transport, type TransportSocket } from './transport.ts';
+import type { UpgradedConnection, UpgradeReceiver } from './upgrade.ts';
 
 export interface ChannelOptions {
   readonly host: string;
@@ -90,6 +92,8 @@ export interface Channel {
    * to close its side, for one second or `timeoutMs`, whichever is shorter.
    */
   close(timeoutMs?: number): Promise<void>;
+  /** Passes all later bytes to `receiver`. The channel must be open, and have no request in flight. */
+  upgrade?(receiver: UpgradeReceiver): UpgradedConnection<Buffer>;
 }
 
 const CONNECT_TIMEOUT_MS = 10_000;
@@ -167,6 +171,7 @@ class BrokerChannel implements Channel {
   #state: 'connecting' | 'open' | 'closing' | 'closed' = 'connecting';
   #reason: SluiceError | undefined;
   #isRetired = false;
+  #receiver: Pick<UpgradeReceiver, 'onData' | 'readInto'> | undefined;
   #closeListeners: ((reason: SluiceError | undefined) => void)[] = [];
   #gone: () => void = () => undefined;
   readonly #whenGone: Promise<void>;
@@ -275,6 +280,32 @@ class BrokerChannel implements Channel {
     return this.#whenGone;
   }
 
+  upgrade(receiver: UpgradeReceiver): UpgradedConnection<Buffer> {
+    const socket = this.#socket;
+    const wakeUp = WakeUp.of(this.#clock);
+    const read = (chunk: Buffer): void => {
+      try {
+        receiver.onData(chunk);
+      } catch (error) {
+        this.#fail(this.#error('MALFORMED_RESPONSE', `sent an invalid frame: ${messageOf(error)}`, false, error));
+      }
+    };
+    this.#receiver = { onData: (chunk) => wakeUp.read(read, chunk), readInto: () => receiver.readInto?.() };
+    this.onClose((reason) => receiver.onClose(reason?.code === 'MALFORMED_RESPONSE' ? reason : undefined));
+    return {
+      get queuedBytes() {
+        return socket.writableLength;
+      },
+      send: (parts) => {
+        if (this.#state !== 'open') return;
+        const bytes = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
+        const taken = socket.writeNow?.(bytes, bytes.length) ?? 0;
+        if (taken < bytes.length) socket.write(bytes.subarray(taken));
+      },
+      close: () => this.#fail(this.#closedError()),
+    };
+  }
+
   /** Encodes first, so that an invalid body does not affect the channel. Returns the correlation id. */
   #write<Req extends Fields, Res extends Fields>(
     api: Api<Req, Res>,
@@ -347,7 +378,7 @@ class BrokerChannel implements Channel {
     return {
       onConnect: () => this.#onConnect(),
       onData: (chunk) => this.#onData(chunk),
-      readInto: () => this.#reader.readInto(),
+      readInto: () => (this.#receiver ?? this.#reader).readInto?.(),
       onEnd: () => this.#fail(this.#error('BROKER_DISCONNECTED', 'closed the connection', true)),
       onDrain: () => undefined,
       onClose: (error) => {
@@ -376,6 +407,10 @@ class BrokerChannel implements Channel {
 
   #onData(chunk: Buffer): void {
     if (this.#state !== 'open') return;
+    if (this.#receiver !== undefined) {
+      this.#receiver.onData(chunk);
+      return;
+    }
     this.#lastReceivedMs = this.#clock.monotonicMs();
     this.#reader.push(chunk);
     try {

@@ -12,7 +12,7 @@
 import { type Clock, nextTick, type Timer } from '../base/clock.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import { messageOf } from '../base/errors.ts';
-import type { ReplyRange } from '../base/file-region.ts';
+import type { ReplyPart, ReplyRange } from '../base/file-region.ts';
 import type { LatencyHistogram } from '../base/latency-histogram.ts';
 import type { Libc } from '../base/libc.ts';
 import type { Logger } from '../base/logger.ts';
@@ -28,6 +28,7 @@ import { PeerGone, type SendStatistics } from './send-file.ts';
 import { SessionSlots } from './session-slots.ts';
 import { SocketWriter } from './socket-writer.ts';
 import type { SocketListener, TransportSocket } from './transport.ts';
+import type { UpgradedConnection, UpgradeReceiver } from './upgrade.ts';
 
 /** The connection of a request, as its handler sees it. */
 export interface Connection {
@@ -60,6 +61,11 @@ export interface Connection {
    * soon.
    */
   onStop(listener: () => void): void;
+  /**
+   * Reads no further request, and passes all later bytes to `receiver`. Send only after the peer has: until then, the response
+   * to the current request may be on its way. Connections without a socket do not have it.
+   */
+  upgrade?(receiver: UpgradeReceiver): UpgradedConnection<ReplyPart>;
 }
 
 /**
@@ -130,6 +136,7 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   readonly #closeListeners: (() => void)[] = [];
   readonly #peerEndListeners: (() => void)[] = [];
   readonly #stopListeners: (() => void)[] = [];
+  #receiver: UpgradeReceiver | undefined;
   #isStopping = false;
   #phase: ConnectionState = 'serving';
   #reading = true;
@@ -237,6 +244,10 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   readonly #onData = (chunk: Buffer): void => {
     if (this.#phase !== 'serving') return;
     this.#events++;
+    if (this.#receiver !== undefined) {
+      this.#receive(this.#receiver, chunk);
+      return;
+    }
     const served = this.#reader.heldBytes === 0 ? this.#serveInPlace(chunk) : 0;
     if (served < chunk.length && this.#phase === 'serving') {
       this.#reader.push(served === 0 ? chunk : chunk.subarray(served));
@@ -248,6 +259,36 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
     this.#waitForBudget();
     if (!this.authenticated) this.#deps.loginMemory.evictExcess();
   };
+
+  upgrade(receiver: UpgradeReceiver): UpgradedConnection<ReplyPart> {
+    const connection = this;
+    if (this.#receiver !== undefined) this.#fail('the connection was upgraded twice');
+    this.#receiver = receiver;
+    this.#reader.discard();
+    this.onClose(() => receiver.onClose());
+    this.onPeerEnd(() => this.destroy());
+    return {
+      get queuedBytes() {
+        return connection.#writer.queuedBytes;
+      },
+      send: (parts) => {
+        if (this.#phase !== 'serving') releaseReply(parts);
+        else {
+          this.#writer.enqueue(parts);
+          this.#writer.flush();
+        }
+      },
+      close: () => this.destroy(),
+    };
+  }
+
+  #receive(receiver: UpgradeReceiver, chunk: Buffer): void {
+    try {
+      receiver.onData(chunk);
+    } catch (error) {
+      this.#fail(messageOf(error), error instanceof FrameRejected ? undefined : error);
+    }
+  }
 
   /** Serves whole requests from the start of the chunk, as long as that needs no copy. Returns their size. */
   #serveInPlace(chunk: Buffer): number {
@@ -481,7 +522,8 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   }
 
   #updateReading(): void {
-    const wanted = this.#phase === 'lingering' || (!this.#waitingForBudget && this.#mayServe());
+    const readsAlways = this.#phase === 'lingering' || this.#receiver !== undefined;
+    const wanted = readsAlways || (!this.#waitingForBudget && this.#mayServe());
     if (wanted === this.#reading || this.#phase === 'closed') return;
     this.#reading = wanted;
     if (wanted) this.#socket.resume();

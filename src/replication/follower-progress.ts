@@ -1,4 +1,4 @@
-/** The progress of one follower, as its fetches show it to the leader. */
+/** The progress of one follower, as its fetches or its replication stream show it to the leader. */
 import type { BrokerId, Offset } from '../base/units.ts';
 
 /** The part of a follower's fetch that describes its log. */
@@ -19,6 +19,8 @@ export class FollowerProgress {
   startOffset: Offset = UNKNOWN;
   /** Undefined before its first fetch. */
   brokerEpoch: number | undefined;
+  /** Set while a stream replicates the partition. Only one of stream and Fetch reports positions, so they stay in order. */
+  endStream: (() => void) | undefined;
   #lastCaughtUpMs = NEVER;
   #lastFetchMs = NEVER;
   /** The time of the last fetch that made progress. At first, the start of the leader epoch. */
@@ -60,6 +62,7 @@ export class FollowerProgress {
    */
   recordFetch(position: FollowerPosition, brokerEpoch: number, leaderEndOffset: Offset, nowMs: number): void {
     const { offset, logStartOffset } = position;
+    this.endStream?.();
     const isStuck = this.#sentBytes > 0 && offset === this.endOffset;
     if (offset >= leaderEndOffset) this.#lastCaughtUpMs = nowMs;
     else if (offset >= this.#leaderEndOffset) this.#lastCaughtUpMs = Math.max(this.#lastCaughtUpMs, this.#lastFetchMs);
@@ -70,6 +73,26 @@ export class FollowerProgress {
     this.#lastFetchMs = nowMs;
     if (!isStuck) this.#lastProgressMs = nowMs;
     this.#sentBytes = 0;
+  }
+
+  /**
+   * A stream has several pushes in flight, so the follower may never reach the end that the leader's log had at the previous
+   * acknowledgement. The end to reach therefore stays until the follower is there.
+   */
+  recordAcknowledgement(endOffset: Offset, startOffset: Offset, leaderEndOffset: Offset, nowMs: number): void {
+    if (endOffset > this.endOffset) this.#lastProgressMs = nowMs;
+    this.endOffset = endOffset;
+    this.startOffset = startOffset;
+    if (endOffset < this.#leaderEndOffset) return;
+    this.#lastCaughtUpMs = endOffset >= leaderEndOffset ? nowMs : Math.max(this.#lastCaughtUpMs, this.#lastFetchMs);
+    this.#leaderEndOffset = leaderEndOffset;
+    this.#lastFetchMs = nowMs;
+  }
+
+  /** The heartbeat of a stream counts as a fetch for the partitions that have nothing to replicate. */
+  recordHeartbeat(leaderEndOffset: Offset, nowMs: number): void {
+    if (this.endOffset !== leaderEndOffset) return;
+    this.#lastCaughtUpMs = this.#lastFetchMs = this.#lastProgressMs = nowMs;
   }
 
   recordSent(bytes: number): void {

@@ -135,15 +135,17 @@ export class Leadership {
     brokerEpoch: number,
     { endOffset, highWatermark }: LogOffsets,
   ): boolean {
-    const { clock, brokers } = this.#environment;
-    const registeredEpoch = brokers.epochOf(follower.brokerId);
-    if (brokerEpoch !== UNKNOWN_EPOCH && registeredEpoch !== undefined && registeredEpoch > brokerEpoch) return false;
-    follower.recordFetch(position, brokerEpoch, endOffset, clock.monotonicMs());
+    if (this.hasRegisteredAgain(follower.brokerId, brokerEpoch)) return false;
+    follower.recordFetch(position, brokerEpoch, endOffset, this.#environment.clock.monotonicMs());
     if (this.#canJoinIsr(follower, highWatermark)) {
       assert(this.#state.replicas.includes(follower.brokerId), 'only a replica joins the ISR');
       this.#propose({ kind: 'expand', members: [...this.#inSync.committed, follower.brokerId] });
     }
     return true;
+  }
+
+  hasRegisteredAgain(brokerId: BrokerId, brokerEpoch = UNKNOWN_EPOCH): boolean {
+    return brokerEpoch !== UNKNOWN_EPOCH && (this.#environment.brokers.epochOf(brokerId) ?? brokerEpoch) > brokerEpoch;
   }
 
   /** Returns the lowest log end offset of the replicas that are in the ISR or may be joining it. */

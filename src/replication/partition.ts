@@ -17,6 +17,7 @@ import { type AppendOutcome, type AppendRefused, refuseAppend } from '../storage
 import type { ActiveProducer } from '../storage/producers/producer-state.ts';
 import type { VerificationRequest } from '../storage/producers/transaction-verification.ts';
 import { type CommitWait, CommitWaits } from './commit-waits.ts';
+import type { FollowerProgress } from './follower-progress.ts';
 import { type LeaderEnvironment, Leadership } from './leadership.ts';
 import { ListOffsetsTimestamp, NO_OFFSET, type OffsetLookup } from './offset-lookup.ts';
 import {
@@ -420,6 +421,13 @@ export class Partition implements ServedPartition {
     if (follower.endOffset !== before) this.#advanceHighWatermark();
     this.#deletionWaits?.reached(this.lowWatermark, ErrorCode.NONE);
     return true;
+  }
+
+  /** A replication stream reports that a follower has all records below `endOffset`. */
+  recordAcknowledgement(follower: FollowerProgress, endOffset: Offset, startOffset: Offset, nowMs: number): void {
+    follower.recordAcknowledgement(endOffset, startOffset, this.log.endOffset, nowMs);
+    this.#advanceHighWatermark();
+    this.#deletionWaits?.reached(this.lowWatermark, ErrorCode.NONE);
   }
 
   /** In-sync replicas are never throttled: they would fall out of sync, and producers would wait for them until then. */

@@ -190,6 +190,7 @@ function fetcherSettings(config: BrokerConfig): FetcherSettings {
     partitionMaxBytes: config.get('replica.fetch.max.bytes'),
     backoffMs: config.get('replica.fetch.backoff.ms'),
     requestTimeoutMs: config.get('replica.socket.timeout.ms'),
+    usesStream: config.get('sluice.replica.stream.enable'),
     silenceMs: config.get('replica.fetch.wait.max.ms') + config.get('broker.session.timeout.ms') / 2,
   };
 }

@@ -25,6 +25,7 @@ import {
   nodeProperties,
   PASSWORD,
   type Properties,
+  streamProperties,
   USERS,
 } from './node-properties.ts';
 import { SimulatedProcess } from './process.ts';
@@ -110,7 +111,11 @@ export class ClusterWorld {
         brokerId,
         seed,
         mode: (this.seed + brokerId) % 2 === 0 ? 'journal' : 'any',
-        properties: () => ({ ...nodeProperties(this.#plan, brokerId), ...this.#config }),
+        properties: () => ({
+          ...nodeProperties(this.#plan, brokerId),
+          ...streamProperties(this.seed, brokerId),
+          ...this.#config,
+        }),
       },
       {
         clock: this.clock,

@@ -104,6 +104,16 @@ export function nodeProperties(plan: ClusterPlan, id: number): Properties {
   return layout.security === 'secured' ? { ...properties, ...securityProperties(properties) } : properties;
 }
 
+/**
+ * Of five seeds, one has no replication streams, one has them between some of its brokers, and one has windows of a few
+ * batches.
+ */
+export function streamProperties(seed: number, id: number): Properties {
+  const kind = seed % 5;
+  if (kind === 3) return { 'replica.fetch.max.bytes': '600', 'replica.fetch.response.max.bytes': '1000' };
+  return kind === 0 || (kind === 4 && (seed + id) % 3 === 0) ? { 'sluice.replica.stream.enable': 'false' } : {};
+}
+
 function zooKeeperProperties({ layout, zooKeeperConnect, isAlone }: ClusterPlan): Properties {
   if (zooKeeperConnect === undefined) return {};
   return {

@@ -1,9 +1,14 @@
 import type { LeaderEpoch } from '../../src/base/units.ts';
 import { Controller } from '../../src/controller/controller.ts';
 import { type Decision, PendingImage } from '../../src/controller/pending-image.ts';
+import * as batch from '../../src/records/batch.ts';
+import { FollowedPartition } from '../../src/replication/fetcher/followed-partition.ts';
 import { InSyncReplicas } from '../../src/replication/in-sync-replicas.ts';
 import { Leadership } from '../../src/replication/leadership.ts';
 import { Partition } from '../../src/replication/partition.ts';
+import { FollowerStream } from '../../src/replication/stream/follower-stream.ts';
+import { StreamHandover } from '../../src/replication/stream/stream-handover.ts';
+import { Log } from '../../src/storage/log/log.ts';
 import { ProducerStates } from '../../src/storage/producers/producer-state.ts';
 import { type PlantedBug, replace } from './planted-bug.ts';
 
@@ -153,5 +158,40 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
     expectedMessage: /unseen: acknowledged, but missing/,
     stepKinds: ['produce', 'produce', 'produce', 'reassign', 'slow', 'electPreferred'],
     install: () => [replace(Partition.prototype, 'checkLeaderEpoch', { value: () => 0 })],
+  },
+  {
+    title: 'a follower acknowledges pushed records, and writes them with the next push',
+    expectedMessage: /has the high watermark \d+, but the log of in-sync \w+ ends at/,
+    install: () => {
+      const { onPush } = FollowerStream.prototype;
+      const { appendAsFollower } = Log.prototype;
+      const unwritten = new WeakMap<Log, Buffer>();
+      function appendLate(this: Log, records: Buffer) {
+        appendAsFollower.call(this, unwritten.get(this) ?? Buffer.alloc(0));
+        unwritten.set(this, Buffer.from(records));
+        return { ok: true, lastOffset: batch.lastOffset(records, 0) };
+      }
+      return [
+        replace(FollowerStream.prototype, 'onPush', {
+          value(this: FollowerStream, ...parameters: Parameters<typeof onPush>) {
+            const undo = replace(Log.prototype, 'appendAsFollower', { value: appendLate });
+            try {
+              onPush.apply(this, parameters);
+            } finally {
+              undo();
+            }
+          },
+        }),
+      ];
+    },
+  },
+  {
+    title: 'a follower accepts pushes from an old leader epoch',
+    expectedMessage: /only a follower takes offsets from another broker/,
+    stepKinds: ['produce', 'produce', 'produce', 'wait', 'reassign', 'slow', 'electPreferred'],
+    install: () => [
+      replace(FollowedPartition.prototype, 'isCurrent', { get: () => true }),
+      replace(StreamHandover.prototype, 'remove', { value: () => undefined }),
+    ],
   },
 ];

@@ -72,6 +72,7 @@ import {
 import { handleAddRaftVoter, handleRemoveRaftVoter } from './handlers/raft-voters.ts';
 import { handleSaslAuthenticate, handleSaslHandshake } from './handlers/sasl.ts';
 import { handleSluiceQuery } from './handlers/sluice-query.ts';
+import { handleSluiceReplicate } from './handlers/sluice-replicate.ts';
 import { handleSyncGroup } from './handlers/sync-group.ts';
 import { handleGetTelemetrySubscriptions, handlePushTelemetry } from './handlers/telemetry.ts';
 import { handleTxnOffsetCommit } from './handlers/txn-offset-commit.ts';
@@ -158,6 +159,7 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleRemoveRaftVoter,
   handleDescribeQuorum,
   handleSluiceQuery,
+  handleSluiceReplicate,
 ];
 
 export function createHandlers(services: BrokerServices): Handler[] {

@@ -1,4 +1,5 @@
 import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
+import { sluiceReplicate } from '../../protocol/apis/sluice-replicate.ts';
 
 /** The names of Kafka's APIs by API key. */
 export const API_NAMES: readonly string[] = [
@@ -101,5 +102,6 @@ export const API_NAMES: readonly string[] = [
 
 export function apiName(key: number): string {
   if (key === sluiceQuery.key) return sluiceQuery.name;
+  if (key === sluiceReplicate.key) return sluiceReplicate.name;
   return API_NAMES[key] ?? `Unknown(${key})`;
 }

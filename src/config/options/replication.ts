@@ -12,6 +12,10 @@ export const replicationOptions = {
     { default: 2250, min: 0 },
     'Time without a fetch after which a follower that is behind is removed from the ISR. 0 disables this limit.',
   ),
+  'sluice.replica.stream.enable': bool(
+    { default: true },
+    'Whether leaders push records to in-sync followers, if both are Sluice brokers with this option. Otherwise followers fetch.',
+  ),
   'replica.fetch.max.bytes': int(
     { default: 1048576, min: 0 },
     'Maximum size of the records of a partition that a follower fetches at a time.',

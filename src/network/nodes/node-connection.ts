@@ -25,6 +25,7 @@ export interface NodeConnection {
   ): Promise<DecodedFields<Res>>;
   /** See `Channel.close`. */
   close(): Promise<void>;
+  readonly upgrade?: Channel['upgrade'] | undefined;
 }
 
 /** How nodes introduce themselves. A broker lists the APIs between nodes for them on all its listeners. */
@@ -74,5 +75,6 @@ export function withVersions(channel: Channel, versions: PeerVersions): NodeConn
       }
     },
     close: () => channel.close(),
+    upgrade: channel.upgrade?.bind(channel),
   };
 }

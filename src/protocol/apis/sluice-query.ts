@@ -1,4 +1,4 @@
-/** The only API that Kafka does not have. docs/internals/network.md describes it. */
+/** An API that Kafka does not have. docs/internals/network.md describes it. */
 import {
   api,
   array,

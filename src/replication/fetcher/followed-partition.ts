@@ -28,6 +28,10 @@ export class FollowedPartition {
   isCaughtUp = false;
   /** No more fetches in this epoch: the leader has a newer one, or the disk failed. */
   isStopped = false;
+  /** The leader pushes the records, so the partition is not fetched. */
+  isStreamed = false;
+  /** The earliest time to move to the stream. */
+  streamAtMs = Number.NEGATIVE_INFINITY;
   #backoffMs = MIN_BACKOFF_MS;
   #lastLogged: { readonly reason: string; readonly atMs: number } | undefined;
 
@@ -60,7 +64,7 @@ export class FollowedPartition {
   }
 
   isReady(nowMs: number): boolean {
-    return !this.isStopped && !this.isResetting && nowMs >= this.retryAtMs && !this.isThrottled;
+    return !this.isStopped && !this.isResetting && !this.isStreamed && nowMs >= this.retryAtMs && !this.isThrottled;
   }
 
   /** Only followers that lag are throttled. Throttling one that has caught up would make it drop out of the ISR. */

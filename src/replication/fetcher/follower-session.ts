@@ -23,6 +23,7 @@ type PartitionBody = NonNullable<TopicBody['partitions']>[number];
 
 const NO_SESSION = 0;
 const INITIAL_EPOCH = 0;
+const FINAL_EPOCH = -1;
 const MAX_EPOCH = 2 ** 31 - 1;
 /** Followers name topics only by id. Otherwise a deleted topic could be confused with a new one of the same name. */
 const NO_NAME = '';
@@ -94,6 +95,21 @@ export class FollowerSession {
     };
     if (this.isOpen) this.#epoch = this.#epoch === MAX_EPOCH ? 1 : this.#epoch + 1;
     return { number, body };
+  }
+
+  /** The request that closes the session on the leader. */
+  lastRequest(): FetchBody {
+    const { brokerId, brokerEpoch } = this.#replica;
+    const replicaState = { replicaId: brokerId, replicaEpoch: brokerEpoch() };
+    return {
+      replicaState,
+      maxWaitMs: 0,
+      minBytes: 0,
+      sessionId: this.#id,
+      sessionEpoch: FINAL_EPOCH,
+      topics: [],
+      forgottenTopicsData: [],
+    };
   }
 
   #contains(followed: FollowedPartition): boolean {

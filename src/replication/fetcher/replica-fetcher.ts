@@ -10,6 +10,7 @@ import { type ErrorCode as Code, ErrorCode, errorName } from '../../protocol/err
 import type { DecodedFields } from '../../protocol/schema.ts';
 import { ListOffsetsTimestamp } from '../offset-lookup.ts';
 import type { Partition } from '../partition.ts';
+import { StreamHandover } from '../stream/stream-handover.ts';
 import { FollowedPartition } from './followed-partition.ts';
 import { appendFetched, resetToLeader, truncateDiverged } from './follower-log.ts';
 import { type FollowerFetchLimits, FollowerSession, type SessionChanges } from './follower-session.ts';
@@ -22,6 +23,8 @@ export interface FetcherSettings extends FollowerFetchLimits {
   readonly requestTimeoutMs: number;
   /** The fetcher reconnects if it receives nothing from the leader for this time. */
   readonly silenceMs: number;
+  /** sluice.replica.stream.enable */
+  readonly usesStream: boolean;
 }
 
 export interface FetcherDependencies {
@@ -57,7 +60,8 @@ const THROTTLE_CHECK_MS = 100;
 /**
  * Copies records from one leader broker over one connection. The leader considers all records below a fetch offset as
  * replicated. Therefore the next request leaves only after the fetched records are in the log, and flushed if the topic requires it.
- * After errors, the fetcher retries until it is stopped.
+ * After errors, the fetcher retries until it is stopped. Partitions that are in sync move to a replication stream, if the
+ * leader has them.
  */
 export class ReplicaFetcher {
   readonly leaderId: BrokerId;
@@ -69,6 +73,8 @@ export class ReplicaFetcher {
   readonly #changed = new Set<FollowedPartition>();
   readonly #session: FollowerSession;
   readonly #memory = new ResponseMemory();
+  readonly #handover: StreamHandover;
+  #streamedCount = 0;
   #channel: NodeConnection | undefined;
   /** The oldest request comes first. */
   #inFlight: RequestInFlight[] = [];
@@ -91,6 +97,7 @@ export class ReplicaFetcher {
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger.with({ leader: leaderId });
     this.#session = new FollowerSession(dependencies);
+    this.#handover = new StreamHandover(leaderId, dependencies, (followed) => this.#onMove(followed));
     void this.#run();
   }
 
@@ -114,6 +121,8 @@ export class ReplicaFetcher {
     const followed = this.#partitions.get(partition);
     if (followed === undefined) return;
     this.#partitions.delete(partition);
+    if (followed.isStreamed) this.#streamedCount--;
+    this.#handover.remove(followed);
     // The leader must forget the partition only if its session contains it.
     if (followed.sentPosition === undefined) this.#changed.delete(followed);
     else this.#changed.add(followed);
@@ -122,8 +131,20 @@ export class ReplicaFetcher {
   stop(): void {
     this.#isStopped = true;
     this.#retry?.timer.cancel();
+    this.#handover.stop();
     this.#disconnect();
     this.#sleeper.wake();
+  }
+
+  #onMove(followed: FollowedPartition): void {
+    if (this.#partitions.get(followed.partition) !== followed) return;
+    this.#changed.add(followed);
+    this.#streamedCount += followed.isStreamed ? 1 : -1;
+    if (followed.isStreamed) return;
+    // Only the next response shows that the log still matches.
+    followed.matchesLeader = false;
+    this.#sleeper.wake();
+    this.#scheduleUpdate();
   }
 
   async #run(): Promise<void> {
@@ -153,6 +174,10 @@ export class ReplicaFetcher {
       await this.#sleeper.sleep(this.#clock, undefined);
       return;
     }
+    if (this.#streamedCount === this.#partitions.size && this.#inFlight.length === 0) {
+      await this.#rest();
+      return;
+    }
     const channel = this.#channel ?? (await this.#connect());
     if (this.#inFlight.length === 0 && (this.#isStopped || !this.#sendRequest(channel))) {
       await this.#sleeper.sleep(this.#clock, this.#nextRequestMs());
@@ -175,7 +200,19 @@ export class ReplicaFetcher {
         this.#isFlushing = false;
       });
     }
+    if (this.#inFlight.length === 0 && !this.#isStopped) this.#handover.moveCandidates(channel);
     this.#sendUpdate();
+  }
+
+  /** The stream has all partitions. Nothing would show whether an unused connection still works, so it is closed. */
+  async #rest(): Promise<void> {
+    const channel = this.#channel;
+    if (channel !== undefined && this.#session.isOpen) {
+      // Without this, the session would take a place in the leader's cache until it is evicted.
+      channel.request(fetch, this.#session.lastRequest()).catch(() => undefined);
+    }
+    this.#disconnect();
+    await this.#sleeper.sleep(this.#clock, undefined);
   }
 
   async #connect(): Promise<NodeConnection> {
@@ -205,7 +242,9 @@ export class ReplicaFetcher {
     this.#changed.clear();
     // Backoffs and throttles begin and end without a response.
     for (const followed of changes.wanted) if (!followed.isCaughtUp) this.#changed.add(followed);
-    for (const followed of changes.unwanted) if (this.#isFollowed(followed)) this.#changed.add(followed);
+    for (const followed of changes.unwanted) {
+      if (this.#isFollowed(followed) && !followed.isStreamed) this.#changed.add(followed);
+    }
     const memory = this.#memory.lease();
     const response = channel.request(fetch, request.body, { timeoutMs, silenceMs, memory });
     // `#step` handles the rejection. If an earlier request fails first, nothing awaits this one.
@@ -256,7 +295,8 @@ export class ReplicaFetcher {
     const nowMs = this.#clock.monotonicMs();
     let delayMs: number | undefined;
     for (const followed of this.#partitions.values()) {
-      if (followed.isStopped || !followed.isCurrent || followed.partition.log.failure !== undefined) continue;
+      if (followed.isStopped || followed.isStreamed || !followed.isCurrent) continue;
+      if (followed.partition.log.failure !== undefined) continue;
       const waitMs = followed.isThrottled ? THROTTLE_CHECK_MS : Math.max(1, followed.retryAtMs - nowMs);
       delayMs = Math.min(delayMs ?? Number.POSITIVE_INFINITY, waitMs);
     }
@@ -374,6 +414,7 @@ export class ReplicaFetcher {
     }
     partition.followLeaderOffsets(highWatermark, logStartOffset);
     followed.isCaughtUp = partition.log.endOffset >= highWatermark;
+    if (followed.isCaughtUp) this.#handover.offer(followed);
     if (followed.recordSuccess()) this.#logger.info('Partition follows its leader again', nameOf(partition));
     return durable?.catch((error: unknown) => this.#handleFailure(followed, error));
   }

@@ -36,6 +36,8 @@ export interface Read {
   readonly startOffset: Offset;
   /** There is a batch, but it is larger than `maxBytes`. */
   readonly tooLarge: boolean;
+  /** True only if there are batches, and none below `upTo` follows them. */
+  readonly reachesEnd: boolean;
   /** Undefined unless requested. May include transactions whose records compaction removed. */
   readonly aborted: readonly AbortedTransaction[] | undefined;
 }
@@ -100,7 +102,16 @@ function refuse(errorCode: ErrorCode, message: string): ReadRefused {
 
 function emptyRead(offset: Offset, { collectAborted }: ReadOptions, tooLarge = false): Read {
   const aborted = collectAborted === true ? [] : undefined;
-  return { ok: true, region: undefined, copy: undefined, bytes: 0, startOffset: offset, tooLarge, aborted };
+  return {
+    ok: true,
+    region: undefined,
+    copy: undefined,
+    bytes: 0,
+    startOffset: offset,
+    tooLarge,
+    reachesEnd: false,
+    aborted,
+  };
 }
 
 /** Reads from one segment: that of `offset`, or a later one if compaction removed the rest of that segment. */
@@ -132,7 +143,8 @@ function readSegments(log: LogState, offset: Offset, limit: Offset, options: Rea
       copy === undefined
         ? new SegmentRegion(segment.file, position, length, recentWrites.isRecent(segment, position))
         : undefined;
-    return { ok: true, region, copy, bytes: length, startOffset: baseOffset, tooLarge: false, aborted };
+    const reachesEnd = segment === active && length === available;
+    return { ok: true, region, copy, bytes: length, startOffset: baseOffset, tooLarge: false, reachesEnd, aborted };
   }
   return emptyRead(offset, options);
 }

@@ -48,6 +48,10 @@ export const METRICS = {
     'kafka_server_replicamanager_underreplicatedpartitions',
     'Partitions that this broker leads and that have replicas out of sync.',
   ),
+  streamedReplicas: gauge(
+    'sluice_replication_streamed_replicas',
+    'Replicas on other brokers to which this broker pushes records. The others fetch.',
+  ),
   isrShrinks: counter(
     'kafka_server_replicamanager_isrshrinks_total',
     'Times that a replica left the in-sync replicas.',

@@ -90,6 +90,7 @@ class MetricsCollector {
       single(METRICS.leaders, led.length),
       single(METRICS.partitions, replicas.count),
       single(METRICS.underReplicated, led.filter(isUnderReplicated).length),
+      single(METRICS.streamedReplicas, countStreamedReplicas(led)),
       single(METRICS.isrShrinks, replicas.statistics.isrShrinks),
       single(METRICS.isrExpands, replicas.statistics.isrExpands),
       single(METRICS.activeController, isController ? 1 : 0),
@@ -179,6 +180,11 @@ class MetricsCollector {
 
 function isUnderReplicated({ state }: Partition): boolean {
   return state.inSyncReplicas.length < state.replicas.length;
+}
+
+function countStreamedReplicas(led: readonly Partition[]): number {
+  const followers = led.flatMap(({ leadership }) => leadership?.followers ?? []);
+  return followers.filter(({ endStream }) => endStream !== undefined).length;
 }
 
 function countOffline(topics: Iterable<TopicImage>): number {

@@ -1,0 +1,20 @@
+/** After a request has agreed on it, a connection between two nodes carries frames of another protocol, in both directions. */
+import type { ReplyPart } from '../base/file-region.ts';
+
+export interface UpgradeReceiver {
+  /** Runs in `WakeUp.read`. The bytes are valid only until it returns. An error closes the connection. */
+  onData(chunk: Buffer): void;
+  /** Memory for the next read, as in `SocketListener`. */
+  readInto?(): Buffer | undefined;
+  /** Is called once, whichever side has closed the connection. A client gets the reason if `onData` has failed. */
+  onClose(failure?: Error): void;
+}
+
+export interface UpgradedConnection<Part extends ReplyPart> {
+  /** Bytes that the kernel has not taken yet. */
+  readonly queuedBytes: number;
+  /** Sends at once, and owns the parts from now on. */
+  send(parts: readonly Part[]): void;
+  /** Discards what was not sent. */
+  close(): void;
+}
