@@ -33,6 +33,12 @@ export class CommitWaits {
     if (count > 0) for (const wait of this.#waits.splice(0, count)) wait.settle(errorCode);
   }
 
+  /** Removes the waits for records from `offset` on, and returns them. */
+  takeAbove(offset: Offset): CommitWait[] {
+    const at = this.#waits.findIndex((wait) => wait.requiredOffset > offset);
+    return at < 0 ? [] : this.#waits.splice(at);
+  }
+
   failAll(errorCode: ErrorCode): void {
     for (const wait of this.#waits.splice(0)) wait.settle(errorCode);
   }

@@ -49,6 +49,7 @@ function append(partition: Partition): Appended {
   const records = [{ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }];
   const outcome = partition.append(buildBatch({ records }), { origin: 'client' }, -1);
   assert.ok(outcome.ok);
+  partition.log.writeNow();
   return outcome;
 }
 

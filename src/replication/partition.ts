@@ -13,6 +13,7 @@ import type { Uuid } from '../base/uuid.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { EpochEnd } from '../storage/log/leader-epochs.ts';
 import type { Log } from '../storage/log/log.ts';
+import type { WriteListener } from '../storage/log/log-writes.ts';
 import { type AppendOutcome, type AppendRefused, refuseAppend } from '../storage/log/prepare-append.ts';
 import type { ActiveProducer } from '../storage/producers/producer-state.ts';
 import type { VerificationRequest } from '../storage/producers/transaction-verification.ts';
@@ -70,6 +71,7 @@ export class Partition implements ServedPartition {
   #leadershipListeners: Set<LeadershipListener> | undefined;
   #state: PartitionState;
   #leadership: Leadership | undefined;
+  #writeWaits: CommitWaits | undefined;
   #commitWaits: CommitWaits | undefined;
   /** DeleteRecords requests that wait until all replicas have deleted the records. */
   #deletionWaits: CommitWaits | undefined;
@@ -82,12 +84,17 @@ export class Partition implements ServedPartition {
   #uncommittedBytes = 0;
   /** The highest high watermark of the current leadership. */
   #committedTo: Offset = 0;
+  readonly #writeListener: WriteListener = {
+    onWritten: (bytes) => this.#onWritten(bytes),
+    onDropped: () => this.#onDropped(),
+  };
 
   constructor(options: PartitionOptions, environment: LeaderEnvironment) {
     this.topic = options.log.topic;
     this.partition = options.log.partition;
     this.topicId = options.topicId;
     this.#log = options.log;
+    this.#log.onWrites(this.#writeListener);
     this.#brokerId = options.brokerId;
     this.#environment = environment;
     this.#minInSyncReplicas = options.minInSyncReplicas;
@@ -109,6 +116,7 @@ export class Partition implements ServedPartition {
     // The copy of a damaged log can end earlier.
     this.#committedTo = Math.min(this.#committedTo, log.endOffset);
     this.#log = log;
+    log.onWrites(this.#writeListener);
   }
 
   /** The latest known state, including changes that the controller confirmed to this leader. */
@@ -148,6 +156,8 @@ export class Partition implements ServedPartition {
 
   /** Applies a decision of the controller. Ignores it if a later one is known. */
   update(state: PartitionState): void {
+    // Producers get their responses from the leader that accepted their records.
+    this.log.writeNow();
     const known = this.state;
     if (this.#isRemoved) return;
     if (state.partitionEpoch < known.partitionEpoch || state.leaderEpoch < known.leaderEpoch) return;
@@ -171,7 +181,7 @@ export class Partition implements ServedPartition {
     if (isNewEpoch || isNewLeader) {
       // Followers may have records of a later epoch than any in this log. They need to know where the new epoch starts.
       this.log.beginEpoch(state.leaderEpoch);
-      this.#leadership.beginEpoch(this.log.endOffset, { isNewLeader });
+      this.#leadership.beginEpoch(this.log.nextOffset, { isNewLeader });
       this.#uncommittedBytes = UNKNOWN_BYTES;
     }
     this.#advanceHighWatermark();
@@ -225,25 +235,43 @@ export class Partition implements ServedPartition {
     const { leaderEpoch } = leadership.state;
     // Callers pass options of several shapes. V8 needs more time to spread them than for the rest of a small append.
     const asLeader = { leaderEpoch, origin, produceVersion, transactionVersion, verification };
-    const outcome = this.log.appendAsLeader(batches, asLeader);
-    if (outcome.ok && !outcome.duplicate) {
-      assert(outcome.firstOffset >= this.#committedTo, 'an append does not replace committed records');
-      this.#uncommittedBytes += batches.length;
-      if (this.#followerFetches.size > 0) notify(this.#followerFetches, batches.length);
-      this.#advanceHighWatermark();
-    }
-    if (!outcome.ok && outcome.errorCode === ErrorCode.KAFKA_STORAGE_ERROR && this.log.failure === undefined) {
-      leadership.leaveIsr(this.#minInSyncReplicas);
-    }
+    assert(this.log.nextOffset >= this.#committedTo, 'an append does not replace committed records');
+    // A coordinator changes its state with the append, so it must know at once whether the write fails.
+    const outcome = this.log.appendAsLeader(batches, asLeader, origin === 'client' ? 'wake-up' : 'now');
+    if (!outcome.ok && outcome.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) this.#handOver();
     return outcome;
   }
 
-  writeOutcome(_requiredOffset: Offset): ErrorCode | undefined {
-    return ErrorCode.NONE;
+  /** If the log has failed, the controller elects another leader anyway. */
+  #handOver(): void {
+    if (this.log.failure === undefined) this.#leadership?.leaveIsr(this.#minInSyncReplicas);
   }
 
-  awaitWrite(_wait: CommitWait): void {
-    assert(false, 'an append of this partition is written before it returns');
+  #onWritten(bytes: number): void {
+    if (this.#leadership === undefined) return;
+    this.#uncommittedBytes += bytes;
+    this.#writeWaits?.reached(this.log.endOffset, ErrorCode.NONE);
+    if (this.#followerFetches.size > 0) notify(this.#followerFetches, bytes);
+    this.#advanceHighWatermark();
+  }
+
+  #onDropped(): void {
+    const { endOffset } = this.log;
+    const lost = [this.#writeWaits, this.#commitWaits].flatMap((waits) => waits?.takeAbove(endOffset) ?? []);
+    for (const wait of lost) wait.settle(ErrorCode.KAFKA_STORAGE_ERROR);
+    this.#handOver();
+  }
+
+  writeOutcome(requiredOffset: Offset): ErrorCode | undefined {
+    if (this.log.endOffset >= requiredOffset) return ErrorCode.NONE;
+    if (this.log.nextOffset < requiredOffset) return ErrorCode.KAFKA_STORAGE_ERROR;
+    return this.#leadership === undefined ? ErrorCode.NOT_LEADER_OR_FOLLOWER : undefined;
+  }
+
+  awaitWrite(wait: CommitWait): void {
+    assert(this.writeOutcome(wait.requiredOffset) === undefined, 'a leader waits for records that are not written');
+    this.#writeWaits ??= new CommitWaits();
+    this.#writeWaits.add(wait);
   }
 
   commitOutcome(requiredOffset: Offset): ErrorCode | undefined {
@@ -553,6 +581,7 @@ export class Partition implements ServedPartition {
 
   /** Fails waiting requests, so that producers look for the new leader. */
   failWaits(errorCode: ErrorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER): void {
+    this.#writeWaits?.failAll(errorCode);
     this.#commitWaits?.failAll(errorCode);
     this.#deletionWaits?.failAll(errorCode);
     this.#commitWaits = undefined;

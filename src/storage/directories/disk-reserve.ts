@@ -17,6 +17,8 @@ const RESERVE_BYTES = 2 ** 20;
  * disk again.
  */
 const MARGIN_BYTES = 2 ** 20;
+/** Of the free space, so much is left to indexes, the file system itself and other programs until the next `check`. */
+const UNCERTAIN_BYTES = 8 * 2 ** 20;
 const CHUNK_BYTES = 64 * 1024;
 /** How often a refused append tries to create the reserve if the system reports no free space. */
 const RETRY_INTERVAL_MS = 100;
@@ -25,6 +27,8 @@ const RETRY_INTERVAL_MS = 100;
 export interface DiskSpace {
   /** Whether records may be appended. */
   isAvailable(): boolean;
+  /** Counts bytes that are about to be written. Returns whether the disk is known to have room for them. */
+  take(bytes: number): boolean;
   /** A write failed because the disk is full. */
   noteFull(): void;
 }
@@ -42,6 +46,9 @@ export class DiskReserve implements DiskSpace {
   #isFull = false;
   /** The reserve file exists with its full size. */
   #isReserved = false;
+  /** Bytes that the logs have taken, and how many they can have taken before the disk may be full. */
+  #takenBytes = 0;
+  #certainBytes = 0;
   #triedMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -58,6 +65,7 @@ export class DiskReserve implements DiskSpace {
   /** Call at a start, before the first write. Does not create a missing reserve: `check` does that later. */
   begin(): void {
     if (this.#fileSystem.exists(this.#path) && !this.#reserve()) this.noteFull();
+    this.#certainBytes = this.#usableBytes() - UNCERTAIN_BYTES;
   }
 
   /** Call periodically, because other programs can fill the disk or free space. */
@@ -67,7 +75,9 @@ export class DiskReserve implements DiskSpace {
       if (!this.#isFull && !this.#isReserved) this.#reserve();
       return;
     }
+    const takenBytes = this.#takenBytes;
     const { usableBytes } = await this.#fileSystem.volume(this.#directory);
+    this.#certainBytes = takenBytes + usableBytes - UNCERTAIN_BYTES;
     // The reported number can be too low for this process. Only a write shows whether the disk is full.
     if (usableBytes < MARGIN_BYTES && !this.#reserve()) this.noteFull();
   }
@@ -83,7 +93,13 @@ export class DiskReserve implements DiskSpace {
     return true;
   }
 
+  take(bytes: number): boolean {
+    this.#takenBytes += bytes;
+    return this.#takenBytes <= this.#certainBytes;
+  }
+
   noteFull(): void {
+    this.#certainBytes = 0;
     if (this.#isFull) return;
     this.#isFull = true;
     this.#isReserved = false;

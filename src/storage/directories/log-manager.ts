@@ -589,6 +589,7 @@ export class LogManager {
       directory.abandon();
       return;
     }
+    for (const log of logs) log.writeNow();
     const { highWatermarkOf } = this.#options;
     await directory.checkpointHighWatermarks(highWatermarkOf ?? ((log) => log.highWatermark));
     await directory.syncInBulk({ closing: true });

@@ -114,6 +114,7 @@ export class LogMove {
   /** Copies the rest synchronously. Returns false if that is too much. */
   #copyRest(): boolean {
     let left = MAX_SYNC_COPY_BYTES;
+    this.current.writeNow();
     while (!this.#restartIfNeeded() && this.lag > 0) {
       const region = this.#next();
       if (region === undefined || region.length > left) {

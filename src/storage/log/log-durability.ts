@@ -15,6 +15,7 @@ import type { LogCheckpoints } from './log-checkpoints.ts';
 import { isTransient, type LogHealth } from './log-health.ts';
 import type { LogOffsets } from './log-offsets.ts';
 import type { LogSegments } from './log-segments.ts';
+import type { LogWrites } from './log-writes.ts';
 import type { PartitionDirectory } from './partition-directory.ts';
 
 export interface DurableParts {
@@ -28,6 +29,7 @@ export interface DurableParts {
   readonly snapshots: SnapshotFiles;
   readonly checkpoints: LogCheckpoints;
   readonly health: LogHealth;
+  readonly writes: LogWrites;
 }
 
 /** A small file that must be durable before the recovery point moves could not be written. No record is lost. */
@@ -74,7 +76,7 @@ export class LogDurability {
     return this.#lastFlushMs;
   }
 
-  /** Resolves when everything appended until now is durable. Rejects with SluiceError STORAGE_FAILED. */
+  /** Resolves when everything written until now is durable. Rejects with SluiceError STORAGE_FAILED. */
   flush(): Promise<void> {
     if (this.#waiting !== undefined) return this.#waiting;
     const begin = async (): Promise<void> => {
@@ -96,19 +98,29 @@ export class LogDurability {
     return this.#waiting;
   }
 
+  /** The same for everything appended until now. Also rejects if a pending write fails. */
+  flushAfterWrites(): Promise<void> {
+    const { writes } = this.#parts;
+    if (!writes.isPending) return this.flush();
+    const flushed = writes.written().then(() => this.flush());
+    flushed.catch(() => undefined);
+    return flushed;
+  }
+
   /** Flushes if `flushMessages` records were appended since the last flush (flush.messages). */
   flushIfDue(flushMessages: number): Promise<void> | undefined {
     if (flushMessages < 1) return undefined;
-    const { end, recoveryPoint } = this.#parts.offsets;
+    const { end } = this.#parts.writes;
+    const { recoveryPoint } = this.#parts.offsets;
     if (end - Math.max(recoveryPoint, this.#requestedTo) < flushMessages) return undefined;
     this.#requestedTo = end;
-    return this.flush();
+    return this.flushAfterWrites();
   }
 
   /** For a duplicate batch: acknowledge it no earlier than the first append of the batch at `lastOffset`. */
   flushIfRequested(lastOffset: Offset): Promise<void> | undefined {
     const isPending = lastOffset < this.#requestedTo && lastOffset >= this.#parts.offsets.recoveryPoint;
-    return isPending ? this.flush() : undefined;
+    return isPending ? this.flushAfterWrites() : undefined;
   }
 
   async #sync(): Promise<void> {

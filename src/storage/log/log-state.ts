@@ -24,6 +24,7 @@ import { LogDurability } from './log-durability.ts';
 import { LogHealth } from './log-health.ts';
 import { LogOffsets } from './log-offsets.ts';
 import { LogSegments } from './log-segments.ts';
+import { LogWrites } from './log-writes.ts';
 import { PartitionDirectory } from './partition-directory.ts';
 
 export interface LogDependencies {
@@ -78,6 +79,7 @@ export class LogState {
   readonly snapshots: SnapshotFiles;
   readonly verifications = new TransactionVerifications();
   readonly checkpoints = new LogCheckpoints(this.listeners, this.offsets);
+  readonly writes: LogWrites;
   readonly durability: LogDurability;
   readonly health: LogHealth;
   readonly compaction: CompactionProgress;
@@ -123,6 +125,7 @@ export class LogState {
       },
     );
     this.recentWrites = new RecentWrites(dependencies.tailMemory ?? new TailMemory(), WakeUp.of(clock));
+    this.writes = new LogWrites(this);
     this.durability = new LogDurability(this, { fileSystem, clock, logger: this.logger });
   }
 

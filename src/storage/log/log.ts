@@ -1,7 +1,7 @@
 /**
- * The log of one partition: record batches by offset, in segments. Appends, reads and truncations are synchronous, so a
- * caller that checks something and then writes needs no lock. Only what waits for a disk returns a promise. The log
- * knows no replicas, groups or requests.
+ * The log of one partition: record batches by offset, in segments. Appends are decided synchronously, so a caller that checks
+ * something and then appends needs no lock. Their write may follow later (`LogWrites`); offsets, reads and flushes know only
+ * written records. Only what waits for a disk returns a promise. The log knows no replicas, groups or requests.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -21,11 +21,12 @@ import type { ActiveProducer } from '../producers/producer-state.ts';
 import type { VerificationGuard, VerificationRequest } from '../producers/transaction-verification.ts';
 import { keepRecords } from './keep-records.ts';
 import type { EpochEnd } from './leader-epochs.ts';
-import { type LogConfig, maxSegmentMs } from './log-config.ts';
+import type { LogConfig } from './log-config.ts';
 import { isTransient } from './log-health.ts';
 import { type ReadOptions, type ReadOutcome, read, warm } from './log-read.ts';
 import type { LogState } from './log-state.ts';
 import { maxTimestampOffset, offsetForTimestamp, type TimestampedOffset } from './log-timestamps.ts';
+import type { WriteListener, WriteTime } from './log-writes.ts';
 import {
   type AppendOutcome,
   type AppendRefused,
@@ -45,14 +46,6 @@ export type { Appended, AppendOutcome, AppendRefused, LeaderAppendOptions } from
 export interface FollowerAppendOptions {
   /** Batches of later epochs are ignored: they come from a fetch that was sent before this replica's role changed. */
   readonly leaderEpoch?: LeaderEpoch;
-}
-
-/** Batches that have their offsets. */
-interface PlacedBatches {
-  readonly bytes: Buffer;
-  readonly firstOffset: Offset;
-  readonly lastOffset: Offset;
-  readonly maxTimestamp: Timestamp;
 }
 
 /** Use `openLog` or `createLog`. */
@@ -106,9 +99,24 @@ export class Log {
     return this.#parts.offsets.localStart;
   }
 
-  /** Offset of the next record. */
+  /** The offset after the last written record. */
   get endOffset(): Offset {
     return this.#parts.offsets.end;
+  }
+
+  /** Offset of the next record that is appended. Above `endOffset` while a write is pending. */
+  get nextOffset(): Offset {
+    return this.#parts.writes.end;
+  }
+
+  /** Replaces the listener that hears of writes. */
+  onWrites(listener: WriteListener): void {
+    this.#parts.writes.listener = listener;
+  }
+
+  /** Writes the pending records before it returns, or drops them if that fails. */
+  writeNow(): void {
+    this.#parts.writes.writeNow();
   }
 
   /** Everything below is durable. */
@@ -148,13 +156,13 @@ export class Log {
 
   /**
    * Appends batches that have no offsets yet; changes `sent` in place. KAFKA_STORAGE_ERROR means that nothing was
-   * written.
+   * written. Unless `time` is 'now', the write may be pending afterwards, also that of a duplicate's original.
    */
-  appendAsLeader(sent: Buffer, options: LeaderAppendOptions): AppendOutcome {
+  appendAsLeader(sent: Buffer, options: LeaderAppendOptions, time: WriteTime = 'now'): AppendOutcome {
     if (!this.#parts.health.isUsable)
       return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, this.#parts.health.unusableReason);
-    const { config, offsets } = this.#parts;
-    const nowMs = this.#parts.clock.wallMs();
+    const { config, writes } = this.#parts;
+    const nowMs = writes.wakeUp.wallMs();
     const valid = validateBatches(sent, {
       origin: options.origin,
       maxMessageBytes: config.maxMessageBytes,
@@ -173,11 +181,11 @@ export class Log {
     if (refusedOrDuplicate !== undefined) return refusedOrDuplicate;
     const bytes = applyTopicFormat(config, sent, nowMs);
     if (!Buffer.isBuffer(bytes)) return bytes;
-    const firstOffset = offsets.end;
+    const firstOffset = writes.end;
     const lastOffset = assignOffsets(bytes, firstOffset, options.leaderEpoch);
     const appendTimeMs = config.timestampType === 'LogAppendTime' ? nowMs : batch.NO_TIMESTAMP;
     const maxTimestamp = appendTimeMs === batch.NO_TIMESTAMP ? valid.maxTimestamp : appendTimeMs;
-    return this.#append({ bytes, firstOffset, lastOffset, maxTimestamp }, appendTimeMs);
+    return this.#appended(writes.add(bytes, lastOffset, maxTimestamp, time), firstOffset, lastOffset, appendTimeMs);
   }
 
   /**
@@ -187,7 +195,7 @@ export class Log {
   appendAsFollower(fetched: Buffer, options: FollowerAppendOptions = {}): AppendOutcome {
     if (!this.#parts.health.isUsable)
       return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, this.#parts.health.unusableReason);
-    const { config, offsets } = this.#parts;
+    const { config, writes } = this.#parts;
     const valid = validateBatches(fetched, {
       origin: 'replica',
       maxMessageBytes: config.maxMessageBytes,
@@ -195,19 +203,24 @@ export class Log {
       timestampType: config.timestampType,
       timestampBeforeMaxMs: config.timestampBeforeMaxMs,
       timestampAfterMaxMs: config.timestampAfterMaxMs,
-      nowMs: this.#parts.clock.wallMs(),
+      nowMs: writes.wakeUp.wallMs(),
       compacted: config.compactPolicy,
       leaderEpoch: options.leaderEpoch,
     });
     if (!valid.ok) return valid;
     if (valid.batches === 0) return this.#nothingAppended();
     const { firstOffset, lastOffset, maxTimestamp } = valid;
-    if (firstOffset < offsets.end) {
-      const message = `the fetched batches begin at offset ${firstOffset}, below the log's end at ${offsets.end}`;
+    if (firstOffset < writes.end) {
+      const message = `the fetched batches begin at offset ${firstOffset}, below the log's end at ${writes.end}`;
       return refuseAppend(ErrorCode.OFFSET_OUT_OF_RANGE, message);
     }
     const bytes = valid.bytes === fetched.length ? fetched : fetched.subarray(0, valid.bytes);
-    return this.#append({ bytes, firstOffset, lastOffset, maxTimestamp }, batch.NO_TIMESTAMP);
+    return this.#appended(
+      writes.add(bytes, lastOffset, maxTimestamp, 'now'),
+      firstOffset,
+      lastOffset,
+      batch.NO_TIMESTAMP,
+    );
   }
 
   #nothingAppended(): AppendOutcome {
@@ -223,102 +236,29 @@ export class Log {
     };
   }
 
-  #append(batches: PlacedBatches, appendTimeMs: Timestamp): AppendOutcome {
-    const refused = this.#write(batches);
-    if (refused !== undefined) return refused;
-    this.#update(batches.bytes);
-    const durable = this.#parts.durability.flushIfDue(this.config.flushMessages);
-    const { firstOffset, lastOffset } = batches;
-    const startOffset = this.#parts.offsets.start;
-    return { ok: true, firstOffset, lastOffset, appendTimeMs, startOffset, duplicate: false, durable };
-  }
-
-  /** Writes the batches to the active segment, or to a new one. An error leaves the log as it was. */
-  #write(batches: PlacedBatches): AppendRefused | undefined {
-    const { health, durability } = this.#parts;
-    if (this.#parts.diskSpace?.isAvailable() === false) {
-      return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, health.noteError(fullDisk(), 'append to the log'));
-    }
-    try {
-      durability.syncTruncation();
-      if (this.#mustRoll(batches)) {
-        this.#roll(batches.firstOffset);
-        // Recovery does not check a closed segment that is durable.
-        void durability.flush();
-      }
-      this.#parts.segments.active.write(batches.bytes, () =>
-        health.fail(new Error('a partial write could not be truncated'), 'append'),
-      );
-    } catch (error) {
-      // A partial write may have been truncated: make that durable before the next append.
-      durability.markTruncated();
-      return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, health.noteError(error, 'append to the log'));
-    }
-    health.noteWrite();
-    return undefined;
-  }
-
-  /** Updates indexes, epochs, producers and the end offset for batches that were written. Cannot fail. */
-  #update(bytes: Buffer): void {
-    const { segments, offsets, producers } = this.#parts;
-    const segment = segments.active;
-    this.#parts.recentWrites.add(segment, bytes);
-    for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) {
-      segments.tail.add(bytes, at, segment.size);
-      segment.added(bytes, at);
-      this.#parts.epochs.assign(batch.leaderEpoch(bytes, at), batch.baseOffset(bytes, at));
-      const completed = producers.apply(bytes, at);
-      this.#parts.verifications.noteAppend(bytes, at);
-      offsets.appendedTo(batch.lastOffset(bytes, at) + 1);
-      if (completed === undefined) continue;
-      producers.replicatedUpTo(offsets.highWatermark);
-      segments.indexTransaction(segment, completed);
-    }
-  }
-
-  /** As Kafka's LogSegment.shouldRoll. */
-  #mustRoll({ bytes, lastOffset, maxTimestamp }: PlacedBatches): boolean {
-    const { config } = this.#parts;
-    const { active } = this.#parts.segments;
-    if (active.size > config.segmentBytes - bytes.length) return true;
-    if (!active.canHold(lastOffset)) return true;
-    if (active.offsetIndex.isFull(config.indexMaxBytes) || active.timeIndex.isFull(config.indexMaxBytes)) return true;
-    if (active.size === 0) return false;
-    const ageMs = active.ageMs({ monotonicMs: this.#parts.clock.monotonicMs(), timestamp: maxTimestamp });
-    return ageMs > maxSegmentMs(config) - active.jitterMs;
+  #appended(
+    refused: AppendRefused | undefined,
+    firstOffset: Offset,
+    lastOffset: Offset,
+    appendTimeMs: Timestamp,
+  ): AppendOutcome {
+    const { durability, offsets, writes, config } = this.#parts;
+    const durable = refused === undefined ? durability.flushIfDue(config.flushMessages) : undefined;
+    writes.report();
+    const startOffset = offsets.start;
+    return refused ?? { ok: true, firstOffset, lastOffset, appendTimeMs, startOffset, duplicate: false, durable };
   }
 
   /** Begins a new segment at the log's end. Throws SluiceError STORAGE_FAILED, or the system's error of a full disk. */
   roll(): void {
+    this.writeNow();
     if (!this.#parts.health.isUsable) throw this.#parts.health.unusableError();
     try {
-      this.#roll(this.endOffset);
+      this.#parts.writes.roll(this.endOffset);
     } catch (error) {
       this.#parts.health.noteError(error, 'roll the log');
       throw error;
     }
-  }
-
-  /**
-   * Closes the active segment and begins one at `offset`, or at the log's end if that is higher. Does nothing if the
-   * active segment is empty and begins there. Throws the system's error and then leaves the log as it was.
-   */
-  #roll(offset: Offset): void {
-    const { segments, snapshots, offsets, producers } = this.#parts;
-    const base = Math.max(offset, offsets.end);
-    const closing = segments.active;
-    if (closing.baseOffset === base && closing.size === 0) return;
-    this.#parts.durability.syncTruncation();
-    this.#parts.checkpoints.correctRecoveryPoint();
-    closing.finishIndexes();
-    // A recovery of the new segment begins with this snapshot.
-    if (base > (snapshots.latest ?? -1)) snapshots.write(base, producers.entries);
-    const next = segments.create(base);
-    closing.seal();
-    // No flush and no recovery looks at a segment below the recovery point again, so its indexes must be durable now.
-    if (offsets.recoveryPoint >= offsets.end) closing.syncIndexesNow();
-    segments.add(next);
-    producers.updateEndOffset(base);
   }
 
   /** Returns the bytes for a fetch at `offset`. OFFSET_OUT_OF_RANGE outside of local start offset .. end offset. */
@@ -372,9 +312,9 @@ export class Log {
     return this.#parts.epochs.latest;
   }
 
-  /** Records that `epoch` begins at the end of the log, before its leader appends anything. */
+  /** Records that `epoch` begins at `nextOffset`, before its leader appends anything. */
   beginEpoch(epoch: LeaderEpoch): void {
-    this.#parts.epochs.assign(epoch, this.endOffset);
+    this.#parts.writes.beginEpoch(epoch);
   }
 
   epochOf(offset: Offset): LeaderEpoch {
@@ -418,6 +358,7 @@ export class Log {
 
   #change<Result>(doing: string, change: () => Result): Result {
     const { health, segments } = this.#parts;
+    this.writeNow();
     if (!health.isUsable) throw health.unusableError();
     const { all, active } = segments;
     try {
@@ -493,6 +434,7 @@ export class Log {
     // Later appends to the active segment are not compacted.
     compaction.cleanedTo &&= Math.min(compaction.cleanedTo, segments.active.baseOffset);
     segments.tail.reset();
+    this.#parts.writes.producers.clear();
   }
 
   /**
@@ -538,7 +480,7 @@ export class Log {
 
   #deleteOldest(count: number, reason: string): void {
     const { segments } = this.#parts;
-    if (count === segments.all.length) this.#roll(this.endOffset);
+    if (count === segments.all.length) this.#parts.writes.roll(this.endOffset);
     const deleted = segments.all.slice(0, count);
     segments.removeOldest(count);
     // The segments have no other copy, so the partition starts where the local files do.
@@ -549,7 +491,7 @@ export class Log {
 
   /** Resolves when everything appended until now is durable. Rejects with SluiceError STORAGE_FAILED. */
   flush(): Promise<void> {
-    return this.#parts.durability.flush();
+    return this.#parts.durability.flushAfterWrites();
   }
 
   /** Makes the batches durable before it returns. The recovery point stays. Throws SluiceError STORAGE_FAILED. */
@@ -564,7 +506,7 @@ export class Log {
    */
   beginVerification(request: VerificationRequest): { readonly guard: VerificationGuard | undefined } | AppendRefused {
     const { producerId, producerEpoch } = request;
-    const entry = this.#parts.producers.entries.get(producerId);
+    const entry = this.#parts.writes.producers.statesFor(producerId).entries.get(producerId);
     if (entry !== undefined && producerEpoch < entry.epoch) {
       const message = `epoch ${producerEpoch} of producer ${producerId} is older than ${entry.epoch}`;
       return refuseAppend(ErrorCode.INVALID_PRODUCER_EPOCH, message);
@@ -573,9 +515,10 @@ export class Log {
     return { guard: this.#parts.verifications.begin(request, this.#parts.clock.wallMs()) };
   }
 
-  /** Whether `batches` repeat what their producer has appended before. */
+  /** Whether `batches`, which need not be validated yet, repeat what their producer has appended before. */
   hasAppended(batches: Buffer): boolean {
-    return this.#parts.producers.hasAppended(batches);
+    if (batches.length < batch.BATCH_HEADER_BYTES) return false;
+    return this.#parts.writes.producers.statesFor(batch.producerId(batches, 0)).duplicateOf(batches, 0) !== undefined;
   }
 
   activeProducers(): ActiveProducer[] {
@@ -611,6 +554,7 @@ export class Log {
   async close(): Promise<void> {
     const { health, durability } = this.#parts;
     if (health.isClosed) return;
+    this.writeNow();
     try {
       if (health.failure !== undefined) throw health.unusableError();
       durability.beginClose();
@@ -627,10 +571,7 @@ export class Log {
   abandon(): void {
     if (!this.#parts.health.close()) return;
     for (const segment of this.#parts.segments.all) segment.retire();
+    this.#parts.writes.drop();
+    this.#parts.writes.report();
   }
-}
-
-/** The error that the system reports for a full disk. */
-function fullDisk(): Error {
-  return Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' });
 }

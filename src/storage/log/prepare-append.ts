@@ -11,7 +11,7 @@ import { setAppendTime } from '../../records/patch-batch.ts';
 import { recompress } from '../../records/recompress.ts';
 import type { RecordError } from '../../records/validate.ts';
 import { isInTransaction } from '../producers/producer-entry.ts';
-import type { ProducerRefusal } from '../producers/producer-state.ts';
+import type { ProducerRefusal, ProducerStates } from '../producers/producer-state.ts';
 import type { VerificationGuard } from '../producers/transaction-verification.ts';
 import type { LogConfig } from './log-config.ts';
 import type { LogState } from './log-state.ts';
@@ -67,9 +67,12 @@ export function refuseAppend(errorCode: ErrorCode, message: string): AppendRefus
 
 /** Returns an outcome if a batch is out of sequence or a duplicate, and undefined if the batches can be appended. */
 export function checkProducers(log: LogState, bytes: Buffer, options: LeaderAppendOptions): AppendOutcome | undefined {
-  const { producers, offsets, durability } = log;
+  const { writes, offsets, durability } = log;
   for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) {
-    if (batch.producerId(bytes, at) === batch.NO_PRODUCER_ID) continue;
+    const producerId = batch.producerId(bytes, at);
+    if (producerId === batch.NO_PRODUCER_ID) continue;
+    if (options.origin === 'client' && writes.producers.isContinuedBy(bytes, at)) continue;
+    const producers = writes.producers.statesFor(producerId);
     if (options.origin === 'client') {
       const original = producers.duplicateOf(bytes, at);
       if (original !== undefined) {
@@ -85,7 +88,7 @@ export function checkProducers(log: LogState, bytes: Buffer, options: LeaderAppe
         };
       }
     }
-    const unverified = checkVerification(log, bytes, at, options);
+    const unverified = checkVerification(log, producers, bytes, at, options);
     if (unverified !== undefined) return { ok: false, ...unverified };
     const refusal = producers.refusalOf(bytes, at, {
       origin: options.origin,
@@ -98,7 +101,8 @@ export function checkProducers(log: LogState, bytes: Buffer, options: LeaderAppe
 
 /** Why the batch at `at` may not begin a transaction. `refusalOf` reports an old producer epoch. */
 function checkVerification(
-  { producers, verifications }: LogState,
+  { verifications }: LogState,
+  producers: ProducerStates,
   bytes: Buffer,
   at: number,
   { origin, verification }: LeaderAppendOptions,

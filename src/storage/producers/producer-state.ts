@@ -122,11 +122,6 @@ export class ProducerStates {
     return entry.duplicateOf(batch.producerEpoch(bytes, at), first, last);
   }
 
-  /** Whether the first of these batches was appended already. They need not be validated yet. */
-  hasAppended(bytes: Buffer): boolean {
-    return bytes.length >= batch.BATCH_HEADER_BYTES && this.duplicateOf(bytes, 0) !== undefined;
-  }
-
   /**
    * Why the batch at `at` may not be appended, or undefined. The batch must have a producer id. `transactionVersion` is
    * for markers: the version in the WriteTxnMarkers request.

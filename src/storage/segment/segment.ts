@@ -2,6 +2,7 @@
  * One segment of a log: a file of batches with its offset, time and transaction indexes. `Log` decides when to roll and
  * what to delete. Files are opened and indexes loaded on use: see `OpenFiles` and `IndexMemory`.
  */
+import type { Clock } from '../../base/clock.ts';
 import { systemErrorCode } from '../../base/errors.ts';
 import type { FileHandle, FileSystem } from '../../base/file-system.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
@@ -260,10 +261,10 @@ export class Segment {
     }
   }
 
-  /** Time since the first batch, by its timestamp; if it has none, time since the segment was created. */
-  ageMs(now: { readonly monotonicMs: number; readonly timestamp: Timestamp }): number {
+  /** Time from the first batch to `timestamp`; if it has none, time since the segment was created. */
+  ageMs(timestamp: Timestamp, clock: Clock): number {
     const first = this.firstTimestamp();
-    return first >= 0 ? now.timestamp - first : now.monotonicMs - this.createdMs;
+    return first >= 0 ? timestamp - first : clock.monotonicMs() - this.createdMs;
   }
 
   /** Largest timestamp of the first batch, or -1. */
