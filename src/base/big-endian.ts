@@ -34,6 +34,14 @@ export function writeInt64(bytes: Buffer, value: Int64, at: number): void {
     return;
   }
   const high = Math.floor(value / HIGH_WORD);
-  bytes.writeInt32BE(high, at);
-  bytes.writeUInt32BE(value - high * HIGH_WORD, at + 4);
+  writeInt32(bytes, high, at);
+  writeInt32(bytes, value | 0, at + 4);
+}
+
+export function writeInt32(bytes: Buffer, value: number, at: number): void {
+  if (!(at >= 0 && at + 4 <= bytes.length && (value | 0) === value)) bytes.writeInt32BE(value, at);
+  bytes[at] = value >> 24;
+  bytes[at + 1] = value >> 16;
+  bytes[at + 2] = value >> 8;
+  bytes[at + 3] = value;
 }

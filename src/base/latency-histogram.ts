@@ -16,11 +16,18 @@ export class LatencyHistogram {
   #current = new Uint32Array(BUCKETS);
   #previous = new Uint32Array(BUCKETS);
   #windowStartMs = 0;
+  /** The requests of one wake-up have the same latency. */
+  #lastMs = 0;
+  #lastBucket = 0;
 
   record(latencyMs: number, nowMs: number): void {
     if (nowMs - this.#windowStartMs >= WINDOW_MS) this.#startWindow(nowMs);
-    const bucket = Math.floor(Math.log2(latencyMs / MIN_MS) * BUCKETS_PER_DOUBLING);
-    this.#current[Math.max(0, Math.min(BUCKETS - 1, bucket))]!++;
+    if (latencyMs !== this.#lastMs) {
+      const bucket = Math.floor(Math.log2(latencyMs / MIN_MS) * BUCKETS_PER_DOUBLING);
+      this.#lastMs = latencyMs;
+      this.#lastBucket = Math.max(0, Math.min(BUCKETS - 1, bucket));
+    }
+    this.#current[this.#lastBucket]!++;
     this.count++;
   }
 

@@ -17,7 +17,7 @@
  *   57 record count      int32
  *   61 records (compressed as one block)
  */
-import { readExactInt64, readInt16, readInt32, readInt64, writeInt64 } from '../base/big-endian.ts';
+import { readExactInt64, readInt16, readInt32, readInt64, writeInt32, writeInt64 } from '../base/big-endian.ts';
 import type { Int64 } from '../base/int64.ts';
 import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../base/units.ts';
 
@@ -43,7 +43,7 @@ export const lengthField = (bytes: Buffer, at: number): number => readInt32(byte
 /** Size of the whole batch in bytes. */
 export const batchBytes = (bytes: Buffer, at: number): number => readInt32(bytes, at + 8) + LOG_OVERHEAD;
 export const leaderEpoch = (bytes: Buffer, at: number): LeaderEpoch => readInt32(bytes, at + 12);
-export const magic = (bytes: Buffer, at: number): number => bytes.readInt8(at + 16);
+export const magic = (bytes: Buffer, at: number): number => ((bytes[at + 16] ?? bytes.readInt8(at + 16)) << 24) >> 24;
 export const storedCrc = (bytes: Buffer, at: number): number => readInt32(bytes, at + 17) >>> 0;
 export const attributes = (bytes: Buffer, at: number): number => readInt16(bytes, at + 21);
 export const lastOffsetDelta = (bytes: Buffer, at: number): number => readInt32(bytes, at + 23);
@@ -84,5 +84,5 @@ export function attributeBits(parts: {
 /** Sets the base offset and leader epoch of a batch. The CRC stays valid. */
 export function setOffsetAndEpoch(bytes: Buffer, at: number, offset: Offset, epoch: LeaderEpoch): void {
   writeInt64(bytes, offset, at);
-  bytes.writeInt32BE(epoch, at + LOG_OVERHEAD);
+  writeInt32(bytes, epoch, at + LOG_OVERHEAD);
 }

@@ -21,6 +21,8 @@ export const ALL_REPLICAS = -1;
 /** What one request waits for after its appends: the write, the disk, and the other replicas. */
 export class Acknowledgements implements Expiring {
   deadlineIndex = NO_DEADLINE;
+  /** Whether any result has an error. */
+  hasFailed = false;
   readonly #requiredAcks: number;
   #lastWait: AppendWait | undefined;
   #pendingCount = 0;
@@ -44,7 +46,7 @@ export class Acknowledgements implements Expiring {
     const needsReplicas = this.#requiredAcks === ALL_REPLICAS;
     const outcome = needsReplicas ? partition.commitOutcome(lastOffset + 1) : partition.writeOutcome(lastOffset + 1);
     if (outcome !== undefined) {
-      report(result, outcome);
+      this.report(result, outcome);
       return;
     }
     this.#pendingCount++;
@@ -55,7 +57,7 @@ export class Acknowledgements implements Expiring {
 
   #waitForFlush(durable: Promise<void>, result: AppendResult): void {
     this.#pendingCount++;
-    void durable.catch(() => report(result, ErrorCode.KAFKA_STORAGE_ERROR)).then(() => this.finishOne());
+    void durable.catch(() => this.report(result, ErrorCode.KAFKA_STORAGE_ERROR)).then(() => this.finishOne());
   }
 
   /** Call it once, unless `isSettled`. As in Kafka, only the wait for replicas times out. */
@@ -79,6 +81,13 @@ export class Acknowledgements implements Expiring {
       wait.partition.stopAwaiting(wait);
       wait.settle(ErrorCode.REQUEST_TIMED_OUT);
     }
+  }
+
+  /** After a failed flush it is unknown which records are on disk, whatever the replicas have. */
+  report(result: AppendResult, errorCode: ErrorCode): void {
+    if (errorCode === ErrorCode.NONE) return;
+    this.hasFailed = true;
+    if (result.errorCode !== ErrorCode.KAFKA_STORAGE_ERROR) result.errorCode = errorCode;
   }
 
   finishOne(): void {
@@ -113,12 +122,7 @@ class AppendWait implements CommitWait {
   settle(errorCode: ErrorCode): void {
     assert(!this.isSettled, 'a wait for records ends once');
     this.isSettled = true;
-    report(this.#result, errorCode);
+    this.#owner.report(this.#result, errorCode);
     this.#owner.finishOne();
   }
-}
-
-/** After a failed flush it is unknown which records are on disk, whatever the replicas have. */
-function report(result: AppendResult, errorCode: ErrorCode): void {
-  if (result.errorCode !== ErrorCode.KAFKA_STORAGE_ERROR) result.errorCode = errorCode;
 }

@@ -3,8 +3,10 @@
  * filled, and nothing is copied, decoded into objects or awaited. Whatever is unusual takes the path through dispatch.ts, which
  * defines the behaviour: both paths give the same response.
  */
+
 import { assert } from '../../base/assert.ts';
 import type { InPlaceConnection, InPlaceHandler } from '../../network/connection.ts';
+import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
 import type { ReplySlot } from '../../network/reply-queue.ts';
 import { decodeRequestBody } from '../../protocol/frames.ts';
 import { MalformedMessage } from '../../protocol/message-errors.ts';
@@ -34,6 +36,9 @@ class InPlaceDispatch implements InPlaceRequest {
   connection!: InPlaceConnection;
   access: Access = FULL_ACCESS;
   #slot: ReplySlot | undefined;
+  /** Where the next request of the same read begins. Nothing that `#admits` checks can change before that one. */
+  #lastBytes: Buffer | undefined;
+  #nextStart = 0;
   readonly #handlersByKey: (Handler | undefined)[] = [];
   readonly #dependencies: DispatchDependencies & { readonly statistics: RequestStatistics };
   readonly #options: DispatchOptions;
@@ -54,7 +59,9 @@ class InPlaceDispatch implements InPlaceRequest {
 
   serve(bytes: Buffer, start: number, end: number, connection: InPlaceConnection): boolean {
     const handler = bytes[start] === 0 ? this.#handlersByKey[bytes[start + 1]!] : undefined;
-    if (handler === undefined || !this.#isUsual(connection)) return false;
+    const follows = bytes === this.#lastBytes && start === this.#nextStart && connection === this.connection;
+    this.#lastBytes = undefined;
+    if (handler === undefined || !(follows || this.#admits(connection))) return false;
     const reader = new Reader(bytes, start, end, MAX_REQUEST_ELEMENTS);
     this.#slot = undefined;
     let bodyAt = start;
@@ -67,19 +74,22 @@ class InPlaceDispatch implements InPlaceRequest {
       this.clientId = reader.nullableString();
       this.isFlexible = includesVersion(flexible, this.apiVersion);
       if (this.isFlexible) reader.skipTagged();
-      this.connection = connection;
-      this.access = this.#options.accessControl?.accessOf(connection) ?? FULL_ACCESS;
       bodyAt = reader.at;
       handler.traits.inPlace!(reader, this);
     } catch (error) {
       this.#fail(handler, bytes.subarray(bodyAt, end), error);
     }
-    return this.#slot !== undefined;
+    if (this.#slot === undefined) return false;
+    if (end < bytes.length) this.#lastBytes = bytes;
+    this.#nextStart = end + FRAME_PREFIX_BYTES;
+    return true;
   }
 
   /** Whether dispatch.ts would pass the request straight to its handler. */
-  #isUsual(connection: InPlaceConnection): boolean {
-    const { authenticator, rolesOf, quotas, interceptor, servingGate } = this.#options;
+  #admits(connection: InPlaceConnection): boolean {
+    const { accessControl, authenticator, rolesOf, quotas, interceptor, servingGate } = this.#options;
+    this.connection = connection;
+    this.access = accessControl?.accessOf(connection) ?? FULL_ACCESS;
     return (
       servingGate?.isOpen !== false &&
       quotas?.isActive !== true &&

@@ -22,7 +22,8 @@ export interface AppendedBatch {
 
 /** The sequence number `by` after `sequence`. 0 follows 2^31-1. */
 export function sequenceAfter(sequence: number, by: number): number {
-  return (sequence + by) % SEQUENCES;
+  const next = sequence + by;
+  return next > MAX_SEQUENCE ? next - SEQUENCES : next;
 }
 
 /** The sequence number `by` before `sequence`. */
@@ -79,16 +80,17 @@ export class ProducerEntry {
   }
 
   addBatch(lastSequence: number, lastOffset: Offset, offsetDelta: number, timestamp: Timestamp): void {
-    // Reuses the oldest object, because this runs for every batch that is appended.
-    const oldest = this.batches.length === MAX_BATCHES ? this.batches.shift() : undefined;
-    if (oldest === undefined) {
-      this.batches.push({ lastSequence, lastOffset, offsetDelta, timestamp });
-    } else {
+    const { batches } = this;
+    if (batches.length < MAX_BATCHES) batches.push({ lastSequence, lastOffset, offsetDelta, timestamp });
+    else {
+      // Reuses the oldest object, without `shift`, because this runs for every batch that is appended.
+      const oldest = batches[0]!;
+      for (let index = 1; index < MAX_BATCHES; index++) batches[index - 1] = batches[index]!;
+      batches[MAX_BATCHES - 1] = oldest;
       oldest.lastSequence = lastSequence;
       oldest.lastOffset = lastOffset;
       oldest.offsetDelta = offsetDelta;
       oldest.timestamp = timestamp;
-      this.batches.push(oldest);
     }
     this.lastTimestamp = timestamp;
   }

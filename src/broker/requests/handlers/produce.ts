@@ -5,9 +5,10 @@
  */
 
 import { Deadlines } from '../../../base/deadlines.ts';
+import type { ReplyRange } from '../../../base/file-region.ts';
 import { isInternalTopic } from '../../../controller/topic-names.ts';
 import type { Connection } from '../../../network/connection.ts';
-import type { ReplySlot } from '../../../network/reply-queue.ts';
+import type { Reply, ReplySlot } from '../../../network/reply-queue.ts';
 import { type ProduceRequest, type ProduceResponse, produce } from '../../../protocol/apis/produce.ts';
 import { decoderFor, encodeRange } from '../../../protocol/codec.ts';
 import { type ErrorCode as Code, ErrorCode, errorMessage } from '../../../protocol/error-codes.ts';
@@ -76,9 +77,7 @@ export const handleProduce = (services: BrokerServices) => {
     if (request.transactionalId !== null || !mayWriteAll(services, request, header)) return;
     const slot = header.accept();
     const produced = new Produced(services, request, header, header.connection, undefined);
-    produced.slot = slot;
-    if (produced.pending.isSettled) produced.onSettled();
-    else produced.pending.whenSettled(produced, deadlines, request.timeoutMs);
+    produced.answer(slot, deadlines, request.timeoutMs);
   };
   const rights = [
     onTransactionalId(Operation.write, {
@@ -146,8 +145,9 @@ function findPartition(
 /** A request whose records have their offsets. It keeps no record bytes. */
 class Produced implements SettledListener {
   readonly pending: Acknowledgements;
-  /** Set on the short path. */
-  slot: ReplySlot | undefined = undefined;
+  #slot: ReplySlot | undefined;
+  /** The response if nothing fails later. */
+  #expected: Reply | ReplyRange = 'none';
   readonly #responses: PendingTopicResponse[];
   readonly #services: BrokerServices;
   readonly #connection: Connection;
@@ -211,11 +211,22 @@ class Produced implements SettledListener {
     return response;
   }
 
+  /** Encodes the response at once, so that those of one read lie side by side, in whatever order they are settled. */
+  answer(slot: ReplySlot, deadlines: Deadlines, timeoutMs: number): void {
+    this.#slot = slot;
+    this.#expected = this.#encode();
+    if (this.pending.isSettled) slot.answer(this.#expected);
+    else this.pending.whenSettled(this, deadlines, timeoutMs);
+  }
+
   onSettled(): void {
+    this.#slot!.answer(this.pending.hasFailed ? this.#encode() : this.#expected);
+  }
+
+  #encode(): Reply | ReplyRange {
     const outcome = this.response();
-    if (outcome === NO_REPLY) this.slot!.answer('none');
-    else if (outcome === CLOSE) this.slot!.answer('close');
-    else this.slot!.answer(encodeRange(produce.response, this.#version, this.#correlationId, outcome));
+    if (typeof outcome === 'symbol') return outcome === CLOSE ? 'close' : 'none';
+    return encodeRange(produce.response, this.#version, this.#correlationId, outcome);
   }
 
   response(): ProduceOutcome {
