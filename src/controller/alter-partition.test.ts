@@ -256,3 +256,17 @@ test('no replica outside the in-sync replicas is eligible if the feature is off'
   const { records } = requestIsr(image, { isr: ALL.slice(0, 1) });
   assert.deepEqual(partitionOf(after(image, records)).eligibleLeaderReplicas, []);
 });
+
+test('a request that names a partition twice changes it once', () => {
+  const image = imageOf({ brokers: [1, 2, 3], partitions: [{ replicas: [1, 2, 3] }] });
+  const known = { partitionIndex: 0, leaderEpoch: 5, partitionEpoch: 8, leaderRecoveryState: 0, newIsrWithEpochs: [] };
+  const partitions = [[3], [1, 2]].map((newIsr) => ({ ...known, newIsr }));
+  const request = { brokerId: 1, brokerEpoch: 10, topics: [{ topicId: TOPIC_ID, partitions }] };
+  const { records, result } = alterPartition(image, request, config);
+  assert.deepEqual(
+    result.topics[0]!.partitions.map(({ errorCode }) => errorCode),
+    [ErrorCode.NEW_LEADER_ELECTED, ErrorCode.INVALID_UPDATE_VERSION],
+  );
+  const { leader, isr } = partitionOf(after(image, records));
+  assert.deepEqual({ leader, isr }, { leader: 3, isr: [3] });
+});

@@ -36,22 +36,25 @@ export function alterPartition(
   if (checkBrokerEpoch(image, brokerId, request.brokerEpoch) !== undefined) {
     return { records: [], result: { errorCode: ErrorCode.STALE_BROKER_EPOCH, topics: [] } };
   }
-  const records: MetadataRecord[] = [];
+  const changes: Changes = new Map();
   const topics = request.topics.map(({ topicId, partitions }): TopicResult => {
     const topic = image.topics.byId.get(topicId);
     if (topic === undefined) {
       return { topicId, partitions: partitions.map((each) => failed(each, ErrorCode.UNKNOWN_TOPIC_ID)) };
     }
     const rules = partitionRules(image, topic, config);
-    const results = partitions.map((requested) => alter(image, { topic, brokerId, requested, rules }, records));
+    const results = partitions.map((requested) => alter(image, { topic, brokerId, requested, rules }, changes));
     return { topicId, partitions: results };
   });
-  return { records, result: { errorCode: ErrorCode.NONE, topics } };
+  return { records: [...changes.values()], result: { errorCode: ErrorCode.NONE, topics } };
 }
 
 export function alterPartitionErrorResponse({ errorCode }: ApiError): AlterPartitionResponse {
   return { errorCode, topics: [] };
 }
+
+/** The records of a request, by topic id and partition. */
+type Changes = Map<string, MetadataRecord>;
 
 interface Alteration {
   readonly topic: TopicImage;
@@ -60,11 +63,14 @@ interface Alteration {
   readonly rules: PartitionRules;
 }
 
-function alter(image: MetadataImage, alteration: Alteration, records: MetadataRecord[]): PartitionResult {
+function alter(image: MetadataImage, alteration: Alteration, changes: Changes): PartitionResult {
   const { topic, brokerId, requested, rules } = alteration;
   const { partitionIndex } = requested;
   const partition = topic.partitions[partitionIndex];
   if (partition === undefined) return failed(requested, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  const key = `${topic.id} ${partitionIndex}`;
+  // An earlier entry of the request has raised the partition epoch.
+  if (changes.has(key)) return failed(requested, ErrorCode.INVALID_UPDATE_VERSION);
   const members = membersOf(requested);
   const errorCode =
     checkEpochs(partition, brokerId, requested) ??
@@ -80,7 +86,7 @@ function alter(image: MetadataImage, alteration: Alteration, records: MetadataRe
   const now = change?.partition ?? partition;
   // A leader that cannot write is better than none.
   if (now.leader === NO_LEADER) return failed(requested, ErrorCode.INELIGIBLE_REPLICA);
-  if (change !== undefined) records.push(change.record);
+  if (change !== undefined) changes.set(key, change.record);
   // The leader gave up its leadership, or the change completes a reassignment that removes it. The change is committed,
   // but another broker leads now.
   if (now.leader !== brokerId) return failed(requested, ErrorCode.NEW_LEADER_ELECTED);
