@@ -19,11 +19,11 @@ export interface Depth {
   readonly thorough: number;
 }
 
-/** CI has little time, so it does only this share of a thorough run. It uses different seeds each time. */
-const CI_SHARE = process.env['CI'] === 'true' ? 0.3 : 1;
+/** `.ci/run` has little time, so it does only a share of a thorough run. It uses different seeds each time. */
+const SHARE = Number(process.env['SLUICE_SEED_SHARE'] ?? 1);
 
 export function atDepth({ quick, thorough }: Depth): number {
-  return isThorough ? Math.max(quick, Math.ceil(CI_SHARE * thorough)) : quick;
+  return isThorough ? Math.max(quick, Math.ceil(SHARE * thorough)) : quick;
 }
 
 /** Calls `run` with each seed, one after the other. An error names the seed that repeats it. */
