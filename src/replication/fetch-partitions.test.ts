@@ -1,18 +1,20 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { type Clock, systemClock } from '../base/clock.ts';
+import { Deadlines } from '../base/deadlines.ts';
 import { disk } from '../base/disk.ts';
 import { silentLogger } from '../base/logger.ts';
 import { seededRandom } from '../base/random.ts';
 import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
+import { WakeUp } from '../base/wake-up.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { buildBatch } from '../records/builder.ts';
 import { Log } from '../storage/log/log.ts';
 import { defaultLogConfig } from '../storage/log/log-config.ts';
 import { createLog } from '../storage/log/open-log.ts';
-import { fetchPartitions, releaseAll } from './fetch-partitions.ts';
+import { type Cancellation, FetchedPartitions, releaseAll } from './fetch-partitions.ts';
 import { Partition } from './partition.ts';
-import type { FetchParams, PartitionFetch } from './partition-fetch.ts';
+import type { FetchParams, PartitionFetch, ReadResult } from './partition-fetch.ts';
 import { SOLE_REPLICA } from './sole-replica.test-support.ts';
 
 const TOPIC_ID = 'qqqqqqqqqqqqqqqqqqqqqg';
@@ -61,6 +63,20 @@ function at(found: Partition | ErrorCode, offset = 0, maxBytes = 1_000_000): Tes
 
 const findPartition = (fetch: PartitionFetch): Partition | ErrorCode => (fetch as TestFetch).found;
 
+function fetchPartitions(
+  fetches: readonly TestFetch[],
+  params: FetchParams,
+  cancellation: Cancellation,
+): Promise<ReadResult[]> {
+  const partitions = new FetchedPartitions({ wakeUp: WakeUp.of(clock), deadlines: new Deadlines(clock) });
+  const added = fetches.map((each) => partitions.add(each));
+  return new Promise((resolve, fail) => {
+    const complete = (): void => resolve(added.map(({ result }) => result!));
+    partitions.read({ params, cancellation, access: clock, findPartition, complete, fail });
+    partitions.close();
+  });
+}
+
 /** Longer than any test, so a fetch that returns did not time out. */
 const FOREVER_MS = 3_600_000;
 
@@ -69,7 +85,7 @@ async function fetch(fetches: readonly TestFetch[], params: Partial<FetchParams>
   const results = await fetchPartitions(
     fetches,
     { minBytes: 1, maxBytes: 10_000_000, maxWaitMs: 0, isolation: 'read_uncommitted', ...params },
-    { clock, cancellation: never, findPartition },
+    never,
   );
   releaseAll(results);
   return { results, tookMs: performance.now() - startedMs };
@@ -153,7 +169,7 @@ describe('a fetch', () => {
       },
     };
     const params = { minBytes: 1, maxBytes: 1000, maxWaitMs: 60_000, isolation: 'read_uncommitted' as const };
-    const waiting = fetchPartitions([at(partition())], params, { clock, cancellation, findPartition });
+    const waiting = fetchPartitions([at(partition())], params, cancellation);
     await new Promise(setImmediate);
     cancellation.cancelled = true;
     for (const callback of callbacks) callback();

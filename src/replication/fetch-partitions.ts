@@ -1,8 +1,16 @@
-import type { Clock } from '../base/clock.ts';
+/**
+ * The partitions that one reader fetches again and again, and its current request, which may wait for records. A reader
+ * fetches thousands of partitions, of which few have news. So a partition whose reader is at its end becomes idle: it keeps its
+ * last result and is not read again until it reports a change.
+ */
+import { assert } from '../base/assert.ts';
+import { type Deadlines, type Expiring, NO_DEADLINE } from '../base/deadlines.ts';
 import { isFileRegion } from '../base/file-region.ts';
+import type { Offset } from '../base/units.ts';
+import type { WakeUp } from '../base/wake-up.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { type FetchParams, failedRead, type PartitionFetch, type ReadResult } from './partition-fetch.ts';
-import type { ServedPartition } from './served-partition.ts';
+import type { ReadableListener, ServedPartition } from './served-partition.ts';
 
 /** Informs a waiting request that its connection closes. */
 export interface Cancellation {
@@ -14,129 +22,395 @@ export interface Cancellation {
   onCancel(callback: () => void): () => void;
 }
 
-/** Ends the wait of a fetch, which then responds with the available records. */
-export interface EarlyCompletion {
-  readonly isRequested: boolean;
-  /** Calls `callback` when early completion is requested, until the returned function is called. */
-  onRequest(callback: () => void): () => void;
+export interface ReadRequest {
+  readonly params: FetchParams;
+  readonly cancellation: Cancellation;
+  /** While this is the same object, `findPartition` allows the same partitions. */
+  readonly access: object;
+  /** Returns the hosted partition, or the error to respond with. */
+  findPartition(fetch: PartitionFetch): ServedPartition | ErrorCode;
+  /** The partitions have their results until it returns. It must send every region among them, or call `discard`. */
+  complete(): void;
+  /** In place of `complete`, or after it has thrown. The cause is a bug. */
+  fail(error: unknown): void;
 }
 
 export interface FetchDependencies {
-  readonly clock: Clock;
-  readonly cancellation: Cancellation;
-  readonly earlyCompletion?: EarlyCompletion;
-  /** Calls `listener` when the fetch session has added a partition to the end of `fetches`, until the returned function is called. */
-  readonly onAdded?: ((listener: () => void) => () => void) | undefined;
-  /** Returns the hosted partition, or the error to respond with. */
-  readonly findPartition: (fetch: PartitionFetch) => ServedPartition | ErrorCode;
+  readonly wakeUp: WakeUp;
+  readonly deadlines: Deadlines;
 }
 
-type FoundPartitions = readonly (ServedPartition | ErrorCode)[];
+/** Only a read tells the leader that a follower is alive, and lets it join the ISR. */
+const FOLLOWER_FULL_READ_MS = 200;
+/** A consumer learns even of a change that nothing reports, such as a log that is closed. */
+const CONSUMER_FULL_READ_MS = 1000;
+const UNCOMMITTED = { uncommitted: true };
 
-/**
- * Reads the partitions of a Fetch request. If they have less than `minBytes`, waits for appends or until `maxWaitMs` have
- * passed. The results have the order of `fetches`, and the caller must send or release every region among them.
- */
-export async function fetchPartitions(
-  fetches: readonly PartitionFetch[],
-  params: FetchParams,
-  dependencies: FetchDependencies,
-): Promise<ReadResult[]> {
-  const { clock, cancellation, earlyCompletion, findPartition } = dependencies;
-  const partitions = fetches.map(findPartition);
-  const deadlineMs = clock.monotonicMs() + params.maxWaitMs;
-  for (let isRetry = false; ; isRetry = true) {
-    const loading = loadFromDisk(fetches, partitions);
-    if (loading.length > 0) await Promise.all(loading);
-    while (partitions.length < fetches.length) partitions.push(findPartition(fetches[partitions.length]!));
-    const { results, bytes, isUrgent } = readAll(fetches, partitions, params, isRetry);
-    const remainingMs = deadlineMs - clock.monotonicMs();
-    // If all partitions of a session are idle, the request waits until one is added.
-    const isEmpty = fetches.length === 0 && dependencies.onAdded === undefined;
-    const isComplete = isEmpty || isUrgent || bytes >= params.minBytes || remainingMs <= 0;
-    if (isComplete || cancellation.cancelled || cancellation.stopping || earlyCompletion?.isRequested === true) {
-      return results;
+/** `FetchedPartitions` writes its fields, except for those of the owner. */
+export class FetchedPartition {
+  fetch: PartitionFetch;
+  /** Undefined if the request ended before it read the partition. */
+  result: ReadResult | undefined = undefined;
+  source: ServedPartition | ErrorCode | undefined = undefined;
+  /** Partitions are read in the order of their ranks. */
+  rank = 0;
+  /** Another read would give `result` again. */
+  isIdle = false;
+  isActive = false;
+  isRemoved = false;
+  listener: ReadableListener | undefined = undefined;
+  stopListening: (() => void) | undefined = undefined;
+  /** For the owner: as last sent to the client; -1 if the client does not know them. */
+  sentHighWatermark: Offset = -1;
+  sentStartOffset: Offset = -1;
+  /** For the owner: the number of the last request that contained the partition. */
+  lastRequest = 0;
+
+  constructor(fetch: PartitionFetch) {
+    this.fetch = fetch;
+  }
+}
+
+export class FetchedPartitions implements Expiring {
+  deadlineIndex = NO_DEADLINE;
+  readonly #wakeUp: WakeUp;
+  readonly #deadlines: Deadlines;
+  readonly #all = new Set<FetchedPartition>();
+  readonly #active: FetchedPartition[] = [];
+  #nextRank = 0;
+  #nextFullReadMs = 0;
+  #isClosed = false;
+  #request: ReadRequest | undefined;
+  /** Of the last request. The results of idle partitions depend on them. */
+  #params: FetchParams | undefined;
+  #access: object | undefined;
+  #cancellation: Cancellation | undefined;
+  #stopCancellation: (() => void) | undefined;
+  #isRetry = false;
+  #mayWait = false;
+  #isWaiting = false;
+  #isScheduled = false;
+  /** How many more bytes must become readable before another read is worth it. */
+  #missingBytes = 0;
+
+  constructor({ wakeUp, deadlines }: FetchDependencies) {
+    this.#wakeUp = wakeUp;
+    this.#deadlines = deadlines;
+  }
+
+  get size(): number {
+    return this.#all.size;
+  }
+
+  get hasRequest(): boolean {
+    return this.#request !== undefined;
+  }
+
+  /** In `complete`: the partitions that the request has read, in order. The others were idle all the time. */
+  get active(): readonly FetchedPartition[] {
+    return this.#active;
+  }
+
+  add(fetch: PartitionFetch): FetchedPartition {
+    const partition = new FetchedPartition(fetch);
+    this.#all.add(partition);
+    this.readLast(partition);
+    this.move(partition, fetch);
+    return partition;
+  }
+
+  /** The next request reads the partition with `fetch`. */
+  move(partition: FetchedPartition, fetch: PartitionFetch): void {
+    assert(this.#request === undefined, 'positions change between requests');
+    partition.fetch = fetch;
+    this.#wake(partition);
+  }
+
+  remove(partition: FetchedPartition): void {
+    assert(this.#request === undefined, 'partitions are removed between requests');
+    partition.isRemoved = true;
+    this.#all.delete(partition);
+    forgetSource(partition);
+  }
+
+  readLast(partition: FetchedPartition): void {
+    partition.rank = this.#nextRank++;
+  }
+
+  /** Reads the partitions. If they have less than `minBytes`, waits for appends or until `maxWaitMs` have passed. */
+  read(request: ReadRequest): void {
+    assert(this.#request === undefined && !this.#isClosed, 'a reader has one request at a time');
+    this.#request = request;
+    this.#isRetry = false;
+    this.#mayWait = request.params.maxWaitMs > 0 && this.#all.size > 0;
+    try {
+      this.#begin(request);
+    } catch (error) {
+      this.#fail(request, error);
+      return;
     }
-    releaseAll(results);
-    // The session can add a partition during the read: if the high watermark rises, a coordinator may append at once.
-    if (partitions.length < fetches.length) continue;
-    const uncommitted = params.follower !== undefined;
-    await untilReadable(partitions, { missingBytes: params.minBytes - bytes, remainingMs, uncommitted }, dependencies);
+    this.#attempt(request, true);
+  }
+
+  /** Completes the current request at once, without the partitions that would have to wait for the disk. */
+  completeNow(): void {
+    const request = this.#request;
+    if (request === undefined) return;
+    this.#mayWait = false;
+    this.#attempt(request, true);
+    if (this.#request === request) this.#complete(request);
+  }
+
+  /** In `complete`: the results will not be sent. */
+  discard(): void {
+    this.#wakeAll();
+    this.#releaseResults();
+  }
+
+  /** Stops listening to the partitions, now or after the current request. */
+  close(): void {
+    this.#isClosed = true;
+    if (this.#request !== undefined) return;
+    for (const partition of this.#all) forgetSource(partition);
+    this.#stopCancellation?.();
+    this.#stopCancellation = undefined;
+  }
+
+  expire(): void {
+    this.#mayWait = false;
+    this.#readAgain();
+  }
+
+  #begin(request: ReadRequest): void {
+    const { params, access, cancellation } = request;
+    const nowMs = this.#wakeUp.monotonicMs();
+    const isAlike = access === this.#access && readsAlike(params, this.#params!);
+    // A follower listens to other events than a consumer.
+    if (!isAlike) for (const partition of this.#all) forgetSource(partition);
+    if (!isAlike || nowMs >= this.#nextFullReadMs) {
+      this.#wakeAll();
+      this.#nextFullReadMs = nowMs + (params.follower === undefined ? CONSUMER_FULL_READ_MS : FOLLOWER_FULL_READ_MS);
+    }
+    this.#params = params;
+    this.#access = access;
+    if (cancellation !== this.#cancellation) {
+      this.#stopCancellation?.();
+      this.#cancellation = cancellation;
+      this.#stopCancellation = cancellation.onCancel(() => this.#schedule());
+    }
+    if (this.#mayWait) this.#deadlines.add(this, nowMs + params.maxWaitMs);
+    this.#dropInactive();
+    for (const partition of this.#active) this.#findSource(partition, request);
+  }
+
+  #findSource(partition: FetchedPartition, request: ReadRequest): void {
+    const source = request.findPartition(partition.fetch);
+    if (source === partition.source) return;
+    forgetSource(partition);
+    partition.source = source;
+    if (typeof source === 'number') return;
+    partition.listener ??= this.#listenerOf(partition);
+    const options = request.params.follower === undefined ? undefined : UNCOMMITTED;
+    partition.stopListening = source.onReadable(partition.listener, options);
+  }
+
+  #listenerOf(partition: FetchedPartition): ReadableListener {
+    return (bytes) => {
+      this.#wake(partition);
+      // The reader may never come back, and then appends should not pay for it.
+      if (this.#request === undefined) forgetSource(partition);
+      this.#missingBytes -= bytes;
+      if (this.#missingBytes <= 0) this.#schedule();
+    };
+  }
+
+  #wake(partition: FetchedPartition): void {
+    partition.isIdle = false;
+    if (partition.isActive) return;
+    partition.isActive = true;
+    this.#active.push(partition);
+  }
+
+  #wakeAll(): void {
+    for (const partition of this.#all) this.#wake(partition);
+  }
+
+  /** The request reads again after all writes of this wake-up. */
+  #schedule(): void {
+    if (!this.#isWaiting || this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#wakeUp.respond(this.#respond);
+  }
+
+  readonly #respond = (): void => {
+    this.#isScheduled = false;
+    this.#readAgain();
+  };
+
+  #readAgain(): void {
+    if (this.#isWaiting) this.#attempt(this.#request!, true);
+  }
+
+  #attempt(request: ReadRequest, loadsFirst: boolean): void {
+    this.#isWaiting = false;
+    try {
+      const loading = loadsFirst ? this.#loadFromDisk() : undefined;
+      if (loading !== undefined) {
+        this.#attemptAfter(loading, request);
+        return;
+      }
+      const isEnough = this.#readActive(request.params);
+      const { cancelled, stopping } = request.cancellation;
+      if (!isEnough && this.#mayWait && !cancelled && !stopping) {
+        this.#releaseResults();
+        this.#isWaiting = true;
+        // Records can arrive during the read: if it raises the high watermark, a coordinator may append at once.
+        if (this.#missingBytes <= 0) this.#schedule();
+        return;
+      }
+    } catch (error) {
+      this.#fail(request, error);
+      return;
+    }
+    this.#complete(request);
+  }
+
+  #attemptAfter(loading: readonly Promise<void>[], request: ReadRequest): void {
+    void Promise.all(loading).then(() => {
+      if (this.#request === request) this.#attempt(request, false);
+    });
+  }
+
+  /** Loads old records into the page cache first, so that a read from disk does not block the event loop. */
+  #loadFromDisk(): Promise<void>[] | undefined {
+    let pending: Promise<void>[] | undefined;
+    for (const { isIdle, source, fetch } of this.#active) {
+      const loading = isIdle || typeof source === 'number' ? undefined : source!.warm(fetch.offset);
+      if (loading === undefined) continue;
+      pending ??= [];
+      pending.push(loading);
+    }
+    return pending;
+  }
+
+  /** Returns whether the results are enough for a response. */
+  #readActive(params: FetchParams): boolean {
+    const active = this.#active;
+    const isRetry = this.#isRetry;
+    this.#isRetry = true;
+    this.#missingBytes = params.minBytes;
+    sortByRank(active);
+    let bytes = 0;
+    let isUrgent = false;
+    for (let index = 0; index < active.length; index++) {
+      const partition = active[index]!;
+      if (partition.isIdle) continue;
+      const { fetch } = partition;
+      const source = partition.source!;
+      const maxBytes = Math.max(0, Math.min(fetch.maxBytes, params.maxBytes - bytes));
+      const result =
+        typeof source === 'number'
+          ? failedRead(source)
+          : source.read(fetch, params, { maxBytes, minOneBatch: bytes === 0, isRetry });
+      partition.result = result;
+      if (needsImmediateResponse(result)) isUrgent = true;
+      else if (result.records !== undefined) bytes += result.records.length;
+      else partition.isIdle = isAtEnd(source as ServedPartition, fetch, result, params);
+    }
+    this.#missingBytes -= bytes;
+    return isUrgent || bytes >= params.minBytes;
+  }
+
+  #releaseResults(): void {
+    for (const partition of this.#active) {
+      if (partition.isIdle || partition.result === undefined) continue;
+      release(partition.result);
+      partition.result = undefined;
+    }
+  }
+
+  #complete(request: ReadRequest): void {
+    try {
+      request.complete();
+    } catch (error) {
+      this.#fail(request, error);
+      return;
+    }
+    this.#end();
+  }
+
+  #fail(request: ReadRequest, error: unknown): void {
+    this.discard();
+    this.#end();
+    request.fail(error);
+  }
+
+  #end(): void {
+    this.#request = undefined;
+    this.#isWaiting = false;
+    this.#deadlines.remove(this);
+    for (const partition of this.#active) {
+      if (partition.isIdle) continue;
+      // A removed partition reports nothing more, and its log should not stay in memory.
+      if (partition.result?.errorCode !== ErrorCode.NONE) forgetSource(partition);
+      partition.result = undefined;
+    }
+    if (this.#isClosed) this.close();
+  }
+
+  #dropInactive(): void {
+    const active = this.#active;
+    let count = 0;
+    for (const partition of active) {
+      partition.isActive = !partition.isIdle && !partition.isRemoved;
+      if (partition.isActive) active[count++] = partition;
+    }
+    // Unlike a new length, this keeps the memory of the array.
+    while (active.length > count) active.pop();
   }
 }
 
 /** Releases the file regions of results that will not be sent. */
 export function releaseAll(results: readonly ReadResult[]): void {
-  for (const { records } of results) if (records !== undefined && isFileRegion(records)) records.release();
+  for (const result of results) release(result);
 }
 
-/** Loads old records into the page cache first, so that a read from disk does not block the event loop. */
-function loadFromDisk(fetches: readonly PartitionFetch[], partitions: FoundPartitions): Promise<void>[] {
-  const pending: Promise<void>[] = [];
-  for (let index = 0; index < partitions.length; index++) {
-    const partition = partitions[index]!;
-    const loading = typeof partition === 'number' ? undefined : partition.warm(fetches[index]!.offset);
-    if (loading !== undefined) pending.push(loading);
-  }
-  return pending;
+function release({ records }: ReadResult): void {
+  if (records !== undefined && isFileRegion(records)) records.release();
 }
 
-function readAll(
-  fetches: readonly PartitionFetch[],
-  partitions: FoundPartitions,
-  params: FetchParams,
-  isRetry: boolean,
-): { readonly results: ReadResult[]; readonly bytes: number; readonly isUrgent: boolean } {
-  const results: ReadResult[] = [];
-  let bytes = 0;
-  let isUrgent = false;
-  for (let index = 0; index < partitions.length; index++) {
-    const fetch = fetches[index]!;
-    const partition = partitions[index]!;
-    const maxBytes = Math.max(0, Math.min(fetch.maxBytes, params.maxBytes - bytes));
-    const result =
-      typeof partition === 'number'
-        ? failedRead(partition)
-        : partition.read(fetch, params, { maxBytes, minOneBatch: bytes === 0, isRetry });
-    bytes += result.records?.length ?? 0;
-    isUrgent ||= needsImmediateResponse(result);
-    results.push(result);
+function forgetSource(partition: FetchedPartition): void {
+  partition.stopListening?.();
+  partition.stopListening = undefined;
+  partition.source = undefined;
+}
+
+function sortByRank(partitions: FetchedPartition[]): void {
+  for (let index = 1; index < partitions.length; index++) {
+    if (partitions[index - 1]!.rank < partitions[index]!.rank) continue;
+    partitions.sort((one, other) => one.rank - other.rank);
+    return;
   }
-  return { results, bytes, isUrgent };
 }
 
 function needsImmediateResponse({ errorCode, divergingEpoch, preferredReadReplica }: ReadResult): boolean {
   return errorCode !== ErrorCode.NONE || divergingEpoch !== undefined || preferredReadReplica >= 0;
 }
 
-/** Resolves when `missingBytes` more are readable, when the time is up, or when the fetch should end early. */
-function untilReadable(
-  partitions: FoundPartitions,
-  wait: { readonly missingBytes: number; readonly remainingMs: number; readonly uncommitted: boolean },
-  { clock, cancellation, earlyCompletion, onAdded }: FetchDependencies,
-): Promise<void> {
-  return new Promise((resolve) => {
-    const stops: (() => void)[] = [];
-    let { missingBytes } = wait;
-    const finish = (): void => {
-      for (const stop of stops) stop();
-      stops.length = 0;
-      resolve();
-    };
-    const timer = clock.after(wait.remainingMs, finish);
-    stops.push(() => timer.cancel(), cancellation.onCancel(finish));
-    if (earlyCompletion !== undefined) stops.push(earlyCompletion.onRequest(finish));
-    const onReadable = (bytes: number): void => {
-      const wasWaiting = missingBytes > 0;
-      missingBytes -= bytes;
-      // Respond at the end of this turn of the event loop, to include appends from other connections that have already
-      // arrived.
-      if (wasWaiting && missingBytes <= 0) clock.afterTurn(finish);
-    };
-    // The request does not listen to an added partition yet, so it must read again even if bytes are still missing.
-    if (onAdded !== undefined) stops.push(onAdded(() => onReadable(Number.POSITIVE_INFINITY)));
-    for (const partition of partitions) {
-      if (typeof partition !== 'number') stops.push(partition.onReadable(onReadable, wait));
-    }
-  });
+function isAtEnd(source: ServedPartition, fetch: PartitionFetch, result: ReadResult, params: FetchParams): boolean {
+  if (params.follower !== undefined) return result.highWatermark === fetch.offset && source.isIdleAt(fetch);
+  // The preferred replica depends on the progress of the followers, which the partition does not report.
+  if (params.selectReplica !== undefined) return false;
+  return fetch.offset >= (params.isolation === 'read_committed' ? result.lastStableOffset : result.highWatermark);
+}
+
+/** Whether both give the same result at the end of a partition. */
+function readsAlike(one: FetchParams, other: FetchParams): boolean {
+  return (
+    one.isolation === other.isolation &&
+    one.allowsFollowers === other.allowsFollowers &&
+    one.follower?.brokerId === other.follower?.brokerId &&
+    one.follower?.brokerEpoch === other.follower?.brokerEpoch &&
+    (one.selectReplica === undefined) === (other.selectReplica === undefined)
+  );
 }

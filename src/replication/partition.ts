@@ -102,6 +102,7 @@ export class Partition implements ServedPartition {
     this.#statistics = options.statistics ?? new TopicStatistics();
     const { startOffset, endOffset } = this.log;
     this.log.updateHighWatermark(Math.min(Math.max(options.highWatermark ?? 0, startOffset), endOffset));
+    this.log.onTrim(this.#noteTrim);
     this.#state = options.state;
     if (this.#canLead(options.state)) this.#lead(options.state, { isNewEpoch: true });
   }
@@ -117,7 +118,15 @@ export class Partition implements ServedPartition {
     this.#committedTo = Math.min(this.#committedTo, log.endOffset);
     this.#log = log;
     log.onWrites(this.#writeListener);
+    log.onTrim(this.#noteTrim);
+    this.#noteTrim();
   }
+
+  /** Idle fetches must read the offsets again, but have no reason to respond earlier. */
+  readonly #noteTrim = (): void => {
+    notify(this.#consumerFetches, 0);
+    notify(this.#followerFetches, 0);
+  };
 
   /** The latest known state, including changes that the controller confirmed to this leader. */
   get state(): PartitionState {

@@ -46,7 +46,7 @@ export interface ServedPartition extends TopicPartition {
   read(fetch: PartitionFetch, params: FetchParams, limits: ReadLimits): ReadResult;
   /** Whether a follower at this position has all records, and all of them are committed. */
   isIdleAt(fetch: PartitionFetch): boolean;
-  /** Calls `listener` when records become readable or the leader changes, until the returned function is called. */
+  /** Calls `listener` when records become readable or are removed, or the leader changes, until the returned function is called. */
   onReadable(listener: ReadableListener, options?: { readonly uncommitted?: boolean }): () => void;
 
   /**

@@ -4,82 +4,31 @@
  * get no session and continue with full fetches.
  */
 import type { Clock } from '../../base/clock.ts';
+import { Deadlines } from '../../base/deadlines.ts';
 import type { Random } from '../../base/random.ts';
 import type { Offset } from '../../base/units.ts';
-import type { Uuid } from '../../base/uuid.ts';
+import { WakeUp } from '../../base/wake-up.ts';
+import type { FetchRequest } from '../../protocol/apis/fetch.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import type { EarlyCompletion } from '../../replication/fetch-partitions.ts';
-import type { PartitionFetch, ReadResult } from '../../replication/partition-fetch.ts';
-import { type SessionPartition, SessionPartitions, type WatchIdle } from './session-partitions.ts';
+import {
+  type FetchDependencies,
+  type FetchedPartition,
+  FetchedPartitions,
+} from '../../replication/fetch-partitions.ts';
+import type { ReadResult } from '../../replication/partition-fetch.ts';
+import { type FetchContext, NO_SESSION, PartitionsByTopic, partitionFetchOf } from './fetch-context.ts';
+import { type FetchingConnection, SessionlessFetches } from './sessionless-fetches.ts';
 
-export interface SessionRequest {
-  readonly sessionId: number;
-  readonly sessionEpoch: number;
+export type SessionRequest = Pick<FetchRequest, 'sessionId' | 'sessionEpoch' | 'topics' | 'forgottenTopicsData'>;
+
+export interface FetchingClient {
   /** Fetch 13 and later. A session cannot change between names and ids. */
   readonly usesTopicIds: boolean;
   /** The session of a follower may replace the session of a consumer. */
   readonly isFollower: boolean;
-  readonly partitions: readonly PartitionFetch[];
-  readonly forgotten: readonly ForgottenPartitions[];
-  /** If given, later requests skip partitions while they are idle. */
-  readonly watchIdle?: WatchIdle | undefined;
+  readonly connection: FetchingConnection;
 }
 
-export interface ForgottenPartitions {
-  readonly topic: string;
-  readonly topicId: Uuid;
-  readonly partitions: readonly number[];
-}
-
-/** The state of one fetch request, with or without a session. */
-export interface FetchContext {
-  readonly errorCode: ErrorCode;
-  /** All partitions to read, including those that the session remembers. An idle one is added when it gets records. */
-  readonly partitions: readonly PartitionFetch[];
-  readonly onAdded?: (listener: () => void) => () => void;
-  /** Requested when the next request of the session arrives. */
-  readonly earlyCompletion: EarlyCompletion;
-  /** Which of the results the response will include. */
-  preview(results: readonly ReadResult[]): readonly boolean[];
-  /** The session id of a response without results, if the client is above its quota. `finish` is not called then. */
-  readonly throttledSessionId: number;
-  /** Call once with the results for `partitions`. Returns the session id and which of the results the response includes. */
-  finish(results: readonly ReadResult[]): { readonly sessionId: number; readonly included: readonly boolean[] };
-}
-
-interface Session {
-  readonly id: number;
-  readonly usesTopicIds: boolean;
-  readonly isFollower: boolean;
-  readonly partitions: SessionPartitions;
-  /** Ends the wait of the latest request when the next one arrives. */
-  earlyCompletion: NextRequest;
-  epoch: number;
-  /** Unlike `epoch`, it never wraps around. */
-  requestCount: number;
-  lastUsedMs: number;
-}
-
-class NextRequest implements EarlyCompletion {
-  isRequested = false;
-  #callback: (() => void) | undefined;
-
-  onRequest(callback: () => void): () => void {
-    this.#callback = callback;
-    return () => {
-      this.#callback = undefined;
-    };
-  }
-
-  request(): void {
-    this.isRequested = true;
-    this.#callback?.();
-  }
-}
-
-const NO_EARLY_COMPLETION: EarlyCompletion = { isRequested: false, onRequest: () => () => undefined };
-
-const NO_SESSION = 0;
 /** Opens a session. */
 const INITIAL_EPOCH = 0;
 /** Closes the session, if there is one, and fetches without a session. */
@@ -90,86 +39,75 @@ const MIN_EVICTION_MS = 120_000;
 const MAX_PARTITIONS_PER_SESSION = 100_000;
 
 export class FetchSessions {
+  readonly sessionless: SessionlessFetches;
   readonly #limits: { readonly maxSessions: number };
-  readonly #clock: Clock;
+  readonly #dependencies: FetchDependencies;
   readonly #random: Random;
   /** The least recently used session comes first. */
   readonly #sessions = new Map<number, Session>();
 
   constructor(
     limits: { readonly maxSessions: number },
-    dependencies: { readonly clock: Clock; readonly random: Random },
+    { clock, random }: { readonly clock: Clock; readonly random: Random },
   ) {
     this.#limits = limits;
-    this.#clock = dependencies.clock;
-    this.#random = dependencies.random;
+    this.#dependencies = { wakeUp: WakeUp.of(clock), deadlines: new Deadlines(clock) };
+    this.#random = random;
+    this.sessionless = new SessionlessFetches(this.#dependencies);
   }
 
   get size(): number {
     return this.#sessions.size;
   }
 
-  begin(request: SessionRequest): FetchContext {
+  /** Applies the request to its session. The caller must then read the partitions of the context. */
+  begin(request: SessionRequest, client: FetchingClient): FetchContext | ErrorCode {
     if (request.sessionEpoch === FINAL_EPOCH || request.sessionEpoch === INITIAL_EPOCH) {
-      this.#close(request.sessionId);
-      return request.sessionEpoch === FINAL_EPOCH ? sessionless(request.partitions) : this.#beginFull(request);
+      if (request.sessionId !== NO_SESSION) this.#close(request.sessionId);
+      if (request.sessionEpoch === FINAL_EPOCH) return this.sessionless.begin(request.topics, client.connection);
+      const session = new Session(client, this.#open, this.#dependencies);
+      session.update(request);
+      return session;
     }
     const session = this.#sessions.get(request.sessionId);
-    if (session === undefined) return failed(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
-    if (session.epoch !== request.sessionEpoch) return failed(ErrorCode.INVALID_FETCH_SESSION_EPOCH);
-    if (session.usesTopicIds !== request.usesTopicIds) return failed(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR);
-    return this.#beginIncremental(session, request);
-  }
-
-  #beginFull(request: SessionRequest): FetchContext {
-    // If the request contains a partition twice, the last one counts, as in Kafka.
-    const byKey = new Map(request.partitions.map((fetch) => [keyOf(fetch, fetch.partition, request), fetch]));
-    return {
-      errorCode: ErrorCode.NONE,
-      partitions: [...byKey.values()],
-      earlyCompletion: NO_EARLY_COMPLETION,
-      preview: includeAll,
-      throttledSessionId: NO_SESSION,
-      finish: (results) => ({ sessionId: this.#open(request, byKey, results), included: includeAll(results) }),
-    };
-  }
-
-  /** Returns the id of the new session, or 0 if the limits do not allow it. */
-  #open(request: SessionRequest, fetches: ReadonlyMap<string, PartitionFetch>, results: readonly ReadResult[]): number {
-    if (fetches.size > MAX_PARTITIONS_PER_SESSION || !this.#tryEvict(request)) return NO_SESSION;
-    let id: number;
-    do id = 1 + this.#random.below(2 ** 31 - 1);
-    while (this.#sessions.has(id));
-    const partitions = new SessionPartitions();
-    let index = 0;
-    for (const [key, fetch] of fetches) {
-      const result = results[index++]!;
-      rememberSent(partitions.put(key, fetch, 0), result);
+    if (session === undefined) return ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
+    if (session.epoch !== request.sessionEpoch) return ErrorCode.INVALID_FETCH_SESSION_EPOCH;
+    if (session.usesTopicIds !== client.usesTopicIds) return ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR;
+    session.update(request);
+    const { size } = session.partitions;
+    if (size === 0 || size > MAX_PARTITIONS_PER_SESSION) {
+      this.#close(session.id);
+      return size === 0 ? this.sessionless.begin([], client.connection) : ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
     }
-    const { usesTopicIds, isFollower } = request;
-    this.#sessions.set(id, {
-      id,
-      usesTopicIds,
-      isFollower,
-      partitions,
-      earlyCompletion: new NextRequest(),
-      epoch: 1,
-      requestCount: 0,
-      lastUsedMs: this.#clock.monotonicMs(),
-    });
-    return id;
+    session.epoch = session.epoch === MAX_EPOCH ? 1 : session.epoch + 1;
+    this.#sessions.delete(session.id);
+    this.#noteUse(session);
+    return session;
+  }
+
+  /** Gives the session an id, if the limits allow it. */
+  readonly #open = (session: Session): void => {
+    if (session.partitions.size > MAX_PARTITIONS_PER_SESSION || !this.#tryEvict(session)) return;
+    do session.id = 1 + this.#random.below(2 ** 31 - 1);
+    while (this.#sessions.has(session.id));
+    this.#noteUse(session);
+  };
+
+  #noteUse(session: Session): void {
+    session.lastUsedMs = this.#dependencies.wakeUp.monotonicMs();
+    this.#sessions.set(session.id, session);
   }
 
   #close(id: number): void {
-    this.#sessions.get(id)?.partitions.stopWatching();
+    this.#sessions.get(id)?.partitions.close();
     this.#sessions.delete(id);
   }
 
   /** Removes an old session if there are `maxSessions`. Returns false if none may be removed. */
-  #tryEvict({ isFollower }: SessionRequest): boolean {
+  #tryEvict({ isFollower }: Session): boolean {
     if (this.#sessions.size < this.#limits.maxSessions) return true;
     for (const session of this.#sessions.values()) {
-      const isIdle = this.#clock.monotonicMs() - session.lastUsedMs >= MIN_EVICTION_MS;
+      const isIdle = this.#dependencies.wakeUp.monotonicMs() - session.lastUsedMs >= MIN_EVICTION_MS;
       if (isIdle || (isFollower && !session.isFollower)) {
         this.#close(session.id);
         return true;
@@ -179,91 +117,88 @@ export class FetchSessions {
     }
     return false;
   }
+}
 
-  #beginIncremental(session: Session, request: SessionRequest): FetchContext {
-    const requestNumber = ++session.requestCount;
-    updatePartitions(session, request, requestNumber);
-    if (session.partitions.size > MAX_PARTITIONS_PER_SESSION) {
-      this.#close(session.id);
-      return failed(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
+class Session implements FetchContext {
+  /** A session gets its id with the response to its first request. */
+  id = NO_SESSION;
+  epoch = 1;
+  lastUsedMs = 0;
+  readonly usesTopicIds: boolean;
+  readonly isFollower: boolean;
+  readonly partitions: FetchedPartitions;
+  readonly #byTopic = new PartitionsByTopic();
+  readonly #open: (session: Session) => void;
+
+  constructor(client: FetchingClient, open: (session: Session) => void, dependencies: FetchDependencies) {
+    this.usesTopicIds = client.usesTopicIds;
+    this.isFollower = client.isFollower;
+    this.#open = open;
+    this.partitions = new FetchedPartitions(dependencies);
+  }
+
+  /** If the request contains a partition twice, the last one counts, as in Kafka. */
+  update({ topics, forgottenTopicsData }: SessionRequest): void {
+    const { partitions } = this;
+    const overtakes = partitions.hasRequest;
+    partitions.completeNow();
+    for (const topic of forgottenTopicsData) {
+      for (const index of topic.partitions) {
+        const known = this.#byTopic.of(topic)?.get(index);
+        if (known === undefined) continue;
+        partitions.remove(known);
+        this.#byTopic.delete(known);
+      }
     }
-    if (session.partitions.size === 0) {
-      this.#close(session.id);
-      return sessionless([]);
+    for (const topic of topics) {
+      for (const requested of topic.partitions) {
+        const fetch = partitionFetchOf(topic, requested);
+        const known = this.#byTopic.of(topic)?.get(fetch.partition);
+        if (known === undefined) {
+          this.#byTopic.add(partitions.add(fetch));
+          continue;
+        }
+        // A client may ignore the previous response if it has sent another offset before, or is in a new leader epoch.
+        if (overtakes || known.fetch.currentLeaderEpoch !== fetch.currentLeaderEpoch) known.sentHighWatermark = -1;
+        partitions.move(known, fetch);
+      }
     }
-    session.epoch = session.epoch === MAX_EPOCH ? 1 : session.epoch + 1;
-    session.lastUsedMs = this.#clock.monotonicMs();
-    this.#sessions.delete(session.id);
-    this.#sessions.set(session.id, session);
-    session.earlyCompletion.request();
-    session.earlyCompletion = new NextRequest();
-    return this.#contextOf(session, requestNumber, request.watchIdle);
   }
 
-  #contextOf(session: Session, requestNumber: number, watchIdle: WatchIdle | undefined): FetchContext {
-    let onAdded: (() => void) | undefined;
-    const read = session.partitions.beginRequest(session.lastUsedMs, (woken) => {
-      read.push(woken);
-      partitions.push(woken.fetch);
-      onAdded?.();
-    });
-    const partitions = read.map(({ fetch }) => fetch);
-    return {
-      errorCode: ErrorCode.NONE,
-      earlyCompletion: session.earlyCompletion,
-      partitions,
-      onAdded: (listener) => {
-        onAdded = listener;
-        return () => {
-          onAdded = undefined;
-        };
-      },
-      preview: (results) => results.map((result, index) => hasChanged(read[index]!, result)),
-      throttledSessionId: session.id,
-      finish: (results) => {
-        const included = results.map((result, index) => noteResult(session, read[index]!, result, requestNumber));
-        const isLatest = requestNumber === session.requestCount && this.#sessions.get(session.id) === session;
-        if (isLatest) session.partitions.endRequest({ read, results }, this.#clock.monotonicMs(), watchIdle);
-        return { sessionId: session.id, included };
-      },
-    };
+  included(): readonly FetchedPartition[] {
+    return this.id === NO_SESSION ? this.partitions.active : this.partitions.active.filter(hasChanged);
+  }
+
+  finish(included: readonly FetchedPartition[]): number {
+    const isFirst = this.id === NO_SESSION;
+    for (const partition of included) {
+      const result = partition.result!;
+      partition.sentHighWatermark = knownHighWatermark(result);
+      partition.sentStartOffset = result.logStartOffset;
+      // Otherwise busy partitions could use up the byte limit in every response.
+      if (!isFirst && result.records !== undefined) this.partitions.readLast(partition);
+    }
+    if (isFirst) this.#open(this);
+    if (this.id === NO_SESSION) this.partitions.close();
+    return this.id;
+  }
+
+  abandon(): number {
+    this.partitions.discard();
+    if (this.id === NO_SESSION) this.partitions.close();
+    return this.id;
   }
 }
 
-function updatePartitions(session: Session, request: SessionRequest, requestNumber: number): void {
-  for (const topic of request.forgotten) {
-    for (const partition of topic.partitions) session.partitions.forget(keyOf(topic, partition, session));
-  }
-  for (const fetch of request.partitions) {
-    session.partitions.put(keyOf(fetch, fetch.partition, session), fetch, requestNumber);
-  }
-}
-
-/** Returns whether the response must include the partition, and remembers what the client will know from it. */
-function noteResult(session: Session, known: SessionPartition, result: ReadResult, requestNumber: number): boolean {
-  const isIncluded = hasChanged(known, result);
-  // The client ignores this result if it has sent another fetch offset in the meantime.
-  const isSuperseded = known.lastRequest > requestNumber;
-  if (!isIncluded || isSuperseded) return isIncluded;
-  rememberSent(known, result);
-  // Otherwise busy partitions could use up the byte limit in every response.
-  if (result.records !== undefined) session.partitions.readLast(known);
-  return true;
-}
-
-function rememberSent(known: SessionPartition, result: ReadResult): void {
-  known.highWatermark = knownHighWatermark(result);
-  known.logStartOffset = result.logStartOffset;
-}
-
-function hasChanged(known: SessionPartition, result: ReadResult): boolean {
+function hasChanged({ result, sentHighWatermark, sentStartOffset }: FetchedPartition): boolean {
+  if (result === undefined) return false;
   return (
     result.records !== undefined ||
     result.divergingEpoch !== undefined ||
     result.preferredReadReplica >= 0 ||
     result.errorCode !== ErrorCode.NONE ||
-    result.highWatermark !== known.highWatermark ||
-    result.logStartOffset !== known.logStartOffset
+    result.highWatermark !== sentHighWatermark ||
+    result.logStartOffset !== sentStartOffset
   );
 }
 
@@ -273,31 +208,4 @@ function hasChanged(known: SessionPartition, result: ReadResult): boolean {
  */
 function knownHighWatermark({ errorCode, divergingEpoch, highWatermark }: ReadResult): Offset {
   return errorCode === ErrorCode.NONE && divergingEpoch === undefined ? highWatermark : -1;
-}
-
-function keyOf(
-  { topic, topicId }: { readonly topic: string; readonly topicId: Uuid },
-  partition: number,
-  { usesTopicIds }: { readonly usesTopicIds: boolean },
-): string {
-  return `${usesTopicIds ? topicId : topic}/${partition}`;
-}
-
-function sessionless(partitions: readonly PartitionFetch[]): FetchContext {
-  return {
-    errorCode: ErrorCode.NONE,
-    partitions,
-    earlyCompletion: NO_EARLY_COMPLETION,
-    preview: includeAll,
-    throttledSessionId: NO_SESSION,
-    finish: (results) => ({ sessionId: NO_SESSION, included: includeAll(results) }),
-  };
-}
-
-function includeAll(results: readonly ReadResult[]): readonly boolean[] {
-  return results.map(() => true);
-}
-
-function failed(errorCode: ErrorCode): FetchContext {
-  return { ...sessionless([]), errorCode };
 }

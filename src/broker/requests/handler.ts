@@ -5,6 +5,7 @@ import type { Api, DecodedFields, EncodableFields, Fields } from '../../protocol
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
 import type { Access } from '../../security/access.ts';
 import type { RequestUsage } from '../quotas/client-quotas.ts';
+import type { HandlerFailures } from './handler-failures.ts';
 import type { Rights } from './rights.ts';
 
 export interface RequestHeader {
@@ -32,6 +33,8 @@ export interface InPlaceRequest extends RequestHeader {
   readonly connection: Connection;
   /** The handler checks the rights itself. */
   readonly access: Access;
+  /** For a handler that fails after it has returned. */
+  readonly failures: HandlerFailures;
   /** Takes the request. The handler must answer the slot once, now or later. */
   accept(): ReplySlot;
 }

@@ -35,6 +35,7 @@ class InPlaceDispatch implements InPlaceRequest {
   isFlexible = false;
   connection!: InPlaceConnection;
   access: Access = FULL_ACCESS;
+  readonly failures: DispatchDependencies['failures'];
   #slot: ReplySlot | undefined;
   /** Where the next request of the same read begins. Nothing that `#admits` checks can change before that one. */
   #lastBytes: Buffer | undefined;
@@ -53,6 +54,7 @@ class InPlaceDispatch implements InPlaceRequest {
       assert(options.audit?.covers(handler.api) !== true, 'a request that is audited is decoded');
       this.#handlersByKey[handler.api.key] = handler;
     }
+    this.failures = dependencies.failures;
     this.#dependencies = dependencies;
     this.#options = options;
   }

@@ -12,6 +12,8 @@ export class LogOffsets {
   #recoveryPoint: Offset = 0;
   #replicatedTo: Offset | undefined;
   #truncations = 0;
+  /** Called when records were removed from either end. The rest of the log may not have changed yet. */
+  onTrim: (() => void) | undefined;
 
   /** Offset of the partition's first record: Kafka's logStartOffset. */
   get start(): Offset {
@@ -79,6 +81,7 @@ export class LogOffsets {
     this.#start = Math.max(this.#start, offset);
     this.#localStart = Math.max(this.#localStart, offset);
     this.#boundHighWatermark();
+    this.onTrim?.();
   }
 
   /** All segments are gone, and the next one begins at `offset`. */
@@ -96,6 +99,7 @@ export class LogOffsets {
     this.#end = end;
     this.#recoveryPoint = Math.min(this.#recoveryPoint, end);
     this.#boundHighWatermark();
+    this.onTrim?.();
   }
 
   #boundHighWatermark(): void {

@@ -266,6 +266,11 @@ export class Log {
     return read(this.#parts, offset, options);
   }
 
+  /** Sets the one listener for the removal of records from either end. It must not read or change records. */
+  onTrim(listener: () => void): void {
+    this.#parts.offsets.onTrim = listener;
+  }
+
   /** Loads what a `read` at `offset` needs from the disk. Undefined if it needs nothing. Never rejects. */
   warm(offset: Offset): Promise<void> | undefined {
     return warm(this.#parts, offset);

@@ -1,29 +1,57 @@
 /** Fetch (1), versions 4-18: sessions (KIP-227), topic ids from 13, isolation, byte limits and waiting. */
 
 import { partsLength } from '../../../base/file-region.ts';
+import type { Connection } from '../../../network/connection.ts';
+import type { ReplySlot } from '../../../network/reply-queue.ts';
 import { type FetchRequest, type FetchResponse, fetch } from '../../../protocol/apis/fetch.ts';
+import { decoderFor } from '../../../protocol/codec.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { encodeResponseFrame } from '../../../protocol/frames.ts';
-import { type FetchDependencies, fetchPartitions, releaseAll } from '../../../replication/fetch-partitions.ts';
+import type { Reader } from '../../../protocol/reader.ts';
+import type { Cancellation, FetchedPartition, ReadRequest } from '../../../replication/fetch-partitions.ts';
 import type { FetchParams, PartitionFetch, ReadResult } from '../../../replication/partition-fetch.ts';
 import { replicaSelectorOf, selectReplicaInRack } from '../../../replication/replica-selector.ts';
 import type { ServedPartition } from '../../../replication/served-partition.ts';
-import { FULL_ACCESS } from '../../../security/access.ts';
+import { type Access, FULL_ACCESS } from '../../../security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
+import type { RequestUsage } from '../../quotas/client-quotas.ts';
 import type { BrokerServices } from '../../services.ts';
-import { CLOSE, handler, type Outcome, type RequestContext } from '../handler.ts';
+import { cancellationOf } from '../cancellation.ts';
+import { type FetchContext, keyOf } from '../fetch-context.ts';
+import type { FetchingClient } from '../fetch-sessions.ts';
+import {
+  CLOSE,
+  handler,
+  type InPlaceRequest,
+  type Outcome,
+  type RequestContext,
+  type RequestHeader,
+} from '../handler.ts';
+import type { HandlerFailures } from '../handler-failures.ts';
 import { LeaderHints } from '../leader-hints.ts';
 import { fetchMetadata, isMetadataFetch } from './fetch-metadata.ts';
 
 type TopicResponse = FetchResponse['responses'][number];
 type PartitionResponse = TopicResponse['partitions'][number];
+type Sender = Pick<RequestContext, 'connection' | 'access' | 'usage'>;
+
+/** Takes the response to a request. */
+interface Responder {
+  respond(response: FetchResponse): void;
+  fail(error: unknown): void;
+}
 
 const READ_COMMITTED = 1;
+const NO_RECORDS = Buffer.alloc(0);
+const NO_ENDPOINTS: FetchResponse['nodeEndpoints'] = [];
+/** A struct whose fields have their defaults. */
+const DEFAULTS = {};
 
 export const handleFetch = (services: BrokerServices) =>
   handler(fetch, 'checked by the handler', (request, context) => handleRequest(services, request, context), {
     skipsServingGate: true,
+    inPlace: (body, request) => serveInPlace(services, body, request),
   });
 
 async function handleRequest(
@@ -41,105 +69,172 @@ async function handleRequest(
   }
   if (!roles.broker) return { errorCode: ErrorCode.INVALID_REQUEST, sessionId: 0, responses: [] };
   if (!services.servingGate.isOpen && !(await services.servingGate.pass())) return CLOSE;
-  const { clock } = services;
-  const usesTopicIds = context.header.apiVersion >= fetch.since.topicIds;
-  const params = paramsOf(request, context, services);
-  const { access } = context;
-  const isFollower = params.follower !== undefined;
-  const mayReplicate = isFollower && access.allows(Operation.clusterAction, ResourceType.cluster, CLUSTER_NAME);
-  if (mayReplicate) context.usage?.exempt();
-  const findPartition = partitionFinder(services, access, { usesTopicIds, isFollower, mayReplicate });
-  const session = services.fetchSessions.begin({
-    sessionId: request.sessionId,
-    sessionEpoch: request.sessionEpoch,
-    usesTopicIds,
-    isFollower,
-    partitions: partitionsOf(request),
-    forgotten: request.forgottenTopicsData,
-    watchIdle: mayReplicate ? (each, wake) => watchIdle(findPartition(each), each, wake) : undefined,
+  return new Promise((respond, fail) => {
+    new PartitionsFetch(services, request, context.header.apiVersion, context, { respond, fail }).start(request);
   });
-  if (session.errorCode !== ErrorCode.NONE) return { errorCode: session.errorCode, sessionId: 0, responses: [] };
-  const { partitions, earlyCompletion, onAdded } = session;
-  const results = await fetchPartitions(partitions, params, {
-    clock,
-    cancellation: context.cancellation,
-    earlyCompletion,
-    onAdded,
-    findPartition,
-  });
-  if (context.cancellation.cancelled) {
-    releaseAll(results);
-    return { responses: [], sessionId: 0 };
+}
+
+/** A decoded Fetch has no views of the request's bytes, so it may outlive them. */
+function serveInPlace(services: BrokerServices, body: Reader, sender: InPlaceRequest): void {
+  const request = decoderFor(fetch.request, sender.apiVersion)(body) as FetchRequest;
+  if (isMetadataFetch(request)) return;
+  new PartitionsFetch(services, request, sender.apiVersion, sender, new SlotResponder(sender, request)).start(request);
+}
+
+class SlotResponder implements Responder, RequestHeader {
+  readonly apiKey = fetch.key;
+  readonly apiVersion: number;
+  readonly correlationId: number;
+  readonly clientId: string | null;
+  readonly #request: FetchRequest;
+  readonly #failures: HandlerFailures;
+  readonly #slot: ReplySlot;
+
+  constructor(sender: InPlaceRequest, request: FetchRequest) {
+    this.apiVersion = sender.apiVersion;
+    this.correlationId = sender.correlationId;
+    this.clientId = sender.clientId;
+    this.#request = request;
+    this.#failures = sender.failures;
+    this.#slot = sender.accept();
   }
-  if (context.usage !== undefined && !isFollower) {
-    const body = responsesOf(partitions, results, session.preview(results), context, services);
-    const throttleTimeMs = context.usage.countFetched(
-      partsLength(encodeResponseFrame(fetch, context.header.apiVersion, 0, { sessionId: 0, ...body })),
-    );
+
+  respond(response: FetchResponse): void {
+    this.#slot.answer(encodeResponseFrame(fetch, this.apiVersion, this.correlationId, response));
+  }
+
+  fail(error: unknown): void {
+    this.#slot.answer(this.#failures.replyTo(fetch, this, this.#request, error));
+  }
+}
+
+/** One request for the records of partitions, from its start to its response. */
+class PartitionsFetch implements ReadRequest, FetchingClient {
+  readonly params: FetchParams;
+  readonly cancellation: Cancellation;
+  readonly access: Access;
+  readonly connection: Connection;
+  readonly usesTopicIds: boolean;
+  readonly isFollower: boolean;
+  readonly #mayReplicate: boolean;
+  readonly #services: BrokerServices;
+  readonly #version: number;
+  readonly #usage: RequestUsage | undefined;
+  readonly #responder: Responder;
+  #context!: FetchContext;
+
+  constructor(services: BrokerServices, request: FetchRequest, version: number, sender: Sender, responder: Responder) {
+    this.params = paramsOf(request, version, sender, services);
+    this.cancellation = cancellationOf(sender.connection);
+    this.access = sender.access;
+    this.connection = sender.connection;
+    this.usesTopicIds = version >= fetch.since.topicIds;
+    this.isFollower = this.params.follower !== undefined;
+    this.#mayReplicate =
+      this.isFollower && this.access.allows(Operation.clusterAction, ResourceType.cluster, CLUSTER_NAME);
+    this.#services = services;
+    this.#version = version;
+    this.#usage = sender.usage;
+    this.#responder = responder;
+  }
+
+  start(request: FetchRequest): void {
+    if (this.#mayReplicate) this.#usage?.exempt();
+    const context = this.#services.fetchSessions.begin(request, this);
+    if (typeof context === 'number') {
+      this.#responder.respond({ errorCode: context, sessionId: 0, responses: [] });
+      return;
+    }
+    this.#context = context;
+    context.partitions.read(this);
+  }
+
+  /** Finds only partitions that the client may fetch. */
+  findPartition({ topic, topicId, partition }: PartitionFetch): ServedPartition | ErrorCode {
+    const { replicas, topics } = this.#services;
+    const found = this.usesTopicIds ? replicas.findById(topicId, partition) : replicas.find(topic, partition);
+    if (this.access === FULL_ACCESS) return found;
+    const name = this.usesTopicIds ? topics.topicName(topicId) : topic;
+    const mayFetch = this.isFollower
+      ? this.#mayReplicate
+      : name === undefined || this.access.allows(Operation.read, ResourceType.topic, name);
+    return mayFetch ? found : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+  }
+
+  complete(): void {
+    const context = this.#context;
+    if (this.cancellation.cancelled) {
+      context.abandon();
+      this.#responder.respond({ sessionId: 0, responses: [] });
+      return;
+    }
+    const included = context.included();
+    const response = this.#responseOf(included);
+    const throttleTimeMs = this.isFollower ? 0 : this.#countForQuota(response);
     if (throttleTimeMs > 0) {
-      releaseAll(results);
-      return { throttleTimeMs, sessionId: session.throttledSessionId, responses: [] };
+      this.#responder.respond({ throttleTimeMs, sessionId: context.abandon(), responses: [] });
+      return;
     }
+    if (!this.isFollower) countBytesSent(included, this.#services);
+    response.sessionId = context.finish(included);
+    this.#responder.respond(response);
   }
-  const { sessionId, included } = session.finish(results);
-  if (!isFollower) countBytesSent(partitions, results, included, services);
-  const response = responsesOf(partitions, results, included, context, services);
-  // Followers know the addresses of brokers from the metadata.
-  return { sessionId, ...response, ...(isFollower && { nodeEndpoints: [] }) };
-}
 
-/** Finds only partitions that the client may fetch. */
-function partitionFinder(
-  { replicas, topics }: BrokerServices,
-  access: RequestContext['access'],
-  request: { readonly usesTopicIds: boolean; readonly isFollower: boolean; readonly mayReplicate: boolean },
-): FetchDependencies['findPartition'] {
-  const { usesTopicIds, isFollower, mayReplicate } = request;
-  const canFetch = (topic: string | undefined): boolean =>
-    isFollower ? mayReplicate : topic === undefined || access.allows(Operation.read, ResourceType.topic, topic);
-  return ({ topic, topicId, partition }) => {
-    const found = usesTopicIds ? replicas.findById(topicId, partition) : replicas.find(topic, partition);
-    if (access === FULL_ACCESS) return found;
-    const name = usesTopicIds ? topics.topicName(topicId) : topic;
-    return canFetch(name) ? found : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-  };
-}
+  fail(error: unknown): void {
+    this.#context.abandon();
+    this.#responder.fail(error);
+  }
 
-function watchIdle(
-  found: ServedPartition | ErrorCode,
-  position: PartitionFetch,
-  wake: () => void,
-): (() => void) | undefined {
-  if (typeof found === 'number' || !found.isIdleAt(position)) return undefined;
-  return found.onReadable(wake, { uncommitted: true });
-}
+  /** Returns the throttle time. */
+  #countForQuota(response: FetchResponse): number {
+    return this.#usage?.countFetched(partsLength(encodeResponseFrame(fetch, this.#version, 0, response))) ?? 0;
+  }
 
-function partitionsOf({ topics }: FetchRequest): PartitionFetch[] {
-  const fetches: PartitionFetch[] = [];
-  for (const { topic, topicId, partitions } of topics) {
-    for (const partition of partitions) {
-      fetches.push({
-        topic,
-        topicId,
-        partition: partition.partition,
-        offset: partition.fetchOffset,
-        maxBytes: partition.partitionMaxBytes,
-        // In Fetch, unlike in ListOffsets, every negative epoch means that the client does not know it.
-        currentLeaderEpoch: Math.max(-1, partition.currentLeaderEpoch),
-        lastFetchedEpoch: partition.lastFetchedEpoch,
-        logStartOffset: partition.logStartOffset,
-      });
+  #responseOf(included: readonly FetchedPartition[]): FetchResponse & { sessionId: number } {
+    const { quorum, topics } = this.#services;
+    const responses = new TopicResponses();
+    let hints: LeaderHints | undefined;
+    for (const { fetch: position, result } of included) {
+      let leader: PartitionResponse['currentLeader'];
+      if (isLedElsewhere(result!) && this.#version >= fetch.since.leaderHints) {
+        hints ??= new LeaderHints(quorum.image(), this.connection.listenerName);
+        leader = hints.leaderOf(topics.topicName(position.topicId) ?? '', position.partition);
+      }
+      responses.of(position).push(partitionResponse(position.partition, result!, leader ?? DEFAULTS, this.#version));
     }
+    // Followers know the addresses of brokers from the metadata.
+    const nodeEndpoints = hints === undefined || this.isFollower ? NO_ENDPOINTS : hints.endpoints();
+    return { sessionId: 0, responses: responses.topics, nodeEndpoints };
   }
-  return fetches;
 }
 
-function paramsOf(request: FetchRequest, context: RequestContext, services: BrokerServices): FetchParams {
+/** Groups the partitions of a response by topic, in the order in which they were read. */
+class TopicResponses {
+  readonly topics: (TopicResponse & { readonly partitions: PartitionResponse[] })[] = [];
+  #lastKey: string | undefined;
+  #last!: PartitionResponse[];
+  /** Most responses have one topic and need no map. */
+  #byKey: Map<string, PartitionResponse[]> | undefined;
+
+  of(position: PartitionFetch): PartitionResponse[] {
+    const key = keyOf(position);
+    if (key === this.#lastKey) return this.#last;
+    if (this.#lastKey !== undefined) this.#byKey = (this.#byKey ?? new Map()).set(this.#lastKey, this.#last);
+    const known = this.#byKey?.get(key);
+    this.#lastKey = key;
+    this.#last = known ?? [];
+    if (known === undefined)
+      this.topics.push({ topic: position.topic, topicId: position.topicId, partitions: this.#last });
+    return this.#last;
+  }
+}
+
+function paramsOf(request: FetchRequest, version: number, sender: Sender, services: BrokerServices): FetchParams {
   const follower = followerOf(request);
   const maxBytes = Math.min(
     request.maxBytes,
     services.config().get('fetch.max.bytes'),
-    follower === undefined ? (context.usage?.maxFetchBytes ?? Number.POSITIVE_INFINITY) : Number.POSITIVE_INFINITY,
+    follower === undefined ? (sender.usage?.maxFetchBytes ?? Number.POSITIVE_INFINITY) : Number.POSITIVE_INFINITY,
   );
   return {
     minBytes: Math.min(request.minBytes, maxBytes),
@@ -147,8 +242,8 @@ function paramsOf(request: FetchRequest, context: RequestContext, services: Brok
     maxWaitMs: request.maxWaitMs,
     isolation: request.isolationLevel === READ_COMMITTED ? 'read_committed' : 'read_uncommitted',
     follower,
-    allowsFollowers: context.header.apiVersion >= fetch.since.followerReads,
-    selectReplica: follower === undefined ? replicaSelectorFor(request, context, services) : undefined,
+    allowsFollowers: version >= fetch.since.followerReads,
+    selectReplica: follower === undefined ? replicaSelectorFor(request, sender, services) : undefined,
   };
 }
 
@@ -162,7 +257,7 @@ function followerOf({ replicaId, replicaState }: FetchRequest): FetchParams['fol
 /** Undefined if the consumer reads from the leader in any case. */
 function replicaSelectorFor(
   { rackId }: FetchRequest,
-  { connection }: RequestContext,
+  { connection }: Sender,
   services: BrokerServices,
 ): FetchParams['selectReplica'] {
   if (rackId === '' || replicaSelectorOf(services.config().get('replica.selector.class')) !== 'rack') return undefined;
@@ -176,47 +271,11 @@ function replicaSelectorFor(
   return (leadership, offset) => selectReplicaInRack(leadership, { offset, rack: rackId }, racks, services);
 }
 
-function countBytesSent(
-  fetches: readonly PartitionFetch[],
-  results: readonly ReadResult[],
-  included: readonly boolean[],
-  { topics, replicas: { statistics } }: BrokerServices,
-): void {
-  for (let index = 0; index < fetches.length; index++) {
-    const records = included[index] === true ? results[index]!.records : undefined;
-    if (records === undefined) continue;
-    const { topic, topicId } = fetches[index]!;
-    statistics.topic(topic === '' ? (topics.topicName(topicId) ?? '') : topic).bytesOut += records.length;
+function countBytesSent(included: readonly FetchedPartition[], { replicas }: BrokerServices): void {
+  for (const { result, source } of included) {
+    const { records } = result!;
+    if (records !== undefined) replicas.statistics.topic((source as ServedPartition).topic).bytesOut += records.length;
   }
-}
-
-/** Groups the included results by topic, in the order in which the partitions were read. */
-function responsesOf(
-  fetches: readonly PartitionFetch[],
-  results: readonly ReadResult[],
-  included: readonly boolean[],
-  { header: { apiVersion }, connection }: RequestContext,
-  { quorum, topics }: BrokerServices,
-): Pick<FetchResponse, 'responses' | 'nodeEndpoints'> {
-  const hints =
-    apiVersion < fetch.since.leaderHints ? undefined : new LeaderHints(quorum.image(), connection.listenerName);
-  const responses: (TopicResponse & { readonly partitions: PartitionResponse[] })[] = [];
-  const byTopic = new Map<string, PartitionResponse[]>();
-  for (let index = 0; index < fetches.length; index++) {
-    if (included[index] !== true) continue;
-    const { topic, topicId, partition } = fetches[index]!;
-    const result = results[index]!;
-    const key = apiVersion >= fetch.since.topicIds ? topicId : topic;
-    let partitions = byTopic.get(key);
-    if (partitions === undefined) {
-      partitions = [];
-      byTopic.set(key, partitions);
-      responses.push({ topic, topicId, partitions });
-    }
-    const leader = isLedElsewhere(result) ? hints?.leaderOf(topics.topicName(topicId) ?? '', partition) : undefined;
-    partitions.push(partitionResponse(partition, result, leader ?? {}, apiVersion));
-  }
-  return { responses, nodeEndpoints: hints?.endpoints() ?? [] };
 }
 
 function isLedElsewhere({ errorCode }: ReadResult): boolean {
@@ -236,13 +295,11 @@ function partitionResponse(
     highWatermark: result.highWatermark,
     lastStableOffset: result.lastStableOffset,
     logStartOffset: result.logStartOffset,
-    divergingEpoch: result.divergingEpoch ?? {},
+    divergingEpoch: result.divergingEpoch ?? DEFAULTS,
     currentLeader,
-    snapshotId: {},
+    snapshotId: DEFAULTS,
     abortedTransactions: result.abortedTransactions,
     preferredReadReplica: result.preferredReadReplica,
     records: result.records ?? NO_RECORDS,
   };
 }
-
-const NO_RECORDS = Buffer.alloc(0);

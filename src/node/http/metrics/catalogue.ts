@@ -33,7 +33,7 @@ export const METRICS = {
   ),
   fetchRequests: counter(
     'kafka_server_brokertopicmetrics_totalfetchrequests_total',
-    'Fetches; each partition of a request counts.',
+    'Fetches; each partition that a request reads counts. One without news is read about once a second.',
     TOPIC,
   ),
   failedFetchRequests: counter(
