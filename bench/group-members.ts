@@ -1,4 +1,5 @@
 /** Group members for `groups.ts`. They send heartbeats and take part in rebalances, but read no records. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock } from '../src/base/clock.ts';
 import { systemRandom } from '../src/base/random.ts';
 import { newUuid } from '../src/base/uuid.ts';
@@ -26,8 +27,6 @@ const HEARTBEAT_MS = 3000;
 const SESSION_MS = 45_000;
 const REBALANCE_MS = 60_000;
 const PROTOCOL = { protocolType: 'consumer', protocolName: 'range' } as const;
-
-const pause = (ms: number): Promise<void> => new Promise((resolve) => void systemClock.after(ms, resolve));
 
 /** Delays the first heartbeat by a random time, because members of real groups do not send them all at once. */
 const randomDelayMs = (ms: number): number => Math.ceil(systemRandom.fraction() * ms);
@@ -64,7 +63,7 @@ export class ClassicBenchMember implements BenchMember {
     while (!this.#left) {
       if (this.assignedIn === undefined) await this.#rebalance();
       else {
-        await pause(this.#heartbeats++ === 0 ? randomDelayMs(HEARTBEAT_MS) : HEARTBEAT_MS);
+        await sleep(this.#heartbeats++ === 0 ? randomDelayMs(HEARTBEAT_MS) : HEARTBEAT_MS);
         if (!this.#left) await this.#heartbeat();
       }
     }

@@ -10,7 +10,7 @@ import type { SluiceErrorCode } from '../base/error-codes.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
 import { WakeUp } from '../base/wake-up.ts';
 import { decodeResponseFrame, encodeRequestFrame, responseCorrelationId } from '../protocol/frames.ts';
-import { UnsupportedField } from '../protocol/message-errors.ts';
+import { UnencodableMessage, UnsupportedField } from '../protocol/message-errors.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
 import { type FrameAllocator, freshMemory } from './frame-memory.ts';
 import { FRAME_PREFIX_BYTES, FrameReader } from './frame-reader.ts';
@@ -360,7 +360,12 @@ class BrokerChannel implements Channel {
     try {
       return encodeRequestFrame(api, version, { correlationId, clientId: this.#options.clientId }, body);
     } catch (error) {
-      if (!(error instanceof UnsupportedField)) throw error;
+      if (!(error instanceof UnencodableMessage)) throw error;
+      if (!(error instanceof UnsupportedField)) {
+        throw new SluiceError('INVALID_ARGUMENT', `a value does not fit into a ${api.name} request: ${error.message}`, {
+          cause: error,
+        });
+      }
       throw new SluiceError('UNSUPPORTED_VERSION', `the broker is too old for this request: ${error.message}`, {
         remedy: 'Upgrade the broker, or do without this option.',
         cause: error,

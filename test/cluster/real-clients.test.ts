@@ -2,11 +2,13 @@
  * Runs producers and consumer groups of every client, with both group protocols, and kills one leader after the other.
  * Before the next kill, every producer must write again and every group must have read all records.
  */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { freshSeed } from '../../src/base/random-tests.test-support.ts';
 import { clusterUnderTest, describeSetup, LIGHT_LAYOUTS } from '../harness/cluster/drawn-cluster.ts';
 import { startCluster } from '../harness/cluster/start-cluster.ts';
@@ -14,7 +16,6 @@ import type { Invocation } from '../harness/system/toolchain.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';
 import { describeAnomalies } from './checker/anomalies.ts';
 import { distribution, killLeader } from './faults/failover.ts';
-import { pause } from './faults/fault.ts';
 import { findWorkloadClient, WORKLOAD_CLIENTS, type WorkloadClient } from './workload/programs.ts';
 import { Workload } from './workload/workload.ts';
 
@@ -60,7 +61,7 @@ test('every client continues to write and read after leaders and coordinators ar
   const reads: number[] = [];
   for (const broker of [...cluster.brokers, ...cluster.brokers]) {
     if (gaps.length > 0) await cluster.moveFromZooKeeper();
-    await pause(KILL_INTERVAL_MS);
+    await sleep(KILL_INTERVAL_MS);
     const view = await cluster.view(TOPIC);
     const led = view?.partitions.find(({ leader }) => leader === broker.id);
     // A cluster with one voter elects no leaders without it.

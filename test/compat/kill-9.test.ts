@@ -4,6 +4,7 @@
  *
  * SLUICE_KILLS sets the number of kills (default: 8). SLUICE_SEED=n repeats the random times of a run.
  */
+
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -11,6 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { freshSeed } from '../../src/base/random-tests.test-support.ts';
 import { type Client, runAll, runOne } from '../harness/clients/client.ts';
 import { findFirst } from '../harness/clients/clients.ts';
@@ -59,12 +61,12 @@ test('no acknowledged record is lost or duplicated when the broker is killed at 
 
   for (let kill = 1; kill <= KILLS; kill++) {
     await producer.waitForAcknowledgements(100);
-    await pause(random() * MAX_DELAY_MS);
+    await sleep(random() * MAX_DELAY_MS);
     await killBroker(brokers.at(-1)!);
     if (kill % KILLS_PER_RECOVERY_KILL === 0) {
       const starting = await startTarget({ ...options, waitUntilReady: false });
       brokers.push(starting);
-      await pause(random() * MAX_RECOVERY_DELAY_MS);
+      await sleep(random() * MAX_RECOVERY_DELAY_MS);
       await killBroker(starting);
     }
     brokers.push(await startTarget(options));
@@ -85,10 +87,6 @@ function seededRandom(seed: number): () => number {
     mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
   };
-}
-
-function pause(delayMs: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, delayMs));
 }
 
 async function killBroker(broker: RunningBroker): Promise<void> {
@@ -139,7 +137,7 @@ function startProducer(python: Invocation, bootstrap: string): TestProducer {
           performance.now() < deadline,
           `not ${count} acknowledgements within ${ACKNOWLEDGEMENT_TIMEOUT_MS} ms`,
         );
-        await pause(10);
+        await sleep(10);
       }
     },
     finish: async () => {

@@ -5,11 +5,13 @@
  * - SLUICE_FLINK_FAULTS is the number of faults (3).
  * - SLUICE_SEED=n repeats the numbers and pauses.
  */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { seededRandom } from '../../src/base/random.ts';
 import { freshSeed } from '../../src/base/random-tests.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
@@ -29,8 +31,6 @@ const MAX_PAUSE_MS = 500;
 const RESULT_TIMEOUT_MS = 300_000;
 const POLL_MS = 50;
 const MAX_OUTPUT_TAIL = 5000;
-
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 test('Apache Flink writes each result exactly once while its job fails and processes are killed', async (context) => {
   const classPath = requireToolchain(context, await findRunningSums());
@@ -58,7 +58,7 @@ test('Apache Flink writes each result exactly once while its job fails and proce
     const deadline = performance.now() + RESULT_TIMEOUT_MS;
     while (!outputs.every(isReached)) {
       if (performance.now() > deadline) assert.fail(`not reached: ${what}\n${job.output().slice(-MAX_OUTPUT_TAIL)}`);
-      await pause(POLL_MS);
+      await sleep(POLL_MS);
     }
   };
   const faults = [
@@ -76,7 +76,7 @@ test('Apache Flink writes each result exactly once while its job fails and proce
   for (let fault = 0; fault < FAULTS; fault++) {
     const counts = outputs.map(countOf);
     await waitFor(`new results before fault ${fault}`, (sums, output) => countOf(sums) > counts[output]!);
-    await pause(below(MAX_PAUSE_MS));
+    await sleep(below(MAX_PAUSE_MS));
     await faults[fault % faults.length]!();
   }
   const expected = await input.stop();

@@ -98,6 +98,7 @@ describe('the API of the console', () => {
   it('creates, extends, empties and deletes a topic', async () => {
     const configs = { 'retention.ms': '1000000' };
     await page.call('POST', '/api/topics', { name: 'new', partitions: 1, configs });
+    assert.equal(await page.failure('POST', '/api/topics', { name: 'huge', partitions: 2 ** 40 }), 'INVALID_ARGUMENT');
     assert.equal(await page.failure('POST', '/api/topics', { name: 'new' }), 'TOPIC_ALREADY_EXISTS');
     assert.ok((await page.call<TopicSummary[]>('GET', '/api/topics')).some(({ name }) => name === 'new'));
     await page.call('POST', '/api/topics/new/partitions', { count: 3 });

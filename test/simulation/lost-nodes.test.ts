@@ -21,11 +21,11 @@ async function startCluster(context: TestContext, options: Partial<WorldOptions>
     ...options,
   });
   context.after(() => world.close());
-  const until = async (what: string, isTrue: () => boolean, withinMs = 30_000): Promise<void> => {
+  const simulateUntil = async (what: string, isTrue: () => boolean, withinMs = 30_000): Promise<void> => {
     assert.ok(await world.runUntil(isTrue, withinMs), `${what} within ${withinMs} ms`);
   };
   for (const host of world.hosts) host.start();
-  await until('all nodes start', () => world.hosts.every(({ hasStarted }) => hasStarted));
+  await simulateUntil('all nodes start', () => world.hosts.every(({ hasStarted }) => hasStarted));
   await world.runFor(2000);
   const leader = world.hosts.find(({ services }) => services!.quorum.peers!()!.state.role.kind === 'leader')!;
   const cut = (host: SimulatedHost, ...others: readonly SimulatedHost[]): void => {
@@ -40,29 +40,29 @@ async function startCluster(context: TestContext, options: Partial<WorldOptions>
     SimulatedHost,
     SimulatedHost,
   ];
-  return { world, lines, until, cut, isFenced, leader, followers };
+  return { world, lines, simulateUntil, cut, isFenced, leader, followers };
 }
 
 const serves = (host: SimulatedHost): boolean => host.services!.servingGate.isOpen;
 
 test('a node that is cut off from the others serves no clients until the cut ends, and says why', async (context) => {
-  const { world, lines, until, cut, leader, followers } = await startCluster(context);
+  const { world, lines, simulateUntil, cut, leader, followers } = await startCluster(context);
   cut(leader, ...followers);
-  await until('the gate shuts', () => !serves(leader), 10_000);
+  await simulateUntil('the gate shuts', () => !serves(leader), 10_000);
   assert.match(leader.services!.servingGate.reason!, /reaches neither the controller nor the brokers \d, \d/);
   const waiting = lines.find((line) => line.includes(`${leader.name}  warn Waiting for a majority`));
   for (const { brokerId } of followers)
     assert.match(String(waiting), new RegExp(`controller ${brokerId}: .*b${brokerId}:9093`));
   assert.ok(followers.every(serves));
   world.network.heal();
-  await until('the gate opens', () => serves(leader), TWO_SESSIONS_MS);
+  await simulateUntil('the gate opens', () => serves(leader), TWO_SESSIONS_MS);
 });
 
 test('a broker that reaches other brokers but not the controllers serves no clients once it is fenced', async (context) => {
-  const { world, until, cut, leader } = await startCluster(context, { brokers: 5 });
+  const { world, simulateUntil, cut, leader } = await startCluster(context, { brokers: 5 });
   const broker = world.host(4);
   cut(broker, leader);
-  await until('the gate shuts', () => !serves(broker), 10_000);
+  await simulateUntil('the gate shuts', () => !serves(broker), 10_000);
   assert.match(broker.services!.servingGate.reason!, /has fenced it/);
 });
 
@@ -80,24 +80,24 @@ test('brokers keep serving if the majority of the controllers has stopped', asyn
 
 for (const role of ['a voter', 'an observer']) {
   test(`${role} with a full metadata disk is fenced until it has space again`, async (context) => {
-    const { world, until, isFenced, followers } = await startCluster(context, { brokers: 4 });
+    const { world, simulateUntil, isFenced, followers } = await startCluster(context, { brokers: 4 });
     const host = role === 'a voter' ? followers[0] : world.host(4);
     host.disk.fault = (operation, path) =>
       operation === 'write' && path.includes('__cluster_metadata') ? { code: 'ENOSPC' } : undefined;
     const admin = new Admin(world.client('operator'));
     admin.createTopic({ name: 'orders', partitions: 4, replicationFactor: 3 }).catch(() => undefined);
-    await until('it is fenced and serves no clients', () => isFenced(host) && !serves(host), 3000);
+    await simulateUntil('it is fenced and serves no clients', () => isFenced(host) && !serves(host), 3000);
     assert.match(host.services!.servingGate.reason!, /cannot write the metadata log/);
     await world.runFor(TWO_SESSIONS_MS);
     assert.ok(isFenced(host));
     host.disk.fault = undefined;
-    await until('it serves again', () => !isFenced(host) && serves(host), 3000);
+    await simulateUntil('it serves again', () => !isFenced(host) && serves(host), 3000);
     assert.ok(host.services!.quorum.image().topics.byName.has('orders'));
   });
 }
 
 test('a second process gets the id of a broker only after its session, and then the first one stops', async (context) => {
-  const { world, until, cut, leader } = await startCluster(context, { brokers: 4 });
+  const { world, simulateUntil, cut, leader } = await startCluster(context, { brokers: 4 });
   const original = world.host(4);
   const registration = () => leader.services!.quorum.image().brokers.get(4)!;
   const { epoch, logDirs } = registration();
@@ -116,17 +116,19 @@ test('a second process gets the id of a broker only after its session, and then 
   await world.runFor(TWO_SESSIONS_MS);
   assert.equal(await register(), ErrorCode.NONE);
   world.network.heal();
-  await until('the first process stops', () => !original.isUp);
+  await simulateUntil('the first process stops', () => !original.isUp);
   assert.match(String(original.failure), /node.id=4 was taken over by another broker/);
 });
 
 for (const quorum of ['raft', 'migrating'] as const) {
   test(`a voter that loses its disk does not help a former leader, whose successor it has elected (${quorum})`, async (context) => {
-    const { world, until, cut, leader: former, followers } = await startCluster(context, { quorum });
+    const { world, simulateUntil, cut, leader: former, followers } = await startCluster(context, { quorum });
     const stateOf = (host: SimulatedHost) => host.services?.quorum.peers?.()?.state;
     const formerEpoch = stateOf(former)!.epoch;
     cut(former, ...followers);
-    await until('the others elect a leader', () => followers.some((host) => stateOf(host)?.role.kind === 'leader'));
+    await simulateUntil('the others elect a leader', () =>
+      followers.some((host) => stateOf(host)?.role.kind === 'leader'),
+    );
     const successor = followers.find((host) => stateOf(host)?.role.kind === 'leader')!;
     const voter = followers.find((host) => host !== successor)!;
     const { epoch } = stateOf(successor)!;
@@ -139,7 +141,7 @@ for (const quorum of ['raft', 'migrating'] as const) {
     // If the voter followed it, both leaders could commit, and the voter could vote in the epoch of the successor again.
     assert.equal(await world.runUntil(() => stateOf(voter) !== undefined, 30_000), false);
     world.network.heal();
-    await until('the voter has restored its log', () => stateOf(voter)?.mayVote === true);
+    await simulateUntil('the voter has restored its log', () => stateOf(voter)?.mayVote === true);
     assert.ok(stateOf(voter)!.epoch >= epoch);
   });
 }

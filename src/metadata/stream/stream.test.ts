@@ -142,7 +142,7 @@ function startFollower(controller: Controller) {
   return { follower, changes, refusals };
 }
 
-async function until(condition: () => boolean, clock?: SimulatedClock): Promise<void> {
+async function turnUntil(condition: () => boolean, clock?: SimulatedClock): Promise<void> {
   for (let turn = 0; turn < 2000 && !condition(); turn++) {
     await new Promise(setImmediate);
     clock?.advance(1);
@@ -160,13 +160,13 @@ describe('the metadata stream', () => {
   it('starts with a snapshot and continues with records, with one image per read', async () => {
     const controller = new Controller();
     const { follower, changes } = startFollower(controller);
-    await until(() => changes.length === 1);
+    await turnUntil(() => changes.length === 1);
     same(follower.image, controller.image);
     assert.equal(changes[0]!.delta.featuresChanged, true);
     controller.commit([feature('second')]);
-    await until(() => changes.length === 2);
+    await turnUntil(() => changes.length === 2);
     controller.commit([feature('third'), feature('fourth')]);
-    await until(() => changes.length === 3);
+    await turnUntil(() => changes.length === 3);
     same(follower.image, controller.image);
     assert.equal(controller.snapshots, 1);
     controller.stop();
@@ -176,9 +176,9 @@ describe('the metadata stream', () => {
   it('applies a change that is larger than a read atomically', async () => {
     const controller = new Controller();
     const { follower, changes } = startFollower(controller);
-    await until(() => changes.length === 1);
+    await turnUntil(() => changes.length === 1);
     controller.commit(Array.from({ length: 100 }, (_, index) => feature(`f${index}`)));
-    await until(() => changes.length === 2);
+    await turnUntil(() => changes.length === 2);
     same(follower.image, controller.image);
     controller.stop();
     await follower.stop();
@@ -187,9 +187,9 @@ describe('the metadata stream', () => {
   it('gives a follower that is too far behind a new snapshot', async () => {
     const controller = new Controller({ maxBytes: 500 });
     const { follower, changes } = startFollower(controller);
-    await until(() => changes.length === 1);
+    await turnUntil(() => changes.length === 1);
     for (let index = 0; index < 50; index++) controller.commit([feature(`f${index}`)]);
-    await until(() => follower.image.offset === controller.image.offset);
+    await turnUntil(() => follower.image.offset === controller.image.offset);
     same(follower.image, controller.image);
     assert.equal(controller.snapshots, 2);
     controller.stop();
@@ -199,15 +199,15 @@ describe('the metadata stream', () => {
   it('follows the next controller from a snapshot, and never an earlier one', async () => {
     const controller = new Controller();
     const { follower, changes } = startFollower(controller);
-    await until(() => changes.length === 1);
+    await turnUntil(() => changes.length === 1);
     controller.replace();
-    await until(() => follower.image.epoch === 2, controller.clock);
+    await turnUntil(() => follower.image.epoch === 2, controller.clock);
     same(follower.image, controller.image);
     assert.equal(changes.at(-1)!.delta.featuresChanged, true);
 
     const earlier = new Controller();
     const previous = startFollower(earlier);
-    await until(() => previous.changes.length === 1);
+    await turnUntil(() => previous.changes.length === 1);
     await previous.follower.stop();
     const stale = new StreamFollower(
       { brokerId: 2, brokerEpoch: () => 7, image: follower.image },
@@ -233,12 +233,12 @@ describe('the metadata stream', () => {
     const controller = new Controller();
     controller.unreachable = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
     const { follower, refusals, changes } = startFollower(controller);
-    await until(() => refusals.length > 1, controller.clock);
+    await turnUntil(() => refusals.length > 1, controller.clock);
     assert.ok(refusals.every(Boolean));
     controller.unreachable = Object.assign(new Error('no route'), { code: 'EHOSTUNREACH' });
-    await until(() => refusals.at(-1) === false, controller.clock);
+    await turnUntil(() => refusals.at(-1) === false, controller.clock);
     controller.unreachable = undefined;
-    await until(() => changes.length === 1, controller.clock);
+    await turnUntil(() => changes.length === 1, controller.clock);
     controller.stop();
     await follower.stop();
   });

@@ -28,12 +28,12 @@ async function start(disk: SimulatedDisk, options: Partial<LogManagerOptions> = 
     { fileSystem: disk.boot(), clock, logger: silentLogger, random: seededRandom(3) },
   );
   const world = { disk, clock, manager };
-  await until(world, manager.open());
+  await runToEnd(world, manager.open());
   return world;
 }
 
 /** Runs the event loop until a promise settles. */
-async function until<Result>(
+async function runToEnd<Result>(
   { clock, disk }: Pick<World, 'clock' | 'disk'>,
   promise: Promise<Result>,
 ): Promise<Result> {
@@ -112,7 +112,7 @@ test('a log moves to another directory with all its state while it is appended t
     ...(fileSystem.find(path) as { entries: Map<string, unknown> }).entries.keys(),
   ];
   assert.ok(!names('/a').some((name) => name.includes('delete')), 'the old files are removed after the delay');
-  await until(world, manager.close());
+  await runToEnd(world, manager.close());
 });
 
 test('a move continues after a truncation, and after the start offset advances beyond the copy', async () => {
@@ -134,7 +134,7 @@ test('a move continues after a truncation, and after the start offset advances b
   const now = manager.get(T0)!;
   assert.deepEqual([now.startOffset, now.endOffset], [21, 23]);
   assert.deepEqual(readAll(now, 21), bytes);
-  await until(world, manager.close());
+  await runToEnd(world, manager.close());
 });
 
 test('a move to an unusable directory changes nothing and returns the reason', async () => {
@@ -161,7 +161,7 @@ test('a move to an unusable directory changes nothing and returns the reason', a
   assert.equal(manager.move(T0, '/a'), ErrorCode.KAFKA_STORAGE_ERROR);
   appendEach(log, ['c']);
   assert.equal(log.endOffset, 3);
-  await until(world, manager.close());
+  await runToEnd(world, manager.close());
 });
 
 test('a move can be cancelled, and ends when its topic is deleted', async () => {
@@ -182,7 +182,7 @@ test('a move can be cancelled, and ends when its topic is deleted', async () => 
   for (let turn = 0; turn < 50; turn++) await pass(world);
   const left = [...(world.disk.find('/b') as { entries: Map<string, unknown> }).entries.keys()];
   assert.ok(!left.some((name) => name.startsWith('t-')), left.join(' '));
-  await until(world, manager.close());
+  await runToEnd(world, manager.close());
 });
 
 test('a crash at any operation of a move leaves the complete log in one directory', async () => {
@@ -195,7 +195,7 @@ test('a crash at any operation of a move leaves the complete log in one director
       const world = await start(disk);
       const log = world.manager.getOrCreate(T0, TOPIC_ID, CONFIG);
       for (let sequence = 0; sequence < 30; sequence++) send(log, sequence);
-      await until(world, log.flush());
+      await runToEnd(world, log.flush());
       const bytes = readAll(log, 0);
       disk.crashAt = disk.operations + crashAt;
       world.manager.move(T0, '/b');
@@ -212,7 +212,7 @@ test('a crash at any operation of a move leaves the complete log in one director
       send(found, 30);
       // An interrupted move begins again and completes.
       if (after.manager.directories()[1]!.futures.length > 0) await moved(after);
-      await until(after, after.manager.close());
+      await runToEnd(after, after.manager.close());
     }
   }
   assert.deepEqual([...outcomes].sort(), ['/a', '/b']);

@@ -2,10 +2,11 @@
  * Moves replicas while the controller that got the request is killed. If there are more brokers than replicas, the
  * replicas move to other brokers. Otherwise each partition loses a replica and gets it back when the fault is healed.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Admin } from '../../../src/client/admin/admin.ts';
 import { Cluster as ClientCluster } from '../../../src/client/cluster.ts';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
-import { brokerFault, type FaultKind, type FaultWorld, pause, type ReplicaAssignment, restart } from './fault.ts';
+import { brokerFault, type FaultKind, type FaultWorld, type ReplicaAssignment, restart } from './fault.ts';
 
 const REPLICAS = 3;
 const PARTITIONS_PER_FAULT = 3;
@@ -63,7 +64,7 @@ export async function finishReassignments({ cluster, reassigned }: FaultWorld): 
   reassigned.clear();
   const deadline = performance.now() + REASSIGNMENT_TIMEOUT_MS;
   let lastResult: unknown;
-  for (let accepted = false; performance.now() < deadline; await pause(RETRY_MS)) {
+  for (let accepted = false; performance.now() < deadline; await sleep(RETRY_MS)) {
     try {
       const ongoing = await withAdmin(cluster, async (admin) => {
         if (!accepted) {
@@ -94,7 +95,7 @@ const reassignment = brokerFault({
   inject: async (victim, world) => {
     const requested = await chooseAssignments(world);
     const request = requestReassignment(world.cluster, requested);
-    await pause(world.random.below(MAX_CONTROLLER_LIFE_MS));
+    await sleep(world.random.below(MAX_CONTROLLER_LIFE_MS));
     await victim.kill();
     await request;
     return {

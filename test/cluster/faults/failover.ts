@@ -2,12 +2,12 @@
  * Injects a single fault into a healthy cluster and measures the longest gap in acknowledged writes that follows. Each
  * function heals the cluster before it returns.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Broker } from '../../harness/cluster/broker.ts';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import type { PartitionInfo } from '../../harness/cluster/cluster-view.ts';
 import { monotonicMicroseconds } from '../workload/recorder.ts';
 import type { Workload } from '../workload/workload.ts';
-import { pause } from './fault.ts';
 
 const WRITES_TIMEOUT_MS = 60_000;
 const IN_SYNC_TIMEOUT_MS = 90_000;
@@ -77,7 +77,7 @@ export async function suspendController(fixture: LoadedCluster): Promise<Failove
 async function suspend(fixture: LoadedCluster, victim: Broker): Promise<FailoverMeasurement> {
   return measureFailover(fixture, victim, async () => {
     victim.suspend();
-    await pause(SUSPEND_MS);
+    await sleep(SUSPEND_MS);
     return async () => victim.resume();
   });
 }
@@ -96,7 +96,7 @@ async function measureFailover(
   const from = monotonicMicroseconds();
   const heal = await injectFault();
   await workload.waitForWrites(WRITES_TIMEOUT_MS);
-  await pause(SETTLE_MS);
+  await sleep(SETTLE_MS);
   const to = monotonicMicroseconds();
   const gapMs = workload.progress.longestGapMs(from, to, led);
   const othersGapMs = workload.progress.longestGapMs(from, to, others);

@@ -48,10 +48,6 @@ export function pick<T>(random: Random, candidates: readonly T[]): T | undefined
   return candidates[random.below(candidates.length)];
 }
 
-export function pause(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, milliseconds));
-}
-
 /** Running nodes without a fault, dedicated controllers too. */
 export function healthyBrokers({ cluster, faultyBrokers, protectedBrokers }: FaultWorld): Broker[] {
   return cluster.nodes.filter(

@@ -1,4 +1,5 @@
 /** Process faults: SIGKILL, SIGTERM and SIGSTOP. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Broker } from '../../harness/cluster/broker.ts';
 import {
   type ActiveFault,
@@ -10,7 +11,6 @@ import {
   healthyBrokers,
   markFaulty,
   never,
-  pause,
   restart,
 } from './fault.ts';
 
@@ -24,7 +24,7 @@ async function killTogether(world: FaultWorld, victims: readonly Broker[]): Prom
     heal: async () => {
       for (const victim of victims) {
         await restart(world, victim);
-        await pause(victims.length > 1 ? world.random.below(MAX_STAGGER_MS / victims.length) : 0);
+        await sleep(victims.length > 1 ? world.random.below(MAX_STAGGER_MS / victims.length) : 0);
       }
       for (const recovered of recoveries) recovered();
     },

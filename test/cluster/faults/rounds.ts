@@ -3,12 +3,13 @@
  * every third round, all replicas must get in sync, the cluster must accept writes despite one more fault, and then
  * recover again.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Random, seededRandom } from '../../../src/base/random.ts';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import type { Workload } from '../workload/workload.ts';
 import { finishReassignments } from './admin-faults.ts';
 import { chooseFault, supportedFaults } from './catalogue.ts';
-import { type ActiveFault, type FaultWorld, pause } from './fault.ts';
+import type { ActiveFault, FaultWorld } from './fault.ts';
 
 export interface RoundsOptions {
   readonly cluster: Cluster;
@@ -80,12 +81,12 @@ class Rounds {
     const count = 1 + this.#random.below(MAX_FAULTS_PER_ROUND);
     for (let fault = 0; fault < count; fault++) {
       await this.#inject();
-      await pause(this.#random.below(MAX_PAUSE_MS));
+      await sleep(this.#random.below(MAX_PAUSE_MS));
     }
-    await pause(this.#random.below(MAX_FAULT_MS));
+    await sleep(this.#random.below(MAX_FAULT_MS));
     while (this.#activeFaults.length > 0) await this.#healOne();
     if (this.#rounds % ROUNDS_PER_RECOVERY === 0) await this.#checkLiveness();
-    await pause(this.#random.below(MAX_REST_MS));
+    await sleep(this.#random.below(MAX_REST_MS));
     this.#options.workload.assertClientsRunning();
   }
 
@@ -103,7 +104,7 @@ class Rounds {
     const [fault] = this.#activeFaults.splice(this.#random.below(this.#activeFaults.length), 1);
     await fault!.heal();
     this.#log(`healed: ${fault!.name}`, fault!.details);
-    await pause(this.#random.below(MAX_PAUSE_MS));
+    await sleep(this.#random.below(MAX_PAUSE_MS));
   }
 
   /** Checks that the cluster recovers, accepts writes despite one fault, and recovers again. */

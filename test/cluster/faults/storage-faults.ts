@@ -3,8 +3,10 @@
  * removes data needs a cluster with all replicas in sync, because Kafka does not promise to survive the loss of the
  * last one.
  */
+
 import { existsSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../../src/base/random.ts';
 import type { Broker, BrokerEnvironment } from '../../harness/cluster/broker.ts';
 import { viewOf } from '../../harness/cluster/cluster-view.ts';
@@ -17,7 +19,6 @@ import {
   healthyBrokers,
   markFaulty,
   never,
-  pause,
   pick,
   restart,
   survivesLostReplica,
@@ -163,7 +164,7 @@ const directoryMissing = brokerFault({
     const isClean = await stopOrKill(victim, world.random);
     victim.setDataAside();
     await world.cluster.startBroker(victim);
-    await pause(world.random.below(MAX_EMPTY_DIRECTORY_MS));
+    await sleep(world.random.below(MAX_EMPTY_DIRECTORY_MS));
     await stopOrKill(victim, world.random);
     victim.restoreData();
     return { details: { isClean }, heal: () => restart(world, victim) };
@@ -193,7 +194,7 @@ const lastWithoutDirectory: FaultKind = {
         const starting = world.cluster.startBroker(last);
         for (const victim of victims) await restart(world, victim);
         await starting;
-        await pause(world.random.below(MAX_EMPTY_DIRECTORY_MS));
+        await sleep(world.random.below(MAX_EMPTY_DIRECTORY_MS));
         await stopOrKill(last, world.random);
         last.restoreData();
         await restart(world, last);
@@ -244,7 +245,7 @@ async function expectRefusal(victim: Broker, topic: string): Promise<void> {
   while (victim.running && performance.now() < until) {
     if ((await viewOf(victim.connect(), topic)) !== undefined)
       throw new Error(`broker ${victim.id} runs with the directory of another broker`);
-    await pause(REFUSAL_POLL_MS);
+    await sleep(REFUSAL_POLL_MS);
   }
   await victim.kill();
 }

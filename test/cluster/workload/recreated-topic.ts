@@ -3,6 +3,7 @@
  * acknowledged before a deletion must never appear in a later topic. Operations that fail are tried again in the next
  * round.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Admin } from '../../../src/client/admin/admin.ts';
 import { Cluster as ClientCluster } from '../../../src/client/cluster.ts';
 import { PartitionReader } from '../../../src/client/consumer/reader.ts';
@@ -53,7 +54,7 @@ export class RecreatedTopic {
       await this.#write();
       await this.#succeeds(() => this.#read());
       await this.#delete();
-      await pause(PAUSE_MS);
+      await sleep(PAUSE_MS);
     }
   }
 
@@ -80,7 +81,7 @@ export class RecreatedTopic {
         // The value may still be written, to this topic or to the next one.
         () => undefined,
       );
-      await pause(WRITE_PAUSE_MS);
+      await sleep(WRITE_PAUSE_MS);
     }
   }
 
@@ -125,8 +126,4 @@ export class RecreatedTopic {
     });
     await this.#client.close();
   }
-}
-
-function pause(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, milliseconds));
 }

@@ -1,4 +1,5 @@
 /** The types of the scenarios, and functions that many scenarios use. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type * as sluiceKafkajs from '../../../src/client/kafkajs/index.ts';
 
 export type KafkaJS = typeof sluiceKafkajs;
@@ -51,6 +52,4 @@ export async function committedOffset(kafka: sluiceKafkajs.Kafka, groupId: strin
   return found!.partitions[0]!.offset;
 }
 
-export function sleep(delayMs: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, delayMs));
-}
+export { sleep };

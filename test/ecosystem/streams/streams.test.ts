@@ -5,9 +5,11 @@
  * - SLUICE_STREAMS_KILLS is the number of processes to kill (8).
  * - SLUICE_SEED=n repeats the choice of what is killed.
  */
+
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { seededRandom } from '../../../src/base/random.ts';
 import { freshSeed } from '../../../src/base/random-tests.test-support.ts';
 import { Client } from '../../../src/client/public/client.ts';
@@ -49,8 +51,6 @@ const POLL_MS = 500;
 /** No more lines are written while this many records wait, because a slow machine would need minutes for them at the end. */
 const MAX_LAG = 2000;
 
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-
 test('Kafka Streams counts every word exactly once while brokers and instances are killed', async (context) => {
   const classPath = requireToolchain(context, await findWordCount());
   if (classPath === undefined) return;
@@ -82,7 +82,7 @@ test('Kafka Streams counts every word exactly once while brokers and instances a
   await waitForCounts(command, (counts) => counts.size === WORDS.length);
   for (let kill = 0; kill < KILLS; kill++) {
     if (kill > 0 && kill % KILLS_PER_CHECK === 0) await waitForProgress(client, cluster);
-    await pause(random.below(MAX_PAUSE_MS));
+    await sleep(random.below(MAX_PAUSE_MS));
     if (kill % 2 === 0) await restartBroker(cluster, random.below(cluster.brokers.length));
     else {
       const instance = instances[random.below(instances.length)]!;
@@ -103,7 +103,7 @@ async function waitForProgress(client: Client, cluster: Cluster): Promise<void> 
   };
   const before = await committed();
   await cluster.waitUntil('the application commits', RESULT_TIMEOUT_MS, async () => {
-    await pause(POLL_MS);
+    await sleep(POLL_MS);
     return (await committed()) > before;
   });
 }
@@ -124,8 +124,8 @@ function writeLines(client: Client, below: (limit: number) => number): { readonl
     for (let line = 0; !isStopped; line++) {
       const words = Array.from({ length: WORDS_PER_LINE }, () => WORDS[below(WORDS.length)]);
       producer.write({ topic: INPUT, value: words.join(' '), partition: below(PARTITIONS) });
-      await pause(LINE_INTERVAL_MS);
-      if (line % LINES_PER_CHECK === 0) while (!isStopped && (await lagOf(client)) > MAX_LAG) await pause(POLL_MS);
+      await sleep(LINE_INTERVAL_MS);
+      if (line % LINES_PER_CHECK === 0) while (!isStopped && (await lagOf(client)) > MAX_LAG) await sleep(POLL_MS);
     }
     await producer.flush();
   })();
@@ -188,7 +188,7 @@ async function waitForCounts(
     const total = [...counts.values()].reduce((sum, { length }) => sum + length, 0);
     if (total > progress.total) progress = { total, atMs: performance.now() };
     if (isReached(counts) || performance.now() > progress.atMs + RESULT_TIMEOUT_MS) return counts;
-    await pause(POLL_MS);
+    await sleep(POLL_MS);
   }
 }
 

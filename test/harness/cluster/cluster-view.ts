@@ -1,4 +1,6 @@
 /** The state of the cluster as its brokers report it: live brokers, leaders and in-sync replicas. */
+import { systemClock } from '../../../src/base/clock.ts';
+import { withTimeout } from '../../../src/base/waiting.ts';
 import { createTopics } from '../../../src/protocol/apis/create-topics.ts';
 import { findCoordinator } from '../../../src/protocol/apis/find-coordinator.ts';
 import { metadata } from '../../../src/protocol/apis/metadata.ts';
@@ -96,6 +98,7 @@ export async function sendRequest(
   try {
     // A host without a network link does not even refuse the connection.
     const connected = await withTimeout(
+      systemClock,
       CONNECT_TIMEOUT_MS,
       connection.connect().then(() => true),
     );
@@ -107,12 +110,4 @@ export async function sendRequest(
   } finally {
     connection.close();
   }
-}
-
-function withTimeout<T>(milliseconds: number, promise: Promise<T>): Promise<T | undefined> {
-  let timer: NodeJS.Timeout;
-  const timedOut = new Promise<undefined>((resolve) => {
-    timer = setTimeout(() => resolve(undefined), milliseconds);
-  });
-  return Promise.race([promise, timedOut]).finally(() => clearTimeout(timer));
 }
