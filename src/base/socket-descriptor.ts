@@ -9,9 +9,9 @@ export function descriptorOf(socket: Socket): number {
 }
 
 /** Returns the number of bytes that the kernel has taken: 0 if the socket is full or broken. */
-export function writeToSocket(descriptor: number, bytes: Uint8Array, length: number): number {
+export function writeToSocket(descriptor: number, bytes: Uint8Array, start: number, length: number): number {
   try {
-    return writeSync(descriptor, bytes, 0, length);
+    return writeSync(descriptor, bytes, start, length);
   } catch {
     // The caller writes the bytes to the stream, which waits or reports the error.
     return 0;

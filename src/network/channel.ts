@@ -299,7 +299,7 @@ class BrokerChannel implements Channel {
       send: (parts) => {
         if (this.#state !== 'open') return;
         const bytes = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
-        const taken = socket.writeNow?.(bytes, bytes.length) ?? 0;
+        const taken = socket.writeNow?.(bytes, 0, bytes.length) ?? 0;
         if (taken < bytes.length) socket.write(bytes.subarray(taken));
       },
       close: () => this.#fail(this.#closedError()),

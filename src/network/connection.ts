@@ -477,7 +477,8 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
     this.#events++;
     if (this.#phase === 'closed') return;
     this.#flush();
-    this.#pull();
+    if (!this.#reading || this.#reader.heldBytes > 0 || this.#peerEnded) this.#pull();
+    else this.#updateReading();
   }
 
   #flush(): void {

@@ -97,7 +97,16 @@ export class SocketWriter {
     );
   }
 
+  /** The usual case of Produce: the range is all that there is to send, and needs no view. */
+  #sendRange(bytes: Buffer): void {
+    const taken = this.#socket.writeNow?.(bytes, this.#rangeStart, this.#rangeEnd - this.#rangeStart) ?? 0;
+    this.#rangeStart += taken;
+    this.#waitingBytes -= taken;
+    if (this.#rangeStart === this.#rangeEnd) this.#rangeBytes = undefined;
+  }
+
   flush(): void {
+    if (this.#rangeBytes !== undefined && this.idle && !this.#aborted) this.#sendRange(this.#rangeBytes);
     this.#closeRange();
     if (this.#running || this.#aborted) return;
     this.#running = true;
@@ -190,7 +199,7 @@ export class SocketWriter {
     const needsCallback = this.#head < this.#parts.length;
     this.#waitingBytes -= length;
     this.#compact();
-    const taken = this.#socket.writeNow?.(bytes, length) ?? 0;
+    const taken = this.#socket.writeNow?.(bytes, 0, length) ?? 0;
     if (taken === length) return;
     const rest = bytes.subarray(taken, length);
     this.#write(bytes === gathered ? Buffer.from(rest) : rest, needsCallback);
@@ -203,7 +212,7 @@ export class SocketWriter {
 
   #compact(): void {
     if (this.#head < this.#parts.length && this.#head < COMPACT_AT) return;
-    if (this.#head === this.#parts.length) this.#parts.length = 0;
+    if (this.#head === this.#parts.length) this.#parts = [];
     else this.#parts.splice(0, this.#head);
     this.#head = 0;
   }

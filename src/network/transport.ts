@@ -48,10 +48,10 @@ export interface TransportSocket {
    */
   write(bytes: Uint8Array, flushed?: (error?: Error | null) => void): boolean;
   /**
-   * Passes the first `length` bytes straight to the kernel, if nothing is queued. Returns how many it has taken; the caller
+   * Passes `length` bytes from `start` on straight to the kernel, if nothing is queued. Returns how many it has taken; the caller
    * writes the rest. Keeps no reference to the bytes.
    */
-  writeNow?(bytes: Uint8Array, length: number): number;
+  writeNow?(bytes: Uint8Array, start: number, length: number): number;
   /** Writes between `cork` and `uncork` are combined into one system call. */
   cork(): void;
   uncork(): void;
@@ -163,10 +163,10 @@ class NodeSocket implements TransportSocket {
     return this.#socket.write(bytes, flushed);
   }
 
-  writeNow(bytes: Uint8Array, length: number): number {
+  writeNow(bytes: Uint8Array, start: number, length: number): number {
     const descriptor = this.descriptor();
     if (descriptor < 0 || this.#socket.writableLength > 0 || !this.#socket.writable) return 0;
-    return writeToSocket(descriptor, bytes, length);
+    return writeToSocket(descriptor, bytes, start, length);
   }
 
   cork(): void {
@@ -385,8 +385,8 @@ class OutgoingSocket implements TransportSocket {
     return this.#socket.write(bytes, flushed);
   }
 
-  writeNow(bytes: Uint8Array, length: number): number {
-    return this.#socket?.writeNow(bytes, length) ?? 0;
+  writeNow(bytes: Uint8Array, start: number, length: number): number {
+    return this.#socket?.writeNow(bytes, start, length) ?? 0;
   }
 
   cork(): void {
