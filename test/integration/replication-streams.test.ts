@@ -18,6 +18,7 @@ import { sluiceReplicate } from '../../src/protocol/apis/sluice-replicate.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import type { Partition } from '../../src/replication/partition.ts';
 import { heartbeatFrame, pushHeader } from '../../src/replication/stream/frames.ts';
+import { TestAuthority } from '../harness/security/certificates.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 
@@ -27,7 +28,11 @@ const IDS = [1, 2, 3];
 const topic = 'orders';
 
 /** Three brokers with one partition. */
-async function startCluster(context: TestContext, configs: Options, optionsOf: (id: number) => Options = () => ({})) {
+async function startCluster(
+  context: TestContext,
+  configs: Options,
+  optionsOf: (id: number, listener: string) => Options = () => ({}),
+) {
   const root = makeTemporaryDirectory('sluice-streams');
   const ports = await unusedPorts(IDS.length);
   const services = new Map<number, BrokerServices>();
@@ -39,14 +44,15 @@ async function startCluster(context: TestContext, configs: Options, optionsOf: (
     rmSync(root, { recursive: true, force: true });
   });
   for (const id of IDS) {
+    const listener = `PLAINTEXT://127.0.0.1:${ports[id - 1]}`;
     const overrides = {
       'node.id': String(id),
       'log.dirs': join(root, String(id)),
-      listeners: `PLAINTEXT://127.0.0.1:${ports[id - 1]}`,
+      listeners: listener,
       'replica.fetch.wait.max.ms': '50',
       'controlled.shutdown.enable': 'false',
       ...(id > 1 && { 'process.roles': 'broker', 'controller.quorum.voters': `1@127.0.0.1:${ports[0]}` }),
-      ...optionsOf(id),
+      ...optionsOf(id, listener),
     };
     const onServices = (each: BrokerServices): void => void services.set(id, each);
     nodes.set(id, await startNode({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger, onServices }));
@@ -81,6 +87,28 @@ it('replicates records, high watermarks and start offsets without a fetch', asyn
     [7, 7, 7],
   );
   assert.equal(cluster.leader.lowWatermark, 7);
+  assert.equal(reads.callCount(), 0);
+});
+
+it('streams over TLS', async (context) => {
+  const home = makeTemporaryDirectory('sluice-streams');
+  context.after(() => rmSync(home, { recursive: true, force: true }));
+  new TestAuthority(home).certify('broker');
+  const securePorts = await unusedPorts(IDS.length);
+  const cluster = await startCluster(context, {}, (id, listener) => ({
+    listeners: `${listener},SSL://127.0.0.1:${securePorts[id - 1]}`,
+    'inter.broker.listener.name': 'SSL',
+    ...(id > 1 && { 'controller.quorum.voters': `1@127.0.0.1:${securePorts[0]}` }),
+    'ssl.keystore.type': 'PKCS12',
+    'ssl.keystore.location': join(home, 'broker.p12'),
+    'ssl.keystore.password': 'secret',
+    'ssl.truststore.type': 'PEM',
+    'ssl.truststore.location': join(home, 'ca.crt'),
+  }));
+  await until(() => cluster.streamed().length === 2);
+  const reads = context.mock.method(cluster.leader, 'read').mock;
+  await Promise.all([10, 20_000, 900_000, 10].map(cluster.write));
+  await cluster.untilCommitted(4);
   assert.equal(reads.callCount(), 0);
 });
 

@@ -314,9 +314,10 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     if (!read.ok || read.bytes === 0) return undefined;
     pushed.nextOffset = read.reachesEnd ? upTo : UNKNOWN;
     pushed.isBehind = !read.reachesEnd;
+    // Only the oldest push delays the next acknowledgement. Later ones must not give a hung follower more time.
+    if (pushed.sentBytes === pushed.acknowledgedBytes) pushed.progress.recordSent(read.bytes);
     pushed.sentBytes += read.bytes;
     this.#unacknowledgedBytes += read.bytes;
-    pushed.progress.recordSent(pushed.sentBytes - pushed.acknowledgedBytes);
     partition.throttle.leader?.record(read.bytes);
     return read.copy ?? read.region;
   }
