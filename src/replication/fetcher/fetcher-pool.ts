@@ -1,7 +1,8 @@
 import { assert } from '../../base/assert.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Partition } from '../partition.ts';
-import { type FetcherDependencies, ReplicaFetcher } from './replica-fetcher.ts';
+import type { FetcherDependencies } from './fetcher-dependencies.ts';
+import { ReplicaFetcher } from './replica-fetcher.ts';
 
 export interface FetcherPoolDependencies extends FetcherDependencies {
   /** num.replica.fetchers */

@@ -11,31 +11,11 @@ import type { DecodedFields } from '../../protocol/schema.ts';
 import { ListOffsetsTimestamp } from '../offset-lookup.ts';
 import type { Partition } from '../partition.ts';
 import { StreamHandover } from '../stream/stream-handover.ts';
+import type { FetcherDependencies } from './fetcher-dependencies.ts';
 import { FollowedPartition } from './followed-partition.ts';
 import { appendFetched, resetToLeader, truncateDiverged } from './follower-log.ts';
-import { type FollowerFetchLimits, FollowerSession, type SessionChanges } from './follower-session.ts';
+import { FollowerSession, type SessionChanges } from './follower-session.ts';
 import { type ResponseLease, ResponseMemory } from './response-memory.ts';
-
-export interface FetcherSettings extends FollowerFetchLimits {
-  /** replica.fetch.backoff.ms: the maximum pause after an error. The first pauses are shorter. */
-  readonly backoffMs: number;
-  /** replica.socket.timeout.ms */
-  readonly requestTimeoutMs: number;
-  /** The fetcher reconnects if it receives nothing from the leader for this time. */
-  readonly silenceMs: number;
-  /** sluice.replica.stream.enable */
-  readonly usesStream: boolean;
-}
-
-export interface FetcherDependencies {
-  readonly brokerId: BrokerId;
-  readonly brokerEpoch: () => number;
-  readonly settings: () => FetcherSettings;
-  /** Rejects if the broker cannot be reached. */
-  readonly openChannel: (brokerId: BrokerId) => Promise<NodeConnection>;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
 
 type FetchResponse = DecodedFields<(typeof fetch)['response']['fields']>;
 type PartitionResponse = FetchResponse['responses'][number]['partitions'][number];

@@ -4,8 +4,8 @@ import type { BrokerId } from '../../base/units.ts';
 import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { sluiceReplicate } from '../../protocol/apis/sluice-replicate.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../../protocol/error-codes.ts';
+import type { FetcherDependencies } from '../fetcher/fetcher-dependencies.ts';
 import type { FollowedPartition } from '../fetcher/followed-partition.ts';
-import type { FetcherDependencies } from '../fetcher/replica-fetcher.ts';
 import { FollowerStream } from './follower-stream.ts';
 import { MAX_HEARTBEAT_MS } from './leader-stream.ts';
 
