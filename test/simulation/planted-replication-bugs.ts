@@ -79,7 +79,7 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'a follower joins the ISR before it has reached the start of the leader epoch',
-    firstSeeds: [71],
+    firstSeeds: [88],
     isRare: true,
     expectedMessage: NEW_LEADER_LACKS_RECORDS,
     stepKinds: ['produce', 'produce', 'kill', 'slow', 'killLeaderAfterIsrExpansion', 'killLeaderAfterIsrExpansion'],
@@ -154,7 +154,7 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'brokers do not check the leader epoch of requests (KIP-320)',
-    firstSeeds: [42, 21],
+    firstSeeds: [43, 27],
     expectedMessage: /unseen: acknowledged, but missing/,
     stepKinds: ['produce', 'produce', 'produce', 'reassign', 'slow', 'electPreferred'],
     install: () => [replace(Partition.prototype, 'checkLeaderEpoch', { value: () => 0 })],
@@ -187,6 +187,7 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'a follower accepts pushes from an old leader epoch',
+    firstSeeds: [6],
     expectedMessage: /only a follower takes offsets from another broker/,
     stepKinds: ['produce', 'produce', 'produce', 'wait', 'reassign', 'slow', 'electPreferred'],
     install: () => [
