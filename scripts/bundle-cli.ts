@@ -46,7 +46,8 @@ function writeEntry(name: string, entry: string, plugins: Plugin[] = []): Promis
 rmSync(directory, { recursive: true, force: true });
 await writeEntry('main', join(source, 'cli', 'launcher.js'));
 await writeEntry('program', join(source, 'cli', 'main.js'), [withBroker]);
-// Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts.
+// Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts and base/worker-write-thread.ts.
+await writeEntry('write-worker', join(source, 'base', 'write-worker.js'));
 await writeEntry('cleaning-worker', join(source, 'storage', 'cleaner', 'cleaning-worker.js'));
 writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
 const program = join(directory, 'program.js');

@@ -56,7 +56,8 @@ function writeTypes(directory: string, name: string, path: string): void {
 
 await writeCode(new Bundle('commonjs'), target, {
   ...Object.fromEntries(Object.entries(ENTRIES).map(([name, path]) => [name, join(source, `${path}.js`)])),
-  // Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts.
+  // Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts and base/worker-write-thread.ts.
+  'write-worker': join(source, 'base', 'write-worker.js'),
   'cleaning-worker': join(source, 'storage', 'cleaner', 'cleaning-worker.js'),
 });
 for (const [name, path] of Object.entries(ENTRIES)) writeTypes(target, name, path);

@@ -319,7 +319,8 @@ function usableBytes(path: string): number {
 
 export const disk: FileSystem = {
   // Read, write and create without truncating: no string flag means that. Trying 'r+' first would throw for each new file.
-  open: (path) => new DiskFile(path, constants.O_RDWR | constants.O_CREAT),
+  // With O_CREAT, even opening an existing file waits for a frozen file system.
+  open: (path) => new DiskFile(path, existsSync(path) ? 'r+' : constants.O_RDWR | constants.O_CREAT),
   openExisting: (path) => new DiskFile(path, 'r+'),
   openReadOnly: (path) => new DiskFile(path, 'r'),
   exists: (path) => existsSync(path),

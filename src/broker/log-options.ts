@@ -24,6 +24,7 @@ export function logManagerOptions(
     startOffsetCheckpointMs: config.get('log.flush.start.offset.checkpoint.interval.ms'),
     highWatermarkCheckpointMs: config.get('replica.high.watermark.checkpoint.interval.ms'),
     producerExpirationCheckMs: config.get('producer.id.expiration.check.interval.ms'),
+    writerThread: config.get('sluice.log.writer.thread'),
     cleaningEngine: () => (hasWorkerFile ? new WorkerEngine() : new InlineEngine({ clock: systemClock })),
     busyShare: eventLoopLoad(),
   };

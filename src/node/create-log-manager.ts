@@ -1,9 +1,5 @@
 /** Builds the log manager. It asks the metadata which logs belong to this broker, and how they are configured. */
 
-import type { Clock } from '../base/clock.ts';
-import type { FileSystem } from '../base/file-system.ts';
-import type { Logger } from '../base/logger.ts';
-import type { Random } from '../base/random.ts';
 import type { BrokerId, TopicPartition } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { cleanerSettings, logManagerOptions } from '../broker/log-options.ts';
@@ -12,7 +8,7 @@ import { resolveTopicConfig } from '../config/topic-config.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
 import { replicaConfigOf } from '../replication/replica-config.ts';
 import type { Replicas } from '../replication/replicas.ts';
-import { LogManager } from '../storage/directories/log-manager.ts';
+import { LogManager, type LogManagerDependencies } from '../storage/directories/log-manager.ts';
 import type { Log } from '../storage/log/log.ts';
 import { isStrayLog } from './identity/older-metadata.ts';
 
@@ -27,15 +23,7 @@ export interface LogManagerContext {
   readonly onDirectoryFailure: () => void;
 }
 
-export function createLogManager(
-  context: LogManagerContext,
-  dependencies: {
-    readonly clock: Clock;
-    readonly logger: Logger;
-    readonly random: Random;
-    readonly fileSystem: FileSystem;
-  },
-): LogManager {
+export function createLogManager(context: LogManagerContext, dependencies: LogManagerDependencies): LogManager {
   const { brokerId, config, image, replicas, onMoved, onDirectoryFailure } = context;
   const logs: LogManager = new LogManager(
     {

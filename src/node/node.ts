@@ -8,6 +8,8 @@ import { limitLines } from '../base/limited-logger.ts';
 import type { Logger } from '../base/logger.ts';
 import { type Random, systemRandom } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
+import { startWriteThread } from '../base/worker-write-thread.ts';
+import type { StartWriteThread } from '../base/write-thread.ts';
 import { AuditLog } from '../broker/audit/audit-log.ts';
 import { auditOutput } from '../broker/audit/audit-output.ts';
 import { logDirectories } from '../broker/log-options.ts';
@@ -42,6 +44,8 @@ export interface NodeDependencies {
   readonly clock?: Clock;
   readonly random?: Random;
   readonly fileSystem?: FileSystem;
+  /** For the files of `fileSystem`. Default: worker threads with the default file system, otherwise none. */
+  readonly startWriteThread?: StartWriteThread | undefined;
   readonly transport?: Transport;
   /** Called when the node stops because of an error. */
   readonly onFailure?: (error: Error) => void;
@@ -74,6 +78,7 @@ export async function startNode(
   const node = new Node(options.config, {
     random: systemRandom,
     fileSystem: disk,
+    startWriteThread: dependencies.fileSystem === undefined ? startWriteThread : undefined,
     transport: nodeTransport,
     onServices: () => undefined,
     onFailure: () => undefined,
@@ -99,7 +104,8 @@ export async function startNode(
   }
 }
 
-type Dependencies = Required<Omit<NodeDependencies, 'http'>> & Pick<NodeDependencies, 'http'>;
+type Optional = 'http' | 'startWriteThread';
+type Dependencies = Required<Omit<NodeDependencies, Optional>> & Pick<NodeDependencies, Optional>;
 
 class Node implements RunningNode {
   readonly brokerId: BrokerId;

@@ -165,3 +165,23 @@ test('if the local files begin after the start, clients learn both offsets, and 
   log.advanceStartOffset(101);
   assert.deepEqual(await starts(), [101, 101]);
 });
+
+test('requests wait for the write of their records, and fail if it does', () => {
+  const partition = leaderOfTwo();
+  const settled: ErrorCode[] = [];
+  const waitFor = (requiredOffset: number) => ({ requiredOffset, settle: (code: ErrorCode) => settled.push(code) });
+  const decide = (requiredOffset: number): void => {
+    const records = [{ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }];
+    assert.ok(partition.append(buildBatch({ records }), { origin: 'client' }, -1).ok);
+    assert.equal(partition.writeOutcome(requiredOffset), undefined);
+    partition.awaitWrite(waitFor(requiredOffset));
+    partition.awaitCommit(waitFor(requiredOffset));
+  };
+  decide(1);
+  partition.log.writeNow();
+  assert.deepEqual(settled.splice(0), [ErrorCode.NONE]);
+  decide(2);
+  partition.log.abandon();
+  // The first record still waits for the follower.
+  assert.deepEqual(settled, [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.KAFKA_STORAGE_ERROR]);
+});

@@ -69,6 +69,7 @@ export class Partition implements ServedPartition {
   /** Fetches of followers, which read up to the end of the log. */
   readonly #followerFetches = new Set<ReadableListener>();
   #leadershipListeners: Set<LeadershipListener> | undefined;
+  #dropListeners: Set<() => void> | undefined;
   #state: PartitionState;
   #leadership: Leadership | undefined;
   #writeWaits: CommitWaits | undefined;
@@ -84,6 +85,8 @@ export class Partition implements ServedPartition {
   #uncommittedBytes = 0;
   /** The highest high watermark of the current leadership. */
   #committedTo: Offset = 0;
+  /** A follower's high watermark after its pending write; 0 if it has none. */
+  #committedWhenWritten: Offset = 0;
   readonly #writeListener: WriteListener = {
     onWritten: (bytes) => this.#onWritten(bytes),
     onDropped: () => this.#onDropped(),
@@ -166,7 +169,7 @@ export class Partition implements ServedPartition {
   /** Applies a decision of the controller. Ignores it if a later one is known. */
   update(state: PartitionState): void {
     // Producers get their responses from the leader that accepted their records.
-    this.log.writeNow();
+    this.log.startWrite();
     const known = this.state;
     if (this.#isRemoved) return;
     if (state.partitionEpoch < known.partitionEpoch || state.leaderEpoch < known.leaderEpoch) return;
@@ -180,6 +183,7 @@ export class Partition implements ServedPartition {
     // If this broker missed an epoch, another broker led in it and followers may have truncated their logs.
     const isNewLeader = this.#leadership === undefined || state.leaderEpoch > this.#state.leaderEpoch + 1;
     this.#state = state;
+    this.#committedWhenWritten = 0;
     this.#leadership ??= new Leadership(
       { topic: this.topic, partition: this.partition, topicId: this.topicId, brokerId: this.#brokerId },
       state,
@@ -245,8 +249,8 @@ export class Partition implements ServedPartition {
     // Callers pass options of several shapes. V8 needs more time to spread them than for the rest of a small append.
     const asLeader = { leaderEpoch, origin, produceVersion, transactionVersion, verification };
     assert(this.log.nextOffset >= this.#committedTo, 'an append does not replace committed records');
-    // A coordinator changes its state with the append, so it must know at once whether the write fails.
-    const outcome = this.log.appendAsLeader(batches, asLeader, origin === 'client' ? 'wake-up' : 'now');
+    // A coordinator changes its state with the append, and must load it again if the write fails later.
+    const outcome = this.log.appendAsLeader(batches, asLeader, origin === 'client' ? 'wake-up' : 'soon');
     if (!outcome.ok && outcome.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) this.#handOver();
     return outcome;
   }
@@ -257,7 +261,10 @@ export class Partition implements ServedPartition {
   }
 
   #onWritten(bytes: number): void {
-    if (this.#leadership === undefined) return;
+    if (this.#leadership === undefined) {
+      if (this.#committedWhenWritten > 0) this.followLeaderOffsets(this.#committedWhenWritten, 0);
+      return;
+    }
     this.#uncommittedBytes += bytes;
     this.#writeWaits?.reached(this.log.endOffset, ErrorCode.NONE);
     if (this.#followerFetches.size > 0) notify(this.#followerFetches, bytes);
@@ -267,6 +274,10 @@ export class Partition implements ServedPartition {
   #onDropped(): void {
     const { endOffset } = this.log;
     const lost = [this.#writeWaits, this.#commitWaits].flatMap((waits) => waits?.takeAbove(endOffset) ?? []);
+    this.#committedWhenWritten = 0;
+    const leadership = this.#leadership;
+    if (leadership !== undefined) leadership.epochStartOffset = Math.min(leadership.epochStartOffset, endOffset);
+    for (const listener of this.#dropListeners ?? []) listener();
     for (const wait of lost) wait.settle(ErrorCode.KAFKA_STORAGE_ERROR);
     this.#handOver();
   }
@@ -346,6 +357,7 @@ export class Partition implements ServedPartition {
   checkFollowers({ wasStalled = false } = {}): void {
     const leadership = this.#leadership;
     if (leadership === undefined || leadership.followers.length === 0 || this.log.failure !== undefined) return;
+    if (this.log.isStalled) this.#handOver();
     leadership.maybeShrinkIsr(this.log, { wasStalled });
     this.#advanceHighWatermark();
     this.#deletionWaits?.reached(this.lowWatermark, ErrorCode.NONE);
@@ -358,6 +370,7 @@ export class Partition implements ServedPartition {
     const before = log.highWatermark;
     const { startOffset, endOffset } = log;
     const highWatermark = Math.max(before, Math.min(leaderHighWatermark, endOffset), startOffset);
+    this.#committedWhenWritten = log.nextOffset > endOffset ? Math.min(leaderHighWatermark, log.nextOffset) : 0;
     if (highWatermark > before) log.updateHighWatermark(highWatermark);
     if (leaderStartOffset > startOffset) log.advanceStartOffset(Math.min(leaderStartOffset, highWatermark));
     if (highWatermark > before) notify(this.#consumerFetches, UNKNOWN_BYTES);
@@ -568,6 +581,13 @@ export class Partition implements ServedPartition {
     this.#leadershipListeners ??= new Set();
     this.#leadershipListeners.add(listener);
     return () => this.#leadershipListeners?.delete(listener);
+  }
+
+  /** Calls `listener` when appended records are lost because their write has failed, until the returned function is called. */
+  onDropped(listener: () => void): () => void {
+    this.#dropListeners ??= new Set();
+    this.#dropListeners.add(listener);
+    return () => this.#dropListeners?.delete(listener);
   }
 
   onReadable(listener: ReadableListener, { uncommitted = false } = {}): () => void {

@@ -268,14 +268,15 @@ export class ClusterRun {
     return this.controller?.name;
   }
 
-  /** Every operation on the disk fails. Later the disk is replaced by one with only the synced data. */
+  /** Every operation on the disk fails, or the writes of its threads hang. Later the disk is replaced by one with only the synced data. */
   breakDisk(host: SimulatedHost, forMs: number): void {
     this.#hostsWithDiskFault.add(host);
-    host.disk.failBelow(DATA_DIRECTORY, 'EIO');
+    host.hasHangingWrites = this.world.seed % 6 === 0;
+    if (!host.hasHangingWrites) host.disk.failBelow(DATA_DIRECTORY, 'EIO');
     host.hasBrokenDisk = true;
     this.world.clock.after(forMs, () => {
       host.disk.heal(DATA_DIRECTORY);
-      host.hasBrokenDisk = false;
+      host.hasBrokenDisk = host.hasHangingWrites = false;
       host.losePower();
       this.world.clock.after(5000, () => this.#hostsWithDiskFault.delete(host));
     });
@@ -368,6 +369,7 @@ export class ClusterRun {
     const { world } = this;
     if (world.layout.nodes === 'migrating')
       world.clock.after(this.#supervision.below(MAX_CONFIRMATION_MS), () => this.#confirmMove());
+    for (const host of world.hosts) host.hasWriteFaults = true;
     this.workload.startReading();
     this.workload.transactions.startProcessing();
   }
@@ -396,6 +398,7 @@ export class ClusterRun {
     }
     for (const host of world.hosts) {
       this.returnOwnDisk(host, 0);
+      host.hasWriteFaults = false;
       host.disk.capacityBytes = UNLIMITED_BYTES;
       host.disk.crashAt = Number.POSITIVE_INFINITY;
       host.resume();

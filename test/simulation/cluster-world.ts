@@ -27,6 +27,7 @@ import {
   type Properties,
   streamProperties,
   USERS,
+  writerProperties,
 } from './node-properties.ts';
 import { SimulatedProcess } from './process.ts';
 import { Trace } from './trace.ts';
@@ -114,6 +115,7 @@ export class ClusterWorld {
         properties: () => ({
           ...nodeProperties(this.#plan, brokerId),
           ...streamProperties(this.seed, brokerId),
+          ...writerProperties(this.seed),
           ...this.#config,
         }),
       },

@@ -7,6 +7,7 @@ import type { Logger } from '../../src/base/logger.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import { type CrashMode, SimulatedDisk } from '../../src/base/simulated-disk.test-support.ts';
+import { simulatedWriteThreads, type WriteThreadBehavior } from '../../src/base/simulated-write-thread.test-support.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import type { BrokerConfig } from '../../src/config/broker-config.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
@@ -43,6 +44,9 @@ export interface HostDependencies {
 
 /** The longest time for a sync, or for a read that is not in the page cache. */
 const MAX_DISK_DELAY_MS = 4;
+/** One of so many jobs of a write thread takes up to `MAX_STALL_MS`, and one finds the disk full. */
+const JOBS_PER_FAULT = 300;
+const MAX_STALL_MS = 5000;
 
 export class SimulatedHost {
   readonly name: string;
@@ -69,6 +73,10 @@ export class SimulatedHost {
   changes: PropertyChanges = {};
   /** Whether every operation on the disk fails. */
   hasBrokenDisk = false;
+  /** Whether new jobs of write threads never finish. */
+  hasHangingWrites = false;
+  /** Whether jobs of write threads sometimes stall or fail. */
+  hasWriteFaults = false;
   /** The number of power losses. */
   powerLosses = 0;
   /** The broker's own disk while it runs with another one. */
@@ -161,6 +169,7 @@ export class SimulatedHost {
         clock: process.clock,
         random: seededRandom(this.#options.seed + 7919 * this.startCount),
         fileSystem,
+        startWriteThread: simulatedWriteThreads(process.clock, this.#writeThreadBehavior()),
         transport:
           ensemble === undefined
             ? network.transportOf(process)
@@ -181,6 +190,18 @@ export class SimulatedHost {
         if (this.#process === process) this.#onExit(error instanceof Error ? error : new Error(String(error)));
       },
     );
+  }
+
+  #writeThreadBehavior(): WriteThreadBehavior {
+    const random = seededRandom(this.#options.seed + 104_729 * this.startCount);
+    const isFaulty = (): boolean => this.hasWriteFaults && random.below(JOBS_PER_FAULT) === 0;
+    return {
+      durationMs: () => {
+        if (this.hasHangingWrites) return Number.POSITIVE_INFINITY;
+        return random.fraction() ** 3 * (isFaulty() ? MAX_STALL_MS : MAX_DISK_DELAY_MS);
+      },
+      isFull: isFaulty,
+    };
   }
 
   /** Sets `failure` if the properties are invalid. */

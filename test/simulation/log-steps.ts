@@ -152,7 +152,7 @@ function append({ world, partition, random }: StepContext, { idempotent }: { ide
           producer.baseSequence,
           producer.baseSequence + producer.count - 1,
         );
-  const outcome = world.logOf(partition).appendAsLeader(sent, { leaderEpoch: model.epoch, origin: 'client' });
+  const outcome = appendAndWrite(world.logOf(partition), sent, model.epoch);
   if (!world.disk.isUp) {
     // It is unknown whether the batch was written. After a power loss, none or a part of it may exist.
     const written = modelBatchOf(Buffer.from(sent));
@@ -160,6 +160,14 @@ function append({ world, partition, random }: StepContext, { idempotent }: { ide
     return;
   }
   checkAppend({ world, partition, random }, { outcome, expected, sent, producerId: producer?.producerId ?? -1 });
+}
+
+/** Takes the path of a client's records, through the staging memory and perhaps a writer thread. */
+function appendAndWrite(log: Log, sent: Buffer, leaderEpoch: number): AppendOutcome {
+  const outcome = log.appendAsLeader(sent, { leaderEpoch, origin: 'client' }, 'wake-up');
+  log.writeNow();
+  if (!outcome.ok || outcome.lastOffset < log.endOffset) return outcome;
+  return { ok: false, errorCode: ErrorCode.KAFKA_STORAGE_ERROR, message: 'the write failed' };
 }
 
 function checkAppend(

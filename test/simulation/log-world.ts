@@ -7,12 +7,14 @@ import { silentLogger } from '../../src/base/logger.ts';
 import { seededRandom } from '../../src/base/random.ts';
 import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import { type CrashMode, SimulatedDisk } from '../../src/base/simulated-disk.test-support.ts';
+import { simulatedWriteThreads } from '../../src/base/simulated-write-thread.test-support.ts';
 import * as batch from '../../src/records/batch.ts';
 import { crc32c } from '../../src/records/crc32c.ts';
 import { LogManager } from '../../src/storage/directories/log-manager.ts';
 import { Log } from '../../src/storage/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../src/storage/log/log-config.ts';
 import { type LogState, type ModelBatch, PartitionModel } from './partition-model.ts';
+import { SimulatedProcess } from './process.ts';
 
 export const DIRECTORIES = ['/a', '/b'] as const;
 const TOPIC_IDS = ['ckhF3xLEQsqTd6aJf9KTaQ', 'dkhF3xLEQsqTd6aJf9KTaQ', 'ekhF3xLEQsqTd6aJf9KTaQ'];
@@ -63,6 +65,8 @@ export class LogWorld {
   /** Starts a process with the data on the disk. The power fails after `maxOperations` disk operations. */
   async start({ maxOperations = Number.POSITIVE_INFINITY } = {}): Promise<void> {
     this.clock.clear();
+    // Each process has its own wake-ups, which belong to its clock.
+    const { clock } = new SimulatedProcess('world', this.clock);
     const fileSystem = this.disk.boot();
     this.disk.capacityBytes = UNLIMITED_BYTES;
     this.disk.crashAt = this.disk.operations + maxOperations;
@@ -80,11 +84,18 @@ export class LogWorld {
         // to check any batches.
         minSnapshotBytes: this.#starts % 3 === 0 ? undefined : 64,
         maxIndexBytes: 512,
+        writerThread: this.#starts % 4 < 2 ? 'always' : 'never',
         flushCheckMs: 1000,
         retentionCheckMs: NEVER_MS,
         firstRetentionMs: NEVER_MS,
       },
-      { fileSystem, clock: this.clock, logger: silentLogger, random: seededRandom(this.#starts++) },
+      {
+        fileSystem,
+        clock,
+        logger: silentLogger,
+        random: seededRandom(this.#starts++),
+        startWriteThread: simulatedWriteThreads(clock, { durationMs: () => 0 }),
+      },
     );
     await this.run(this.manager.open());
   }
@@ -124,6 +135,7 @@ export class LogWorld {
       if (settled) return promise;
       assert.ok(turn < MAX_TURNS, 'an operation never finishes');
       this.clock.endTurn();
+      this.clock.advance(0);
       this.disk.completePending();
     }
   }

@@ -114,6 +114,11 @@ export function streamProperties(seed: number, id: number): Properties {
   return kind === 0 || (kind === 4 && (seed + id) % 3 === 0) ? { 'sluice.replica.stream.enable': 'false' } : {};
 }
 
+/** A third of the seeds write in threads, a third only with several directories, and a third on the event loop. */
+export function writerProperties(seed: number): Properties {
+  return { 'sluice.log.writer.thread': ['always', 'auto', 'never'][seed % 3]! };
+}
+
 function zooKeeperProperties({ layout, zooKeeperConnect, isAlone }: ClusterPlan): Properties {
   if (zooKeeperConnect === undefined) return {};
   return {

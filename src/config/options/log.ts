@@ -167,6 +167,10 @@ export const logOptions = {
     { default: false, mode: CLUSTER_WIDE },
     'Whether the broker decompresses each batch and checks every record, as Kafka does. Otherwise it checks the header and the checksum.',
   ),
+  'sluice.log.writer.thread': string(
+    { default: 'auto', allowed: ['auto', 'always', 'never'] },
+    'Whether a thread writes the records of each log directory, so that a slow disk delays only its own partitions. auto: with several directories, or while the only one is slow.',
+  ),
   'min.insync.replicas': int(
     { default: 1, min: 1, mode: CLUSTER_WIDE },
     'Minimum number of in-sync replicas for a write with acks=all.',

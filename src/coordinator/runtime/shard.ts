@@ -60,12 +60,18 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   readonly #logger: Logger;
   readonly #timers: KeyedTimers<Rec>;
   readonly #commits: CommitQueue;
-  readonly #stopListening: () => void;
+  readonly #stopListening: (() => void)[];
   #phase: ShardPhase = 'loading';
   /** End offset of the last write. Replies wait until all records below it are committed. */
   #writtenTo: Offset = 0;
 
-  constructor(partition: Partition, options: ShardOptions<State, Rec>, dependencies: ShardDependencies) {
+  /** If a write fails after its records were replayed, the shard closes and calls `onLost`. */
+  constructor(
+    partition: Partition,
+    options: ShardOptions<State, Rec>,
+    dependencies: ShardDependencies,
+    onLost?: () => void,
+  ) {
     this.#options = options;
     this.#clock = dependencies.clock;
     this.partition = partition;
@@ -76,7 +82,14 @@ export class Shard<State extends ShardState<Rec>, Rec> {
       { timeoutMs: options.commitTimeoutMs, highWatermark: () => this.partition.highWatermark },
       dependencies,
     );
-    this.#stopListening = this.partition.onReadable(() => this.#commits.advance());
+    this.#stopListening = [
+      partition.onReadable(() => this.#commits.advance()),
+      partition.onDropped(() => {
+        if (this.#writtenTo <= partition.log.endOffset) return;
+        this.close();
+        onLost?.();
+      }),
+    ];
   }
 
   get phase(): ShardPhase {
@@ -87,6 +100,14 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   async load(budget: ReplayBudget): Promise<void> {
     const startedMs = this.#clock.monotonicMs();
     try {
+      for (
+        let write = this.partition.log.pendingWrite();
+        write !== undefined;
+        write = this.partition.log.pendingWrite()
+      ) {
+        await write;
+      }
+      if (this.#phase !== 'loading') return;
       const records = await replayLog(
         this.partition.log,
         {
@@ -166,7 +187,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     if (this.#phase === 'closed') return;
     const wasActive = this.#phase === 'active';
     this.#phase = 'closed';
-    this.#stopListening();
+    for (const stop of this.#stopListening) stop();
     this.#timers.cancelAll();
     this.#commits.failAll(ErrorCode.NOT_COORDINATOR);
     if (wasActive) this.state.onUnloaded?.();

@@ -88,7 +88,11 @@ export function createRaftQuorum(
       fileSystem: node.fileSystem,
       controllers: node.nodes.controllers,
       // The reserve of a log directory exists for the metadata log, which may use the last byte.
-      diskSpace: { isAvailable: () => true, take: () => false, noteFull: () => node.logs.noteFull(directories.metadataPath) },
+      diskSpace: {
+        isAvailable: () => true,
+        take: () => false,
+        noteFull: () => node.logs.noteFull(directories.metadataPath),
+      },
     },
   );
 }

@@ -28,6 +28,8 @@ export class FollowedPartition {
   isCaughtUp = false;
   /** No more fetches in this epoch: the leader has a newer one, or the disk failed. */
   isStopped = false;
+  /** A writer thread has records of the partition. The next fetch would report them as replicated, or ask for them again. */
+  isWriting = false;
   /** The leader pushes the records, so the partition is not fetched. */
   isStreamed = false;
   /** The earliest time to move to the stream. */
@@ -64,7 +66,8 @@ export class FollowedPartition {
   }
 
   isReady(nowMs: number): boolean {
-    return !this.isStopped && !this.isResetting && !this.isStreamed && nowMs >= this.retryAtMs && !this.isThrottled;
+    if (this.isStopped || this.isResetting || this.isStreamed || this.isWriting) return false;
+    return nowMs >= this.retryAtMs && !this.isThrottled;
   }
 
   /** Only followers that lag are throttled. Throttling one that has caught up would make it drop out of the ISR. */

@@ -11,17 +11,17 @@ import type { AppendOutcome, Log } from '../../storage/log/log.ts';
 
 /** Ignores batches from epochs after `leaderEpoch`: the leader changed during the fetch. */
 export function appendFetched(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoch): AppendOutcome {
-  const outcome = log.appendAsFollower(fetched, { leaderEpoch });
+  const outcome = log.appendAsFollower(fetched, { leaderEpoch }, 'soon');
   if (outcome.ok || outcome.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE || !startsBeforeEmptyLog(log, fetched)) {
     return outcome;
   }
   // DeleteRecords moved the start of the leader's log into the middle of this batch. Batches are only copied as a whole.
   log.truncateFullyAndStartAt(batch.baseOffset(fetched, 0));
-  return log.appendAsFollower(fetched, { leaderEpoch });
+  return log.appendAsFollower(fetched, { leaderEpoch }, 'soon');
 }
 
 function startsBeforeEmptyLog(log: Log, fetched: Buffer): boolean {
-  if (log.endOffset !== log.localStartOffset || fetched.length < batch.BATCH_HEADER_BYTES) return false;
+  if (log.nextOffset !== log.localStartOffset || fetched.length < batch.BATCH_HEADER_BYTES) return false;
   return batch.baseOffset(fetched, 0) < log.endOffset && batch.lastOffset(fetched, 0) >= log.endOffset;
 }
 

@@ -36,6 +36,8 @@ const METADATA_DELAY_ERRORS: ReadonlySet<Code> = new Set([
   ErrorCode.INCONSISTENT_TOPIC_ID,
 ]);
 const THROTTLE_CHECK_MS = 100;
+/** After this time, the next request leaves without the partitions that a writer thread still writes. */
+const MAX_WRITE_WAIT_MS = 10;
 
 /**
  * Copies records from one leader broker over one connection. The leader considers all records below a fetch offset as
@@ -239,10 +241,24 @@ export class ReplicaFetcher {
     const unwanted: FollowedPartition[] = [];
     for (const followed of this.#session.isOpen ? this.#changed : this.#partitions.values()) {
       const isUsable = this.#isFollowed(followed) && followed.partition.log.failure === undefined;
+      // The records may be from the time when this broker was the leader.
+      const write =
+        isUsable && !followed.isWriting && !followed.isStreamed ? followed.partition.log.pendingWrite() : undefined;
+      if (write !== undefined) void this.#pauseFor(followed, write);
       (isUsable && followed.isReady(nowMs) ? wanted : unwanted).push(followed);
       if (isUsable && followed.retryAtMs > nowMs) this.#updateAt(followed.retryAtMs);
     }
     return { wanted, unwanted };
+  }
+
+  async #pauseFor(followed: FollowedPartition, write: Promise<void>): Promise<void> {
+    followed.isWriting = true;
+    await write;
+    followed.isWriting = false;
+    if (this.#isStopped || !this.#isFollowed(followed)) return;
+    this.#changed.add(followed);
+    this.#sleeper.wake();
+    this.#scheduleUpdate();
   }
 
   /** False if the partition was removed from this fetcher, or has another leader epoch now. */
@@ -275,7 +291,7 @@ export class ReplicaFetcher {
     const nowMs = this.#clock.monotonicMs();
     let delayMs: number | undefined;
     for (const followed of this.#partitions.values()) {
-      if (followed.isStopped || followed.isStreamed || !followed.isCurrent) continue;
+      if (followed.isStopped || followed.isStreamed || followed.isWriting || !followed.isCurrent) continue;
       if (followed.partition.log.failure !== undefined) continue;
       const waitMs = followed.isThrottled ? THROTTLE_CHECK_MS : Math.max(1, followed.retryAtMs - nowMs);
       delayMs = Math.min(delayMs ?? Number.POSITIVE_INFINITY, waitMs);
@@ -315,7 +331,7 @@ export class ReplicaFetcher {
   #isForCurrentPosition(followed: FollowedPartition, requestNumber: number): boolean {
     if (!this.#isFollowed(followed)) return false;
     if (followed.isStopped || followed.isResetting || followed.sentInRequest > requestNumber) return false;
-    return followed.sentPosition?.offset === followed.partition.log.endOffset;
+    return followed.sentPosition?.offset === followed.partition.log.nextOffset;
   }
 
   /** Applies only the leader's offsets from a response for an old position, because the leader will not send them again. */
@@ -393,10 +409,18 @@ export class ReplicaFetcher {
       durable = outcome.durable;
     }
     partition.followLeaderOffsets(highWatermark, logStartOffset);
-    followed.isCaughtUp = partition.log.endOffset >= highWatermark;
+    followed.isCaughtUp = partition.log.nextOffset >= highWatermark;
     if (followed.isCaughtUp) this.#handover.offer(followed);
     if (followed.recordSuccess()) this.#logger.info('Partition follows its leader again', nameOf(partition));
-    return durable?.catch((error: unknown) => this.#handleFailure(followed, error));
+    const done = durable?.catch((error: unknown) => this.#handleFailure(followed, error));
+    if (done === undefined || partition.log.nextOffset === partition.log.endOffset) return done;
+    return new Promise((resolve) => {
+      const timer = this.#clock.after(MAX_WRITE_WAIT_MS, resolve);
+      void this.#pauseFor(followed, done).then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
   }
 
   #backOff(followed: FollowedPartition, reason: string, { isExpected = false } = {}): void {
@@ -424,6 +448,7 @@ export class ReplicaFetcher {
 
   #handleFailure(followed: FollowedPartition, error: unknown): void {
     const { log } = followed.partition;
+    followed.matchesLeader = false;
     if (log.failure === undefined && error instanceof SluiceError === false) {
       // The problem may be temporary, for example a full disk.
       this.#backOff(followed, messageOf(error));

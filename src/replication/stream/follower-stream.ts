@@ -143,8 +143,8 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
   /** If the append fails, the fetcher gets the same records and handles the failure. */
   #append(received: ReceivedPartition, offset: Offset, records: Buffer): boolean {
     const { followed, log } = received;
-    if (offset !== received.endOffset) return false;
-    const outcome = log.appendAsFollower(records, { leaderEpoch: followed.leaderEpoch });
+    if (offset !== received.endOffset || offset !== log.nextOffset) return false;
+    const outcome = log.appendAsFollower(records, { leaderEpoch: followed.leaderEpoch }, 'soon');
     followed.partition.throttle.follower?.record(records.length);
     if (!outcome.ok || outcome.lastOffset < offset) return false;
     received.endOffset = outcome.lastOffset + 1;

@@ -14,6 +14,7 @@ import { parsePartitionDirectory } from '../log/log-files.ts';
 import { makeDurable } from '../log/open-log.ts';
 import { NO_BROKER_EPOCH, takeCleanShutdown, writeCleanShutdown } from '../recovery/clean-shutdown.ts';
 import { encodeOffsets, type PartitionOffset, readOffsets } from './checkpoint-file.ts';
+import { DirectoryWriter, type DirectoryWriterDependencies, type WriterThreadMode } from './directory-writer.ts';
 import { DiskReserve, isFullDisk } from './disk-reserve.ts';
 import { inParallel } from './in-parallel.ts';
 import {
@@ -75,6 +76,7 @@ export class LogDirectory {
   readonly #waiting = new Map<string, Promise<boolean>>();
   readonly #running = new Map<string, Promise<boolean>>();
   readonly reserve: DiskReserve;
+  readonly writer: DirectoryWriter;
   #lock: DirectoryLock | undefined;
   #volume: Volume | undefined;
 
@@ -82,9 +84,12 @@ export class LogDirectory {
     options: {
       readonly path: string;
       readonly minLogsInBulk?: number;
+      readonly writerThread: WriterThreadMode;
+      /** The broker has no other log directory. */
+      readonly isAlone: boolean;
       readonly onFailure: (directory: LogDirectory, error: Error) => void;
     },
-    dependencies: { readonly fileSystem: FileSystem; readonly clock: Clock; readonly logger: Logger },
+    dependencies: DirectoryWriterDependencies & { readonly fileSystem: FileSystem },
   ) {
     this.path = options.path;
     this.#minLogsInBulk = options.minLogsInBulk ?? MIN_LOGS_IN_BULK;
@@ -93,6 +98,11 @@ export class LogDirectory {
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger.with({ directory: options.path });
     this.reserve = new DiskReserve(options.path, { ...dependencies, logger: this.#logger });
+    const { path, writerThread: mode, isAlone } = options;
+    this.writer = new DirectoryWriter(
+      { path, mode, isAlone, onHang: (error) => this.fail(error, 'write to the disk') },
+      { ...dependencies, logger: this.#logger },
+    );
   }
 
   get online(): boolean {
@@ -250,8 +260,15 @@ export class LogDirectory {
 
   async #write(file: string, offsetOf: (log: Log) => Offset | undefined): Promise<boolean> {
     if (!this.online) return false;
-    const content = this.#encode(offsetOf);
+    let content = this.#encode(offsetOf);
     if (this.#written.get(file)?.equals(content)) return true;
+    // A hanging disk would keep threads of the pool, which all directories share.
+    const probe = this.writer.probe();
+    if (probe !== undefined) {
+      await probe;
+      if (!this.online) return false;
+      content = this.#encode(offsetOf);
+    }
     this.#written.delete(file);
     try {
       await this.#fileSystem.replaceFileAsync(`${this.path}/${file}`, content);
@@ -313,6 +330,7 @@ export class LogDirectory {
     this.failure = error;
     this.#logger.error(`Cannot ${doing}; the log directory is offline`, { error: error.message });
     for (const log of this.logs.values()) Log.partsOf(log).health.fail(error, 'use the log directory');
+    this.writer.stop();
     this.#onFailure(this, error);
   }
 
@@ -343,8 +361,11 @@ export class LogDirectory {
   release(): void {
     this.#volume?.close();
     this.#volume = undefined;
-    this.#lock?.release();
-    this.#lock = undefined;
+    // A write that hangs can still arrive, so nobody else may use the directory until then.
+    this.writer.stop(() => {
+      this.#lock?.release();
+      this.#lock = undefined;
+    });
   }
 }
 

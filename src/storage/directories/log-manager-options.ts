@@ -5,10 +5,12 @@ import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
 import type { BrokerId, Offset, TopicPartition } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import type { StartWriteThread } from '../../base/write-thread.ts';
 import type { CleaningEngine } from '../cleaner/cleaning-engine.ts';
 import type { CleanerSettings } from '../cleaner/log-cleaner.ts';
 import type { Log } from '../log/log.ts';
 import type { LogConfig } from '../log/log-config.ts';
+import type { WriterThreadMode } from './directory-writer.ts';
 import type { MovingLog } from './log-moves.ts';
 import type { TaskTimes } from './log-tasks.ts';
 
@@ -51,6 +53,8 @@ export interface LogManagerOptions extends TaskTimes {
   readonly minLogsInBulk?: number;
   /** See `RecoveryOptions`; default 64 KiB. */
   readonly minSnapshotBytes?: number;
+  /** Default `auto`. */
+  readonly writerThread?: WriterThreadMode;
   readonly maxOpenFiles?: number;
   readonly maxIndexBytes?: number;
 }
@@ -66,6 +70,8 @@ export interface LogManagerDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly random: Random;
+  /** Without it, all logs write on the event loop. */
+  readonly startWriteThread?: StartWriteThread | undefined;
 }
 
 /** One log directory, for DescribeLogDirs and metrics. */

@@ -92,6 +92,8 @@ export class LogManager {
           {
             path,
             minLogsInBulk: options.minLogsInBulk,
+            writerThread: options.writerThread ?? 'auto',
+            isAlone: options.directories.length === 1,
             onFailure: (directory, error) => options.onDirectoryFailure?.(directory.path, error),
           },
           dependencies,
@@ -213,7 +215,6 @@ export class LogManager {
     }
     this.#stopTasks = startLogTasks(
       {
-        logs: () => this.all(),
         directories: this.#directories,
         highWatermarkOf: this.#options.highWatermarkOf,
         producerIdExpirationMs: () => this.#options.producerIdExpirationMs,
@@ -238,7 +239,8 @@ export class LogManager {
         settings: cleaner ?? (() => defaultCleanerSettings),
         busyShare: this.#options.busyShare,
         engine: cleaningEngine ?? (() => new InlineEngine(dependencies)),
-        logs: () => this.all(),
+        // Compaction writes on the event loop.
+        logs: () => [...this.all()].filter((log) => !log.isStalled),
         onCleaned: async (log) => {
           await this.#logs.get(partitionName(log.topic, log.partition))?.directory.checkpointCleaned();
         },
@@ -355,7 +357,7 @@ export class LogManager {
 
   #logDependencies(directory: LogDirectory | undefined): Parameters<typeof openLog>[1] {
     return {
-      ...(directory === undefined ? {} : { diskSpace: directory.reserve }),
+      ...(directory === undefined ? {} : { diskSpace: directory.reserve, writer: directory.writer }),
       fileSystem: this.#fileSystem,
       clock: this.#clock,
       logger: this.#logger,
@@ -583,13 +585,14 @@ export class LogManager {
   }
 
   async #closeDirectory(directory: LogDirectory, brokerEpoch: number): Promise<void> {
+    for (const log of directory.logs.values()) log.startWrite();
+    await directory.writer.drain();
     const logs = [...directory.logs.values()];
-    if (directory.online && !directory.loaded) {
-      // The start was cancelled. The checkpoints on disk have logs that were not loaded, so do not overwrite them.
+    if (!directory.online || !directory.loaded) {
+      // If the start was cancelled, the checkpoints on disk have logs that were not loaded, so do not overwrite them.
       directory.abandon();
       return;
     }
-    for (const log of logs) log.writeNow();
     const { highWatermarkOf } = this.#options;
     await directory.checkpointHighWatermarks(highWatermarkOf ?? ((log) => log.highWatermark));
     await directory.syncInBulk({ closing: true });

@@ -75,6 +75,9 @@ export class LogMove {
       // Under load there is always another batch. A slice that is less than half full is close enough to the end.
       while (!this.#cancelled && (await this.#copySlice()) >= SLICE_BYTES / 2);
       if (this.#cancelled) return false;
+      // The last step blocks the event loop, so it must not begin on a disk that hangs.
+      for (const log of [this.current, this.future]) await Log.partsOf(log).writer?.probe();
+      if (this.#cancelled) return false;
       if (this.#unflushedBytes > MAX_SYNC_FLUSH_BYTES) await this.#flush();
       else if (this.#copyRest()) {
         onCaughtUp();

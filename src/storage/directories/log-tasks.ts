@@ -46,7 +46,6 @@ const FIRST_RETENTION_MS = 30_000;
 const LOGS_PER_TURN = 256;
 
 export interface TaskTargets {
-  readonly logs: () => Iterable<Log>;
   readonly directories: readonly LogDirectory[];
   readonly highWatermarkOf: ((log: Log) => Offset | undefined) | undefined;
   /** producer.id.expiration.ms; undefined for the value that each log was opened with. */
@@ -55,47 +54,46 @@ export interface TaskTargets {
 
 /** Starts the tasks; the returned function stops them. */
 export function startLogTasks(
-  { logs, directories, highWatermarkOf = (log) => log.highWatermark, producerIdExpirationMs }: TaskTargets,
+  { directories, highWatermarkOf = (log) => log.highWatermark, producerIdExpirationMs }: TaskTargets,
   { firstRetentionMs = FIRST_RETENTION_MS, ...periods }: TaskTimes,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): () => void {
   const retentionClock = new RetentionClock(clock);
   let stopped = false;
-  const eachLog = async (visit: (log: Log) => void): Promise<void> => {
+  const eachLogOf = async (directory: LogDirectory, visit: (log: Log) => void): Promise<void> => {
     let visited = 0;
-    for (const log of [...logs()]) {
+    for (const log of [...directory.logs.values()]) {
       if (stopped) return;
       if (log.failure === undefined) visit(log);
       if (++visited % LOGS_PER_TURN === 0) await new Promise<void>((resolve) => clock.afterTurn(resolve));
     }
   };
-  const checkpoint = (write: (directory: LogDirectory) => Promise<boolean>) => async (): Promise<void> => {
-    await Promise.all(directories.map(write));
-  };
-  const tasks: Readonly<Record<keyof TaskPeriods, () => Promise<void>>> = {
-    retentionCheckMs: () => eachLog((log) => void log.applyRetention(retentionClock.now())),
-    flushCheckMs: () => eachLog((log) => flushIfDue(log, clock.monotonicMs())),
-    recoveryPointCheckpointMs: checkpoint((directory) => directory.checkpointRecoveryPoints()),
-    startOffsetCheckpointMs: checkpoint((directory) => directory.checkpointStartOffsets()),
-    highWatermarkCheckpointMs: checkpoint((directory) => directory.checkpointHighWatermarks(highWatermarkOf)),
-    diskSpaceCheckMs: async () => {
-      await Promise.all(directories.map((directory) => (directory.online ? directory.reserve.check() : undefined)));
+  const tasks: Readonly<Record<keyof TaskPeriods, (directory: LogDirectory) => Promise<unknown>>> = {
+    retentionCheckMs: async (directory) => {
+      const probe = directory.logs.size > 0 ? directory.writer.probe() : undefined;
+      if (probe !== undefined) await probe;
+      await eachLogOf(directory, (log) => void log.applyRetention(retentionClock.now()));
     },
-    producerExpirationCheckMs: () =>
-      eachLog((log) => log.expireProducers(retentionClock.now(), producerIdExpirationMs())),
+    flushCheckMs: (directory) => eachLogOf(directory, (log) => flushIfDue(log, clock.monotonicMs())),
+    recoveryPointCheckpointMs: (directory) => directory.checkpointRecoveryPoints(),
+    startOffsetCheckpointMs: (directory) => directory.checkpointStartOffsets(),
+    highWatermarkCheckpointMs: (directory) => directory.checkpointHighWatermarks(highWatermarkOf),
+    diskSpaceCheckMs: (directory) => directory.reserve.check(),
+    producerExpirationCheckMs: (directory) =>
+      eachLogOf(directory, (log) => log.expireProducers(retentionClock.now(), producerIdExpirationMs())),
   };
   const timers = Object.entries(tasks).flatMap(([name, run]) => {
-    let running = false;
+    const running = new Set<LogDirectory>();
     const periodMs = periods[name as keyof TaskPeriods] ?? DEFAULTS[name as keyof TaskPeriods];
     const runOnce = (): void => {
-      // On a slow disk a run can take longer than the period.
-      if (running) return;
-      running = true;
-      run()
-        .catch((error: unknown) => logger.error('A log task failed', { task: name, error: messageOf(error) }))
-        .finally(() => {
-          running = false;
-        });
+      for (const directory of directories) {
+        // On a slow disk a run can take longer than the period.
+        if (running.has(directory) || !directory.online || directory.writer.isStalled) continue;
+        running.add(directory);
+        run(directory)
+          .catch((error: unknown) => logger.error('A log task failed', { task: name, error: messageOf(error) }))
+          .finally(() => running.delete(directory));
+      }
     };
     const isEarly = name === 'retentionCheckMs' && firstRetentionMs < periodMs;
     return [clock.every(periodMs, runOnce), ...(isEarly ? [clock.after(firstRetentionMs, runOnce)] : [])];

@@ -15,7 +15,6 @@ import type { LogCheckpoints } from './log-checkpoints.ts';
 import { isTransient, type LogHealth } from './log-health.ts';
 import type { LogOffsets } from './log-offsets.ts';
 import type { LogSegments } from './log-segments.ts';
-import type { LogWrites } from './log-writes.ts';
 import type { PartitionDirectory } from './partition-directory.ts';
 
 export interface DurableParts {
@@ -29,7 +28,7 @@ export interface DurableParts {
   readonly snapshots: SnapshotFiles;
   readonly checkpoints: LogCheckpoints;
   readonly health: LogHealth;
-  readonly writes: LogWrites;
+  readonly writes: { readonly isPending: boolean; readonly end: Offset; written(): Promise<void> };
 }
 
 /** A small file that must be durable before the recovery point moves could not be written. No record is lost. */
@@ -105,6 +104,14 @@ export class LogDurability {
     const flushed = writes.written().then(() => this.flush());
     flushed.catch(() => undefined);
     return flushed;
+  }
+
+  /** Resolves when the pending records are written, and the flushes that flush.messages has required are done. */
+  afterWrites(): Promise<void> {
+    if (this.#requestedTo > this.#parts.offsets.recoveryPoint) return this.flushAfterWrites();
+    const written = this.#parts.writes.written();
+    written.catch(() => undefined);
+    return written;
   }
 
   /** Flushes if `flushMessages` records were appended since the last flush (flush.messages). */

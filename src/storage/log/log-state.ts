@@ -9,6 +9,7 @@ import type { Random } from '../../base/random.ts';
 import { type Offset, partitionName } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { WakeUp } from '../../base/wake-up.ts';
+import type { DirectoryWriter } from '../directories/directory-writer.ts';
 import type { DiskSpace } from '../directories/disk-reserve.ts';
 import { ProducerStates } from '../producers/producer-state.ts';
 import { SnapshotFiles } from '../producers/snapshot-files.ts';
@@ -38,6 +39,8 @@ export interface LogDependencies {
   readonly tailMemory?: TailMemory;
   /** Free space on the log's disk. If undefined, appends do not check for space first. */
   readonly diskSpace?: DiskSpace;
+  /** Of the log's directory. If undefined, all writes run on the event loop. */
+  readonly writer?: DirectoryWriter;
 }
 
 export interface LogOptions {
@@ -88,6 +91,7 @@ export class LogState {
   readonly logger: Logger;
   readonly random: Random;
   readonly diskSpace: DiskSpace | undefined;
+  readonly writer: DirectoryWriter | undefined;
   config: LogConfig;
 
   /** `fileNames` are the files that are in the directory. */
@@ -101,6 +105,7 @@ export class LogState {
     this.clock = clock;
     this.random = random;
     this.diskSpace = diskSpace;
+    this.writer = dependencies.writer;
     this.logger = dependencies.logger.with({ topic, partition });
     this.config = options.config;
     const partitionDirectory = new PartitionDirectory({ path: options.directory, topicId }, fileSystem);
@@ -110,7 +115,7 @@ export class LogState {
     this.producers = new ProducerStates(options.producerIdExpirationMs);
     this.compaction = { cleanedTo: options.cleanedTo, isRunning: false };
     this.health = new LogHealth(
-      { name: this.name, partitionDirectory, diskSpace, onFailure: (error) => this.listeners.onFailure?.(error) },
+      { name: this.name, partitionDirectory, diskSpace, onFailure: (error) => this.#onFailure(error) },
       { clock, logger: this.logger },
     );
     this.segments = new LogSegments(
@@ -127,6 +132,12 @@ export class LogState {
     this.recentWrites = new RecentWrites(dependencies.tailMemory ?? new TailMemory(), WakeUp.of(clock));
     this.writes = new LogWrites(this);
     this.durability = new LogDurability(this, { fileSystem, clock, logger: this.logger });
+  }
+
+  #onFailure(error: Error): void {
+    this.listeners.onFailure?.(error);
+    this.writes.drop();
+    this.writes.report();
   }
 
   /** First offset that a consumer of committed records must not reach; undefined if there is none. */

@@ -5,8 +5,10 @@ import { type Random, seededRandom } from '../../base/random.ts';
 import { forEachSeed } from '../../base/random-tests.test-support.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
+import { simulatedWriteThreads } from '../../base/simulated-write-thread.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { buildMarker } from '../../records/transaction-marker.ts';
+import { DirectoryWriter, type WriterThreadMode } from '../directories/directory-writer.ts';
 import { DiskReserve } from '../directories/disk-reserve.ts';
 import { appendEach, buildRecords, FIRST_TIMESTAMP, newLog, readAll } from './log.test-support.ts';
 import { type AppendOutcome, type LeaderAppendOptions, Log } from './log.ts';
@@ -14,14 +16,19 @@ import type { LogConfig } from './log-config.ts';
 
 const CLIENT = { leaderEpoch: 0, origin: 'client' } as const;
 
-function setUp(config: Partial<LogConfig> = {}, capacityBytes?: number) {
+function setUp(config: Partial<LogConfig> = {}, capacityBytes?: number, mode: WriterThreadMode = 'never') {
   const random = seededRandom(1);
   const clock = new SimulatedClock();
   const disk = new SimulatedDisk({ random, capacityBytes });
   const dependencies = { fileSystem: disk.boot(), clock, logger: silentLogger, random };
   const diskSpace = new DiskReserve('/', dependencies);
   diskSpace.begin();
-  const log = newLog('/t-0', config, { ...dependencies, diskSpace });
+  const startWriteThread = simulatedWriteThreads(clock, { durationMs: () => random.below(3) });
+  const writer = new DirectoryWriter(
+    { path: '/', mode, isAlone: true, onHang: assert.fail },
+    { ...dependencies, startWriteThread },
+  );
+  const log = newLog('/t-0', config, { ...dependencies, diskSpace, writer });
   const heard: (number | 'dropped')[] = [];
   log.onWrites({ onWritten: (bytes) => heard.push(bytes), onDropped: () => heard.push('dropped') });
   return { log, clock, disk, heard };
@@ -87,7 +94,7 @@ test('a flush covers pending records, and fails if their write does', async () =
   await settle(produce(log, 0));
   assert.equal(log.recoveryPoint, 1);
   disk.fault = (operation) => (operation === 'write' ? { code: 'ENOSPC' } : undefined);
-  await assert.rejects(settle(produce(log, 1)), { code: 'STORAGE_FAILED' });
+  await assert.rejects(settle(produce(log, 1)), /could not be written/);
 });
 
 /** A batch that is often valid after the batches in `log`. */
@@ -120,12 +127,12 @@ function stateOf(log: Log): unknown {
   };
 }
 
-test('a log that writes later decides and stores the same as one that writes at once', async () => {
+test('a log that writes later or in a thread decides and stores the same as one that writes at once', async () => {
   await forEachSeed({ quick: 20, thorough: 500 }, (seed) => {
     const random = seededRandom(seed);
-    const config = { segmentBytes: 50_000, segmentMs: [100, 10_000][random.below(2)]! };
+    const config = { segmentBytes: 50_000, indexIntervalBytes: 100, segmentMs: [100, 10_000][random.below(2)]! };
     const { log: atOnce } = setUp(config);
-    const { log: later, clock } = setUp(config);
+    const { log: later, clock } = setUp(config, undefined, seed % 2 === 0 ? 'always' : 'never');
     for (let step = 0; step < 400; step++) {
       const [bytes, options] = randomAppend(atOnce, random, FIRST_TIMESTAMP + step);
       assert.equal(later.hasAppended(bytes), atOnce.hasAppended(bytes));
@@ -135,13 +142,17 @@ test('a log that writes later decides and stores the same as one that writes at 
       const choice = random.below(100);
       const end = Math.max(0, atOnce.endOffset - random.below(5));
       if (choice < 8) clock.endTurn();
+      if (choice > 70) clock.advance(1);
       for (const log of [atOnce, later]) {
         if (choice === 8) log.roll();
         if (choice === 9) log.truncateTo(end);
         if (choice === 10) log.beginEpoch(log.latestEpoch + 1);
       }
     }
-    clock.endTurn();
+    while (later.endOffset < later.nextOffset) {
+      clock.endTurn();
+      clock.advance(1);
+    }
     assert.deepEqual(stateOf(later), stateOf(atOnce));
   });
 });

@@ -1,5 +1,6 @@
 /**
  * Writes batches that have their offsets to the end of a log. Small ones are staged, so that all of one wake-up share a write.
+ * If the log's directory has a writer thread, all are staged, and the log has one job at a time in that thread.
  *
  *     add ─▶ staged ─▶ written: end offset, indexes and producers advance, and readers see the records
  *               └────▶ dropped, with all later ones, if their write fails
@@ -7,16 +8,21 @@
  * Except for the leader epochs, the other parts of the log know only written batches, so a failed write leaves little to undo.
  */
 import { assert } from '../../base/assert.ts';
-import { SluiceError } from '../../base/errors.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import { WakeUp } from '../../base/wake-up.ts';
+import type { JobResult } from '../../base/write-thread.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
+import { type DirectoryWriter, type QueuedJob, ROUND_BYTES } from '../directories/directory-writer.ts';
+import type { DiskSpace } from '../directories/disk-reserve.ts';
 import { StagedProducers } from '../producers/staged-producers.ts';
-import { maxSegmentMs } from './log-config.ts';
-import type { LogState } from './log-state.ts';
+import type { TransactionVerifications } from '../producers/transaction-verification.ts';
+import type { RecentWrites } from '../segment/recent-writes.ts';
+import { type LogConfig, maxSegmentMs } from './log-config.ts';
 import { type AppendRefused, refuseAppend } from './prepare-append.ts';
 import { StagedBatches } from './staged-batches.ts';
+import { indexJob, rollJob, type UpkeepParts } from './upkeep-jobs.ts';
 
 /** The log is consistent when it calls these, and they may append. */
 export interface WriteListener {
@@ -26,8 +32,20 @@ export interface WriteListener {
   onDropped(): void;
 }
 
-/** When batches are written: before `add` returns, or with the others of the wake-up if that is cheaper. */
-export type WriteTime = 'now' | 'wake-up';
+/**
+ * When batches are written. `now`: before the append returns. `soon`: the same, unless the directory has a writer thread.
+ * `wake-up`: also together with the others of the wake-up, if that is cheaper.
+ */
+export type WriteTime = 'now' | 'soon' | 'wake-up';
+
+interface WriteParts extends UpkeepParts {
+  readonly config: LogConfig;
+  readonly verifications: TransactionVerifications;
+  readonly recentWrites: RecentWrites;
+  readonly diskSpace: DiskSpace | undefined;
+  readonly writer: DirectoryWriter | undefined;
+  readonly clock: Clock;
+}
 
 interface WriteWait {
   readonly end: Offset;
@@ -44,19 +62,24 @@ export class LogWrites {
   listener: WriteListener | undefined;
   readonly producers: StagedProducers;
   readonly wakeUp: WakeUp;
-  readonly #log: LogState;
+  readonly #log: WriteParts;
   readonly #staged = new StagedBatches();
   /** Of the staged batches. */
   #lastOffset: Offset = -1;
   #maxTimestamp: Timestamp = batch.NO_TIMESTAMP;
   #begunEpoch: LeaderEpoch | undefined;
   #isTaskWaiting = false;
+  /** The writer thread has a job of this log. Nothing else may write to its files or truncate them. */
+  #hasJob = false;
+  /** The disk has answered since the last write, so a roll will hardly meet a hang. */
+  #isProbed = false;
+  #hasUpkeepFailed = false;
   #waits: WriteWait[] = [];
   /** What the listener has not heard yet. */
   #writtenBytes = 0;
   #hasDropped = false;
 
-  constructor(log: LogState) {
+  constructor(log: WriteParts) {
     this.#log = log;
     this.wakeUp = WakeUp.of(log.clock);
     this.producers = new StagedProducers(log.producers, this.#staged);
@@ -66,6 +89,21 @@ export class LogWrites {
     return this.#staged.length > 0;
   }
 
+  /** Whether a roll or truncation would have to wait for the writer thread. */
+  get hasJob(): boolean {
+    return this.#hasJob;
+  }
+
+  get #usesThread(): boolean {
+    return this.#hasJob || this.#log.writer?.isActive === true;
+  }
+
+  /** Call before an append is checked, because it may finish earlier writes. */
+  prepare(time: WriteTime): void {
+    if (time === 'now') this.writeNow();
+    else if (time === 'wake-up' && this.#log.writer?.isFull === true) this.#log.writer.waitForRoom();
+  }
+
   /** The end offset after the staged batches. */
   get end(): Offset {
     return this.isPending ? this.#lastOffset + 1 : this.#log.offsets.end;
@@ -73,12 +111,15 @@ export class LogWrites {
 
   /** Keeps no reference to `bytes`. After a refusal, nothing of them is in the log. Call `report` afterwards. */
   add(bytes: Buffer, lastOffset: Offset, maxTimestamp: Timestamp, time: WriteTime): AppendRefused | undefined {
-    const { diskSpace, health, verifications } = this.#log;
+    const { diskSpace, health, verifications, writer } = this.#log;
     if (diskSpace?.isAvailable() === false) return storageError(health.noteError(fullDisk(), 'append to the log'));
     // On a disk that is nearly full, only the write can tell whether the batches fit.
     const mayWait = (diskSpace?.take(bytes.length) ?? true) && time === 'wake-up';
     let refused: AppendRefused | undefined;
-    if (mayWait && bytes.length < MIN_UNCOPIED_BYTES && this.#staged.length < MAX_STAGED_BYTES) {
+    if (time !== 'now' && this.#usesThread) {
+      if (writer!.isFull) return refuseAppend(ErrorCode.REQUEST_TIMED_OUT, 'too many records wait for the disk');
+      this.#stage(bytes, lastOffset, maxTimestamp);
+    } else if (mayWait && bytes.length < MIN_UNCOPIED_BYTES && this.#staged.length < MAX_STAGED_BYTES) {
       this.#stage(bytes, lastOffset, maxTimestamp);
     } else {
       refused = this.#writeStaged() ?? this.#write(bytes, lastOffset, maxTimestamp);
@@ -95,6 +136,7 @@ export class LogWrites {
     this.#maxTimestamp = this.isPending ? Math.max(this.#maxTimestamp, maxTimestamp) : maxTimestamp;
     this.#lastOffset = lastOffset;
     this.#staged.add(bytes);
+    if (this.#log.writer !== undefined) this.#log.writer.queuedBytes += bytes.length;
     if (this.#isTaskWaiting) return;
     this.#isTaskWaiting = true;
     this.wakeUp.write(this.#task);
@@ -114,54 +156,152 @@ export class LogWrites {
 
   readonly #task = (): void => {
     this.#isTaskWaiting = false;
-    this.writeNow();
+    this.start();
   };
 
-  /** Nothing is staged afterwards. */
+  /** Begins to write the staged batches. Without a writer thread, that is done when it returns. */
+  start(): void {
+    if (this.#usesThread) this.#submitNext();
+    else this.#writeStaged();
+    this.report();
+  }
+
+  /** Nothing is staged afterwards. Blocks the event loop, even if the directory has a writer thread. */
   writeNow(): void {
-    while (this.isPending) {
-      this.#writeStaged();
+    while (this.isPending || (this.#hasJob && this.#log.health.isUsable)) {
+      if (this.#hasJob && this.#log.health.isUsable) this.#log.writer!.waitForJob();
+      else this.#writeStaged();
       this.report();
     }
   }
 
   #writeStaged(): AppendRefused | undefined {
     while (this.isPending) {
-      let bytes = this.#staged.view();
-      let refused: AppendRefused | undefined;
-      if (this.#fitsWhole(bytes)) refused = this.#writeToActive(bytes);
-      else {
-        // One by one, so that segments end where they would without staging.
-        bytes = bytes.subarray(0, batch.batchBytes(bytes, 0));
-        refused = this.#write(bytes, batch.lastOffset(bytes, 0), batch.maxTimestamp(bytes, 0));
+      const staged = this.#staged.view();
+      let length: number;
+      try {
+        length = this.#fittingBytes(staged) || this.#rollFor(staged);
+      } catch (error) {
+        const refused = this.#failed(error);
+        this.drop();
+        return refused;
       }
+      const refused = this.#writeToActive(length === staged.length ? staged : staged.subarray(0, length));
       if (refused !== undefined) {
         this.drop();
         return refused;
       }
-      this.#staged.remove(bytes.length);
+      this.#unstage(length);
     }
     return undefined;
   }
 
-  #fitsWhole(staged: Buffer): boolean {
-    try {
-      // The first batch decides the age of a segment.
-      return this.#log.segments.active.size > 0 && !this.#mustRoll(staged.length, this.#lastOffset, this.#maxTimestamp);
-    } catch {
-      // `#write` asks again, and handles the error.
-      return false;
+  #unstage(bytes: number): void {
+    this.#staged.remove(bytes);
+    if (this.#log.writer !== undefined) this.#log.writer.queuedBytes -= bytes;
+  }
+
+  /** How many of the staged bytes the next write puts into the active segment. Segments end where they would without staging. */
+  #fittingBytes(staged: Buffer): number {
+    // The first batch decides the age of a segment.
+    const maxBytes = this.#log.segments.active.size === 0 ? 1 : ROUND_BYTES;
+    if (staged.length <= maxBytes && !this.#mustRoll(staged.length, this.#lastOffset, this.#maxTimestamp)) {
+      return staged.length;
     }
+    let at = 0;
+    while (at < Math.min(staged.length, maxBytes)) {
+      const end = at + batch.batchBytes(staged, at);
+      if (this.#mustRoll(end, batch.lastOffset(staged, at), batch.maxTimestamp(staged, at))) break;
+      at = end;
+    }
+    return at;
+  }
+
+  /** Begins a segment for `bytes`, and returns the length of their first batch. Throws the system's error. */
+  #rollFor(bytes: Buffer): number {
+    if (!this.#log.health.isUsable) throw this.#log.health.unusableError();
+    this.roll(batch.baseOffset(bytes, 0));
+    // Recovery does not check a closed segment that is durable.
+    void this.#log.durability.flush();
+    return batch.batchBytes(bytes, 0);
+  }
+
+  /** Gives the writer thread the next job of this log, if there is one. */
+  #submitNext(): void {
+    if (this.#hasJob) return;
+    try {
+      const job = this.#log.health.isUsable ? this.#nextJob() : undefined;
+      if (job === undefined) this.drop();
+      else this.#submit(job);
+    } catch (error) {
+      this.#failed(error);
+      this.drop();
+    }
+  }
+
+  /** Undefined if nothing is staged, and no index is due. */
+  #nextJob(): QueuedJob | undefined {
+    const upkeep = this.#hasUpkeepFailed ? undefined : indexJob(this.#log);
+    if (upkeep !== undefined || !this.isPending) return upkeep;
+    const staged = this.#staged.view();
+    const length = this.#fittingBytes(staged);
+    if (length > 0) return this.#appendJob(length);
+    if (!this.#isProbed) {
+      this.#isProbed = true;
+      return { begin: () => ({ kind: 'probe' }), finish: () => undefined };
+    }
+    const beforeRoll = this.#hasUpkeepFailed ? undefined : rollJob(this.#log, batch.baseOffset(staged, 0));
+    return beforeRoll ?? this.#appendJob(this.#rollFor(staged));
+  }
+
+  #submit(job: QueuedJob): void {
+    this.#hasJob = true;
+    this.#log.writer!.submit({
+      begin: () => (this.#log.health.isUsable ? job.begin() : undefined),
+      finish: (result) => {
+        this.#hasUpkeepFailed ||= result === undefined || result.error !== undefined;
+        job.finish(result);
+        this.#hasJob = false;
+        this.start();
+      },
+    });
+  }
+
+  #appendJob(length: number): QueuedJob {
+    const { durability, segments } = this.#log;
+    durability.syncTruncation();
+    const segment = segments.active;
+    const file = segment.borrow();
+    const bytes = (): Buffer => this.#staged.view().subarray(0, length);
+    return {
+      begin: () => ({ kind: 'write', file, bytes: bytes(), position: segment.size, isAppend: true }),
+      finish: (result) => {
+        segment.file.giveBack();
+        // Only now, because a sync that began earlier may have missed the write.
+        segment.dirty = true;
+        this.#isProbed = false;
+        if (this.#hasAppended(result)) {
+          this.#hasUpkeepFailed = false;
+          segment.holdIndexEntries(true);
+          this.#update(bytes());
+          segment.holdIndexEntries(false);
+          this.#unstage(length);
+        } else this.drop();
+      },
+    };
+  }
+
+  #hasAppended(result: JobResult | undefined): boolean {
+    if (result === undefined || !this.#log.health.isUsable) return false;
+    if (result.isTorn) this.#onTornWrite();
+    if (result.error !== undefined) this.#failed(result.error);
+    return result.error === undefined;
   }
 
   /** Writes to the active segment, or to a new one. An error leaves the log as it was. */
   #write(bytes: Buffer, lastOffset: Offset, maxTimestamp: Timestamp): AppendRefused | undefined {
     try {
-      if (this.#log.health.isUsable && this.#mustRoll(bytes.length, lastOffset, maxTimestamp)) {
-        this.roll(batch.baseOffset(bytes, 0));
-        // Recovery does not check a closed segment that is durable.
-        void this.#log.durability.flush();
-      }
+      if (this.#mustRoll(bytes.length, lastOffset, maxTimestamp)) this.#rollFor(bytes);
     } catch (error) {
       return this.#failed(error);
     }
@@ -169,11 +309,13 @@ export class LogWrites {
   }
 
   #writeToActive(bytes: Buffer): AppendRefused | undefined {
-    const { health, durability, segments } = this.#log;
+    const { health, durability, segments, writer, clock } = this.#log;
     if (!health.isUsable) return storageError(health.unusableReason);
     try {
       durability.syncTruncation();
+      const startedMs = writer?.wantsSample() === true ? clock.monotonicMs() : undefined;
       segments.active.write(bytes, this.#onTornWrite);
+      if (startedMs !== undefined) writer!.noteSample(clock.monotonicMs() - startedMs);
     } catch (error) {
       return this.#failed(error);
     }
@@ -213,7 +355,8 @@ export class LogWrites {
   /** Forgets the staged batches. Call `report` afterwards. */
   drop(): void {
     if (!this.isPending) return;
-    this.#staged.remove(this.#staged.length);
+    this.#unstage(this.#staged.length);
+    this.#isProbed = false;
     this.producers.clear();
     this.#hasDropped = true;
     const { epochs, offsets } = this.#log;
@@ -221,7 +364,7 @@ export class LogWrites {
     epochs.truncateFromEnd(offsets.end);
     if (latest === this.#begunEpoch) epochs.assign(latest, offsets.end);
     const message = `${this.#log.name}: records could not be written`;
-    for (const wait of this.#waits.splice(0)) wait.reject(new SluiceError('STORAGE_FAILED', message));
+    for (const wait of this.#waits.splice(0)) wait.reject(new Error(message));
   }
 
   /** Tells the listener what has happened since the last call. */
@@ -237,7 +380,7 @@ export class LogWrites {
     this.listener?.onWritten(bytes);
   }
 
-  /** Resolves when the batches that are staged now are written. Rejects with SluiceError STORAGE_FAILED if they are dropped. */
+  /** Resolves when the batches that are staged now are written. Rejects if they are dropped. */
   written(): Promise<void> {
     assert(this.isPending, 'a write is pending');
     return new Promise((resolve, reject) => this.#waits.push({ end: this.end, resolve, reject }));

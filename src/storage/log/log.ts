@@ -114,6 +114,22 @@ export class Log {
     this.#parts.writes.listener = listener;
   }
 
+  /** Resolves when the pending records are written or dropped. Undefined if there are none. */
+  pendingWrite(): Promise<void> | undefined {
+    const { writes } = this.#parts;
+    return writes.isPending ? writes.written().catch(() => undefined) : undefined;
+  }
+
+  /** Whether the writer thread of the log's directory has made no progress for some seconds. */
+  get isStalled(): boolean {
+    return this.#parts.writer?.isStalled === true;
+  }
+
+  /** Like `writeNow`, but does not wait for a writer thread. */
+  startWrite(): void {
+    this.#parts.writes.start();
+  }
+
   /** Writes the pending records before it returns, or drops them if that fails. */
   writeNow(): void {
     this.#parts.writes.writeNow();
@@ -159,6 +175,7 @@ export class Log {
    * written. Unless `time` is 'now', the write may be pending afterwards, also that of a duplicate's original.
    */
   appendAsLeader(sent: Buffer, options: LeaderAppendOptions, time: WriteTime = 'now'): AppendOutcome {
+    this.#parts.writes.prepare(time);
     if (!this.#parts.health.isUsable)
       return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, this.#parts.health.unusableReason);
     const { config, writes } = this.#parts;
@@ -190,9 +207,10 @@ export class Log {
 
   /**
    * Appends batches that have the offsets and epochs of their leader. Ignores an incomplete batch at the end. Returns
-   * OFFSET_OUT_OF_RANGE if they begin below this log's end.
+   * OFFSET_OUT_OF_RANGE if they begin below this log's end. If their write is pending, `durable` waits for it.
    */
-  appendAsFollower(fetched: Buffer, options: FollowerAppendOptions = {}): AppendOutcome {
+  appendAsFollower(fetched: Buffer, options: FollowerAppendOptions = {}, time: WriteTime = 'now'): AppendOutcome {
+    this.#parts.writes.prepare(time);
     if (!this.#parts.health.isUsable)
       return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, this.#parts.health.unusableReason);
     const { config, writes } = this.#parts;
@@ -215,12 +233,10 @@ export class Log {
       return refuseAppend(ErrorCode.OFFSET_OUT_OF_RANGE, message);
     }
     const bytes = valid.bytes === fetched.length ? fetched : fetched.subarray(0, valid.bytes);
-    return this.#appended(
-      writes.add(bytes, lastOffset, maxTimestamp, 'now'),
-      firstOffset,
-      lastOffset,
-      batch.NO_TIMESTAMP,
-    );
+    const refused = writes.add(bytes, lastOffset, maxTimestamp, time);
+    const outcome = this.#appended(refused, firstOffset, lastOffset, batch.NO_TIMESTAMP);
+    if (!outcome.ok || outcome.durable !== undefined || !writes.isPending) return outcome;
+    return { ...outcome, durable: this.#parts.durability.afterWrites() };
   }
 
   #nothingAppended(): AppendOutcome {
@@ -472,7 +488,9 @@ export class Log {
     let deleted = 0;
     try {
       for (const rule of retentionRules(this.#parts)) {
-        const count = countExpired(this.#parts, rule, nowMs);
+        // The active segment stays while the writer thread uses it.
+        const deletable = this.#parts.segments.all.length - (this.#parts.writes.hasJob ? 1 : 0);
+        const count = Math.min(countExpired(this.#parts, rule, nowMs), deletable);
         if (count > 0) this.#deleteOldest(count, rule.reason);
         deleted += count;
       }

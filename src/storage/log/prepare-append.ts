@@ -12,9 +12,11 @@ import { recompress } from '../../records/recompress.ts';
 import type { RecordError } from '../../records/validate.ts';
 import { isInTransaction } from '../producers/producer-entry.ts';
 import type { ProducerRefusal, ProducerStates } from '../producers/producer-state.ts';
-import type { VerificationGuard } from '../producers/transaction-verification.ts';
+import type { StagedProducers } from '../producers/staged-producers.ts';
+import type { TransactionVerifications, VerificationGuard } from '../producers/transaction-verification.ts';
 import type { LogConfig } from './log-config.ts';
-import type { LogState } from './log-state.ts';
+import type { LogDurability } from './log-durability.ts';
+import type { LogOffsets } from './log-offsets.ts';
 
 export interface LeaderAppendOptions {
   readonly leaderEpoch: LeaderEpoch;
@@ -59,6 +61,13 @@ export interface AppendRefused {
 
 export type AppendOutcome = Appended | AppendRefused;
 
+interface CheckedParts {
+  readonly writes: { readonly producers: StagedProducers };
+  readonly verifications: TransactionVerifications;
+  readonly offsets: LogOffsets;
+  readonly durability: LogDurability;
+}
+
 const DEFAULT_TRANSACTION_VERSION = 0;
 
 export function refuseAppend(errorCode: ErrorCode, message: string): AppendRefused {
@@ -66,7 +75,11 @@ export function refuseAppend(errorCode: ErrorCode, message: string): AppendRefus
 }
 
 /** Returns an outcome if a batch is out of sequence or a duplicate, and undefined if the batches can be appended. */
-export function checkProducers(log: LogState, bytes: Buffer, options: LeaderAppendOptions): AppendOutcome | undefined {
+export function checkProducers(
+  log: CheckedParts,
+  bytes: Buffer,
+  options: LeaderAppendOptions,
+): AppendOutcome | undefined {
   const { writes, offsets, durability } = log;
   for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) {
     const producerId = batch.producerId(bytes, at);
@@ -101,7 +114,7 @@ export function checkProducers(log: LogState, bytes: Buffer, options: LeaderAppe
 
 /** Why the batch at `at` may not begin a transaction. `refusalOf` reports an old producer epoch. */
 function checkVerification(
-  { verifications }: LogState,
+  { verifications }: CheckedParts,
   producers: ProducerStates,
   bytes: Buffer,
   at: number,

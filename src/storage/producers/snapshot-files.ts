@@ -2,7 +2,7 @@
  * The producer snapshot files of one partition: one for each segment, and the newest. A corrupt snapshot is removed,
  * because the producers can be rebuilt from an older one and the batches after it.
  */
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileHandle, FileSystem } from '../../base/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import { offsetFileName, offsetOfFileName, SNAPSHOT_SUFFIX } from '../log/log-files.ts';
 import type { DirectoryPath } from '../segment/open-files.ts';
@@ -39,14 +39,22 @@ export class SnapshotFiles {
 
   /** Writes a snapshot. `sync` makes it durable. */
   write(offset: Offset, entries: ReadonlyMap<number, ProducerEntry>): void {
-    const path = this.#path(offset);
-    this.#fileSystem.remove(path);
-    const file = this.#fileSystem.open(path);
+    const file = this.create(offset);
     try {
       file.writeSync([encodeSnapshot(entries)], 0);
     } finally {
       file.close();
     }
+    this.noteWritten(offset);
+  }
+
+  /** An empty file for a snapshot. Call `noteWritten` when it has its content. */
+  create(offset: Offset): FileHandle {
+    this.#fileSystem.remove(this.#path(offset));
+    return this.#fileSystem.open(this.#path(offset));
+  }
+
+  noteWritten(offset: Offset): void {
     if (!this.#offsets.includes(offset)) {
       this.#offsets.push(offset);
       this.#offsets.sort((left, right) => left - right);

@@ -20,6 +20,8 @@ export class EntryFile {
   wasSearched = false;
   /** The file was changed since the last sync. */
   isDirty = false;
+  /** New entries stay in memory, because the caller has a thread write them: see `unwritten`. */
+  holdsEntries = false;
   readonly #memory: IndexMemory;
   /** Length of the file. */
   #written: number;
@@ -155,36 +157,48 @@ export class EntryFile {
 
   #emptyTail(): void {
     const blockBytes = TAIL_ENTRIES * this.entryBytes;
-    if (this.#tail.length === 0) {
-      this.#tail = Buffer.allocUnsafe(blockBytes);
-      return;
-    }
+    this.tryFlush();
+    if (this.#tailBytes < this.#tail.length) return;
+    const larger = Buffer.allocUnsafe(Math.max(blockBytes, 2 * this.#tail.length));
+    this.#tail.copy(larger, 0, 0, this.#tailBytes);
+    this.#tail = larger;
+  }
+
+  /** Writes the tail to the file, unless it `holdsEntries`. */
+  tryFlush(): void {
     try {
-      this.flush();
+      if (!this.holdsEntries) this.flush();
     } catch {
       // The records are written, so a full disk must not fail the append. The entries stay in memory until the flush at
       // the next roll or close, which reports an error.
-      const larger = Buffer.allocUnsafe(this.#tail.length + blockBytes);
-      this.#tail.copy(larger, 0, 0, this.#tailBytes);
-      this.#tail = larger;
     }
   }
 
-  /** Writes the tail to the file. After an error the entries stay in memory until a later `flush`. */
-  tryFlush(): void {
-    try {
-      this.flush();
-    } catch {
-      // As in `#emptyTail`: a full disk must not fail the append.
-    }
+  get hasUnwritten(): boolean {
+    return this.#tailBytes > 0;
+  }
+
+  get isFlushDue(): boolean {
+    return this.#tailBytes >= TAIL_ENTRIES * this.entryBytes;
+  }
+
+  /** What `flush` would write. Add no entry until `noteWritten`. */
+  unwritten(): { readonly bytes: Buffer; readonly position: number } {
+    return { bytes: this.#tail.subarray(0, this.#tailBytes), position: this.#written };
   }
 
   /** Writes the tail to the file. Throws the system's error and then leaves everything as it was. */
   flush(): void {
     if (this.#tailBytes === 0) return;
-    const entries = this.#tail.subarray(0, this.#tailBytes);
-    this.slot.use().writeSync([entries], this.#written);
+    const { bytes, position } = this.unwritten();
+    this.slot.use().writeSync([bytes], position);
+    this.noteWritten(bytes, position);
+  }
+
+  noteWritten(entries: Buffer, position: number): void {
     this.isDirty = true;
+    // A flush or a repair has written the entries meanwhile.
+    if (position !== this.#written || entries.length !== this.#tailBytes) return;
     if (this.#content !== undefined) this.#extend(entries);
     this.#written += entries.length;
     this.#tailBytes = 0;

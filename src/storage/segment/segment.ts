@@ -375,11 +375,22 @@ export class Segment {
 
   /** Completes the indexes: adds the largest timestamp, and writes all entries to the files. */
   finishIndexes(): void {
-    const { timestamp, offset } = this.largestTimestamp();
-    this.timeIndex.append(timestamp, offset);
+    this.indexLargestTimestamp();
     this.offsetIndex.file.flush();
     this.timeIndex.file.flush();
     this.transactionIndex.file.flush();
+  }
+
+  indexLargestTimestamp(): void {
+    const { timestamp, offset } = this.largestTimestamp();
+    this.timeIndex.append(timestamp, offset);
+  }
+
+  /** See `EntryFile.holdsEntries`. */
+  holdIndexEntries(holds: boolean): void {
+    this.offsetIndex.file.holdsEntries = holds;
+    this.timeIndex.file.holdsEntries = holds;
+    this.transactionIndex.file.holdsEntries = holds;
   }
 
   get hasDirtyIndexes(): boolean {

@@ -1,0 +1,104 @@
+/** One round of a write thread in shared memory. The event loop fills it and reads the results; the thread does the jobs. */
+import { fdatasyncSync, ftruncateSync, utimesSync, writeSync } from 'node:fs';
+import { performance } from 'node:perf_hooks';
+import { getSystemErrorName } from 'node:util';
+import { type FileJob, type JobResult, MAX_ROUND_JOBS } from './write-thread.ts';
+
+/** The jobs that were submitted and finished since the start, and whether a message has new memory for the bytes. */
+export const Counter = { submitted: 0, finished: 1, hasNewMemory: 2 } as const;
+const COUNTER_BYTES = 16;
+const Kind = { write: 0, append: 1, sync: 2, probe: 3 } as const;
+const Field = { kind: 0, fd: 1, at: 2, length: 3, position: 4, errno: 5, isTorn: 6, durationMs: 7 } as const;
+const FIELDS = 8;
+const EIO = -5;
+
+export class WriteRound {
+  readonly table: SharedArrayBuffer;
+  readonly counters: Int32Array;
+  bytes: Uint8Array = new Uint8Array(0);
+  readonly #directory: string;
+  readonly #fields: Float64Array;
+
+  constructor(directory: string, table = new SharedArrayBuffer(COUNTER_BYTES + MAX_ROUND_JOBS * FIELDS * 8)) {
+    this.#directory = directory;
+    this.table = table;
+    this.counters = new Int32Array(table, 0, COUNTER_BYTES / 4);
+    this.#fields = new Float64Array(table, COUNTER_BYTES);
+  }
+
+  fill(jobs: readonly FileJob[]): void {
+    const fields = this.#fields;
+    let at = 0;
+    for (const [index, job] of jobs.entries()) {
+      const row = index * FIELDS;
+      fields[row + Field.kind] = job.kind === 'write' && job.isAppend ? Kind.append : Kind[job.kind];
+      if (job.kind !== 'probe') fields[row + Field.fd] = job.file.fd;
+      if (job.kind !== 'write') continue;
+      fields[row + Field.at] = at;
+      fields[row + Field.length] = job.bytes.length;
+      fields[row + Field.position] = job.position;
+      this.bytes.set(job.bytes, at);
+      // V8 copies to shared memory byte by byte unless both sides are aligned alike.
+      at += alignedLength(job.bytes);
+    }
+  }
+
+  /** Does a job, and returns how long that took. */
+  perform(index: number): number {
+    const fields = this.#fields;
+    const row = index * FIELDS;
+    const startedMs = performance.now();
+    fields[row + Field.errno] = fields[row + Field.isTorn] = 0;
+    try {
+      this.#call(row);
+    } catch (error) {
+      fields[row + Field.errno] = (error as NodeJS.ErrnoException).errno ?? EIO;
+      try {
+        if (fields[row + Field.kind] === Kind.append)
+          ftruncateSync(fields[row + Field.fd]!, fields[row + Field.position]);
+      } catch {
+        fields[row + Field.isTorn] = 1;
+      }
+    }
+    fields[row + Field.durationMs] = performance.now() - startedMs;
+    return fields[row + Field.durationMs]!;
+  }
+
+  #call(row: number): void {
+    const fields = this.#fields;
+    const kind = fields[row + Field.kind];
+    const fd = fields[row + Field.fd]!;
+    if (kind === Kind.probe) probe(this.#directory);
+    else if (kind === Kind.sync) fdatasyncSync(fd);
+    else {
+      const at = fields[row + Field.at]!;
+      const length = fields[row + Field.length]!;
+      const position = fields[row + Field.position]!;
+      for (let done = 0; done < length; ) done += writeSync(fd, this.bytes, at + done, length - done, position + done);
+    }
+  }
+
+  resultOf(index: number): JobResult {
+    const row = index * FIELDS;
+    const errno = this.#fields[row + Field.errno]!;
+    return {
+      error: errno === 0 ? undefined : systemError(errno),
+      isTorn: this.#fields[row + Field.isTorn] === 1,
+      durationMs: this.#fields[row + Field.durationMs]!,
+    };
+  }
+}
+
+export function alignedLength(bytes: Uint8Array): number {
+  return Math.ceil(bytes.length / 8) * 8;
+}
+
+function probe(directory: string): void {
+  const now = new Date();
+  utimesSync(directory, now, now);
+}
+
+function systemError(errno: number): Error {
+  const code = getSystemErrorName(errno);
+  return Object.assign(new Error(`${code}: a write to the disk has failed`), { code, errno });
+}

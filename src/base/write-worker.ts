@@ -1,0 +1,28 @@
+/** The thread of `WorkerWriteThread`. It has no events, and sleeps until the counter of submitted jobs changes. */
+import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
+import { Counter, WriteRound } from './write-round.ts';
+
+/** A quick job is reported with the rest of its round, because each report wakes the event loop. */
+const MAX_UNREPORTED_MS = 1;
+
+const port = parentPort!;
+const round = new WriteRound(workerData.directory, workerData.table);
+const { counters } = round;
+
+for (let finished = 0; ; ) {
+  Atomics.wait(counters, Counter.submitted, finished);
+  const count = (Atomics.load(counters, Counter.submitted) - finished) | 0;
+  if (count > 0 && Atomics.exchange(counters, Counter.hasNewMemory, 0) === 1) {
+    round.bytes = new Uint8Array(receiveMessageOnPort(port)!.message);
+  }
+  let unreportedMs = 0;
+  for (let index = 0; index < count; index++) {
+    unreportedMs += round.perform(index);
+    finished = (finished + 1) | 0;
+    Atomics.store(counters, Counter.finished, finished);
+    Atomics.notify(counters, Counter.finished);
+    if (unreportedMs < MAX_UNREPORTED_MS && index < count - 1) continue;
+    unreportedMs = 0;
+    port.postMessage(null);
+  }
+}

@@ -1,0 +1,178 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { systemClock } from '../../base/clock.ts';
+import { disk } from '../../base/disk.ts';
+import { silentLogger } from '../../base/logger.ts';
+import { seededRandom } from '../../base/random.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
+import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
+import { simulatedWriteThreads } from '../../base/simulated-write-thread.test-support.ts';
+import { startWriteThread } from '../../base/worker-write-thread.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import { buildRecords, readAll, withDirectory } from '../log/log.test-support.ts';
+import type { AppendOutcome, Log } from '../log/log.ts';
+import { defaultLogConfig, type LogConfig } from '../log/log-config.ts';
+import { HANG_MS, MAX_QUEUED_BYTES } from './directory-writer.ts';
+import { LogManager } from './log-manager.ts';
+
+const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
+
+function append(log: Log, value = 'v'): AppendOutcome {
+  return log.appendAsLeader(buildRecords({ values: [value] }), { leaderEpoch: 0, origin: 'client' }, 'wake-up');
+}
+
+/** One log in each directory. */
+async function setUp(directories: readonly string[], config: LogConfig = defaultLogConfig) {
+  const random = seededRandom(1);
+  const clock = new SimulatedClock();
+  const simulated = new SimulatedDisk({ random });
+  const fileSystem = simulated.boot();
+  const jobMs = new Map<string, number>();
+  const threads = simulatedWriteThreads(clock, { durationMs: (directory) => jobMs.get(directory) ?? 1 });
+  const manager = new LogManager(
+    { directories, nodeId: 1, configOf: () => config },
+    { fileSystem, clock, logger: silentLogger, random, startWriteThread: threads },
+  );
+  const pass = async (ms: number): Promise<void> => {
+    for (let step = 0; step < 100; step++) {
+      clock.advance(ms / 100);
+      do await new Promise(setImmediate);
+      while (clock.endTurn());
+    }
+  };
+  await Promise.all([manager.open(), pass(0)]);
+  const logs = directories.map((_, partition) => manager.getOrCreate({ topic: 't', partition }, TOPIC_ID, config));
+  return { manager, logs: logs as [Log, Log], jobMs, pass, clock, simulated, fileSystem };
+}
+
+test('a directory that hangs gets no work from the event loop, and goes offline alone', async () => {
+  const { manager, logs, jobMs, pass, simulated } = await setUp(['/a', '/b'], {
+    ...defaultLogConfig,
+    segmentBytes: 100,
+  });
+  const [hanging, healthy] = logs;
+  for (const log of logs) append(log);
+  await pass(2000);
+  jobMs.set('/a', Number.POSITIVE_INFINITY);
+  const touched: string[] = [];
+  simulated.fault = (operation, path) => void (operation !== 'read' && path.startsWith('/a') && touched.push(path));
+  for (const log of logs) append(log);
+  await pass(100);
+  assert.deepEqual([hanging.endOffset, healthy.endOffset], [1, 2]);
+  await pass(HANG_MS / 2);
+  assert.deepEqual([hanging.isStalled, hanging.offline], [true, false]);
+  await pass(HANG_MS);
+  assert.deepEqual([hanging.offline, hanging.nextOffset, healthy.offline], [true, 1, false]);
+  await Promise.all([manager.close(), pass(1000)]);
+  assert.deepEqual(touched, []);
+});
+
+test('a shutdown gives up a directory that hangs, but keeps it locked while the write can still arrive', async () => {
+  const { manager, logs, jobMs, pass, fileSystem } = await setUp(['/a', '/b']);
+  jobMs.set('/a', 20_000);
+  for (const log of logs) append(log);
+  await Promise.all([manager.close(), pass(10_000)]);
+  assert.deepEqual(
+    ['/a', '/b'].map((path) => fileSystem.exists(`${path}/.kafka_cleanshutdown`)),
+    [false, true],
+  );
+  assert.throws(() => fileSystem.lock('/a'), { code: 'DIRECTORY_LOCKED' });
+  await pass(31_000);
+  fileSystem.lock('/a');
+});
+
+test('a full queue refuses records for its directory only, and slows a single directory down', async () => {
+  const value = 'x'.repeat(2 ** 20 - 100);
+  const count = MAX_QUEUED_BYTES / 2 ** 20 + 1;
+  const { logs, jobMs, pass } = await setUp(['/a', '/b']);
+  jobMs.set('/a', Number.POSITIVE_INFINITY);
+  append(logs[0]);
+  await pass(1);
+  for (let index = 0; index < count; index++) assert.ok(append(logs[0], value).ok);
+  const refused = append(logs[0]);
+  assert.equal(refused.ok || refused.errorCode, ErrorCode.REQUEST_TIMED_OUT);
+  assert.ok(append(logs[1]).ok);
+
+  const single = await slowSingleDirectory();
+  const { endOffset } = single.log;
+  append(single.log);
+  single.clock.endTurn();
+  for (let index = 0; index < count + 1; index++) assert.ok(append(single.log, value).ok);
+  assert.ok(single.log.endOffset > endOffset);
+});
+
+async function slowSingleDirectory() {
+  const world = await setUp(['/a']);
+  const { logs, clock, simulated } = world;
+  const [log] = logs;
+  const monotonicMs = clock.monotonicMs.bind(clock);
+  let blockedMs = 0;
+  clock.monotonicMs = () => monotonicMs() + blockedMs;
+  simulated.fault = (operation) => {
+    if (operation === 'write') blockedMs += 50;
+    return undefined;
+  };
+  for (let index = 0; index < 3; index++) {
+    append(log);
+    clock.endTurn();
+    assert.equal(log.endOffset, index + 1);
+  }
+  simulated.fault = undefined;
+  return { ...world, log };
+}
+
+test('a single directory has a thread only while it is slow', async () => {
+  const { log, clock, pass } = await slowSingleDirectory();
+  append(log);
+  clock.endTurn();
+  assert.deepEqual([log.endOffset, log.nextOffset], [3, 4]);
+  await pass(70_000);
+  append(log);
+  clock.endTurn();
+  assert.equal(log.endOffset, 5);
+});
+
+test('a worker thread writes records, indexes and snapshots that the next start finds', () =>
+  withDirectory(async (path) => {
+    const config = { ...defaultLogConfig, segmentBytes: 4 * 2 ** 20, maxMessageBytes: 4 * 2 ** 20 };
+    const open = async (): Promise<[LogManager, Log]> => {
+      const manager = new LogManager(
+        { directories: [path], nodeId: 1, configOf: () => config, writerThread: 'always' },
+        { fileSystem: disk, clock: systemClock, logger: silentLogger, random: seededRandom(1), startWriteThread },
+      );
+      await manager.open();
+      return [manager, manager.getOrCreate({ topic: 't', partition: 0 }, TOPIC_ID, config)];
+    };
+    const [manager, log] = await open();
+    for (let index = 0; index < 2000; index++) {
+      assert.ok(append(log, `${index}`.padEnd(index === 700 ? 3 * 2 ** 20 : 3001)).ok);
+      if (index % 100 === 0) await log.pendingWrite();
+      if (index % 100 === 50) log.startWrite();
+      if (index % 300 === 60) log.writeNow();
+    }
+    await log.flush();
+    assert.equal(log.recoveryPoint, 2000);
+    const written = readAll(log, 0);
+    await manager.close();
+    const [again, reopened] = await open();
+    assert.ok(readAll(reopened, 0).equals(written) && written.includes('1999 '));
+    assert.ok(readAll(reopened, 1500, 1501).includes('1500 '));
+    await again.close();
+  }));
+
+test('a worker thread reports the error of the system', () =>
+  withDirectory(async (path) => {
+    disk.makeDirectory(path);
+    disk.open(`${path}/file`).close();
+    const file = disk.openReadOnly(`${path}/file`);
+    const thread = startWriteThread!(path, () => undefined);
+    thread.run([{ kind: 'write', file, bytes: Buffer.from('x'), position: 0, isAppend: true }, { kind: 'probe' }]);
+    thread.wait(1, Number.POSITIVE_INFINITY);
+    const [write, probe] = [thread.resultOf(0)!, thread.resultOf(1)!];
+    assert.deepEqual(
+      [(write.error as NodeJS.ErrnoException).code, write.isTorn, probe.error],
+      ['EBADF', true, undefined],
+    );
+    thread.close();
+    file.close();
+  }));
