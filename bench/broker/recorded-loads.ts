@@ -1,5 +1,5 @@
 /** Loads of recorded requests, which cost the generator so little that the server is the limit. */
-import { readdirSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { findDrain } from '../generators.ts';
 import { compileProgram, runForNumbers, runMeasured, startServer } from '../native-program.ts';
@@ -153,14 +153,13 @@ const fetch: Load = {
   baseline: {
     label: 'bare C program',
     async run(nodes, size) {
-      const { topic, records } = await storedTopic(nodes, LARGE_BYTES, size);
-      const server = await startServer(await compileProgram('sendfile-limit'), segmentsOf(nodes, topic));
+      const segments = segmentsOf(nodes, (await storedTopic(nodes, LARGE_BYTES, size)).topic);
+      // The server ends if its client leaves before the last byte.
+      const fileBytes = segments.reduce((total, path) => total + statSync(path).size, 0);
+      const server = await startServer(await compileProgram('sendfile-limit'), segments);
       try {
         const used = watchCpu([server.pid]);
-        const [bytes, seconds] = await runForNumbers(await compileProgram('take'), [
-          server.port,
-          records * LARGE_BYTES,
-        ]);
+        const [bytes, seconds] = await runForNumbers(await compileProgram('take'), [server.port, fileBytes]);
         return { count: bytes! / 1e6, seconds: seconds!, cpu: used() };
       } finally {
         await server.stop();
