@@ -1,11 +1,10 @@
 import type { Connection } from '../../network/connection.ts';
-import type { ReplySlot } from '../../network/reply-queue.ts';
+import type { Reply, ReplySlot } from '../../network/reply-queue.ts';
 import type { Reader } from '../../protocol/reader.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../../protocol/schema.ts';
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
 import type { Access } from '../../security/access.ts';
 import type { RequestUsage } from '../quotas/client-quotas.ts';
-import type { HandlerFailures } from './handler-failures.ts';
 import type { Rights } from './rights.ts';
 
 export interface RequestHeader {
@@ -34,7 +33,7 @@ export interface InPlaceRequest extends RequestHeader {
   /** The handler checks the rights itself. */
   readonly access: Access;
   /** For a handler that fails after it has returned. */
-  readonly failures: HandlerFailures;
+  readonly failures: { replyTo(api: Api, header: RequestHeader, request: unknown, error: unknown): Reply };
   /** Takes the request. The handler must answer the slot once, now or later. */
   accept(): ReplySlot;
 }

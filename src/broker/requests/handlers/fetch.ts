@@ -28,7 +28,6 @@ import {
   type RequestContext,
   type RequestHeader,
 } from '../handler.ts';
-import type { HandlerFailures } from '../handler-failures.ts';
 import { LeaderHints } from '../leader-hints.ts';
 import { fetchMetadata, isMetadataFetch } from './fetch-metadata.ts';
 
@@ -87,7 +86,7 @@ class SlotResponder implements Responder, RequestHeader {
   readonly correlationId: number;
   readonly clientId: string | null;
   readonly #request: FetchRequest;
-  readonly #failures: HandlerFailures;
+  readonly #failures: InPlaceRequest['failures'];
   readonly #slot: ReplySlot;
 
   constructor(sender: InPlaceRequest, request: FetchRequest) {
