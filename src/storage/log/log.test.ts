@@ -66,6 +66,8 @@ test('a read outside of the log is refused and a read at its end returns nothing
     assert.deepEqual(end, {
       ok: true,
       region: undefined,
+      copy: undefined,
+      reachesEnd: false,
       bytes: 0,
       startOffset: 1,
       tooLarge: false,
