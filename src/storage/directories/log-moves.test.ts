@@ -115,6 +115,30 @@ test('a log moves to another directory with all its state while it is appended t
   await runToEnd(world, manager.close());
 });
 
+test('a move succeeds at whichever step a flush of the copy is', async () => {
+  for (let turns = 0; turns < 40; turns++) {
+    let limit: number | undefined = 10;
+    const disk = new SimulatedDisk({ random: seededRandom(1), mode: 'any', delaysAsync: true });
+    const world = await start(disk, { moveBytesPerSecond: () => limit });
+    const { manager } = world;
+    const log = manager.getOrCreate(T0, TOPIC_ID, CONFIG);
+    for (let sequence = 0; sequence < 15; sequence++) send(log, sequence);
+    manager.move(T0, '/b');
+    const copy = manager.directories()[1]!.futures[0]!.log;
+    // The throttle delays the last step of the move, but not the flush.
+    while (copy.endOffset === 0) await pass(world);
+    void copy.flush();
+    for (let turn = 0; turn < turns; turn++) await pass(world);
+    assert.equal(manager.get(T0), log);
+    limit = undefined;
+    world.clock.advance(1000);
+    await moved(world);
+    await runToEnd(world, copy.flush());
+    assert.equal(copy.endOffset, 15);
+    await runToEnd(world, manager.close());
+  }
+});
+
 test('a move continues after a truncation, and after the start offset advances beyond the copy', async () => {
   const world = await start(newDisk(), { moveBytesPerSecond: () => 1000 });
   const { manager } = world;

@@ -75,6 +75,11 @@ export class LogDurability {
     return this.#lastFlushMs;
   }
 
+  /** Whether a flush has begun its work, for which it uses the paths of files. */
+  get isFlushing(): boolean {
+    return this.#isRunning;
+  }
+
   /** Resolves when everything written until now is durable. Rejects with SluiceError STORAGE_FAILED. */
   flush(): Promise<void> {
     if (this.#waiting !== undefined) return this.#waiting;
