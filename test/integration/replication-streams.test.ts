@@ -18,6 +18,7 @@ import { sluiceReplicate } from '../../src/protocol/apis/sluice-replicate.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import type { Partition } from '../../src/replication/partition.ts';
 import { heartbeatFrame, pushHeader } from '../../src/replication/stream/frames.ts';
+import { batchOf } from '../harness/protocol/partition-io.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
@@ -133,6 +134,42 @@ it('acknowledges only flushed records if the topic flushes', async (context) => 
   assert.equal(cluster.leader.highWatermark, 0);
   endFlush();
   await written;
+});
+
+it('replicates other partitions while the disk of one hangs on a follower', async (context) => {
+  // One push fills the window, and no follower leaves the in-sync replicas.
+  const cluster = await startCluster(context, {}, () => ({
+    'replica.fetch.response.max.bytes': '1000',
+    'sluice.replica.silence.max.ms': '0',
+    'replica.lag.time.max.ms': '3600000',
+  }));
+  const { log } = cluster.replicas().find(({ isLeader }) => !isLeader)!;
+  await cluster.client.admin().createTopic({ name: 'other', assignments: [cluster.leader.state.replicas] });
+  const isOther = (each: Partition): boolean => each.topic === 'other' && each.isLeader;
+  await until(() => cluster.replicas().some(isOther));
+  const other = cluster.replicas().find(isOther)!;
+  await until(() => other.leadership!.followers.every(({ endStream }) => endStream !== undefined));
+  await until(() => cluster.streamed().length === 2);
+  const append = log.appendAsFollower.bind(log);
+  let endWrite = (): void => undefined;
+  const durable = new Promise<void>((resolve) => {
+    endWrite = resolve;
+  });
+  context.mock.method(log, 'appendAsFollower', (...parameters: Parameters<typeof append>) => ({
+    ...append(...parameters),
+    durable,
+  }));
+  const written = cluster.write(2000);
+  await until(() => log.endOffset === 1);
+  assert.ok(other.append(batchOf(['record']), { origin: 'client' }, 1).ok);
+  try {
+    await until(() => other.highWatermark === 1, 'the other partition is replicated');
+    assert.equal(cluster.leader.highWatermark, 0);
+  } finally {
+    endWrite();
+  }
+  await written;
+  await until(() => cluster.streamed().length === 2);
 });
 
 it('fetches the records that it could not append, and then streams again', async (context) => {

@@ -43,6 +43,9 @@ interface ReceivedPartition {
   safeBytes: number;
   sentStartOffset: Offset;
   flushes: number;
+  /** `safeOffset` at the last heartbeat that found a write or flush pending, and when one first found it so. */
+  stuckOffset: Offset;
+  stuckSinceMs: number;
   isQueued: boolean;
   hasLeft: boolean;
 }
@@ -50,6 +53,8 @@ interface ReceivedPartition {
 /** Only a leader that sends without reading gets there. */
 const MAX_QUEUED_BYTES = 16 * 2 ** 20;
 const CHECKS_PER_SILENCE = 2;
+/** Records that wait for one disk fill the window of the stream, which the partitions of other disks need too. */
+const MAX_DISK_WAIT_MS = 250;
 
 export class FollowerStream implements FrameListener, UpgradeReceiver {
   readonly #dependencies: FollowerStreamDependencies;
@@ -93,6 +98,8 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
       safeBytes: 0,
       sentStartOffset: startOffset,
       flushes: 0,
+      stuckOffset: -1,
+      stuckSinceMs: 0,
       isQueued: false,
       hasLeft: false,
     };
@@ -190,10 +197,20 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
       return;
     }
     for (const received of this.#slots.values()) {
-      if (!isUsual(received)) this.#remove(received);
+      if (!isUsual(received) || this.#isStuck(received)) this.#remove(received);
       else if (received.log.startOffset !== received.sentStartOffset) this.#acknowledge(received);
     }
     this.#sendFrame(heartbeatFrame());
+  }
+
+  #isStuck(received: ReceivedPartition): boolean {
+    if (received.flushes === 0) return false;
+    const nowMs = this.#wakeUp.monotonicMs();
+    if (received.stuckOffset !== received.safeOffset) {
+      received.stuckOffset = received.safeOffset;
+      received.stuckSinceMs = nowMs;
+    }
+    return nowMs - received.stuckSinceMs >= MAX_DISK_WAIT_MS;
   }
 
   get isFull(): boolean {
