@@ -3,6 +3,7 @@ import { after, before, describe, it } from 'node:test';
 import { type Clock, systemClock } from '../base/clock.ts';
 import { Deadlines } from '../base/deadlines.ts';
 import { disk } from '../base/disk.ts';
+import { isFileRegion } from '../base/file-region.ts';
 import { silentLogger } from '../base/logger.ts';
 import { seededRandom } from '../base/random.ts';
 import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
@@ -98,6 +99,17 @@ describe('a fetch', () => {
     const { results } = await fetch([at(one)], { maxWaitMs: 5_000 });
     assert.equal(results[0]!.records?.length, bytes);
     assert.equal(results[0]!.highWatermark, 3);
+  });
+
+  it('copies only its first records to memory, because its client may not read the response', async () => {
+    const [one, two] = [partition(), partition()];
+    const fetches = Array.from({ length: 100 }, (_, index) => at(index % 2 === 0 ? one : two));
+    await fetch(fetches);
+    const bytes = append(one, 100);
+    append(two, 100);
+    const records = (await fetch(fetches)).results.map((result) => result.records!);
+    assert.ok(records.every(({ length }) => length === bytes));
+    assert.equal(records.filter((part) => !isFileRegion(part)).length, Math.ceil((64 * 1024) / bytes));
   });
 
   it('waits for an append', async () => {

@@ -44,6 +44,8 @@ export interface FetchDependencies {
 const FOLLOWER_FULL_READ_MS = 200;
 /** A consumer learns even of a change that nothing reports, such as a log that is closed. */
 const CONSUMER_FULL_READ_MS = 1000;
+/** Copies stay in memory for as long as a client does not read its response. Later records of a response are file regions. */
+const MAX_COPIED_BYTES = 64 * 1024;
 const UNCOMMITTED = { uncommitted: true };
 
 /** `FetchedPartitions` writes its fields, except for those of the owner. */
@@ -301,6 +303,7 @@ export class FetchedPartitions implements Expiring {
     this.#missingBytes = params.minBytes;
     sortByRank(active);
     let bytes = 0;
+    let copiedBytes = 0;
     let isUrgent = false;
     for (let index = 0; index < active.length; index++) {
       const partition = active[index]!;
@@ -308,14 +311,16 @@ export class FetchedPartitions implements Expiring {
       const { fetch } = partition;
       const source = partition.source!;
       const maxBytes = Math.max(0, Math.min(fetch.maxBytes, params.maxBytes - bytes));
-      const result =
-        typeof source === 'number'
-          ? failedRead(source)
-          : source.read(fetch, params, { maxBytes, minOneBatch: bytes === 0, isRetry });
+      const limits = { maxBytes, minOneBatch: bytes === 0, isRetry, allowsCopy: copiedBytes < MAX_COPIED_BYTES };
+      const result = typeof source === 'number' ? failedRead(source) : source.read(fetch, params, limits);
+      const { records } = result;
       partition.result = result;
       if (needsImmediateResponse(result)) isUrgent = true;
-      else if (result.records !== undefined) bytes += result.records.length;
-      else partition.isIdle = isAtEnd(source as ServedPartition, fetch, result, params);
+      else if (records === undefined) partition.isIdle = isAtEnd(source as ServedPartition, fetch, result, params);
+      else {
+        bytes += records.length;
+        if (!isFileRegion(records)) copiedBytes += records.length;
+      }
     }
     this.#missingBytes -= bytes;
     return isUrgent || bytes >= params.minBytes;

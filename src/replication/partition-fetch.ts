@@ -55,6 +55,8 @@ export interface ReadLimits {
   readonly minOneBatch: boolean;
   /** The same request read this partition before and then waited. Its position says nothing new about the follower. */
   readonly isRetry: boolean;
+  /** The records may be a copy in memory. Otherwise they are a file region. */
+  readonly allowsCopy: boolean;
 }
 
 /** What was read from one partition. If `records` is a file region, its receiver must send or release it. */

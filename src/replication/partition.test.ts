@@ -66,7 +66,7 @@ function followerFetches(partition: Partition, offset: number): void {
   };
   const follower = { brokerId: 2, brokerEpoch: 20 };
   const params = { minBytes: 1, maxBytes: 1000, maxWaitMs: 0, isolation: 'read_uncommitted' as const, follower };
-  releaseAll([partition.read(fetch, params, { maxBytes: 1000, minOneBatch: true, isRetry: false })]);
+  releaseAll([partition.read(fetch, params, { maxBytes: 1000, minOneBatch: true, isRetry: false, allowsCopy: true })]);
 }
 
 for (const { behavior, leaderEpoch, committed } of [

@@ -423,10 +423,11 @@ export class Partition implements ServedPartition {
       : this.#readForFollower(fetch, follower, limits);
   }
 
-  #readForConsumer(fetch: PartitionFetch, isolation: Isolation, { maxBytes, minOneBatch }: ReadLimits): ReadResult {
+  #readForConsumer(fetch: PartitionFetch, isolation: Isolation, limits: ReadLimits): ReadResult {
+    const { maxBytes, minOneBatch, allowsCopy } = limits;
     const collectAborted = isolation === 'read_committed';
     const upTo = collectAborted ? this.lastStableOffset : this.highWatermark;
-    const outcome = this.log.read(fetch.offset, { maxBytes, minOneBatch, upTo, collectAborted, allowsCopy: true });
+    const outcome = this.log.read(fetch.offset, { maxBytes, minOneBatch, upTo, collectAborted, allowsCopy });
     if (!outcome.ok) return failedRead(outcome.errorCode);
     return this.#readResult(outcome.copy ?? outcome.region, outcome.aborted ?? null);
   }
@@ -434,16 +435,10 @@ export class Partition implements ServedPartition {
   #readForFollower(
     fetch: PartitionFetch,
     follower: FetchingFollower,
-    { maxBytes, minOneBatch, isRetry }: ReadLimits,
+    { maxBytes, minOneBatch, isRetry, allowsCopy }: ReadLimits,
   ): ReadResult {
     const upTo = this.log.endOffset;
-    const outcome = this.log.read(fetch.offset, {
-      maxBytes,
-      minOneBatch,
-      upTo,
-      collectAborted: false,
-      allowsCopy: true,
-    });
+    const outcome = this.log.read(fetch.offset, { maxBytes, minOneBatch, upTo, collectAborted: false, allowsCopy });
     if (!outcome.ok) return failedRead(outcome.errorCode);
     const { region } = outcome;
     if (!isRetry && !this.#recordFetch(fetch, follower)) {

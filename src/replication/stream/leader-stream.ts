@@ -157,7 +157,7 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     const { errorCode, divergingEpoch } = partition.read(
       { ...added, topic: partition.topic, maxBytes: 0 },
       { minBytes: 0, maxBytes: 0, maxWaitMs: 0, isolation: 'read_uncommitted', follower },
-      { maxBytes: 0, minOneBatch: false, isRetry: false },
+      { maxBytes: 0, minOneBatch: false, isRetry: false, allowsCopy: false },
     );
     return errorCode === ErrorCode.NONE && divergingEpoch === undefined ? progress : undefined;
   }
