@@ -82,6 +82,8 @@ export interface RequestHandler {
 export type InPlaceHandler = (bytes: Buffer, start: number, end: number, connection: InPlaceConnection) => boolean;
 
 export interface InPlaceConnection extends Connection {
+  /** Requests whose handler has not answered yet. */
+  readonly unansweredRequests: number;
   /** Takes the next place in the order of responses. */
   openReply(latency: LatencyHistogram | undefined): ReplySlot;
 }
@@ -195,6 +197,10 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   /** Requests whose response was not passed to the socket. */
   get requestsInFlight(): number {
     return this.#replies.length;
+  }
+
+  get unansweredRequests(): number {
+    return this.#replies.unanswered;
   }
 
   /** Size of all responses that were not sent yet. */

@@ -65,6 +65,7 @@ class TestConnection {
   readonly state = new SessionSlots();
   readonly listenerName = 'PLAINTEXT';
   readonly authenticated = true;
+  unansweredRequests = 0;
   answer!: Promise<Buffer>;
   readonly #closeListeners: (() => void)[] = [];
 
@@ -117,6 +118,11 @@ class Paths {
     assert.ok(this.#inPlace(frame, 0, frame.length, connection as unknown as InPlaceConnection));
     frame.fill(0xff);
     return connection.answer;
+  }
+
+  isTakenInPlace(asked: Asked, connection: TestConnection): boolean {
+    const frame = this.#frameOf(asked);
+    return this.#inPlace(frame, 0, frame.length, connection as unknown as InPlaceConnection);
   }
 
   #frameOf({ version, positions, ...asked }: Asked): Buffer {
@@ -237,22 +243,37 @@ async function changeAndCompare(client: Client, paths: Paths, random: Random): P
   }
 }
 
+async function withBroker(use: (client: Client, paths: Paths) => void | Promise<void>): Promise<void> {
+  const directory = makeTemporaryDirectory('sluice-fetch');
+  const overrides = { 'log.dirs': directory, listeners: 'PLAINTEXT://127.0.0.1:0' };
+  let paths!: Paths;
+  const onServices = (services: BrokerServices): void => {
+    paths = new Paths(services);
+  };
+  const node = await startNode({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger, onServices });
+  const { host, port } = node.advertised[0]!;
+  const client = new Client({ brokers: `${host}:${port}` });
+  try {
+    await use(client, paths);
+  } finally {
+    await client.close();
+    await node.close();
+    await disk.removeTree(directory);
+  }
+}
+
 test('remembered fetches on the short path get the responses of the ordinary path, in every version', () =>
-  forEachSeed({ quick: 1, thorough: 10 }, async (seed) => {
-    const directory = makeTemporaryDirectory('sluice-fetch');
-    const overrides = { 'log.dirs': directory, listeners: 'PLAINTEXT://127.0.0.1:0' };
-    let paths!: Paths;
-    const onServices = (services: BrokerServices): void => {
-      paths = new Paths(services);
-    };
-    const node = await startNode({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger, onServices });
-    const { host, port } = node.advertised[0]!;
-    const client = new Client({ brokers: `${host}:${port}` });
-    try {
-      await changeAndCompare(client, paths, seededRandom(seed));
-    } finally {
-      await client.close();
-      await node.close();
-      await disk.removeTree(directory);
-    }
+  forEachSeed({ quick: 1, thorough: 10 }, (seed) =>
+    withBroker((client, paths) => changeAndCompare(client, paths, seededRandom(seed))),
+  ));
+
+test('a large fetch, and one behind a waiting request, take the ordinary path, where the memory budget counts them', () =>
+  withBroker((_, paths) => {
+    const connection = new TestConnection();
+    const small = { version: 11, isolationLevel: 0, maxBytes: 1, positions: allPositions() };
+    const large = { ...small, positions: Array.from({ length: 1000 }, allPositions).flat() };
+    assert.equal(paths.isTakenInPlace(small, connection), true);
+    assert.equal(paths.isTakenInPlace(large, connection), false);
+    connection.unansweredRequests = 1;
+    assert.equal(paths.isTakenInPlace(small, connection), false);
   }));

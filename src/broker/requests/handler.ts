@@ -34,6 +34,8 @@ export interface InPlaceRequest extends RequestHeader {
   readonly access: Access;
   /** For a handler that fails after it has returned. */
   readonly failures: { replyTo(api: Api, header: RequestHeader, request: unknown, error: unknown): Reply };
+  /** Whether the handler may keep the decoded request while it waits. The memory budget does not count it on this path. */
+  readonly mayBeKept: boolean;
   /** Takes the request. The handler must answer the slot once, now or later. */
   accept(): ReplySlot;
 }

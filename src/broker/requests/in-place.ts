@@ -17,6 +17,9 @@ import type { DispatchDependencies, DispatchOptions } from './dispatch.ts';
 import type { Handler, InPlaceRequest } from './handler.ts';
 import type { RequestStatistics } from './request-statistics.ts';
 
+/** A connection keeps at most one request of this size outside of the memory budget. */
+const MAX_KEPT_BYTES = 64 * 1024;
+
 export function createInPlaceDispatch(
   handlers: readonly Handler[],
   dependencies: DispatchDependencies & { readonly statistics: RequestStatistics },
@@ -37,6 +40,7 @@ class InPlaceDispatch implements InPlaceRequest {
   access: Access = FULL_ACCESS;
   readonly failures: DispatchDependencies['failures'];
   #slot: ReplySlot | undefined;
+  #requestBytes = 0;
   /** Where the next request of the same read begins. Nothing that `#admits` checks can change before that one. */
   #lastBytes: Buffer | undefined;
   #nextStart = 0;
@@ -66,6 +70,7 @@ class InPlaceDispatch implements InPlaceRequest {
     if (handler === undefined || !(follows || this.#admits(connection))) return false;
     const reader = new Reader(bytes, start, end, MAX_REQUEST_ELEMENTS);
     this.#slot = undefined;
+    this.#requestBytes = end - start;
     let bodyAt = start;
     try {
       this.apiKey = reader.int16();
@@ -99,6 +104,10 @@ class InPlaceDispatch implements InPlaceRequest {
       rolesOf?.(connection.listenerName).broker !== false &&
       authenticator?.hasExpired(connection) !== true
     );
+  }
+
+  get mayBeKept(): boolean {
+    return this.#requestBytes <= MAX_KEPT_BYTES && this.connection.unansweredRequests === 0;
   }
 
   accept(): ReplySlot {

@@ -75,6 +75,7 @@ async function handleRequest(
 
 /** A decoded Fetch has no views of the request's bytes, so it may outlive them. */
 function serveInPlace(services: BrokerServices, body: Reader, sender: InPlaceRequest): void {
+  if (!sender.mayBeKept) return;
   const request = decoderFor(fetch.request, sender.apiVersion)(body) as FetchRequest;
   if (isMetadataFetch(request)) return;
   new PartitionsFetch(services, request, sender.apiVersion, sender, new SlotResponder(sender, request)).start(request);
