@@ -78,7 +78,7 @@ export class LogMove {
       // The last step blocks the event loop, so it must not begin on a disk that hangs.
       for (const log of [this.current, this.future]) await Log.partsOf(log).writer?.probe();
       // A roll or flush.messages may have begun a flush, which would fail if the copy's directory were renamed meanwhile.
-      while (!this.#cancelled && Log.partsOf(this.future).durability.isFlushing) await this.#flush();
+      await Log.partsOf(this.future).durability.pendingFlushes();
       if (this.#cancelled) return false;
       if (this.#unflushedBytes > MAX_SYNC_FLUSH_BYTES) await this.#flush();
       else if (this.#copyRest()) {

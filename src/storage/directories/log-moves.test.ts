@@ -209,6 +209,26 @@ test('a move can be cancelled, and ends when its topic is deleted', async () => 
   await runToEnd(world, manager.close());
 });
 
+test('a cancelled copy is removed only after its flush, which creates files', async () => {
+  const disk = new SimulatedDisk({ random: seededRandom(1), mode: 'any', delaysAsync: true });
+  const world = await start(disk, { moveBytesPerSecond: () => 1 });
+  const { manager } = world;
+  const log = manager.getOrCreate(T0, TOPIC_ID, CONFIG);
+  for (let sequence = 0; sequence < 15; sequence++) send(log, sequence);
+  manager.move(T0, '/b');
+  const copy = manager.directories()[1]!.futures[0]!.log;
+  while (copy.endOffset === 0) await pass(world);
+  const existsAfterFlush = copy.flush().catch(() => disk.find(copy.directory) !== undefined);
+  manager.move(T0, '/a');
+  for (let turn = 0; turn < 50; turn++) {
+    world.clock.advance(1);
+    await pass(world);
+  }
+  assert.equal(await existsAfterFlush, true);
+  assert.equal(disk.find(copy.directory), undefined);
+  await runToEnd(world, manager.close());
+});
+
 test('a crash at any operation of a move leaves the complete log in one directory', async () => {
   const outcomes = new Set<string | undefined>();
   let crashed = true;

@@ -166,9 +166,16 @@ export class LogMoves {
     const entry = this.#entries.get(name);
     if (entry === undefined) return false;
     this.#entries.delete(name);
-    entry.move.cancel();
-    entry.move.future.abandon();
-    if (entry.destination.online) this.#host.removeLater(entry.move.future.directory, 0);
+    const { move, destination } = entry;
+    move.cancel();
+    move.future.abandon();
+    const remove = (): void => {
+      if (destination.online) this.#host.removeLater(move.future.directory, 0);
+    };
+    // A flush creates files. If they kept the directory from being removed, the next start would begin the move again.
+    const flushes = Log.partsOf(move.future).durability.pendingFlushes();
+    if (flushes === undefined) remove();
+    else void flushes.then(remove);
     return true;
   }
 

@@ -75,9 +75,9 @@ export class LogDurability {
     return this.#lastFlushMs;
   }
 
-  /** Whether a flush has begun its work, for which it uses the paths of files. */
-  get isFlushing(): boolean {
-    return this.#isRunning;
+  /** Resolves when the flushes until now have succeeded or failed. Undefined if they have already. */
+  pendingFlushes(): Promise<void> | undefined {
+    return this.#isRunning || this.#waiting !== undefined ? this.#running.catch(() => undefined) : undefined;
   }
 
   /** Resolves when everything written until now is durable. Rejects with SluiceError STORAGE_FAILED. */
