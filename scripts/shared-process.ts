@@ -62,7 +62,8 @@ function reportUncaughtErrors(runningFile: () => string): void {
 
 function failWithOpenResources(suspects: readonly string[], sockets: readonly string[]): void {
   const open = process.getActiveResourcesInfo().join(', ');
-  console.error(`The tests are done, but ${open} keep the process alive. Left open by one of: ${suspects.join(', ')}`);
-  for (const socket of sockets) console.error(socket);
+  const message = `The tests are done, but ${open} keep the process alive. Left open by one of: ${suspects.join(', ')}`;
+  // One line, because the test runner drops later ones when the process has ended.
+  console.error([message, ...sockets].join('; '));
   process.exit(1);
 }
