@@ -1,0 +1,157 @@
+/** Brokers whose log directories have a writer thread, while a write hangs or fails in it. */
+import assert from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { systemClock } from '../../src/base/clock.ts';
+import { silentLogger } from '../../src/base/logger.ts';
+import { simulatedWriteThreads } from '../../src/base/simulated-write-thread.test-support.ts';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually, until } from '../../src/base/until.test-support.ts';
+import { startWriteThread } from '../../src/base/worker-write-thread.ts';
+import type { FileJob, StartWriteThread } from '../../src/base/write-thread.ts';
+import type { BrokerServices } from '../../src/broker/services.ts';
+import { Client } from '../../src/client/public/client.ts';
+import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import { type RunningNode, startNode } from '../../src/node/node.ts';
+import { offsetCommit } from '../../src/protocol/apis/offset-commit.ts';
+import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import type { Partition } from '../../src/replication/partition.ts';
+import { readAll } from '../harness/protocol/partition-io.ts';
+import { TestConnection } from '../harness/protocol/test-connection.ts';
+import { builtPath } from '../harness/system/paths.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
+import { runSuccessfully } from '../harness/system/program.ts';
+
+const topic = 'orders';
+
+/** One broker for each entry of `threads`, with the ids from 1 on. The first one is the controller. */
+async function startBrokers(context: TestContext, threads: readonly (StartWriteThread | undefined)[]) {
+  const root = makeTemporaryDirectory('sluice-writer');
+  const ports = await unusedPorts(threads.length);
+  const services: BrokerServices[] = [];
+  const nodes: RunningNode[] = [];
+  const client = new Client({ brokers: `127.0.0.1:${ports[0]}` });
+  context.after(async () => {
+    await client.close();
+    for (const node of nodes.reverse()) await node.close();
+    rmSync(root, { recursive: true, force: true });
+  });
+  for (const [index, startWriteThread] of threads.entries()) {
+    const overrides = {
+      'node.id': String(index + 1),
+      'log.dirs': join(root, String(index)),
+      listeners: `PLAINTEXT://127.0.0.1:${ports[index]}`,
+      'sluice.log.writer.thread': 'always',
+      'offsets.topic.num.partitions': '1',
+      'controlled.shutdown.enable': 'false',
+      ...(index > 0 && { 'process.roles': 'broker', 'controller.quorum.voters': `1@127.0.0.1:${ports[0]}` }),
+    };
+    const onServices = (each: BrokerServices): void => void services.push(each);
+    const config = loadBrokerConfig({ overrides });
+    nodes.push(await startNode({ config }, { logger: silentLogger, onServices, startWriteThread }));
+  }
+  return { client, ports, services };
+}
+
+/** Real threads whose rounds do not begin between `hang` and `resume`. */
+function hangingThreads() {
+  let isHanging = false;
+  let held: (() => void) | undefined;
+  const start: StartWriteThread = (directory, onProgress) => {
+    const thread = startWriteThread!(directory, onProgress);
+    const copy = (job: FileJob): FileJob => (job.kind === 'write' ? { ...job, bytes: Buffer.from(job.bytes) } : job);
+    return {
+      run: (jobs) => {
+        if (isHanging) held = thread.run.bind(thread, jobs.map(copy));
+        else thread.run(jobs);
+      },
+      resultOf: (index) => (held === undefined ? thread.resultOf(index) : undefined),
+      wait: (index, timeoutMs) => thread.wait(index, timeoutMs),
+      close: () => thread.close(),
+    };
+  };
+  const hang = (): void => {
+    isHanging = true;
+  };
+  const resume = (): void => {
+    held?.();
+    held = undefined;
+    isHanging = false;
+  };
+  return { start, hang, resume };
+}
+
+test('a leader whose disk hangs hands its partition over, and follows when the write has returned', async (context) => {
+  const disk = hangingThreads();
+  const { client, ports, services } = await startBrokers(context, [startWriteThread, disk.start, startWriteThread]);
+  await client.admin().createTopic({ name: topic, assignments: [[2, 1, 3]], configs: { 'min.insync.replicas': '2' } });
+  const producer = client.producer();
+  await producer.send({ topic, value: 'before' });
+  const replicas = services.flatMap((each) => [...each.replicas.partitions()]) as [Partition, Partition, Partition];
+  const [next, hanging] = replicas;
+  assert.ok(hanging.isLeader);
+
+  disk.hang();
+  try {
+    await producer.send({ topic, value: 'during' });
+    await producer.send({ topic, value: 'later' });
+    assert.deepEqual([next.isLeader, hanging.log.offline, hanging.log.endOffset], [true, false, 1]);
+  } finally {
+    disk.resume();
+  }
+  await until(() => next.state.inSyncReplicas.length === 3 && hanging.highWatermark === 3);
+  // The late write has put the second record there with the old leader epoch.
+  assert.deepEqual(hanging.log.epochStarts, next.log.epochStarts);
+  assert.equal(hanging.log.size, next.log.size);
+  const connection = new TestConnection(ports[0]!);
+  context.after(() => connection.close());
+  assert.deepEqual(await readAll(connection, { topic }), ['before', 'during', 'later']);
+});
+
+test('a coordinator whose write is lost loads its partition again, and forgets the change', async (context) => {
+  let isFull = false;
+  const threads = simulatedWriteThreads(systemClock, { durationMs: () => 0, isFull: () => isFull });
+  const { client, ports } = await startBrokers(context, [threads]);
+  const admin = client.admin();
+  await admin.createTopic({ name: topic, partitions: 1 });
+  const stored = async () => (await admin.groupOffsets('billing')).map(({ offset }) => offset);
+  await admin.commitGroupOffsets('billing', [{ topic, partition: 0, offset: 5n }]);
+  const connection = new TestConnection(ports[0]!);
+  context.after(() => connection.close());
+  const commit = async (committedOffset: number): Promise<number> => {
+    const topics = [{ name: topic, partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: '' }] }];
+    const response = await connection.request(offsetCommit, 8, { groupId: 'billing', memberId: '', topics });
+    return (response['topics'] as { partitions: { errorCode: number }[] }[])[0]!.partitions[0]!.errorCode;
+  };
+
+  isFull = true;
+  assert.equal(await commit(9), ErrorCode.NOT_COORDINATOR);
+  isFull = false;
+  assert.deepEqual(await stored(), [5n]);
+  await eventually(async () => assert.equal(await commit(7), ErrorCode.NONE));
+  assert.deepEqual(await stored(), [7n]);
+});
+
+test('a broker from require() writes in a worker thread, which lets the program end', async (context) => {
+  const directory = makeTemporaryDirectory('sluice-writer');
+  context.after(() => rmSync(directory, { recursive: true }));
+  // If the worker cannot start, the event loop writes, so only its messages show that it works.
+  const program = `
+    const { Client, startBroker } = require(${JSON.stringify(builtPath('commonjs/index.js'))});
+    const events = new Set();
+    process.on('worker', (worker) => {
+      worker.on('message', () => events.add('progress')).on('error', (error) => events.add(error.message));
+    });
+    startBroker({ topics: ['orders'], config: { 'sluice.log.writer.thread': 'always' } }).then(async (broker) => {
+      const client = new Client({ brokers: broker.bootstrapServers });
+      await client.producer().send({ topic: 'orders', value: 'first' });
+      const records = await broker.records('orders');
+      await client.close();
+      await broker.close();
+      console.log(JSON.stringify([records.map(({ value }) => value), [...events]]));
+    });`;
+  writeFileSync(join(directory, 'main.cjs'), program);
+  const { stdout } = await runSuccessfully(process.execPath, [join(directory, 'main.cjs')]);
+  assert.deepEqual(JSON.parse(stdout.toString()), [['first'], ['progress']]);
+});
