@@ -25,6 +25,8 @@ class SimulatedWriteThread implements WriteThread {
   #jobs: readonly FileJob[] = [];
   #results: JobResult[] = [];
   #durationMs = 0;
+  /** How long the event loop has waited for the running job. */
+  #waitedMs = 0;
   #timer: Timer | undefined;
 
   constructor(parts: Parts) {
@@ -41,6 +43,7 @@ class SimulatedWriteThread implements WriteThread {
     const { behavior, directory, clock, onProgress } = this.#parts;
     if (this.#results.length === this.#jobs.length) return;
     this.#durationMs = behavior.durationMs(directory);
+    this.#waitedMs = 0;
     if (this.#durationMs === Number.POSITIVE_INFINITY) return;
     this.#timer = clock.after(this.#durationMs, () => {
       this.#finishJob();
@@ -80,7 +83,9 @@ class SimulatedWriteThread implements WriteThread {
 
   /** No simulated time passes while the event loop is blocked. */
   wait(index: number, timeoutMs: number): void {
-    while (this.#results.length <= index && this.#durationMs <= timeoutMs) {
+    while (this.#results.length <= index) {
+      this.#waitedMs += timeoutMs;
+      if (this.#waitedMs < this.#durationMs) return;
       this.#timer?.cancel();
       this.#finishJob();
     }

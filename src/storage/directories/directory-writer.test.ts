@@ -8,11 +8,13 @@ import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { simulatedWriteThreads } from '../../base/simulated-write-thread.test-support.ts';
 import { startWriteThread } from '../../base/worker-write-thread.ts';
+import type { StartWriteThread, WriteThread } from '../../base/write-thread.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { buildRecords, readAll, withDirectory } from '../log/log.test-support.ts';
 import type { AppendOutcome, Log } from '../log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../log/log-config.ts';
 import { HANG_MS, MAX_QUEUED_BYTES } from './directory-writer.ts';
+import { RESERVE_FILE } from './disk-reserve.ts';
 import { LogManager } from './log-manager.ts';
 
 const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
@@ -29,9 +31,14 @@ async function setUp(directories: readonly string[], config: LogConfig = default
   const fileSystem = simulated.boot();
   const jobMs = new Map<string, number>();
   const threads = simulatedWriteThreads(clock, { durationMs: (directory) => jobMs.get(directory) ?? 1 });
+  const started: WriteThread[] = [];
+  const startThread: StartWriteThread = (directory, onProgress) => {
+    started.push(threads(directory, onProgress));
+    return started.at(-1)!;
+  };
   const manager = new LogManager(
     { directories, nodeId: 1, configOf: () => config },
-    { fileSystem, clock, logger: silentLogger, random, startWriteThread: threads },
+    { fileSystem, clock, logger: silentLogger, random, startWriteThread: startThread },
   );
   const pass = async (ms: number): Promise<void> => {
     for (let step = 0; step < 100; step++) {
@@ -42,7 +49,7 @@ async function setUp(directories: readonly string[], config: LogConfig = default
   };
   await Promise.all([manager.open(), pass(0)]);
   const logs = directories.map((_, partition) => manager.getOrCreate({ topic: 't', partition }, TOPIC_ID, config));
-  return { manager, logs: logs as [Log, Log], jobMs, pass, clock, simulated, fileSystem };
+  return { manager, logs: logs as [Log, Log], jobMs, pass, clock, simulated, fileSystem, started };
 }
 
 test('a directory that hangs gets no work from the event loop, and goes offline alone', async () => {
@@ -80,6 +87,57 @@ test('a shutdown gives up a directory that hangs, but keeps it locked while the 
   await pass(31_000);
   fileSystem.lock('/a');
 });
+
+test('a new log avoids a directory that hangs', async () => {
+  const { manager, logs, jobMs, pass } = await setUp(['/a', '/b']);
+  jobMs.set('/a', Number.POSITIVE_INFINITY);
+  append(logs[0]);
+  await pass(5000);
+  assert.equal(manager.getOrCreate({ topic: 't', partition: 2 }, TOPIC_ID, defaultLogConfig).directory, '/b/t-2');
+});
+
+test('a process that is suspended while it waits for a write does not take its disk for hanging', async (context) => {
+  const { logs, jobMs, clock, started } = await setUp(['/a', '/b']);
+  const [log] = logs;
+  append(log);
+  clock.endTurn();
+  // The time limit passes while no thread runs, and the event loop continues first.
+  context.mock.method(started[0]!, 'wait', () => undefined, { times: 1 });
+  log.writeNow();
+  assert.deepEqual([log.offline, log.endOffset], [false, 1]);
+
+  jobMs.set('/a', Number.POSITIVE_INFINITY);
+  append(log);
+  clock.endTurn();
+  log.writeNow();
+  assert.deepEqual([log.offline, log.endOffset], [true, 1]);
+});
+
+for (const { kind, directories, bytes } of [
+  { kind: 'a writer thread', directories: ['/a', '/b'], bytes: 30_000 },
+  { kind: 'the end of the wake-up', directories: ['/a'], bytes: 10_000 },
+]) {
+  test(`records that wait for ${kind} do not take the reserve of a full disk`, async () => {
+    const { manager, pass, simulated, fileSystem } = await setUp(directories);
+    const logs = Array.from({ length: 200 }, (_, partition) => {
+      manager.move({ topic: 'many', partition }, '/a');
+      return manager.getOrCreate({ topic: 'many', partition }, TOPIC_ID, defaultLogConfig);
+    });
+    await pass(2000);
+    assert.ok(fileSystem.exists(`/a/${RESERVE_FILE}`));
+    const { usedBytes } = simulated;
+    simulated.capacityBytes = usedBytes;
+    for (const log of logs) assert.ok(append(log, 'x'.repeat(bytes)).ok);
+    await pass(500);
+    assert.equal(usedBytes - simulated.usedBytes, 2 ** 20);
+    assert.ok(logs.every((log) => log.nextOffset === 0 && !log.offline));
+
+    simulated.capacityBytes *= 100;
+    for (const log of logs) assert.ok(append(log).ok);
+    await pass(500);
+    assert.ok(logs.every((log) => log.endOffset === 1));
+  });
+}
 
 test('a full queue refuses records for its directory only, and slows a single directory down', async () => {
   const value = 'x'.repeat(2 ** 20 - 100);

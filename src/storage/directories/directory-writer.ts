@@ -79,7 +79,7 @@ export class DirectoryWriter {
   #isStopped = false;
   /** Ends the waits for probes. */
   readonly #probes = new Set<() => void>();
-  #onIdle: (() => void) | undefined;
+  readonly #afterRound: (() => void)[] = [];
 
   constructor(options: DirectoryWriterOptions, { clock, logger, startWriteThread }: DirectoryWriterDependencies) {
     this.#options = options;
@@ -183,16 +183,23 @@ export class DirectoryWriter {
       queued.finish(result);
     }
     this.#schedule();
-    if (this.#round.length === 0) this.#onIdle?.();
+    if (this.#round.length === 0 && this.#afterRound.length > 0) for (const call of this.#afterRound.splice(0)) call();
     return hasProgress;
+  }
+
+  /** Calls `call` when the thread has finished the jobs that it has begun, at once if there are none. */
+  afterRound(call: () => void): void {
+    if (this.#round.length === 0) call();
+    else this.#afterRound.push(call);
   }
 
   #check(): void {
     if (this.#collect()) return;
     if (this.isBusy) {
-      if (++this.#silentChecks * CHECK_MS > this.#hangMs) this.#hang();
+      this.#noteSilence();
       return;
     }
+    this.#silentChecks = 0;
     if (this.#isAdaptive && !this.isSlow) {
       this.#isActive = false;
       this.#slowWrites = 0;
@@ -202,9 +209,12 @@ export class DirectoryWriter {
     this.#timer = undefined;
   }
 
-  #hang(): void {
+  /** Returns true if the directory has failed now. */
+  #noteSilence(): boolean {
+    if (++this.#silentChecks * CHECK_MS <= this.#hangMs) return false;
     const message = `the disk has not finished a write within ${this.#hangMs / 1000} s`;
     this.#options.onHang(Object.assign(new Error(`ETIMEDOUT: ${message}`), { code: 'ETIMEDOUT' }));
+    return true;
   }
 
   /** Blocks the event loop until a job has finished, or for `timeoutMs`. */
@@ -217,7 +227,7 @@ export class DirectoryWriter {
 
   /** Blocks the event loop until a job has finished, or the directory has failed because it hangs. */
   waitForJob(): void {
-    if (!this.#waitForJob(this.#hangMs - this.#silentChecks * CHECK_MS)) this.#hang();
+    while (!this.#waitForJob(CHECK_MS)) if (this.#noteSilence()) return;
   }
 
   /**
@@ -256,15 +266,13 @@ export class DirectoryWriter {
     while (this.isBusy && !this.#isStopped);
   }
 
-  /** Begins no more jobs. Calls `onIdle` when the thread no longer uses any file, which is never if the disk hangs for good. */
-  stop(onIdle?: () => void): void {
+  /** Begins no more jobs. */
+  stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#thread?.close();
     for (const resolve of this.#probes) resolve();
     this.#probes.clear();
     for (const queued of this.#queue.splice(0)) queued.finish(undefined);
-    if (this.#round.length === 0) onIdle?.();
-    else if (onIdle !== undefined) this.#onIdle = onIdle;
   }
 }

@@ -8,6 +8,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf, systemErrorCode } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/file-system.ts';
 import type { Logger } from '../../base/logger.ts';
+import type { DirectoryWriter } from './directory-writer.ts';
 
 export const RESERVE_FILE = '.sluice-reserve';
 /** Enough for a start, which writes several files of one block each, and for deletions, which need some hundred bytes. */
@@ -37,12 +38,20 @@ export function isFullDisk(error: unknown): boolean {
   return ['ENOSPC', 'EDQUOT'].includes(systemErrorCode(error) ?? '');
 }
 
+interface DiskReserveDependencies {
+  readonly fileSystem: FileSystem;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly writer?: Pick<DirectoryWriter, 'afterRound'>;
+}
+
 export class DiskReserve implements DiskSpace {
   readonly #directory: string;
   readonly #path: string;
   readonly #fileSystem: FileSystem;
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #writer: DiskReserveDependencies['writer'];
   #isFull = false;
   /** The reserve file exists with its full size. */
   #isReserved = false;
@@ -51,15 +60,13 @@ export class DiskReserve implements DiskSpace {
   #certainBytes = 0;
   #triedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    directory: string,
-    dependencies: { readonly fileSystem: FileSystem; readonly clock: Clock; readonly logger: Logger },
-  ) {
+  constructor(directory: string, dependencies: DiskReserveDependencies) {
     this.#directory = directory;
     this.#path = `${directory}/${RESERVE_FILE}`;
     this.#fileSystem = dependencies.fileSystem;
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
+    this.#writer = dependencies.writer;
   }
 
   /** Call at a start, before the first write. Does not create a missing reserve: `check` does that later. */
@@ -104,11 +111,17 @@ export class DiskReserve implements DiskSpace {
     this.#isFull = true;
     this.#isReserved = false;
     this.#triedMs = this.#clock.monotonicMs();
-    this.#remove();
+    // Records that the writer thread already has would take the released space.
+    if (this.#writer === undefined) this.#release();
+    else this.#writer.afterRound(this.#release);
     this.#logger.warn('The disk is full; refusing records until it has free space', {
       remedy: 'Free space on the volume of this directory: delete topics or records, or files of other programs.',
     });
   }
+
+  readonly #release = (): void => {
+    if (this.#isFull) this.#remove();
+  };
 
   /** Creates the reserve if there is space for it and the margin. Otherwise leaves the file as it was. */
   #reserve(): boolean {

@@ -97,12 +97,12 @@ export class LogDirectory {
     this.#fileSystem = dependencies.fileSystem;
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger.with({ directory: options.path });
-    this.reserve = new DiskReserve(options.path, { ...dependencies, logger: this.#logger });
     const { path, writerThread: mode, isAlone } = options;
     this.writer = new DirectoryWriter(
       { path, mode, isAlone, onHang: (error) => this.fail(error, 'write to the disk') },
       { ...dependencies, logger: this.#logger },
     );
+    this.reserve = new DiskReserve(path, { ...dependencies, logger: this.#logger, writer: this.writer });
   }
 
   get online(): boolean {
@@ -361,8 +361,9 @@ export class LogDirectory {
   release(): void {
     this.#volume?.close();
     this.#volume = undefined;
+    this.writer.stop();
     // A write that hangs can still arrive, so nobody else may use the directory until then.
-    this.writer.stop(() => {
+    this.writer.afterRound(() => {
       this.#lock?.release();
       this.#lock = undefined;
     });

@@ -453,8 +453,13 @@ export class LogManager {
 
   #emptiest(): LogDirectory {
     const cordoned = new Set(this.#options.cordonedDirectories?.());
+    // A log is created on the event loop, which a hanging disk would block.
+    const responding = this.#directories.filter(({ writer }) => !writer.isStalled);
     // If all directories are cordoned, a partition that was assigned to this broker still needs one.
-    const best = emptiest(this.#directories.filter(({ path }) => !cordoned.has(path))) ?? emptiest(this.#directories);
+    const best =
+      emptiest(responding.filter(({ path }) => !cordoned.has(path))) ??
+      emptiest(responding) ??
+      emptiest(this.#directories);
     if (best === undefined) throw storageFailed('every log directory is offline');
     return best;
   }

@@ -98,6 +98,11 @@ export class LogWrites {
     return this.#hasJob || this.#log.writer?.isActive === true;
   }
 
+  /** Then staged batches are dropped too: the space that a full disk has released is not for records. */
+  get #isDiskFull(): boolean {
+    return this.#log.diskSpace?.isAvailable() === false;
+  }
+
   /** Call before an append is checked, because it may finish earlier writes. */
   prepare(time: WriteTime): void {
     if (time === 'now') this.writeNow();
@@ -112,7 +117,7 @@ export class LogWrites {
   /** Keeps no reference to `bytes`. After a refusal, nothing of them is in the log. Call `report` afterwards. */
   add(bytes: Buffer, lastOffset: Offset, maxTimestamp: Timestamp, time: WriteTime): AppendRefused | undefined {
     const { diskSpace, health, verifications, writer } = this.#log;
-    if (diskSpace?.isAvailable() === false) return storageError(health.noteError(fullDisk(), 'append to the log'));
+    if (this.#isDiskFull) return storageError(health.noteError(fullDisk(), 'append to the log'));
     // On a disk that is nearly full, only the write can tell whether the batches fit.
     const mayWait = (diskSpace?.take(bytes.length) ?? true) && time === 'wake-up';
     let refused: AppendRefused | undefined;
@@ -180,6 +185,7 @@ export class LogWrites {
       const staged = this.#staged.view();
       let length: number;
       try {
+        if (this.#isDiskFull) throw fullDisk();
         length = this.#fittingBytes(staged) || this.#rollFor(staged);
       } catch (error) {
         const refused = this.#failed(error);
@@ -243,6 +249,7 @@ export class LogWrites {
   #nextJob(): QueuedJob | undefined {
     const upkeep = this.#hasUpkeepFailed ? undefined : indexJob(this.#log);
     if (upkeep !== undefined || !this.isPending) return upkeep;
+    if (this.#isDiskFull) throw fullDisk();
     const staged = this.#staged.view();
     const length = this.#fittingBytes(staged);
     if (length > 0) return this.#appendJob(length);
@@ -273,10 +280,15 @@ export class LogWrites {
     const segment = segments.active;
     const file = segment.borrow();
     const bytes = (): Buffer => this.#staged.view().subarray(0, length);
+    let isRefused = false;
     return {
-      begin: () => ({ kind: 'write', file, bytes: bytes(), position: segment.size, isAppend: true }),
+      begin: () => {
+        isRefused = this.#isDiskFull;
+        return isRefused ? undefined : { kind: 'write', file, bytes: bytes(), position: segment.size, isAppend: true };
+      },
       finish: (result) => {
         segment.file.giveBack();
+        if (isRefused) this.#failed(fullDisk());
         // Only now, because a sync that began earlier may have missed the write.
         segment.dirty = true;
         this.#isProbed = false;
