@@ -139,6 +139,18 @@ test('a move succeeds at whichever step a flush of the copy is', async () => {
   }
 });
 
+test('a transaction that is verified during a move begins in the new directory', async () => {
+  const world = await start(newDisk());
+  const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 };
+  const log = world.manager.getOrCreate(T0, TOPIC_ID, CONFIG);
+  const verification = log.beginVerification({ ...producer, supportsEpochBump: false });
+  assert.ok('guard' in verification);
+  world.manager.move(T0, '/b');
+  await moved(world);
+  const bytes = buildRecords({ ...producer, values: ['v'], transactional: true });
+  assert.ok(world.manager.get(T0)!.appendAsLeader(bytes, { leaderEpoch: 3, origin: 'client', verification }).ok);
+});
+
 test('a move continues after a truncation, and after the start offset advances beyond the copy', async () => {
   const world = await start(newDisk(), { moveBytesPerSecond: () => 1000 });
   const { manager } = world;

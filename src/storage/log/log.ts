@@ -558,6 +558,7 @@ export class Log {
   takeOver(other: Log): void {
     this.setConfig(other.config);
     this.#parts.producers.takeOver(other.#parts.producers);
+    this.#parts.verifications.takeOver(other.#parts.verifications);
     const { replicatedTo } = other.#parts.offsets;
     if (replicatedTo !== undefined) this.updateHighWatermark(replicatedTo);
     if (other.latestEpoch > this.latestEpoch) this.beginEpoch(other.latestEpoch);

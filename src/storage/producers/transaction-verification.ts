@@ -87,6 +87,11 @@ export class TransactionVerifications {
     if (!(batch.isControl(bits) && hasNextEpoch)) this.#running.delete(producerId);
   }
 
+  /** Continues the verifications of a log that this one is a copy of, so that their guards stay valid. */
+  takeOver(other: TransactionVerifications): void {
+    for (const [producerId, verification] of other.#running) this.#running.set(producerId, verification);
+  }
+
   /** Forgets verifications that never ended. */
   expire(nowMs: Timestamp, expirationMs: number): void {
     for (const [producerId, { beganMs }] of this.#running) {
