@@ -7,7 +7,7 @@ import { systemClock } from '../../src/base/clock.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { simulatedWriteThreads } from '../../src/base/simulated-write-thread.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import { eventually, until } from '../../src/base/until.test-support.ts';
+import { eventually, poll, until } from '../../src/base/until.test-support.ts';
 import { startWriteThread } from '../../src/base/worker-write-thread.ts';
 import type { FileJob, StartWriteThread } from '../../src/base/write-thread.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
@@ -85,11 +85,14 @@ function hangingThreads() {
 test('a leader whose disk hangs hands its partition over, and follows when the write has returned', async (context) => {
   const disk = hangingThreads();
   const { client, ports, services } = await startBrokers(context, [startWriteThread, disk.start, startWriteThread]);
-  await client.admin().createTopic({ name: topic, assignments: [[2, 1, 3]], configs: { 'min.insync.replicas': '2' } });
+  const configs = { 'min.insync.replicas': '2' };
+  await client.admin().createTopics(['idle', topic].map((name) => ({ name, assignments: [[2, 1, 3]], configs })));
   const producer = client.producer();
   await producer.send({ topic, value: 'before' });
-  const replicas = services.flatMap((each) => [...each.replicas.partitions()]) as [Partition, Partition, Partition];
-  const [next, hanging] = replicas;
+  const replicasOf = (name: string) =>
+    services.flatMap(({ replicas }) => [...replicas.partitions()].filter((each) => each.topic === name));
+  const [next, hanging] = replicasOf(topic) as [Partition, Partition];
+  const [idle] = replicasOf('idle') as [Partition];
   assert.ok(hanging.isLeader);
 
   disk.hang();
@@ -97,10 +100,15 @@ test('a leader whose disk hangs hands its partition over, and follows when the w
     await producer.send({ topic, value: 'during' });
     await producer.send({ topic, value: 'later' });
     assert.deepEqual([next.isLeader, hanging.log.offline, hanging.log.endOffset], [true, false, 1]);
+    await until(() => idle.isLeader);
+    const inSyncCount = () => idle.state.inSyncReplicas.length;
+    assert.equal(await poll(inSyncCount, (count) => count === 3, { timeoutMs: 1500 }), 2, 'it stays out of the ISR');
   } finally {
     disk.resume();
   }
-  await until(() => next.state.inSyncReplicas.length === 3 && hanging.highWatermark === 3);
+  await until(
+    () => [next, idle].every(({ state }) => state.inSyncReplicas.length === 3) && hanging.highWatermark === 3,
+  );
   // The late write has put the second record there with the old leader epoch.
   assert.deepEqual(hanging.log.epochStarts, next.log.epochStarts);
   assert.equal(hanging.log.size, next.log.size);
