@@ -1,9 +1,12 @@
 /**
  * The segment that replaces a group of neighbouring segments. Its files are written as `.cleaned`, made durable,
- * renamed to `.swap`, and then take the place of the old ones synchronously. After a crash or power loss at any point,
- * the next start finds either all old segments or the new one (interrupted-swap.ts).
+ * renamed to `.swap`, and then take the place of the old ones. After a crash or power loss at any point, the next start
+ * finds either all old segments or the new one (interrupted-swap.ts).
+ *
+ * If the directory has a writer thread, that thread writes, and files are created and renamed only after it has responded.
  */
 import type { Offset, Timestamp } from '../../base/units.ts';
+import type { JobResult } from '../../base/write-thread.ts';
 import * as batch from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import {
@@ -16,6 +19,7 @@ import {
   TIME_INDEX_SUFFIX,
 } from '../log/log-files.ts';
 import type { LogState } from '../log/log-state.ts';
+import { flushJob } from '../log/upkeep-jobs.ts';
 import { type AbortedTransaction, TRANSACTION_ENTRY_BYTES } from '../producers/transaction-index.ts';
 import { OFFSET_ENTRY_BYTES } from '../segment/offset-index.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -29,8 +33,11 @@ export class CleanedSegment {
   readonly #replaced: readonly Segment[];
   readonly #segment: Segment;
   #unsyncedBytes = 0;
+  #isReverted = false;
+  /** The new segment while it is in the log, but its files are still named `.swap`. */
+  #swapping: Segment | undefined;
 
-  /** Creates the files. Throws the system's error. */
+  /** Creates the files. Call `untilDiskResponds` first. Throws the system's error. */
   constructor(log: LogState, replaced: readonly Segment[]) {
     this.#log = log;
     this.#replaced = replaced;
@@ -41,6 +48,7 @@ export class CleanedSegment {
       log.fileSystem.open(this.#path(kind, CLEANED_SUFFIX, baseOffset)).close();
     }
     this.#segment = log.segments.open(baseOffset, undefined, CLEANED_SUFFIX);
+    this.#segment.holdIndexEntries(true);
   }
 
   get size(): number {
@@ -52,8 +60,7 @@ export class CleanedSegment {
     const segment = this.#segment;
     for (const transaction of transactions) segment.transactionIndex.append(transaction);
     if (batches.length === 0) return;
-    // After any failed write the file is removed.
-    segment.write(batches, () => undefined);
+    await this.#write(batches);
     for (let at = 0; at < batches.length; at += batch.batchBytes(batches, at)) {
       if (!segment.canHold(batch.lastOffset(batches, at))) {
         throw new CorruptRecords(`offset ${batch.lastOffset(batches, at)} is too far from the segment's base`);
@@ -63,7 +70,38 @@ export class CleanedSegment {
     this.#unsyncedBytes += batches.length;
     if (this.#unsyncedBytes < SYNC_INTERVAL_BYTES) return;
     this.#unsyncedBytes = 0;
+    await untilDiskResponds(this.#log);
+    await this.#writeIndexes();
     await this.#sync(segment.file);
+  }
+
+  /** After any failed write the file is removed, so a torn write does no harm. */
+  async #write(bytes: Buffer): Promise<void> {
+    const segment = this.#segment;
+    const { writer, health } = this.#log;
+    if (writer?.isUsed !== true) return segment.write(bytes, () => undefined);
+    const file = segment.borrow();
+    let outcome: JobResult | undefined;
+    await writer.perform({
+      begin: () => ({ kind: 'write', file, bytes, position: segment.size, isAppend: false }),
+      finish: (result) => {
+        outcome = result;
+        segment.file.giveBack();
+      },
+    });
+    if (outcome === undefined || !health.isUsable) throw health.unusableError();
+    if (outcome.error !== undefined) throw outcome.error;
+  }
+
+  async #writeIndexes(): Promise<void> {
+    const { writer, health } = this.#log;
+    const { offsetIndex, timeIndex, transactionIndex } = this.#segment;
+    for (const { file } of [offsetIndex, timeIndex, transactionIndex]) {
+      if (file.hasUnwritten && writer?.isUsed === true) await writer.perform(flushJob(file));
+      if (!health.isUsable) throw health.unusableError();
+      // If the job has failed, this throws its error.
+      file.flush();
+    }
   }
 
   async #sync(slot: Segment['file']): Promise<void> {
@@ -80,12 +118,16 @@ export class CleanedSegment {
    */
   async finish(modifiedMs: Timestamp): Promise<void> {
     const segment = this.#segment;
+    segment.indexLargestTimestamp();
+    await untilDiskResponds(this.#log);
+    await this.#writeIndexes();
     segment.seal();
     await this.#sync(segment.file);
     await this.#sync(segment.offsetIndex.file.slot);
     await this.#sync(segment.timeIndex.file.slot);
     if (segment.transactionIndex.count > 0) await segment.transactionIndex.sync();
     segment.retire();
+    await untilDiskResponds(this.#log);
     this.#log.fileSystem.setModifiedMs(segment.file.path, modifiedMs);
   }
 
@@ -102,50 +144,92 @@ export class CleanedSegment {
     }
   }
 
-  /** Once this resolves, recovery after a crash uses the new segment instead of the old ones. */
+  /**
+   * Once this resolves, recovery after a crash uses the new segment instead of the old ones, unless it `isReverted`. Call
+   * `untilDiskResponds` first.
+   */
   async commit(): Promise<void> {
+    this.#log.compaction.settleSwap = () => this.#revert();
     for (const kind of SEGMENT_SUFFIXES) this.#rename(kind, CLEANED_SUFFIX, SWAP_SUFFIX);
     await this.#log.fileSystem.syncDirectoryAsync(this.#log.partitionDirectory.path);
   }
 
+  /** A truncation has taken `commit` back. */
+  get isReverted(): boolean {
+    return this.#isReverted;
+  }
+
+  #revert(): void {
+    this.#isReverted = true;
+    // Rename the log file last, because recovery treats a `.swap` index without its log file as left over from a
+    // completed swap.
+    for (const kind of SEGMENT_SUFFIXES.toReversed()) this.#rename(kind, SWAP_SUFFIX, CLEANED_SUFFIX);
+    this.#log.compaction.settleSwap = undefined;
+  }
+
   /**
-   * Puts the segment in the place of the old ones. Call after `commit`. Synchronous, so that no read sees segments of both.
-   * After an error the log must fail, because its files and its memory may disagree.
+   * Puts the segment in the place of the old ones. That part is synchronous, so that no read sees segments of both. Call after
+   * `commit` and `untilDiskResponds`. After an error the log must fail, because its files and its memory may disagree.
    */
-  swapIn(): void {
+  async swapIn(): Promise<void> {
     const log = this.#log;
-    const { baseOffset } = this.#segment;
-    const names = this.#replaced.flatMap((segment) => {
-      if (segment.baseOffset !== baseOffset) log.snapshots.remove(segment.baseOffset);
+    for (const segment of this.#replaced) {
+      if (segment.baseOffset !== this.#segment.baseOffset) log.snapshots.remove(segment.baseOffset);
       segment.markDeleted();
-      return segment.deletedNames();
-    });
-    // If the old names came back after a crash, beside the new segment, records would be in the log twice.
-    log.fileSystem.syncDirectory(log.partitionDirectory.path);
+    }
+    this.#swapping = this.#successor();
+    log.segments.replace(this.#replaced, this.#swapping);
+    log.compaction.settleSwap = () => this.#completeNow();
+    await log.fileSystem.syncDirectoryAsync(log.partitionDirectory.path);
+    await untilDiskResponds(log);
+    this.#complete();
+  }
+
+  #completeNow(): void {
+    try {
+      this.#log.fileSystem.syncDirectory(this.#log.partitionDirectory.path);
+      this.#complete();
+    } catch (error) {
+      this.#log.health.fail(error, 'replace segments with a compacted one');
+      throw error;
+    }
+  }
+
+  /**
+   * Gives the files their final names. Sync the directory first: if the old names came back after a crash, beside the new
+   * segment, records would be in the log twice.
+   */
+  #complete(): void {
+    const log = this.#log;
+    const segment = this.#swapping;
+    if (segment === undefined) return;
+    this.#swapping = undefined;
+    log.compaction.settleSwap = undefined;
     for (const kind of SEGMENT_SUFFIXES) this.#rename(kind, SWAP_SUFFIX, '');
+    segment.useFinalNames();
     log.partitionDirectory.noteChange();
-    log.segments.replace(this.#replaced, this.#successor());
-    log.segments.removeLater(names);
+    log.segments.removeLater(this.#replaced.flatMap((segment) => segment.deletedNames()));
   }
 
   #successor(): Segment {
     const { baseOffset, size, offsetIndex, timeIndex, transactionIndex } = this.#segment;
-    return this.#log.segments.open(baseOffset, {
+    const bytes = {
       log: size,
       offsetIndex: offsetIndex.count * OFFSET_ENTRY_BYTES,
       timeIndex: timeIndex.count * TIME_ENTRY_BYTES,
       transactionIndex: transactionIndex.count * TRANSACTION_ENTRY_BYTES,
-    });
+    };
+    return this.#log.segments.open(baseOffset, bytes, SWAP_SUFFIX);
   }
 
   /** Removes the files. Only before `swapIn`. */
   async discard(): Promise<void> {
     const { baseOffset } = this.#segment;
     if (!this.#segment.file.isRetired) this.#segment.retire();
-    // Revert `commit` synchronously: if the log is truncated and appended to next, recovery must not use the new
-    // segment. Rename the log file last, because recovery treats a `.swap` index without its log file as left over from
-    // a completed swap.
-    for (const kind of SEGMENT_SUFFIXES.toReversed()) this.#rename(kind, SWAP_SUFFIX, CLEANED_SUFFIX);
+    await this.#log.writer?.probe();
+    // The disk may hang. The next start removes the files, or completes the swap.
+    if (this.#log.health.failure !== undefined) return;
+    this.#revert();
     for (const path of this.#unfinishedPaths(baseOffset)) await this.#log.fileSystem.removeAsync(path);
   }
 
@@ -162,4 +246,10 @@ export class CleanedSegment {
   #path(kind: string, suffix: string, baseOffset: number): string {
     return `${this.#log.partitionDirectory.path}/${offsetFileName(baseOffset, kind)}${suffix}`;
   }
+}
+
+/** Call before file work on the event loop. Rejects if the log is no longer usable then. */
+export async function untilDiskResponds({ writer, health }: LogState): Promise<void> {
+  await writer?.probe();
+  if (!health.isUsable) throw health.unusableError();
 }

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { closeSync, openSync, readdirSync, rmSync, statSync, utimesSync, writeSync } from 'node:fs';
 import { test } from 'node:test';
+import { seededRandom } from '../../base/random.ts';
+import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { until } from '../../base/until.test-support.ts';
 import { ControlType } from '../../records/control.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
@@ -343,6 +345,40 @@ test('a truncation stops a running compaction, and retention waits for it', asyn
     await log.close();
   });
 });
+
+for (const { stage, syncs, kept } of [
+  { stage: 'before', syncs: 1, kept: ['0:a=1', '1:b=1', '2:a=2'] },
+  { stage: 'after', syncs: 2, kept: ['1:b=1', '2:a=2'] },
+]) {
+  test(`a crash does not undo a truncation just ${stage} the old segments are replaced`, async () => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const clock = new ManualClock();
+      const disk = new SimulatedDisk({ random: seededRandom(seed), mode: 'unordered' });
+      const fileSystem = disk.boot();
+      const log = newLog('/t-0', COMPACT, testDependencies({ clock, fileSystem }));
+      for (const [key, value] of ['a1', 'b1', 'a2', 'c1']) append(log, [{ key: key!, value: value! }]);
+      log.roll();
+      await log.flush();
+      const sync = fileSystem.syncDirectoryAsync.bind(fileSystem);
+      await new Promise<void>((resolve) => {
+        let count = 0;
+        fileSystem.syncDirectoryAsync = async (path) => {
+          await sync(path);
+          if (++count === syncs) await new Promise(() => resolve());
+        };
+        void compactOnce(log, clock);
+      });
+      assert.deepEqual(readEntries(log), [...kept, '3:c=1']);
+      log.truncateTo(3);
+      append(log, [{ key: 'd', value: '1' }]);
+      await log.flush();
+      disk.losePower();
+      const options = { directory: '/t-0', topic: 't', partition: 0, config: log.config, cleanShutdown: false };
+      const reopened = await openLog(options, testDependencies({ clock, fileSystem: disk.boot() }));
+      assert.deepEqual(readEntries(reopened), [...kept, '3:d=1'], `seed ${seed}`);
+    }
+  });
+}
 
 test('large files are never removed on the event loop, neither old segments nor those of a stopped compaction', async () => {
   await withDirectory(async (directory) => {

@@ -11,7 +11,7 @@ import type { LogState } from '../log/log-state.ts';
 import { NO_OFFSET } from '../producers/producer-entry.ts';
 import type { Segment } from '../segment/segment.ts';
 import { type ChunkBuffers, ChunkReader } from './chunk-reader.ts';
-import { CleanedSegment } from './cleaned-segment.ts';
+import { CleanedSegment, untilDiskResponds } from './cleaned-segment.ts';
 import type { Chunk, CleaningEngine, PassSummary } from './cleaning-engine.ts';
 import type { RetainedProducer } from './cleaning-pass.ts';
 import type { DirtyRange } from './dirty-range.ts';
@@ -100,6 +100,7 @@ class CompactionRun {
     });
     for (const group of groups) await this.#replace(group);
     const summary = await engine.end();
+    this.#checkStopped();
     log.compaction.cleanedTo = endOffset;
     return {
       ...summary,
@@ -182,6 +183,7 @@ class CompactionRun {
     const { engine, buffers, throttle } = this.#tools;
     this.#checkStopped();
     await engine.beginGroup(retainedProducers(log));
+    await untilDiskResponds(log);
     this.#checkStopped();
     const modifiedMs = log.fileSystem.modifiedMs(group.at(-1)!.file.path);
     const cleaned = new CleanedSegment(log, group);
@@ -200,18 +202,21 @@ class CompactionRun {
       }
       await cleaned.finish(modifiedMs);
       await cleaned.removeLeftovers();
+      await untilDiskResponds(log);
       this.#checkStopped();
       await cleaned.commit();
+      await untilDiskResponds(log);
       this.#checkStopped();
+      if (cleaned.isReverted) throw new Stopped();
       assert(
         group.every((segment) => log.segments.all.includes(segment)),
         'only a truncation removes segments during a compaction',
       );
       isSwapping = true;
-      cleaned.swapIn();
+      await cleaned.swapIn();
     } catch (error) {
-      if (isSwapping) log.health.fail(error, 'replace segments with a compacted one');
-      else await this.#discard(cleaned);
+      if (!isSwapping) await this.#discard(cleaned);
+      else if (log.health.isUsable) log.health.fail(error, 'replace segments with a compacted one');
       throw error;
     }
   }

@@ -10,8 +10,11 @@ import { simulatedWriteThreads } from '../../base/simulated-write-thread.test-su
 import { startWriteThread } from '../../base/worker-write-thread.ts';
 import type { StartWriteThread, WriteThread } from '../../base/write-thread.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
+import { ControlType } from '../../records/control.ts';
+import { append as appendEntries, compactOnce, mark, readEntries } from '../cleaner/compaction.test-support.ts';
+import { defaultCleanerSettings } from '../cleaner/log-cleaner.ts';
 import { buildRecords, readAll, withDirectory } from '../log/log.test-support.ts';
-import type { AppendOutcome, Log } from '../log/log.ts';
+import { type AppendOutcome, Log } from '../log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../log/log-config.ts';
 import { HANG_MS, MAX_QUEUED_BYTES } from './directory-writer.ts';
 import { RESERVE_FILE } from './disk-reserve.ts';
@@ -72,6 +75,106 @@ test('a directory that hangs gets no work from the event loop, and goes offline 
   assert.deepEqual([hanging.offline, hanging.nextOffset, healthy.offline], [true, 1, false]);
   await Promise.all([manager.close(), pass(1000)]);
   assert.deepEqual(touched, []);
+});
+
+const COMPACTED: LogConfig = {
+  ...defaultLogConfig,
+  compactPolicy: true,
+  deletePolicy: false,
+  minCleanableRatio: 0,
+  indexIntervalBytes: 0,
+};
+
+/** Two closed segments, with entries in all three indexes. */
+function fillForCompaction(log: Log): void {
+  for (let index = 0; index < 200; index++) {
+    appendEntries(log, [{ key: `k${index % 100}`, value: `${index}` }]);
+    if (index === 120) log.roll();
+  }
+  appendEntries(log, [{ key: 'x', value: 'x' }], { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true });
+  mark(log, ControlType.ABORT, { producerId: 1 });
+  log.roll();
+}
+
+/** Collects the paths that the event loop writes to, and those that it syncs while it waits. */
+function recordBlockingCalls(simulated: SimulatedDisk): string[] {
+  const calls: string[] = [];
+  simulated.fault = (operation, path) => {
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = 20;
+    const stack = new Error().stack!;
+    Error.stackTraceLimit = stackTraceLimit;
+    const isBlocking = /\.(writeSync|syncNow|syncDirectory) /.test(stack);
+    if (isBlocking && !/#perform|#replaceInSteps/.test(stack)) calls.push(`${operation} ${path}`);
+    return undefined;
+  };
+  return calls;
+}
+
+test('compaction neither writes nor syncs on the event loop', async () => {
+  const { logs, pass, clock, simulated, fileSystem } = await setUp(['/a', '/b'], COMPACTED);
+  const [log] = logs;
+  fillForCompaction(log);
+  await pass(2000);
+  const calls = recordBlockingCalls(simulated);
+  const [compaction] = await Promise.all([compactOnce(log, clock), pass(100)]);
+  assert.equal(compaction?.segmentsAfter, 1);
+  assert.deepEqual(calls, []);
+  assert.deepEqual(readEntries(log).slice(0, 2), ['100:k0=100', '101:k1=101']);
+  const { offsetIndex } = Log.partsOf(log).segments.all[0]!;
+  assert.equal(fileSystem.sizeOf(offsetIndex.file.slot.path), 100 * 8);
+});
+
+test('compaction leaves a disk alone that begins to hang at any of its steps, and does not delay the shutdown', async () => {
+  for (let steps = 0, isDone = false; !isDone; steps++) {
+    const { manager, logs, jobMs, pass, simulated } = await setUp(['/a', '/b'], COMPACTED);
+    const [log, healthy] = logs;
+    fillForCompaction(log);
+    await pass(defaultCleanerSettings.backoffMs - 50);
+    const touched: string[] = [];
+    let jobs = 0;
+    jobMs.get = (directory) => {
+      if (directory !== '/a' || jobs++ < steps) return 1;
+      simulated.fault = (operation, path) => void (operation !== 'read' && path.startsWith('/a') && touched.push(path));
+      return Number.POSITIVE_INFINITY;
+    };
+    await pass(200);
+    assert.ok(readEntries(log).includes('199:k99=199'));
+    await Promise.all([manager.close(), pass(10_000)]);
+    isDone = Log.partsOf(log).compaction.cleanedTo !== undefined;
+    assert.ok(!isDone || steps > 8, 'each step waits for the disk');
+    assert.deepEqual([touched, log.offline, healthy.offline], [[], true, false], `after ${steps} jobs`);
+  }
+});
+
+test('retention prepares the roll of an expired active segment in the thread', async () => {
+  const { logs, pass, simulated } = await setUp(['/a', '/b'], { ...defaultLogConfig, retentionMs: 0 });
+  const [log] = logs;
+  log.appendAsLeader(buildRecords({ values: ['old'], timestamp: 1 }), { leaderEpoch: 0, origin: 'client' });
+  await Promise.all([log.flush(), pass(2000)]);
+  const calls = recordBlockingCalls(simulated);
+  await pass(40_000);
+  assert.deepEqual([log.startOffset, log.size, calls], [1, 0, []]);
+});
+
+test('the thread writes the copy of a move, which ends if that disk hangs', async () => {
+  const { manager, logs, jobMs, pass, simulated } = await setUp(['/a', '/b']);
+  for (const log of logs) for (let index = 0; index < 30; index++) append(log, 'x'.repeat(100_000));
+  await pass(2000);
+  const calls = recordBlockingCalls(simulated);
+  manager.move(logs[0], '/b');
+  await pass(100);
+  assert.deepEqual([manager.directoryOf(logs[0]), manager.get(logs[0])!.endOffset], ['/b', 30]);
+  assert.deepEqual(
+    calls.filter((call) => /^write .*\.log$/.test(call)),
+    [],
+  );
+
+  jobMs.set('/a', Number.POSITIVE_INFINITY);
+  manager.move(logs[1], '/a');
+  await pass(HANG_MS + 5000);
+  const { online, futures } = manager.directories()[0]!;
+  assert.deepEqual([online, futures, manager.directoryOf(logs[1]), logs[1].offline], [false, [], '/b', false]);
 });
 
 test('a shutdown gives up a directory that hangs, but keeps it locked while the write can still arrive', async () => {

@@ -77,8 +77,8 @@ export class DirectoryWriter {
   #slowWrites = 0;
   #writesUntilSample = 1;
   #isStopped = false;
-  /** Ends the waits for probes. */
-  readonly #probes = new Set<() => void>();
+  /** Ends the waits of `perform`. */
+  readonly #waits = new Set<() => void>();
   readonly #afterRound: (() => void)[] = [];
 
   constructor(options: DirectoryWriterOptions, { clock, logger, startWriteThread }: DirectoryWriterDependencies) {
@@ -97,6 +97,11 @@ export class DirectoryWriter {
 
   get isBusy(): boolean {
     return this.#round.length > 0 || this.#queue.length > 0;
+  }
+
+  /** Whether other work on this disk should use the thread, or wait for it. */
+  get isUsed(): boolean {
+    return !this.#isStopped && (this.#isActive || this.isBusy);
   }
 
   /** Whether the thread has made no progress for some seconds. */
@@ -247,20 +252,29 @@ export class DirectoryWriter {
    * that begins then will hardly meet a hanging disk. Undefined if the logs write on the event loop.
    */
   probe(): Promise<void> | undefined {
-    if (this.#isStopped || !(this.#isActive || this.isBusy)) return undefined;
+    return this.isUsed ? this.perform({ begin: () => ({ kind: 'probe' }), finish: () => undefined }) : undefined;
+  }
+
+  /** Resolves when `job` has finished, or the directory has failed. In that case the job may still be running. */
+  perform(job: QueuedJob): Promise<void> {
     return new Promise((resolve) => {
-      this.#probes.add(resolve);
-      const finish = (): void => {
-        this.#probes.delete(resolve);
+      this.#waits.add(resolve);
+      const finish = (result: JobResult | undefined): void => {
+        job.finish(result);
+        this.#waits.delete(resolve);
         resolve();
       };
-      this.submit({ begin: () => ({ kind: 'probe' }), finish });
+      this.submit({ begin: () => job.begin(), finish });
     });
   }
 
-  /** Resolves when all jobs are done or the directory has failed, for which a shorter hang is enough from now on. */
-  async drain(): Promise<void> {
+  /** From now on, a shorter hang is enough to fail the directory. */
+  beginClose(): void {
     this.#hangMs = CLOSING_HANG_MS;
+  }
+
+  /** Resolves when all jobs are done or the directory has failed. */
+  async drain(): Promise<void> {
     if (this.#thread === undefined && !this.isBusy) return;
     do await this.probe();
     while (this.isBusy && !this.#isStopped);
@@ -271,8 +285,8 @@ export class DirectoryWriter {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#thread?.close();
-    for (const resolve of this.#probes) resolve();
-    this.#probes.clear();
+    for (const resolve of this.#waits) resolve();
+    this.#waits.clear();
     for (const queued of this.#queue.splice(0)) queued.finish(undefined);
   }
 }

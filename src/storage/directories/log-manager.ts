@@ -94,7 +94,10 @@ export class LogManager {
             minLogsInBulk: options.minLogsInBulk,
             writerThread: options.writerThread ?? 'auto',
             isAlone: options.directories.length === 1,
-            onFailure: (directory, error) => options.onDirectoryFailure?.(directory.path, error),
+            onFailure: (directory, error) => {
+              this.#moves.failIn(directory, error);
+              options.onDirectoryFailure?.(directory.path, error);
+            },
           },
           dependencies,
         ),
@@ -484,6 +487,12 @@ export class LogManager {
     const id = this.#random.bytes(ID_BYTES).toString('hex');
     const path = `${directory.path}/${renamedDirectoryName(log, { kind, id })}`;
     const from = log.directory;
+    try {
+      // An operator looks for the records of a stray log in its `.log` files.
+      if (kind === 'stray') Log.partsOf(log).compaction.settleSwap?.();
+    } catch (error) {
+      directory.noteError(error, `end the compaction of ${name}`);
+    }
     Log.partsOf(log).partitionDirectory.path = path;
     log.abandon();
     try {
@@ -582,6 +591,7 @@ export class LogManager {
    */
   async close({ brokerEpoch = NO_BROKER_EPOCH }: { brokerEpoch?: number } = {}): Promise<void> {
     this.#stopTasks?.();
+    for (const { writer } of this.#directories) writer.beginClose();
     await this.#cleaner?.close();
     await this.#moves.stop();
     this.#removals.stop();

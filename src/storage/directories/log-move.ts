@@ -8,6 +8,7 @@ import type { FileRegion } from '../../base/file-region.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Offset } from '../../base/units.ts';
 import { Log } from '../log/log.ts';
+import type { WriteTime } from '../log/log-writes.ts';
 
 const SLICE_BYTES = 2 ** 20;
 /** Flush the copy after so many bytes, so that the last flush is short. */
@@ -60,6 +61,10 @@ export class LogMove {
     return Math.max(0, this.current.endOffset - this.future.endOffset);
   }
 
+  get isCancelled(): boolean {
+    return this.#cancelled;
+  }
+
   /** Stops the copying. `run` then resolves with false. */
   cancel(): void {
     this.#cancelled = true;
@@ -107,9 +112,13 @@ export class LogMove {
     } finally {
       region.release();
     }
+    const { writer } = Log.partsOf(this.future);
+    while (writer?.isFull === true && writer.isUsed && !this.#cancelled) await writer.probe();
     if (this.#cancelled) return 0;
     // If the log was truncated during the read, these bytes may be no longer in it.
-    if (!this.#restartIfNeeded()) this.#append(bytes);
+    const written = this.#restartIfNeeded() ? undefined : this.#append(bytes, 'soon');
+    if (this.future.nextOffset > this.future.endOffset) await Promise.race([written, this.#cancellation]);
+    if (this.#cancelled) return 0;
     if (this.#unflushedBytes >= FLUSH_INTERVAL_BYTES) await this.#flush();
     const pause = this.#throttle(bytes.length);
     if (pause !== undefined) await Promise.race([pause, this.#cancellation]);
@@ -130,7 +139,7 @@ export class LogMove {
       region.file.readSync(bytes, region.position);
       region.release();
       left -= bytes.length;
-      this.#append(bytes);
+      void this.#append(bytes, 'now');
     }
     if (this.lag > 0) return false;
     // Records may have been acknowledged as durable, so the copy must be durable before it replaces the log.
@@ -154,10 +163,12 @@ export class LogMove {
     return outcome.region;
   }
 
-  #append(bytes: Buffer): void {
-    const outcome = this.future.appendAsFollower(bytes);
+  /** If the write is pending, the result waits for it. */
+  #append(bytes: Buffer, time: WriteTime): Promise<void> | undefined {
+    const outcome = this.future.appendAsFollower(bytes, {}, time);
     if (!outcome.ok) throw new SluiceError('STORAGE_FAILED', `the copy was refused: ${outcome.message}`);
     this.#unflushedBytes += bytes.length;
+    return outcome.durable;
   }
 
   /** Starts the copy again if the log was truncated, or its start moved beyond the copy. Returns whether it did. */

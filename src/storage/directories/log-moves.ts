@@ -106,7 +106,7 @@ export class LogMoves {
       .run(() => this.#switch(name, entry))
       .then(
         () => undefined,
-        (error: unknown) => this.#failed(name, entry, error),
+        (error: unknown) => (move.isCancelled ? undefined : this.#failed(name, entry, error)),
       );
     this.#entries.set(name, { ...entry, done });
   }
@@ -159,6 +159,13 @@ export class LogMoves {
       error: messageWithCause(error),
     });
     if (this.#entries.get(name)?.move === move) this.cancel(name);
+  }
+
+  /** Ends the moves from and to a directory that has failed, because they may wait for its disk. */
+  failIn(directory: LogDirectory, error: Error): void {
+    for (const [name, entry] of this.#entries) {
+      if (entry.source === directory || entry.destination === directory) this.#failed(name, entry, error);
+    }
   }
 
   /** Cancels a move and removes the copy. Returns false if there is none. */

@@ -44,6 +44,8 @@ const DEFAULTS: TaskPeriods = {
 const FIRST_RETENTION_MS = 30_000;
 /** Number of logs to visit before other work gets the event loop. */
 const LOGS_PER_TURN = 256;
+/** One pass for each job that prepares a roll (three writes and two syncs of indexes, the snapshot), and one for the roll. */
+const MAX_RETENTION_PASSES = 7;
 
 export interface TaskTargets {
   readonly directories: readonly LogDirectory[];
@@ -60,27 +62,38 @@ export function startLogTasks(
 ): () => void {
   const retentionClock = new RetentionClock(clock);
   let stopped = false;
-  const eachLogOf = async (directory: LogDirectory, visit: (log: Log) => void): Promise<void> => {
+  const eachLog = async (logs: Iterable<Log>, visit: (log: Log) => void): Promise<void> => {
     let visited = 0;
-    for (const log of [...directory.logs.values()]) {
+    for (const log of [...logs]) {
       if (stopped) return;
       if (log.failure === undefined) visit(log);
       if (++visited % LOGS_PER_TURN === 0) await new Promise<void>((resolve) => clock.afterTurn(resolve));
     }
   };
-  const tasks: Readonly<Record<keyof TaskPeriods, (directory: LogDirectory) => Promise<unknown>>> = {
-    retentionCheckMs: async (directory) => {
-      const probe = directory.logs.size > 0 ? directory.writer.probe() : undefined;
+  const applyRetention = async (directory: LogDirectory): Promise<void> => {
+    let logs = [...directory.logs.values()];
+    for (let pass = 0; pass < MAX_RETENTION_PASSES && logs.length > 0; pass++) {
+      const probe = directory.writer.probe();
       if (probe !== undefined) await probe;
-      await eachLogOf(directory, (log) => void log.applyRetention(retentionClock.now()));
-    },
-    flushCheckMs: (directory) => eachLogOf(directory, (log) => flushIfDue(log, clock.monotonicMs())),
+      const rolling: Log[] = [];
+      await eachLog(logs, (log) => {
+        const { writes } = Log.partsOf(log);
+        const hadJob = writes.hasJob;
+        log.applyRetention(retentionClock.now());
+        if (writes.hasJob && !hadJob) rolling.push(log);
+      });
+      logs = rolling;
+    }
+  };
+  const tasks: Readonly<Record<keyof TaskPeriods, (directory: LogDirectory) => Promise<unknown>>> = {
+    retentionCheckMs: applyRetention,
+    flushCheckMs: (directory) => eachLog(directory.logs.values(), (log) => flushIfDue(log, clock.monotonicMs())),
     recoveryPointCheckpointMs: (directory) => directory.checkpointRecoveryPoints(),
     startOffsetCheckpointMs: (directory) => directory.checkpointStartOffsets(),
     highWatermarkCheckpointMs: (directory) => directory.checkpointHighWatermarks(highWatermarkOf),
     diskSpaceCheckMs: (directory) => directory.reserve.check(),
     producerExpirationCheckMs: (directory) =>
-      eachLogOf(directory, (log) => log.expireProducers(retentionClock.now(), producerIdExpirationMs())),
+      eachLog(directory.logs.values(), (log) => log.expireProducers(retentionClock.now(), producerIdExpirationMs())),
   };
   const timers = Object.entries(tasks).flatMap(([name, run]) => {
     const running = new Set<LogDirectory>();

@@ -61,6 +61,8 @@ interface CompactionProgress {
   cleanedTo: Offset | undefined;
   /** Retention waits meanwhile: compaction would bring back what retention deletes from the same segments. */
   isRunning: boolean;
+  /** Set while `.swap` files may exist, with which recovery would undo a truncation. Reverts or completes that swap. */
+  settleSwap: (() => void) | undefined;
 }
 
 const MAX_OPEN_FILES = 256;
@@ -113,7 +115,7 @@ export class LogState {
     this.epochs = new LeaderEpochs(partitionDirectory, fileSystem);
     this.snapshots = new SnapshotFiles({ partitionDirectory, names: fileNames }, fileSystem);
     this.producers = new ProducerStates(options.producerIdExpirationMs);
-    this.compaction = { cleanedTo: options.cleanedTo, isRunning: false };
+    this.compaction = { cleanedTo: options.cleanedTo, isRunning: false, settleSwap: undefined };
     this.health = new LogHealth(
       { name: this.name, partitionDirectory, diskSpace, onFailure: (error) => this.#onFailure(error) },
       { clock, logger: this.logger },

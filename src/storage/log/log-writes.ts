@@ -261,6 +261,14 @@ export class LogWrites {
     return beforeRoll ?? this.#appendJob(this.#rollFor(staged));
   }
 
+  /** Gives the writer thread one job that a roll at the log's end would do. False if there is none. Throws the system's error. */
+  prepareRoll(): boolean {
+    assert(!this.#hasJob, 'a log has one job at a time');
+    const job = this.#usesThread && !this.#hasUpkeepFailed ? rollJob(this.#log, this.#log.offsets.end) : undefined;
+    if (job !== undefined) this.#submit(job);
+    return job !== undefined;
+  }
+
   #submit(job: QueuedJob): void {
     this.#hasJob = true;
     this.#log.writer!.submit({

@@ -399,6 +399,7 @@ export class Log {
     // A leader that appended nothing may have left an epoch at the log's end that the next leader does not know.
     this.#parts.epochs.truncateFromEnd(Math.min(offset, offsets.end));
     if (offset >= offsets.end) return false;
+    this.#parts.compaction.settleSwap?.();
     if (offset < offsets.highWatermark) keepRecords(this.#parts, offset);
     if (segments.firstOffset > offset) {
       this.#truncateFullyAndStartAt(offset, offset);
@@ -422,6 +423,7 @@ export class Log {
 
   #truncateFullyAndStartAt(offset: Offset, startOffset: Offset): void {
     const { segments, offsets, durability } = this.#parts;
+    this.#parts.compaction.settleSwap?.();
     const old = segments.all;
     const reused = old.find((segment) => segment.baseOffset === offset);
     // If possible create the new segment first, so that a full disk refuses the truncation before anything is lost. Do
@@ -482,7 +484,10 @@ export class Log {
     this.#parts.producers.replicatedUpTo(offsets.start);
   }
 
-  /** Deletes segments by the topic's retention; returns how many. */
+  /**
+   * Deletes segments by the topic's retention; returns how many. If a writer thread has to prepare the roll of an expired active
+   * segment, this gives it the next job, and a later call deletes the segment.
+   */
   applyRetention(nowMs: Timestamp): number {
     if (!this.#parts.health.isUsable || this.#parts.compaction.isRunning) return 0;
     let deleted = 0;
@@ -490,7 +495,8 @@ export class Log {
       for (const rule of retentionRules(this.#parts)) {
         // The active segment stays while the writer thread uses it.
         const deletable = this.#parts.segments.all.length - (this.#parts.writes.hasJob ? 1 : 0);
-        const count = Math.min(countExpired(this.#parts, rule, nowMs), deletable);
+        let count = Math.min(countExpired(this.#parts, rule, nowMs), deletable);
+        if (count === this.#parts.segments.all.length && this.#parts.writes.prepareRoll()) count--;
         if (count > 0) this.#deleteOldest(count, rule.reason);
         deleted += count;
       }
@@ -510,6 +516,8 @@ export class Log {
     this.#advanceStart(segments.firstOffset);
     this.#parts.logger.info('Deleting segments', { reason, count, upTo: this.#parts.offsets.start });
     segments.delete(deleted);
+    // An append may have come between the snapshot of a prepared roll and the roll.
+    this.#parts.snapshots.removeWhere((offset) => offset < segments.firstOffset);
   }
 
   /** Resolves when everything appended until now is durable. Rejects with SluiceError STORAGE_FAILED. */

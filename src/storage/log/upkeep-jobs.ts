@@ -35,7 +35,8 @@ export function rollJob(log: UpkeepParts, base: Offset): QueuedJob | undefined {
   return base > (snapshots.latest ?? -1) ? snapshotJob(log, base) : undefined;
 }
 
-function flushJob(index: EntryFile): QueuedJob {
+/** Writes the entries that an index has in memory. They stay there if that fails. Throws the system's error. */
+export function flushJob(index: EntryFile): QueuedJob {
   const file = index.slot.borrow();
   const { bytes, position } = index.unwritten();
   return {

@@ -80,7 +80,8 @@ export class OpenFiles {
 export class FileSlot {
   readonly #files: OpenFiles;
   readonly #directory: DirectoryPath;
-  readonly #name: string;
+  /** Changes if the file is renamed; an open file stays open. */
+  name: string;
   /** For `OpenFiles`: the file is never created. */
   readonly mustExist: boolean;
   #handle: FileHandle | undefined;
@@ -96,7 +97,7 @@ export class FileSlot {
   ) {
     this.#files = files;
     this.#directory = directory;
-    this.#name = file.name;
+    this.name = file.name;
     this.mustExist = file.mustExist;
   }
 
@@ -105,7 +106,7 @@ export class FileSlot {
   }
 
   get path(): string {
-    return `${this.#directory.path}/${this.#name}`;
+    return `${this.#directory.path}/${this.name}`;
   }
 
   /** The open file, for the current synchronous operation only. */
@@ -116,7 +117,7 @@ export class FileSlot {
       return this.#handle;
     }
     // Opening it would create the file again.
-    assert(!this.#isRetired, `${this.#name} is not used after it was retired`);
+    assert(!this.#isRetired, `${this.name} is not used after it was retired`);
     this.#handle = this.#files.openFor(this);
     return this.#handle;
   }

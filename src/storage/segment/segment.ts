@@ -10,6 +10,7 @@ import { BATCH_HEADER_BYTES, batchBytes, lastOffset, NO_TIMESTAMP } from '../../
 import { bytesForTimestamp, headerTimestamp, largestTimestamp } from '../../records/max-timestamp.ts';
 import { isSegmentMissing, segmentMissing } from '../directories/log-directory-errors.ts';
 import {
+  CLEANED_SUFFIX,
   DELETED_SUFFIX,
   LOG_SUFFIX,
   OFFSET_INDEX_SUFFIX,
@@ -36,7 +37,7 @@ export interface SegmentDependencies {
 export interface SegmentOptions {
   readonly partitionDirectory: DirectoryPath;
   readonly baseOffset: Offset;
-  /** End of the file names while the segment is not part of the log yet. */
+  /** End of the file names while compaction writes the segment or swaps it in. */
   readonly suffix?: string;
   /** Lengths of the files. */
   readonly logBytes: number;
@@ -89,7 +90,7 @@ export class Segment {
     const { files, indexes } = dependencies;
     const slot = (kind: string): FileSlot =>
       files.slot(partitionDirectory, offsetFileName(baseOffset, kind) + suffix, {
-        mustExist: kind === LOG_SUFFIX && suffix === '',
+        mustExist: kind === LOG_SUFFIX && suffix !== CLEANED_SUFFIX,
       });
     this.baseOffset = baseOffset;
     this.size = options.logBytes;
@@ -450,6 +451,14 @@ export class Segment {
       { from: this.offsetIndex.positionFor(indexed.offset), to: this.size },
       indexed,
     );
+  }
+
+  /** The files were renamed, and have no `suffix` any more. */
+  useFinalNames(): void {
+    this.file.name = offsetFileName(this.baseOffset, LOG_SUFFIX);
+    this.offsetIndex.file.slot.name = offsetFileName(this.baseOffset, OFFSET_INDEX_SUFFIX);
+    this.timeIndex.file.slot.name = offsetFileName(this.baseOffset, TIME_INDEX_SUFFIX);
+    this.transactionIndex.file.slot.name = offsetFileName(this.baseOffset, TRANSACTION_INDEX_SUFFIX);
   }
 
   /** Renames the files to `.deleted` and closes them. Readers that have borrowed the log file can still use it. */
