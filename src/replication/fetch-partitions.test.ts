@@ -218,6 +218,21 @@ describe('a partition', () => {
     assert.equal(errorOf(Buffer.alloc(10)), ErrorCode.NOT_ENOUGH_REPLICAS);
   });
 
+  it('keeps the batches of a new producer in order if too few replicas were in sync for its first one', () => {
+    const one = partition();
+    one.setMinInSyncReplicas(2);
+    one.update({ leader: 1, leaderEpoch: 3, partitionEpoch: 6, replicas: [1, 2], inSyncReplicas: [1] });
+    const records = [{ key: null, value: Buffer.from('v'), timestamp: Date.now() }];
+    const send = (baseSequence: number) => {
+      const bytes = buildBatch({ records, producerId: 7, producerEpoch: 0, baseSequence });
+      const outcome = one.append(bytes, { origin: 'client' }, -1);
+      return outcome.ok ? ErrorCode.NONE : outcome.errorCode;
+    };
+    assert.equal(send(0), ErrorCode.NOT_ENOUGH_REPLICAS);
+    one.setMinInSyncReplicas(1);
+    assert.deepEqual([1, 0, 1].map(send), [ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.NONE, ErrorCode.NONE]);
+  });
+
   it('ignores a state from an older leader epoch', () => {
     const one = partition();
     one.update({ leader: 2, leaderEpoch: 2, partitionEpoch: 4, replicas: [1], inSyncReplicas: [1] });

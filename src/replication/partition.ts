@@ -238,6 +238,7 @@ export class Partition implements ServedPartition {
     }
     const inSyncCount = leadership.inSync.committed.length;
     if (requiredAcks === -1 && inSyncCount < leadership.effectiveMinIsr(this.#minInSyncReplicas)) {
+      this.log.expectRetry(batches);
       // On NOT_ENOUGH_REPLICAS, librdkafka assumes that the batch was never written, and sends it with a new producer epoch.
       return refuseAppend(
         this.log.hasAppended(batches) ? ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND : ErrorCode.NOT_ENOUGH_REPLICAS,

@@ -11,6 +11,7 @@ import type { Uuid } from '../../base/uuid.ts';
 import { WakeUp } from '../../base/wake-up.ts';
 import type { DirectoryWriter } from '../directories/directory-writer.ts';
 import type { DiskSpace } from '../directories/disk-reserve.ts';
+import { MissedBatches } from '../producers/missed-batches.ts';
 import { ProducerStates } from '../producers/producer-state.ts';
 import { SnapshotFiles } from '../producers/snapshot-files.ts';
 import { TransactionVerifications } from '../producers/transaction-verification.ts';
@@ -81,6 +82,7 @@ export class LogState {
   readonly offsets = new LogOffsets();
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerStates;
+  readonly missedBatches: MissedBatches;
   readonly snapshots: SnapshotFiles;
   readonly verifications = new TransactionVerifications();
   readonly checkpoints = new LogCheckpoints(this.listeners, this.offsets);
@@ -115,6 +117,7 @@ export class LogState {
     this.epochs = new LeaderEpochs(partitionDirectory, fileSystem);
     this.snapshots = new SnapshotFiles({ partitionDirectory, names: fileNames }, fileSystem);
     this.producers = new ProducerStates(options.producerIdExpirationMs);
+    this.missedBatches = new MissedBatches(this.producers);
     this.compaction = { cleanedTo: options.cleanedTo, isRunning: false, settleSwap: undefined };
     this.health = new LogHealth(
       { name: this.name, partitionDirectory, diskSpace, onFailure: (error) => this.#onFailure(error) },

@@ -76,6 +76,57 @@ test('after a failed write, a retry is not taken for a duplicate', () => {
   assert.deepEqual(summary(produce(log, 1)), [1, false]);
 });
 
+for (const failure of ['dropped', 'refused']) {
+  test(`the second batch of a new producer does not overtake a first one that was ${failure}`, () => {
+    const { log, clock, disk } = setUp();
+    disk.fault = (operation) => (operation === 'write' ? { code: 'EAGAIN' } : undefined);
+    assert.equal(produce(log, 40, failure === 'dropped' ? 'v' : 'v'.repeat(20_000)).ok, failure === 'dropped');
+    clock.endTurn();
+    disk.fault = undefined;
+    assert.equal(summary(produce(log, 41)), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert.deepEqual(summary(produce(log, 40)), [0, false]);
+    assert.deepEqual(summary(produce(log, 41)), [1, false]);
+    clock.endTurn();
+    log.expireProducers(Number.MAX_SAFE_INTEGER);
+    assert.deepEqual(summary(produce(log, 42)), [2, false], 'an expired producer begins anywhere');
+  });
+}
+
+test('a new producer that gives its first batch up continues with its next epoch', () => {
+  const { log } = setUp();
+  const sent = (producerEpoch: number, baseSequence: number): Buffer =>
+    buildRecords({ values: ['v'], producerId: 7, producerEpoch, baseSequence });
+  log.expectRetry(sent(0, 0));
+  log.expectRetry(sent(0, 1));
+  assert.equal(summary(log.appendAsLeader(sent(0, 1), CLIENT)), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
+  assert.deepEqual(summary(log.appendAsLeader(sent(1, 0), CLIENT)), [0, false]);
+});
+
+test('the verification of a transaction continues if its first batch is dropped, until a marker ends it', () => {
+  const { log, clock, disk } = setUp();
+  const producer = { producerId: 7, producerEpoch: 0 };
+  const verification = log.beginVerification({ ...producer, baseSequence: 0, supportsEpochBump: false });
+  assert.ok('guard' in verification);
+  const send = (baseSequence: number): unknown => {
+    const records = buildRecords({ values: ['v'], ...producer, baseSequence, transactional: true });
+    return summary(log.appendAsLeader(records, { ...CLIENT, verification }, 'wake-up'));
+  };
+  const failWrite = (): void => {
+    disk.fault = (operation) => (operation === 'write' ? { code: 'EAGAIN' } : undefined);
+    clock.endTurn();
+    disk.fault = undefined;
+  };
+  assert.deepEqual(send(0), [0, false]);
+  failWrite();
+  assert.equal(send(1), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
+  assert.deepEqual(send(0), [0, false]);
+  const marker = buildMarker({ ...producer, committed: false, coordinatorEpoch: 0 }, FIRST_TIMESTAMP);
+  assert.ok(log.appendAsLeader(marker, { leaderEpoch: 0, origin: 'coordinator' }).ok);
+  log.appendAsLeader(buildRecords({ values: ['other'] }), CLIENT, 'wake-up');
+  failWrite();
+  assert.equal(send(1), ErrorCode.INVALID_TXN_STATE);
+});
+
 test('on a disk that is nearly full, an append knows whether its write fails', () => {
   const { log, heard } = setUp({}, 1000);
   let sequence = 0;

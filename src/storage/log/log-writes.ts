@@ -5,7 +5,7 @@
  *     add ─▶ staged ─▶ written: end offset, indexes and producers advance, and readers see the records
  *               └────▶ dropped, with all later ones, if their write fails
  *
- * Except for the leader epochs, the other parts of the log know only written batches, so a failed write leaves little to undo.
+ * Except for leader epochs and verifications, the other parts of the log know only written batches, so a failed write leaves little to undo.
  */
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -16,6 +16,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { type DirectoryWriter, type QueuedJob, ROUND_BYTES } from '../directories/directory-writer.ts';
 import type { DiskSpace } from '../directories/disk-reserve.ts';
+import type { MissedBatches } from '../producers/missed-batches.ts';
 import { StagedProducers } from '../producers/staged-producers.ts';
 import type { TransactionVerifications } from '../producers/transaction-verification.ts';
 import type { RecentWrites } from '../segment/recent-writes.ts';
@@ -41,6 +42,7 @@ export type WriteTime = 'now' | 'soon' | 'wake-up';
 interface WriteParts extends UpkeepParts {
   readonly config: LogConfig;
   readonly verifications: TransactionVerifications;
+  readonly missedBatches: MissedBatches;
   readonly recentWrites: RecentWrites;
   readonly diskSpace: DiskSpace | undefined;
   readonly writer: DirectoryWriter | undefined;
@@ -131,7 +133,8 @@ export class LogWrites {
       if (refused === undefined) this.#assignEpochs(bytes);
     }
     if (refused !== undefined || verifications.isIdle) return refused;
-    for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) verifications.noteAppend(bytes, at);
+    const { end } = this.#log.offsets;
+    for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) verifications.noteAppend(bytes, at, end);
     return undefined;
   }
 
@@ -375,11 +378,14 @@ export class LogWrites {
   /** Forgets the staged batches. Call `report` afterwards. */
   drop(): void {
     if (!this.isPending) return;
-    this.#unstage(this.#staged.length);
+    const { epochs, offsets, missedBatches, verifications } = this.#log;
+    const staged = this.#staged.view();
+    for (let at = 0; at < staged.length; at += batch.batchBytes(staged, at)) missedBatches.add(staged, at);
+    verifications.resumeFrom(offsets.end);
+    this.#unstage(staged.length);
     this.#isProbed = false;
     this.producers.clear();
     this.#hasDropped = true;
-    const { epochs, offsets } = this.#log;
     const { latest } = epochs;
     epochs.truncateFromEnd(offsets.end);
     if (latest === this.#begunEpoch) epochs.assign(latest, offsets.end);

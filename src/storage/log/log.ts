@@ -202,7 +202,9 @@ export class Log {
     const lastOffset = assignOffsets(bytes, firstOffset, options.leaderEpoch);
     const appendTimeMs = config.timestampType === 'LogAppendTime' ? nowMs : batch.NO_TIMESTAMP;
     const maxTimestamp = appendTimeMs === batch.NO_TIMESTAMP ? valid.maxTimestamp : appendTimeMs;
-    return this.#appended(writes.add(bytes, lastOffset, maxTimestamp, time), firstOffset, lastOffset, appendTimeMs);
+    const refused = writes.add(bytes, lastOffset, maxTimestamp, time);
+    if (refused !== undefined) this.expectRetry(bytes);
+    return this.#appended(refused, firstOffset, lastOffset, appendTimeMs);
   }
 
   /**
@@ -458,6 +460,8 @@ export class Log {
     compaction.cleanedTo &&= Math.min(compaction.cleanedTo, segments.active.baseOffset);
     segments.tail.reset();
     this.#parts.writes.producers.clear();
+    this.#parts.missedBatches.clear();
+    this.#parts.verifications.forgetEnded();
   }
 
   /**
@@ -552,12 +556,18 @@ export class Log {
     return this.#parts.writes.producers.statesFor(batch.producerId(batches, 0)).duplicateOf(batches, 0) !== undefined;
   }
 
+  /** `batches`, which need not be validated, were refused for now. No later ones of their producer may overtake them. */
+  expectRetry(batches: Buffer): void {
+    if (batches.length >= batch.BATCH_HEADER_BYTES) this.#parts.missedBatches.add(batches, 0);
+  }
+
   activeProducers(): ActiveProducer[] {
     return this.#parts.producers.describe();
   }
 
   /** Forgets producers and verifications that were idle for producer.id.expiration.ms. */
   expireProducers(nowMs: Timestamp, expirationMs = this.#parts.producers.expirationMs): void {
+    this.#parts.missedBatches.removeWritten();
     this.#parts.producers.expire(nowMs, expirationMs);
     this.#parts.verifications.expire(nowMs, expirationMs);
   }
@@ -567,6 +577,7 @@ export class Log {
     this.setConfig(other.config);
     this.#parts.producers.takeOver(other.#parts.producers);
     this.#parts.verifications.takeOver(other.#parts.verifications);
+    this.#parts.missedBatches.takeOver(other.#parts.missedBatches);
     const { replicatedTo } = other.#parts.offsets;
     if (replicatedTo !== undefined) this.updateHighWatermark(replicatedTo);
     if (other.latestEpoch > this.latestEpoch) this.beginEpoch(other.latestEpoch);

@@ -10,6 +10,7 @@ import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { setAppendTime } from '../../records/patch-batch.ts';
 import { recompress } from '../../records/recompress.ts';
 import type { RecordError } from '../../records/validate.ts';
+import type { MissedBatches } from '../producers/missed-batches.ts';
 import { isInTransaction } from '../producers/producer-entry.ts';
 import type { ProducerRefusal, ProducerStates } from '../producers/producer-state.ts';
 import type { StagedProducers } from '../producers/staged-producers.ts';
@@ -64,6 +65,7 @@ export type AppendOutcome = Appended | AppendRefused;
 interface CheckedParts {
   readonly writes: { readonly producers: StagedProducers };
   readonly verifications: TransactionVerifications;
+  readonly missedBatches: MissedBatches;
   readonly offsets: LogOffsets;
   readonly durability: LogDurability;
 }
@@ -108,6 +110,8 @@ export function checkProducers(
       transactionVersion: options.transactionVersion ?? DEFAULT_TRANSACTION_VERSION,
     });
     if (refusal !== undefined) return { ok: false, ...refusal };
+    const early = log.missedBatches.refusalOf(bytes, at, producers);
+    if (early !== undefined) return { ok: false, ...early };
   }
   return undefined;
 }

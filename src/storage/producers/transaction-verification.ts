@@ -4,7 +4,7 @@
  * otherwise a late append would begin a transaction that never ends. Only in memory: after a restart producers are
  * verified again.
  */
-import type { ProducerId, Timestamp } from '../../base/units.ts';
+import type { Offset, ProducerId, Timestamp } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import type { ProducerEntry } from './producer-entry.ts';
@@ -33,6 +33,8 @@ interface Verification {
 
 export class TransactionVerifications {
   readonly #running = new Map<ProducerId, Verification>();
+  /** Verifications that were ended by a staged batch, in the order of those batches. */
+  readonly #ended: { readonly offset: Offset; readonly producerId: ProducerId; readonly verification: Verification }[] = [];
 
   /** Whether no verification is running. */
   get isIdle(): boolean {
@@ -74,8 +76,11 @@ export class TransactionVerifications {
     return { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, message };
   }
 
-  /** Call for each batch after its append. It began or ended a transaction, so the verification is over. */
-  noteAppend(bytes: Buffer, at: number): void {
+  /**
+   * Call for each batch after its append. It began or ended a transaction, so the verification is over. The batches from
+   * `writtenEnd` on are only staged.
+   */
+  noteAppend(bytes: Buffer, at: number, writtenEnd: Offset): void {
     if (this.isIdle) return;
     const bits = batch.attributes(bytes, at);
     if (!batch.isTransactional(bits)) return;
@@ -84,7 +89,23 @@ export class TransactionVerifications {
     if (verification === undefined) return;
     // If each transaction has its own epoch, a marker with the epoch that is verified ended the previous transaction.
     const hasNextEpoch = verification.supportsEpochBump && verification.epoch === batch.producerEpoch(bytes, at);
-    if (!(batch.isControl(bits) && hasNextEpoch)) this.#running.delete(producerId);
+    if (batch.isControl(bits) && hasNextEpoch) return;
+    this.#running.delete(producerId);
+    while (this.#ended.length > 0 && this.#ended[0]!.offset < writtenEnd) this.#ended.shift();
+    const offset = batch.baseOffset(bytes, at);
+    if (!batch.isControl(bits) && offset >= writtenEnd) this.#ended.push({ offset, producerId, verification });
+  }
+
+  /** The staged batches from `writtenEnd` on are dropped, so they have not begun their transactions. */
+  resumeFrom(writtenEnd: Offset): void {
+    for (const { offset, producerId, verification } of this.#ended.splice(0)) {
+      if (offset >= writtenEnd && !this.#running.has(producerId)) this.#running.set(producerId, verification);
+    }
+  }
+
+  /** Call after a truncation, which makes written batches look like staged ones. */
+  forgetEnded(): void {
+    this.#ended.length = 0;
   }
 
   /** Continues the verifications of a log that this one is a copy of, so that their guards stay valid. */
