@@ -4,6 +4,8 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
+import { disk } from '../../src/base/disk.ts';
+import type { FileSystem } from '../../src/base/file-system.ts';
 import { silentLogger } from '../../src/base/logger.ts';
 import { simulatedWriteThreads } from '../../src/base/simulated-write-thread.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
@@ -17,6 +19,9 @@ import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { offsetCommit } from '../../src/protocol/apis/offset-commit.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import type { Partition } from '../../src/replication/partition.ts';
+import { RESERVE_FILE } from '../../src/storage/directories/disk-reserve.ts';
+import { failingDisk } from '../../src/storage/directories/failing-file-system.test-support.ts';
+import { buildRecords } from '../../src/storage/log/log.test-support.ts';
 import { readAll } from '../harness/protocol/partition-io.ts';
 import { TestConnection } from '../harness/protocol/test-connection.ts';
 import { builtPath } from '../harness/system/paths.ts';
@@ -26,7 +31,7 @@ import { runSuccessfully } from '../harness/system/program.ts';
 const topic = 'orders';
 
 /** One broker for each entry of `threads`, with the ids from 1 on. The first one is the controller. */
-async function startBrokers(context: TestContext, threads: readonly (StartWriteThread | undefined)[]) {
+async function startBrokers(context: TestContext, threads: readonly (StartWriteThread | undefined)[], fileSystems: readonly FileSystem[] = []) {
   const root = makeTemporaryDirectory('sluice-writer');
   const ports = await unusedPorts(threads.length);
   const services: BrokerServices[] = [];
@@ -48,8 +53,9 @@ async function startBrokers(context: TestContext, threads: readonly (StartWriteT
       ...(index > 0 && { 'process.roles': 'broker', 'controller.quorum.voters': `1@127.0.0.1:${ports[0]}` }),
     };
     const onServices = (each: BrokerServices): void => void services.push(each);
+    const fileSystem = fileSystems[index] ?? disk;
     const config = loadBrokerConfig({ overrides });
-    nodes.push(await startNode({ config }, { logger: silentLogger, onServices, startWriteThread }));
+    nodes.push(await startNode({ config }, { logger: silentLogger, onServices, startWriteThread, fileSystem }));
   }
   return { client, ports, services };
 }
@@ -83,8 +89,8 @@ function hangingThreads() {
 }
 
 test('a leader whose disk hangs hands its partition over, and follows when the write has returned', async (context) => {
-  const disk = hangingThreads();
-  const { client, ports, services } = await startBrokers(context, [startWriteThread, disk.start, startWriteThread]);
+  const threads = hangingThreads();
+  const { client, ports, services } = await startBrokers(context, [startWriteThread, threads.start, startWriteThread]);
   const configs = { 'min.insync.replicas': '2' };
   await client.admin().createTopics(['idle', topic].map((name) => ({ name, assignments: [[2, 1, 3]], configs })));
   const producer = client.producer();
@@ -95,7 +101,7 @@ test('a leader whose disk hangs hands its partition over, and follows when the w
   const [idle] = replicasOf('idle') as [Partition];
   assert.ok(hanging.isLeader);
 
-  disk.hang();
+  threads.hang();
   try {
     await producer.send({ topic, value: 'during' });
     await producer.send({ topic, value: 'later' });
@@ -104,7 +110,7 @@ test('a leader whose disk hangs hands its partition over, and follows when the w
     const inSyncCount = () => idle.state.inSyncReplicas.length;
     assert.equal(await poll(inSyncCount, (count) => count === 3, { timeoutMs: 1500 }), 2, 'it stays out of the ISR');
   } finally {
-    disk.resume();
+    threads.resume();
   }
   await until(
     () => [next, idle].every(({ state }) => state.inSyncReplicas.length === 3) && hanging.highWatermark === 3,
@@ -115,6 +121,24 @@ test('a leader whose disk hangs hands its partition over, and follows when the w
   const connection = new TestConnection(ports[0]!);
   context.after(() => connection.close());
   assert.deepEqual(await readAll(connection, { topic }), ['before', 'during', 'later']);
+});
+
+test('a leader whose disk is full hands its partition over, and joins the ISR when it has space', async (context) => {
+  const { fileSystem, faults } = failingDisk();
+  const threads = [startWriteThread, simulatedWriteThreads(systemClock, { durationMs: () => 0 })];
+  const { client, services } = await startBrokers(context, threads, [disk, fileSystem]);
+  await client.admin().createTopic({ name: topic, assignments: [[2, 1]] });
+  await client.producer().send({ topic, value: 'before' });
+  const [next, full] = services.flatMap(({ replicas }) => [...replicas.partitions()]) as [Partition, Partition];
+  for (const suffix of [RESERVE_FILE, `${topic}-0/${'0'.repeat(20)}.log`]) {
+    faults.push({ operation: 'write', suffix, code: 'ENOSPC' });
+  }
+  full.append(buildRecords({ values: ['lost'] }), { origin: 'client' }, -1);
+  await until(() => next.isLeader);
+  const inSyncCount = () => next.state.inSyncReplicas.length;
+  assert.equal(await poll(inSyncCount, (count) => count === 2, { timeoutMs: 1500 }), 1, 'it stays out of the ISR');
+  faults.length = 0;
+  await until(() => inSyncCount() === 2);
 });
 
 test('a coordinator whose write is lost loads its partition again, and forgets the change', async (context) => {

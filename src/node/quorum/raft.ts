@@ -89,6 +89,7 @@ export function createRaftQuorum(
       controllers: node.nodes.controllers,
       // The reserve of a log directory exists for the metadata log, which may use the last byte.
       diskSpace: {
+        isFull: false,
         isAvailable: () => true,
         take: () => false,
         noteFull: () => node.logs.noteFull(directories.metadataPath),

@@ -1,4 +1,4 @@
-import type { LeaderEpoch, Offset } from '../../base/units.ts';
+import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
 import type { Partition } from '../partition.ts';
 
 export interface FetchPosition {
@@ -10,6 +10,8 @@ export interface FetchPosition {
 const MIN_BACKOFF_MS = 50;
 /** The minimum time between two log messages with the same reason. */
 const LOG_INTERVAL_MS = 60_000;
+/** Enough for producers to find a new leader. */
+const FULL_DISK_PAUSE_MS = 10_000;
 
 /** The state of fetching one partition from its leader, in one leader epoch. */
 export class FollowedPartition {
@@ -35,6 +37,7 @@ export class FollowedPartition {
   /** The earliest time to move to the stream. */
   streamAtMs = Number.NEGATIVE_INFINITY;
   #backoffMs = MIN_BACKOFF_MS;
+  #fullSinceMs: number | undefined;
   #lastLogged: { readonly reason: string; readonly atMs: number } | undefined;
 
   constructor(partition: Partition) {
@@ -73,6 +76,18 @@ export class FollowedPartition {
   /** Only followers that lag are throttled. Throttling one that has caught up would make it drop out of the ISR. */
   get isThrottled(): boolean {
     return !this.isCaughtUp && this.partition.throttle.follower?.isExceeded() === true;
+  }
+
+  /**
+   * Whether the replica should not fetch because it cannot write: it would join the ISR before the next records arrive, and
+   * delay them. With a full disk that lasts only a while, because fetches also bring the deletions that free space.
+   */
+  shouldPause(brokerId: BrokerId, nowMs: number): boolean {
+    const { log } = this.partition;
+    if (log.isStalled) return true;
+    if (!log.isDiskFull || this.partition.state.inSyncReplicas.includes(brokerId)) return false;
+    this.#fullSinceMs ??= nowMs;
+    return nowMs - this.#fullSinceMs < FULL_DISK_PAUSE_MS;
   }
 
   backOff(nowMs: number, maxBackoffMs: number): void {

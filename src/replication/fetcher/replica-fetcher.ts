@@ -245,8 +245,7 @@ export class ReplicaFetcher {
       const write =
         isUsable && !followed.isWriting && !followed.isStreamed ? followed.partition.log.pendingWrite() : undefined;
       if (write !== undefined) void this.#pauseFor(followed, write);
-      // A replica that cannot write would join the ISR of an idle partition, and delay its next records.
-      if (isUsable && followed.partition.log.isStalled && !followed.isStreamed) {
+      if (isUsable && !followed.isStreamed && followed.shouldPause(this.#dependencies.brokerId, nowMs)) {
         followed.backOff(nowMs, this.#dependencies.settings().backoffMs);
       }
       (isUsable && followed.isReady(nowMs) ? wanted : unwanted).push(followed);

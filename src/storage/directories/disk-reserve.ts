@@ -26,6 +26,8 @@ const RETRY_INTERVAL_MS = 100;
 
 /** The disk space that a log may use for records. */
 export interface DiskSpace {
+  /** The disk was full at the last check or write. */
+  readonly isFull: boolean;
   /** Whether records may be appended. */
   isAvailable(): boolean;
   /** Counts bytes that are about to be written. Returns whether the disk is known to have room for them. */
@@ -87,6 +89,10 @@ export class DiskReserve implements DiskSpace {
     this.#certainBytes = takenBytes + usableBytes - UNCERTAIN_BYTES;
     // The reported number can be too low for this process. Only a write shows whether the disk is full.
     if (usableBytes < MARGIN_BYTES && !this.#reserve()) this.noteFull();
+  }
+
+  get isFull(): boolean {
+    return this.#isFull;
   }
 
   isAvailable(): boolean {

@@ -125,6 +125,11 @@ export class Log {
     return this.#parts.writer?.isStalled === true;
   }
 
+  /** Whether the log's disk was full at the last check or write. */
+  get isDiskFull(): boolean {
+    return this.#parts.diskSpace?.isFull === true;
+  }
+
   /** Like `writeNow`, but does not wait for a writer thread. */
   startWrite(): void {
     this.#parts.writes.start();
