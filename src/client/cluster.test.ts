@@ -185,6 +185,21 @@ test('the error for an unreachable advertised address names advertised.listeners
   );
 });
 
+for (const destination of [7, 'controller'] as const) {
+  test(`a request finds a broker at its new address: ${destination}`, async (context) => {
+    const [before, after] = [await ScriptedBroker.start(7), await ScriptedBroker.start(7)];
+    context.after(() => after.stop());
+    await withBroker(async ({ broker, cluster }) => {
+      broker.peers = [before];
+      await cluster.fetchMetadata([]);
+      await before.stop();
+      broker.peers = [after];
+      await cluster.call(destination, metadata, { topics: [] });
+      assert.equal(after.count('Metadata'), 1);
+    });
+  });
+}
+
 test('the error contains the reason for each address', async () => {
   const gone = await ScriptedBroker.start();
   await gone.stop();

@@ -51,6 +51,8 @@ export interface CallOptions extends RequestOptions {
 const MAIN_CONNECTION = 'main';
 /** How long addresses are tried last after a failed connection. */
 const AVOID_FAILED_ADDRESS_MS = 10_000;
+/** Older metadata is requested again if a broker cannot be reached: it may have another address, or be the controller no more. */
+const DOUBTED_METADATA_MS = 1000;
 /** A topic that was just created may not have reached every broker, so an unknown one is requested several times. */
 const MAX_TOPIC_REQUESTS = 3;
 
@@ -62,6 +64,9 @@ export class Cluster implements AsyncDisposable {
   readonly #stop = new AbortController();
   /** Times of the last failed connections by address. */
   readonly #failures = new Map<string, number>();
+  /** Brokers whose last connection has failed. */
+  readonly #unreachable = new Set<BrokerId>();
+  #metadataRequestedMs = Number.NEGATIVE_INFINITY;
   /** Called with each failure that is retried, so that a program can show why an operation takes long. */
   onRetry: ((error: unknown) => void) | undefined;
 
@@ -166,6 +171,7 @@ export class Cluster implements AsyncDisposable {
    */
   async fetchMetadata(names: readonly string[] | undefined, create = false): Promise<MetadataResponse> {
     const topics = names?.map((name) => ({ name })) ?? null;
+    this.#metadataRequestedMs = this.dependencies.clock.monotonicMs();
     const connection = await this.#anyBroker(MAIN_CONNECTION);
     const response = await connection.request(metadata, { topics, allowAutoTopicCreation: create });
     if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, 'cluster metadata');
@@ -228,7 +234,9 @@ export class Cluster implements AsyncDisposable {
   async connection(destination: Destination, connectionName: string = MAIN_CONNECTION): Promise<BrokerConnection> {
     if (destination === 'any') return this.#anyBroker(connectionName);
     if (this.#cache.brokers.size === 0) await this.fetchMetadata([]);
-    const id = destination === 'controller' ? this.#cache.controllerId : destination;
+    // If no broker responds, the attempt to connect reports that.
+    else if (this.#doubtsAddressOf(destination)) await this.fetchMetadata([]).catch(() => undefined);
+    const id = this.#idOf(destination);
     const broker = this.#cache.brokers.get(id);
     if (broker !== undefined) return this.#toBroker(broker, connectionName);
     if (destination === 'controller') return this.#anyBroker(connectionName);
@@ -238,6 +246,15 @@ export class Cluster implements AsyncDisposable {
     return this.#toBroker(found, connectionName);
   }
 
+  #idOf(destination: BrokerId | 'controller'): BrokerId {
+    return destination === 'controller' ? this.#cache.controllerId : destination;
+  }
+
+  #doubtsAddressOf(destination: BrokerId | 'controller'): boolean {
+    if (!this.#unreachable.delete(this.#idOf(destination))) return false;
+    return this.dependencies.clock.monotonicMs() - this.#metadataRequestedMs >= DOUBTED_METADATA_MS;
+  }
+
   /** The open connections on which no request waits for long, as fetches and joins of a group do. */
   openConnections(): readonly BrokerConnection[] {
     return this.#pool.openConnections(MAIN_CONNECTION);
@@ -245,6 +262,7 @@ export class Cluster implements AsyncDisposable {
 
   #toBroker(broker: BrokerInfo, connectionName: string): Promise<BrokerConnection> {
     return this.#pool.get(broker.id, broker, connectionName).catch((error: unknown) => {
+      this.#unreachable.add(broker.id);
       throw advertisedAddressUnreachable(broker.id, error);
     });
   }

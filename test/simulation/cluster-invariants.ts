@@ -49,6 +49,8 @@ class PartitionHistory {
   /** Since when each broker has been a replica without interruption. */
   replicasSinceMs = new Map<number, number>();
   isDeleted = false;
+  /** No image shows the deletion if all nodes stop before they apply it, and then replay it together with the creation. */
+  isDeletionRequested = false;
   leader = -1;
   inSync: readonly number[] = [];
 
@@ -345,10 +347,15 @@ export class ClusterInvariants {
     replica.verifiedEnd = upTo;
   }
 
+  /** Applies to the topics that have had this name so far. */
+  noteDeletionRequest(topic: string): void {
+    for (const history of this.#partitions.values()) history.isDeletionRequested ||= history.name.startsWith(`${topic}-`);
+  }
+
   /** Since when a broker has been a replica of a partition. Undefined if it is none, or if the topic is deleted. */
   replicaSinceMs(topicId: string, partition: number, brokerId: number): number | undefined {
     const history = this.#partitions.get(`${topicId}/${partition}`);
-    return history?.isDeleted === false ? history.replicasSinceMs.get(brokerId) : undefined;
+    return history?.isDeleted === false && !history.isDeletionRequested ? history.replicasSinceMs.get(brokerId) : undefined;
   }
 
   /** Returns the committed batches of a partition. */

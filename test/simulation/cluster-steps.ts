@@ -57,12 +57,14 @@ const ACTIONS = {
   deleteTopic: (run, random) => {
     if (run.extraTopics.length === 0) return undefined;
     const [name] = run.extraTopics.splice(random.below(run.extraTopics.length), 1);
+    run.invariants.noteDeletionRequest(name!);
     run.sendAdminRequest(`delete ${name}`, () => run.admin.deleteTopics([name!]));
     return `delete topic ${name}`;
   },
   recreateTopic: (run, random) => {
     const name = run.extraTopics[random.below(run.extraTopics.length)];
     if (name === undefined) return undefined;
+    run.invariants.noteDeletionRequest(name);
     run.sendAdminRequest(`recreate ${name}`, async () => {
       await run.admin.deleteTopics([name]);
       return run.admin.createTopics([{ name, partitions: TOPIC_PARTITIONS }]);
