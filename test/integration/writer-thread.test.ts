@@ -31,7 +31,11 @@ import { runSuccessfully } from '../harness/system/program.ts';
 const topic = 'orders';
 
 /** One broker for each entry of `threads`, with the ids from 1 on. The first one is the controller. */
-async function startBrokers(context: TestContext, threads: readonly (StartWriteThread | undefined)[], fileSystems: readonly FileSystem[] = []) {
+async function startBrokers(
+  context: TestContext,
+  threads: readonly (StartWriteThread | undefined)[],
+  fileSystems: readonly FileSystem[] = [],
+) {
   const root = makeTemporaryDirectory('sluice-writer');
   const ports = await unusedPorts(threads.length);
   const services: BrokerServices[] = [];

@@ -349,13 +349,16 @@ export class ClusterInvariants {
 
   /** Applies to the topics that have had this name so far. */
   noteDeletionRequest(topic: string): void {
-    for (const history of this.#partitions.values()) history.isDeletionRequested ||= history.name.startsWith(`${topic}-`);
+    for (const history of this.#partitions.values())
+      history.isDeletionRequested ||= history.name.startsWith(`${topic}-`);
   }
 
   /** Since when a broker has been a replica of a partition. Undefined if it is none, or if the topic is deleted. */
   replicaSinceMs(topicId: string, partition: number, brokerId: number): number | undefined {
     const history = this.#partitions.get(`${topicId}/${partition}`);
-    return history?.isDeleted === false && !history.isDeletionRequested ? history.replicasSinceMs.get(brokerId) : undefined;
+    return history?.isDeleted === false && !history.isDeletionRequested
+      ? history.replicasSinceMs.get(brokerId)
+      : undefined;
   }
 
   /** Returns the committed batches of a partition. */

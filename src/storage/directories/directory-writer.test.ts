@@ -91,7 +91,12 @@ function fillForCompaction(log: Log): void {
     appendEntries(log, [{ key: `k${index % 100}`, value: `${index}` }]);
     if (index === 120) log.roll();
   }
-  appendEntries(log, [{ key: 'x', value: 'x' }], { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true });
+  appendEntries(log, [{ key: 'x', value: 'x' }], {
+    producerId: 1,
+    producerEpoch: 0,
+    baseSequence: 0,
+    transactional: true,
+  });
   mark(log, ControlType.ABORT, { producerId: 1 });
   log.roll();
 }

@@ -47,7 +47,8 @@ export class MissedBatches {
   /** Call before producers expire: those that have written may begin with any sequence number again afterwards. */
   removeWritten(): void {
     if (this.#first === undefined) return;
-    for (const producerId of this.#first.keys()) if (this.#written.entries.has(producerId)) this.#first.delete(producerId);
+    for (const producerId of this.#first.keys())
+      if (this.#written.entries.has(producerId)) this.#first.delete(producerId);
     if (this.#first.size === 0) this.clear();
   }
 

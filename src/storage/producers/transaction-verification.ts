@@ -34,7 +34,8 @@ interface Verification {
 export class TransactionVerifications {
   readonly #running = new Map<ProducerId, Verification>();
   /** Verifications that were ended by a staged batch, in the order of those batches. */
-  readonly #ended: { readonly offset: Offset; readonly producerId: ProducerId; readonly verification: Verification }[] = [];
+  readonly #ended: { readonly offset: Offset; readonly producerId: ProducerId; readonly verification: Verification }[] =
+    [];
 
   /** Whether no verification is running. */
   get isIdle(): boolean {
