@@ -127,7 +127,8 @@ test('compaction neither writes nor syncs on the event loop', async () => {
   assert.deepEqual(calls, []);
   assert.deepEqual(readEntries(log).slice(0, 2), ['100:k0=100', '101:k1=101']);
   const { offsetIndex } = Log.partsOf(log).segments.all[0]!;
-  assert.equal(fileSystem.sizeOf(offsetIndex.file.slot.path), 100 * 8);
+  // 100 records, the emptied batch of the aborted transaction and its marker. A segment's first batch has no entry.
+  assert.equal(fileSystem.sizeOf(offsetIndex.file.slot.path), 101 * 8);
 });
 
 test('compaction leaves a disk alone that begins to hang at any of its steps, and does not delay the shutdown', async () => {
