@@ -53,7 +53,7 @@ Confluent's Avro serializers, OpenTelemetry Collector (with \`sending_queue.bloc
 
 const BEHAVIOUR = `- **Defaults** are Kafka's, with a few exceptions. Without \`listeners\` only this machine can connect, because there is no
   authentication. \`log.dirs\` is \`./sluice-data\`. \`socket.send.buffer.bytes\` is 320 KiB instead of 100 KiB, because fetches are
-  [faster](performance.md#send-buffer) with it.
+  [faster](performance.md#tuning) with it.
 - **Records are not read by default.** Sluice checks the size, checksum, producer and header of each batch, and takes the
   maximum timestamp from the records if the header has none or an implausible one. It does not check that the records
   can be decompressed and parsed, that their number and offsets match the header, or that none is later than a plausible

@@ -28,7 +28,7 @@ export const everyday: Load = {
   topology: 'three nodes',
   unit: 'record',
   figures: [cpuPer('record'), p99('p99 end to end')],
-  warmUp: { flatWindows: 3, maxSeconds: 180, minJvmSeconds: 120 },
+  warmUp: { flatWindows: 3, maxSeconds: 300, minJvmSeconds: 120, maxShareOfCores: 0.75 },
   isComparedWithKafka: true,
   async run(nodes, size) {
     if (size.maxWarmUpSeconds > 0 && !primed.has(nodes)) {

@@ -4,7 +4,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { KAFKA_VERSION, kafkaClassPath } from '../../test/harness/kafka/kafka-jars.ts';
@@ -129,16 +129,20 @@ async function pairSides(load: Load, own: Nodes, servers: Servers, options: Comp
   return pairs.length > 0 ? pairs : [[sluice]];
 }
 
-async function warm(side: Side, { flatWindows, maxSeconds, minJvmSeconds = 0 }: WarmUp, size: Size): Promise<void> {
+async function warm(side: Side, warmUp: WarmUp, size: Size): Promise<void> {
+  const { flatWindows, maxSeconds, minJvmSeconds = 0, maxShareOfCores = Number.POSITIVE_INFINITY } = warmUp;
   if (size.maxWarmUpSeconds === 0) return;
   const startedAt = performance.now();
   const costs: number[] = [];
   let [seconds, isFlat] = [0, false];
   while (!isFlat && seconds < Math.min(maxSeconds, size.maxWarmUpSeconds)) {
-    costs.push(cpuMicroseconds(await side.run()));
+    const window = await side.run();
+    costs.push(cpuMicroseconds(window));
+    const isSaturated =
+      (window.cpu.user + window.cpu.system) / window.seconds > maxShareOfCores * availableParallelism();
     seconds = (performance.now() - startedAt) / 1000;
     const [best, latest] = [Math.min(...costs.slice(0, -flatWindows)), Math.min(...costs.slice(-flatWindows))];
-    isFlat = latest >= CHEAPER_SHARE * best && (!side.isJvm || seconds >= minJvmSeconds);
+    isFlat = latest >= CHEAPER_SHARE * best && !isSaturated && (!side.isJvm || seconds >= minJvmSeconds);
   }
   side.warmUp = { seconds, isFlat, costs };
   console.error(`  ${side.label}: warm-up with ${costs.map((cost) => formatNumber(cost)).join('; ')} µs`);

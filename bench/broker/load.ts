@@ -39,6 +39,8 @@ export interface WarmUp {
   readonly maxSeconds: number;
   /** A JVM that compiles on busy cores needs the same CPU time in each window, though it is not warm. */
   readonly minJvmSeconds?: number;
+  /** For a load with a fixed rate: a server that uses more of the machine still compiles, however flat its CPU time is. */
+  readonly maxShareOfCores?: number;
 }
 
 export interface Load {
