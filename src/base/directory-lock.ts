@@ -70,7 +70,7 @@ function takeOwnerFile(path: string): void {
   const owner = ownerPath(path);
   const candidate = `${owner}.${process.pid}`;
   try {
-    writeFileSync(candidate, `${process.pid} ${startedAt(process.pid)} ${identityOf(path)}\n`);
+    writeFileSync(candidate, ownerText(process.pid, path));
     for (let attempt = 0; attempt < TAKEOVER_ATTEMPTS; attempt++) {
       if (tryLink(candidate, owner)) return;
       const holder = liveOwner(owner, path);
@@ -120,6 +120,16 @@ function falseIfExists(error: unknown): false {
   throw error;
 }
 
+/** The content of an owner file. */
+export function ownerText(pid: number, directory: string): string {
+  return `${pid} ${startedAt(pid)} ${identityOf(directory)}\n`;
+}
+
+/** The process of Sluice that has locked the directory, if there is one. */
+export function lockOwner(directory: string): number | undefined {
+  return liveOwner(ownerPath(directory), directory);
+}
+
 /** Device and inode: a renamed directory keeps them, a copy has others. */
 function identityOf(directory: string): string {
   const { dev, ino } = statSync(directory, { bigint: true });
@@ -130,7 +140,7 @@ function identityOf(directory: string): string {
  * The process id in an owner file, if that process is still alive. Undefined for a file that was copied together with
  * its directory. The identity of the directory is missing in files of earlier releases.
  */
-function liveOwner(file: string, directory: string): number | undefined {
+export function liveOwner(file: string, directory: string): number | undefined {
   let text: string;
   try {
     text = readFileSync(file, 'utf8');

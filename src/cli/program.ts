@@ -16,16 +16,18 @@ import { addProduceCommand } from './commands/produce/produce.ts';
 import { addProfileCommand } from './commands/profile/profile.ts';
 import { addQuotasCommand } from './commands/quotas/quotas.ts';
 import { addStartCommand } from './commands/start/start.ts';
+import { addStopCommand } from './commands/stop/stop.ts';
 import { addTokensCommand } from './commands/tokens/tokens.ts';
 import { addTopicsCommand } from './commands/topics/topics.ts';
 import { addTransactionsCommand } from './commands/transactions/transactions.ts';
 import { addUsersCommand } from './commands/users/users.ts';
+import { addWaitCommand } from './commands/wait/wait.ts';
 
 const GROUPS: readonly (readonly [string, readonly ((program: Command) => void)[]])[] = [
   ['Records:', [addProduceCommand, addConsumeCommand]],
   ['Cluster:', [addTopicsCommand, addGroupsCommand, addTransactionsCommand, addClusterCommand, addConfigCommand]],
   ['Security:', [addUsersCommand, addTokensCommand, addAclsCommand, addQuotasCommand, addCertificatesCommand]],
-  ['Broker:', [addStartCommand, addDemoCommand, addLogCommand]],
+  ['Broker:', [addStartCommand, addWaitCommand, addStopCommand, addDemoCommand, addLogCommand]],
   ['Tools:', [addConsoleCommand, addDoctorCommand, addPerfCommand, addProfileCommand, addCompletionCommand]],
 ];
 

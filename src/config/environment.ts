@@ -21,7 +21,7 @@ export function optionForVariable(variable: string): string | undefined {
   return brokerOptionNames.find((each) => each.toLowerCase() === name);
 }
 
-function spelledName(variable: string): string {
+export function spelledName(variable: string): string {
   return variable
     .slice(PREFIX.length)
     .toLowerCase()

@@ -183,6 +183,12 @@ function ownClientAuth(listener: string): string {
   return `listener.name.${listener.toLowerCase()}.ssl.client.auth`;
 }
 
+/** Returns `listeners` with the names and ports of `advertised.listeners`, at another host. */
+export function listenersAt(advertised: string, host: string): string {
+  const address = host.includes(':') ? `[${host}]` : host;
+  return advertised.replace(/:\/\/(\[[^\]]*\]|[^:,]*):/g, () => `://${address}:`);
+}
+
 export function isWildcard(host: string): boolean {
   return host === '' || host === '0.0.0.0' || host === '::';
 }

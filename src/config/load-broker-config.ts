@@ -4,7 +4,7 @@ import { SluiceError } from '../base/errors.ts';
 import { type BrokerConfig, createBrokerConfig, type GivenValue } from './broker-config.ts';
 import { canonicalOptionName, findBrokerOption, ignoredOptionReason, listenerValueProblem } from './broker-options.ts';
 import { brokerRuleViolations } from './broker-rules.ts';
-import { ConfigProviders, type Environment, hasReference, isProviderSetting } from './config-providers.ts';
+import { ConfigProviders, hasReference, isProviderSetting } from './config-providers.ts';
 import { refusalOf } from './effect.ts';
 import { optionForVariable } from './environment.ts';
 import { HIDDEN, markRestsOfSecrets, shownValue } from './hidden-values.ts';
@@ -19,6 +19,14 @@ export interface BrokerConfigSources {
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /** Command-line flags or options of an embedded broker. They override the other sources. */
   readonly overrides?: Readonly<Record<string, string>>;
+  /** What `containerSources` has made of the variables. It replaces the options in `environment`. */
+  readonly container?: {
+    readonly values: ReadonlyMap<string, GivenValue>;
+    /** Variables without effect, with the reason. */
+    readonly ignored: ReadonlyMap<string, string>;
+    /** Why an unknown option does not prevent the start, or undefined if it does. */
+    readonly reasonToIgnore: (name: string, value: string) => string | undefined;
+  };
 }
 
 /**
@@ -48,7 +56,8 @@ export function readBrokerConfig(sources: BrokerConfigSources): BrokerConfig {
     else if (malformed === undefined) take(name, { text: value, source: 'file', origin });
     else problems.push(`${name}: not allowed; allowed: ${malformed} (${origin})`);
   }
-  for (const [variable, value] of Object.entries(sources.environment ?? {})) {
+  for (const [name, value] of sources.container?.values ?? []) take(name, value);
+  for (const [variable, value] of Object.entries(sources.container ? {} : (sources.environment ?? {}))) {
     if (value === undefined || !variable.startsWith('KAFKA_')) continue;
     const name = optionForVariable(variable);
     if (name === undefined) ignoredVariables.push(variable);
@@ -57,7 +66,7 @@ export function readBrokerConfig(sources: BrokerConfigSources): BrokerConfig {
   for (const [name, value] of Object.entries(sources.overrides ?? {})) {
     take(name, { text: value, source: 'flag', origin: 'command line' });
   }
-  const { given, ignoredOptions } = checkedValues(written, sources.environment ?? process.env, problems);
+  const { given, ignoredOptions } = checkedValues(written, sources, problems);
   linkNodeIds(given, problems);
   refuseIfAny(problems);
   const jaasFile = jaasFileOf(sources.environment ?? {});
@@ -68,15 +77,16 @@ export function readBrokerConfig(sources: BrokerConfigSources): BrokerConfig {
 /** Resolves the references in the values, and checks each one. Later values override earlier ones. */
 function checkedValues(
   written: readonly (readonly [string, GivenValue])[],
-  environment: Environment,
+  { environment = process.env, container }: BrokerConfigSources,
   problems: string[],
 ): { readonly given: Map<string, GivenValue>; readonly ignoredOptions: Map<string, string> } {
   const providers = new ConfigProviders(new Map(written.map(([name, { text }]) => [name, text])), environment);
   const last = new Map(written);
   const given = new Map<string, GivenValue>();
-  const ignoredOptions = new Map<string, string>();
+  const ignoredOptions = new Map(container?.ignored);
   for (const [name, value] of written) {
-    const ignored = ignoredOptionReason(name);
+    const mayBeIgnored = value.source !== 'flag' && findBrokerOption(name) === undefined && !isProviderSetting(name);
+    const ignored = ignoredOptionReason(name) ?? (mayBeIgnored ? container?.reasonToIgnore(name, value.text) : undefined);
     if (ignored !== undefined) ignoredOptions.set(name, ignored);
     if (ignored !== undefined || isProviderSetting(name)) continue;
     // What an overridden value refers to need not exist.

@@ -14,15 +14,21 @@ export function checkHost({ request, isLocalListener }: Exchange): void {
   throw new RequestError(403, 'WRONG_HOST', 'This address serves only its own machine. Use localhost in the URL.');
 }
 
-/** Throws a RequestError if a console without a login is used from another machine, or through DNS rebinding. */
-export function checkLocal({ request: { headers, socket }, sender }: Exchange): void {
+/**
+ * Throws a RequestError if a console without a login is used from another machine, or through DNS rebinding. `allowsRemote` is
+ * for a forwarded port, so the URL must still name the browser's own machine.
+ */
+export function checkLocal(
+  { request: { headers, socket }, sender }: Exchange,
+  { allowsRemote = false }: { readonly allowsRemote?: boolean },
+): void {
   const isForwardedFromOutside = sender.proxy !== 'none' && !isLoopback(sender.address ?? '');
-  if (!isLoopback(socket.localAddress ?? '') || isForwardedFromOutside) {
+  if (!(allowsRemote || isLoopback(socket.localAddress ?? '')) || isForwardedFromOutside) {
     throw new RequestError(
       403,
       'LOCAL_ONLY',
       'The cluster has no authentication, so the console is served only to this machine.',
-      'Open it on the machine itself, through an SSH tunnel, or enable SASL on a listener (docs/security.md).',
+      'Open it on the machine itself, through an SSH tunnel, or enable SASL on a listener (docs/security.md). In a container, see docs/containers.md.',
     );
   }
   if (!isAllowedHost(headers.host)) {

@@ -17,6 +17,8 @@ export interface ConsoleSettings {
   /** Empty for the root, otherwise with a slash at the start and none at the end. */
   readonly basePath?: string;
   readonly isReadOnly?: boolean;
+  /** Whether other machines may connect although there is no login. */
+  readonly allowsRemote?: boolean;
   readonly oidc?: OidcSettings | undefined;
 }
 
@@ -48,6 +50,7 @@ export function consoleSettings(config: BrokerConfig, files: Files): ConsoleSett
   return {
     basePath: config.get('sluice.console.path').replace(/\/$/, ''),
     isReadOnly: config.get('sluice.console.read.only'),
+    allowsRemote: config.get('sluice.console.remote.enable'),
     oidc: oidcSettings(config, files),
   };
 }

@@ -29,6 +29,7 @@ it('shows a consumer group, independent groups, a killed worker and an offset re
   const { code, stdout, stderr } = await sluice.run(args);
   assert.equal(code, 0, `${stdout}\n${stderr}`);
   const expected = [
+    /The web console is at http:\/\/localhost:\d+/,
     /consumed every line exactly once, in order and unchanged/,
     /group workers: two workers share the partitions/,
     /adding worker-3/,

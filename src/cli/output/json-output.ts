@@ -455,6 +455,8 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   'perf consume': value({ ...THROUGHPUT, mib: 'number', joinMs: 'number' }),
   'perf latency': value({ topic: 'string', records: 'number', latencyMs: LATENCY }),
   start: lines({ ready: 'boolean', addresses: ['string'], dataDirectories: ['string'], readyMs: 'number' }),
+  wait: value({ ready: 'boolean', waitedMs: 'number' }),
+  stop: value({ stopped: 'boolean', dataDirectory: 'string' }),
   console: lines({ url: 'string', login: 'boolean' }),
   doctor: value({
     errors: 'number',

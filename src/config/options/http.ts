@@ -66,6 +66,10 @@ export const httpOptions = {
     'Path under which the console is served. Metrics and health checks keep their paths.',
   ),
   'sluice.console.read.only': bool({ default: false }, 'Whether the console refuses all changes, whatever ACLs allow.'),
+  'sluice.console.remote.enable': bool(
+    { default: false },
+    'Whether a console without a login accepts connections from other machines, such as the host of a container. Everybody who reaches its port can then use the cluster.',
+  ),
   'sluice.console.password.login.enable': bool(
     { default: true },
     'Whether users can log in to the console with a password. If false, they need OpenID Connect.',

@@ -6,6 +6,13 @@ import { JAVA_METRICS, JAVA_POLICY, JAVA_THREADS } from './reasons.ts';
 export const serverOptions = {
   'node.id': int({ default: 1, min: 0 }, 'Id of this node, unique in the cluster.'),
   'broker.id': int({ default: 1, min: 0 }, 'Older name of node.id. If both are set, they must be equal.'),
+  'sluice.cluster.id': string(
+    {
+      default: null,
+      check: { accepts: (text) => /^[\w+/=.-]{1,255}$/.test(text), allowed: '1 to 255 letters, digits or characters of -._+/=' },
+    },
+    'Id of a new KRaft cluster. The node refuses to start in a cluster with another id. If unset, a new cluster gets a random one.',
+  ),
   'process.roles': list(
     { default: 'broker,controller', allowed: ['broker', 'controller'] },
     'Roles of this node: broker, controller or both. With ZooKeeper, every broker can become the controller.',

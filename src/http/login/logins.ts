@@ -51,7 +51,7 @@ export class Logins<Connection extends UserConnection> {
       throw error;
     });
     const access = await this.#access;
-    if (!access.needsLogin) checkLocal(exchange);
+    if (!access.needsLogin) checkLocal(exchange, this.#options);
     if (this.#isClosed) throw new RequestError(503, 'STOPPING', 'The console stops.');
     return access;
   }

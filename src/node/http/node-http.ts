@@ -59,6 +59,11 @@ export class NodeHttp {
     this.console?.onReady();
   }
 
+  /** Resolves to `url` when the listener of a ready node is open, or to undefined if there is none. */
+  async opened(): Promise<string | undefined> {
+    return (await this.#opening?.catch(() => undefined))?.url;
+  }
+
   /** The user did not ask for this address, so another program that uses it must not prevent the start. */
   #openDefault(): void {
     this.#timer?.cancel();

@@ -1,5 +1,6 @@
 /** Joins a KRaft quorum: as its only voter, as one of several, or as an observer. */
 import { join } from 'node:path';
+import { SluiceError } from '../../base/errors.ts';
 import { newUuid, type Uuid } from '../../base/uuid.ts';
 import { firstCredentials } from '../../broker/authentication/first-users.ts';
 import { metadataLogDirectory } from '../../metadata/quorums/metadata-log.ts';
@@ -107,6 +108,17 @@ export interface RaftJoin {
   readonly listen: () => Promise<void>;
 }
 
+/** Throws SluiceError INVALID_CONFIG if the node has found another cluster than the configured one. */
+function clusterIdFor({ clusterId }: DecidedIdentity, { staticConfig, random }: NodeContext): string {
+  const configured = staticConfig.get('sluice.cluster.id');
+  if (configured === null) return clusterId ?? newUuid(random);
+  if (clusterId === undefined || clusterId === configured) return configured;
+  const message = `sluice.cluster.id=${configured}: the data or the controllers of this node belong to cluster ${clusterId}`;
+  throw new SluiceError('INVALID_CONFIG', message, {
+    remedy: 'Correct the id (CLUSTER_ID in a container), the data directory, or the addresses of the controllers.',
+  });
+}
+
 /**
  * Resolves when the node has the metadata. A node with a log listens only after it has loaded that, so that no other node takes
  * it for an empty one.
@@ -117,7 +129,7 @@ export async function joinRaft(joining: RaftJoin, node: NodeContext): Promise<vo
   const deadlineMs = node.clock.monotonicMs() + maxWaitMs(settings, node);
   const identity = await identify(joining, node, deadlineMs);
   lifecycle.check();
-  const clusterId = identity.clusterId ?? newUuid(node.random);
+  const clusterId = clusterIdFor(identity, node);
   const { loggedVoters: logged, epoch } = homeOf(joining).metadataLog ?? {};
   if (
     identity.kind === 'join' &&

@@ -40,17 +40,19 @@ export async function runDemo(givenFile: string | undefined, options: DemoOption
   const file = givenFile ?? LOG_FILES.find((path) => (disk.sizeOf(path) ?? 0) > 0) ?? LICENSE;
   const interruption = new AbortController();
   let finished: Promise<void> = Promise.resolve();
-  const { broker, addresses, readyLine, stop } = await startBroker(options, async () => {
+  const { broker, addresses, readyLine, consoleUrl, stop } = await startBroker(options, async () => {
     interruption.abort();
     await finished;
   });
-  printLine(`${colours.green('●')} ${readyLine}\n`);
+  const url = await consoleUrl();
+  const consoleLine = url === undefined ? '' : `The web console is at ${colours.bold(url)}\n`;
+  printLine(`${colours.green('●')} ${readyLine}\n${consoleLine && `  ${consoleLine}`}`);
   const { signal } = interruption;
   finished = runSteps({ file, addresses, dataDirectory: broker.dataDirectories[0]!, speed, signal });
   await finished;
   if (signal.aborted) return;
   if (options.exit) await stop();
-  else printNextSteps(addresses);
+  else printNextSteps(addresses, consoleLine);
 }
 
 /** Uses a free port if another program uses the default one. */
@@ -99,7 +101,7 @@ function printDiskUsage(dataDirectory: string): void {
   printLine(`  ${formatBytes(bytes)} on disk, in Kafka's own format, in ${directories}\n`);
 }
 
-function printNextSteps(addresses: string): void {
+function printNextSteps(addresses: string, consoleLine: string): void {
   printLine(
     `\nThe broker keeps running. Any Kafka client can connect to ${colours.bold(addresses)}. In another terminal:`,
   );
@@ -113,5 +115,5 @@ function printNextSteps(addresses: string): void {
   ]) {
     printLine(`  ${colours.cyan(command)}`);
   }
-  printLine(colours.dim('Press Ctrl-C to stop the broker.'));
+  printLine(`${consoleLine}${colours.dim('Press Ctrl-C to stop the broker.')}`);
 }

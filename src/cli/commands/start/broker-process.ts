@@ -29,12 +29,13 @@ export interface BrokerProcess {
 export function startBrokerProcess(
   brokerId: BrokerId,
   set: readonly string[],
-  options: { readonly config?: string; readonly logLevel: LogLevel },
+  options: { readonly config?: string; readonly container?: boolean; readonly logLevel: LogLevel },
 ): BrokerProcess {
   const script = process.argv[1];
   if (script === undefined) throw new SluiceError('START_FAILED', 'cannot find the script of this program');
   const args = [
     ...(options.config === undefined ? [] : ['--config', options.config]),
+    ...(options.container === true ? ['--container'] : []),
     '--log-level',
     options.logLevel,
     ...set.flatMap((assignment) => ['--set', assignment]),

@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
 import { collect } from '../../input/arguments.ts';
 
+const CONTAINER = 'read the variables and files of a container, as the images of Kafka do';
+
 /** Adds the options that set a broker's configuration, for the commands that start a broker or explain its configuration. */
 export function addConfigurationOptions(command: Command): Command {
   return command
@@ -8,14 +10,16 @@ export function addConfigurationOptions(command: Command): Command {
     .option('--host <host>', 'address to listen on; 0.0.0.0 for all interfaces (default: localhost)')
     .option('--port <port>', 'port to listen on; 0 for any free port (default: 9092)')
     .option('--data-dir <dir>', 'data directory (default: ./sluice-data)')
-    .option('--set <key=value>', 'broker option, such as num.partitions=3 (repeatable)', collect, []);
+    .option('--set <key=value>', 'broker option, such as num.partitions=3 (repeatable)', collect, [])
+    .option('--container', CONTAINER);
 }
 
-/** Adds the options that tell the directories of a node, for the commands that repair them. */
+/** Adds the options that tell the directories of a node, for the commands that stop the node or repair them. */
 export function addStoppedNodeOptions(command: Command): Command {
   return command
     .option('--config <file>', 'configuration file of the node')
     .option('--data-dir <dir>', 'data directory (default: ./sluice-data)')
     .option('--set <key=value>', 'broker option, as for sluice start (repeatable)', collect, [])
+    .option('--container', CONTAINER)
     .option('--json', 'print the result as JSON', false);
 }

@@ -1,12 +1,14 @@
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { disk } from '../../../base/disk.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { isVolumeRoot } from '../../../base/volume-root.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
-import { loadBrokerConfig, readBrokerConfig } from '../../../config/load-broker-config.ts';
+import { containerSources, MOUNTED_FILES } from '../../../config/container/container-sources.ts';
+import { type BrokerConfigSources, loadBrokerConfig, readBrokerConfig } from '../../../config/load-broker-config.ts';
 import { decodeProperties } from '../../../config/properties-file.ts';
 import { keyAndValue, portNumber } from '../../input/arguments.ts';
 import { unreadableFile } from '../../input/input-file.ts';
-import { listenersWithFlags, openListener } from './listener-flags.ts';
+import { listenersForAdvertised, listenersWithFlags, openListener } from './listener-flags.ts';
 
 export interface ConfigurationOptions {
   readonly config?: string;
@@ -14,6 +16,7 @@ export interface ConfigurationOptions {
   readonly port?: string;
   readonly dataDir?: string;
   readonly set: readonly string[];
+  readonly container?: boolean;
 }
 
 /** Unlike Kafka's default, /tmp/kafka-logs, this directory survives a reboot. */
@@ -30,10 +33,9 @@ export function loadConfiguration(options: ConfigurationOptions): BrokerConfig {
     const [name, value] = keyAndValue('--set', assignment);
     overrides[name] = value;
   }
-  const sources = {
-    environment: process.env,
-    ...(options.config === undefined ? {} : { file: readConfigFile(options.config) }),
-  };
+  const sources = sourcesOf(options, overrides);
+  const derived = listenersForAdvertised(readBrokerConfig({ ...sources, overrides }), options);
+  if (derived !== undefined) overrides['listeners'] = derived;
   if (options.port !== undefined || options.host !== undefined) {
     overrides['listeners'] ??= listenersWithFlags(readBrokerConfig({ ...sources, overrides }), options);
   }
@@ -44,6 +46,17 @@ export function loadConfiguration(options: ConfigurationOptions): BrokerConfig {
     defaults['log.dirs'] = resolve(DEFAULT_DATA_DIRECTORY);
   }
   return loadBrokerConfig({ ...sources, overrides: { ...defaults, ...overrides } });
+}
+
+function sourcesOf(
+  { config, container }: ConfigurationOptions,
+  overrides: Readonly<Record<string, string>>,
+): BrokerConfigSources {
+  const root = process.env['SLUICE_CONTAINER_ROOT'] || '/';
+  const mounted = container === true ? MOUNTED_FILES.map((path) => join(root, path)) : [];
+  const path = config ?? mounted.find((each) => disk.exists(each));
+  const sources = { environment: process.env, overrides, ...(path === undefined ? {} : { file: readConfigFile(path) }) };
+  return container === true ? containerSources(sources, { root, fileSystem: disk, isVolumeRoot }) : sources;
 }
 
 export function readConfigFile(path: string): { readonly path: string; readonly text: string } {

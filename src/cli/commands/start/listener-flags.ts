@@ -2,7 +2,7 @@
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
-import { controllerListeners, type Endpoint, isWildcard, parseListeners } from '../../../config/listeners.ts';
+import { controllerListeners, type Endpoint, isWildcard, listenersAt, parseListeners } from '../../../config/listeners.ts';
 
 export interface ListenerFlags {
   readonly host?: string | undefined;
@@ -15,6 +15,18 @@ const DEFAULT_PORT = '9092';
 
 export function openListener({ host = DEFAULT_HOST, port = DEFAULT_PORT }: ListenerFlags): string {
   return `PLAINTEXT://${formatEndpoint({ host, port })}`;
+}
+
+/**
+ * The value of `listeners` if only `advertised.listeners` is set, and names listeners that the default does not have. The host
+ * is that of the flag or the default, because an advertised address does not ask to open the broker to other machines.
+ */
+export function listenersForAdvertised(config: BrokerConfig, { host, port }: ListenerFlags): string | undefined {
+  if (port !== undefined || config.sourceOf('listeners') !== 'default') return undefined;
+  const known = ['PLAINTEXT', ...config.get('controller.listener.names')].map((name) => `${name.toUpperCase()}://`);
+  const advertised = config.get('advertised.listeners') ?? [];
+  if (advertised.every((entry) => known.some((start) => entry.toUpperCase().startsWith(start)))) return undefined;
+  return listenersAt(advertised.join(','), host ?? DEFAULT_HOST);
 }
 
 /** The value of `listeners` with the flags. Throws SluiceError INVALID_CONFIG if it is unclear which listener they mean. */

@@ -7,6 +7,8 @@ export interface StartOptions extends ConfigurationOptions {
   /** A number, or `auto`. */
   readonly brokers?: string;
   readonly json: boolean;
+  readonly detach?: boolean;
+  readonly timeout?: string;
 }
 
 /** The brokers that the command started. */

@@ -3,6 +3,8 @@
 import { setFlagsFromString } from 'node:v8';
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { createLogger, type Logger, type LogLevel } from '../../../base/logger.ts';
+import { createTopicsThrough } from '../../../broker/membership/controller-requests.ts';
+import { parseInitialTopics } from '../../../config/container/initial-topics.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { controllerChoice, usesZooKeeper } from '../../../config/controller-quorum.ts';
 import { NodeHttp } from '../../../node/http/node-http.ts';
@@ -14,6 +16,7 @@ import { onStopSignal } from '../../stop-signals.ts';
 import { BrokerConsole } from './broker-console.ts';
 import { STOP_MESSAGE } from './broker-process.ts';
 import { type ConfigurationOptions, loadConfiguration } from './configuration.ts';
+import { createInitialTopics } from './create-initial-topics.ts';
 import { processAgeMs, type ReadyBrokers } from './ready-brokers.ts';
 
 export interface RunBrokerOptions extends ConfigurationOptions {
@@ -24,6 +27,8 @@ export interface RunBrokerOptions extends ConfigurationOptions {
 
 export interface ForegroundBroker extends ReadyBrokers {
   readonly broker: RunningNode;
+  /** Undefined if the broker has no HTTP listener. */
+  consoleUrl(): Promise<string | undefined>;
   /** Resolves when the broker has stopped and everything is on disk. */
   stop(): Promise<void>;
 }
@@ -80,16 +85,21 @@ export async function runBroker(
     throw error;
   });
   letHeapGrow();
-  return describeReady(broker, stop);
+  const topics = options.container === true ? parseInitialTopics(process.env) : [];
+  if (typeof topics !== 'string' && topics.length > 0) {
+    const createTopics = createTopicsThrough(http.status.services!.controllerGateway);
+    await createInitialTopics(topics, { createTopics, logger, signal: start.signal });
+  }
+  return { ...describeReady(broker), broker, stop, consoleUrl: () => http.opened() };
 }
 
-function describeReady(broker: RunningNode, stop: () => Promise<void>): ForegroundBroker {
+function describeReady(broker: RunningNode): ReadyBrokers {
   const addresses = broker.advertised.map(formatEndpoint).join(',');
   const { dataDirectories } = broker;
   const readyMs = processAgeMs();
   const data = `data in ${dataDirectories.join(', ')}`;
   const readyLine = `Sluice is ready after ${readyMs} ms: clients connect to ${addresses} (${data})`;
-  return { broker, addresses, readyLine, readyMs, dataDirectories, stop };
+  return { addresses, readyLine, readyMs, dataDirectories };
 }
 
 /** A higher level must not end the audit log. */

@@ -5,7 +5,7 @@ import type { StartOptions } from './ready-brokers.ts';
 
 export function addStartCommand(program: Command): void {
   addConfigurationOptions(program.command('start'))
-    .description('start a broker in the foreground')
+    .description('start a broker')
     .addOption(
       new Option('--log-level <level>', 'lowest level of log messages, which go to standard error')
         .choices(['debug', 'info', 'warn', 'error', 'silent'])
@@ -16,7 +16,11 @@ export function addStartCommand(program: Command): void {
       'start several brokers on this machine: a number for a cluster to try out, or auto for one per core',
     )
     .addOption(new Option('--json', 'print the message that the broker is ready as JSON').default(false))
-    .action(async (options: StartOptions) => {
+    .option('--detach', 'run in the background until sluice stop; the command ends when the broker is ready')
+    .option('--timeout <duration>', 'with --detach, how long to wait until the broker is ready (default: 60s)')
+    .action(async (options: StartOptions, command: Command) => {
+      if (options.detach === true) return (await import('./start-detached.ts')).startDetached(options);
+      if (options.timeout !== undefined) command.error('error: --timeout needs --detach\n');
       const { startBrokers } =
         options.brokers === 'auto' ? await import('./start-on-all-cores.ts') : await import('./start-brokers.ts');
       await startBrokers(options);

@@ -1,0 +1,29 @@
+# In the root of the repository: docker build -f deploy/Dockerfile -t sluice .
+# docs/containers.md describes the variables and the mounted files.
+
+FROM node:26-slim AS build
+WORKDIR /source
+COPY package.json package-lock.json ./
+RUN npm ci --ignore-scripts
+COPY . .
+RUN npm pack
+WORKDIR /opt/sluice
+# The lock file fixes the versions of the dependencies, which an installation of the package would choose anew.
+RUN tar -xzf /source/sluice-*.tgz --strip-components=1 \
+ && cp /source/package-lock.json . \
+ && npm ci --omit=dev --ignore-scripts
+
+FROM node:26-slim
+COPY --from=build /opt/sluice /opt/sluice
+# A new volume gets the owner of its directory. Group 0 is for platforms that choose the user themselves.
+RUN ln -s /opt/sluice/dist/bundle/cli/main.js /usr/local/bin/sluice \
+ && install -d -o 1000 -g 0 -m 775 /var/lib/kafka /var/lib/kafka/data /bitnami /bitnami/kafka \
+ && install -d /etc/kafka/secrets /mnt/shared/config
+# The same user as in apache/kafka and confluentinc/cp-kafka, so that their volumes stay writable.
+USER 1000:1000
+WORKDIR /var/lib/kafka
+VOLUME /var/lib/kafka/data
+EXPOSE 9092 8092
+HEALTHCHECK --interval=10s --timeout=10s --start-period=120s CMD ["sluice", "wait", "--container", "--timeout", "5s"]
+ENTRYPOINT []
+CMD ["sluice", "start", "--container"]

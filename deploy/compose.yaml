@@ -1,0 +1,25 @@
+# One node without authentication, which only this machine can reach: docker compose -f deploy/compose.yaml up --wait
+# Programs on the host connect to localhost:9092, other services to sluice:19092. The console is at http://localhost:8092.
+name: sluice
+
+services:
+  sluice:
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
+    image: sluice
+    ports:
+      - 127.0.0.1:9092:9092
+      - 127.0.0.1:8092:8092
+    environment:
+      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,INTERNAL://sluice:19092
+      KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT,INTERNAL:PLAINTEXT
+      KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
+      KAFKA_SLUICE_CONSOLE_REMOTE_ENABLE: "true"
+    volumes:
+      - data:/var/lib/kafka/data
+    stop_grace_period: 2m
+    restart: unless-stopped
+
+volumes:
+  data:

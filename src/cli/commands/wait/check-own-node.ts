@@ -1,0 +1,51 @@
+/** The health check of a container. It needs no login, and does not use the advertised addresses, which are for others. */
+import { once } from 'node:events';
+import { get as httpGet, type IncomingMessage } from 'node:http';
+import { get as httpsGet } from 'node:https';
+import { connect } from 'node:net';
+import { messageOf, SluiceError } from '../../../base/errors.ts';
+import { endpointsOf } from '../../../broker/served-endpoints.ts';
+import type { BrokerConfig } from '../../../config/broker-config.ts';
+import { isWildcard, parseListeners } from '../../../config/listeners.ts';
+import { httpAddress } from '../../../node/http/http-address.ts';
+
+interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Rejects with a retriable SluiceError unless the node is ready. Without an HTTP listener, open ports are enough. */
+export async function checkOwnNode(config: BrokerConfig, signal: AbortSignal): Promise<void> {
+  const address = httpAddress(config);
+  try {
+    if (address !== undefined && address.port !== 0) return await askIfReady(config, address, signal);
+    for (const endpoint of endpointsOf(parseListeners(config))) {
+      const socket = connect({ ...reachable(endpoint), signal });
+      await once(socket, 'connect').finally(() => socket.destroy());
+    }
+  } catch (cause) {
+    if (cause instanceof SluiceError) throw cause;
+    throw new SluiceError('BROKER_UNREACHABLE', `the node does not respond: ${messageOf(cause)}`, { retriable: true });
+  }
+}
+
+async function askIfReady(config: BrokerConfig, address: Address, signal: AbortSignal): Promise<void> {
+  const options = { ...reachable(address), path: '/health/ready', agent: false, signal };
+  // The certificate is for the name that others use. The request has no secret, and stays in the container.
+  const request =
+    config.get('sluice.http.ssl.keystore.location') === null
+      ? httpGet(options)
+      : httpsGet({ ...options, rejectUnauthorized: false });
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  try {
+    if (response.statusCode === 200) return;
+    const [text] = await once(response, 'data', { signal });
+    throw new SluiceError('NOT_READY', String(text).trim(), { retriable: true });
+  } finally {
+    request.on('error', () => undefined).destroy();
+  }
+}
+
+function reachable({ host, port }: Address): Address {
+  return { host: isWildcard(host) ? 'localhost' : host, port };
+}

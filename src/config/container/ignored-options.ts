@@ -1,0 +1,19 @@
+/** Kafka starts with names that it does not know. A container does so too, unless the name suggests a protection. */
+import { explainUnknownOption } from '../hints.ts';
+
+/** Variables of Kafka's scripts, spelled as options. */
+const FOR_JAVA = /^(heap|jmx|jvm|gc|log4j|tools|debug)\.|^(version|home)$/;
+/** Parts of Confluent Platform that are clients of the broker. Their logins do not protect it. */
+const CONFLUENT_CLIENTS = /^confluent\.(metrics|support|license|balancer|telemetry|reporters|schema\.registry)\b/;
+const SAFETY =
+  /(^|[._-])(ssl|m?tls|sasl|jaas|oauth\w*|ldap|auth\w*|acls?|rbac|secur\w+|passwords?|secrets?|credentials?|encrypt\w*|principals?|users?|everyone|(key|trust)store|cert\w*|fips|audit|validation|tier|placement)($|[._-])/;
+/** The size of an internal topic protects nothing if the topic does not exist. */
+const REPLICAS = /\.(replicas|replication\.factor|min\.isr)$/;
+
+/** Returns why an unknown option can be ignored, or undefined if it must prevent the start. */
+export function reasonToIgnore(name: string, value: string): string | undefined {
+  if (FOR_JAVA.test(name)) return 'it configures Java or the scripts of Kafka';
+  const isOff = /\.enabled?$/.test(name) && value.trim().toLowerCase() === 'false';
+  if (SAFETY.test(name) && !isOff && !REPLICAS.test(name) && !CONFLUENT_CLIENTS.test(name)) return undefined;
+  return name.startsWith('confluent.') ? 'it is an option of Confluent Platform' : explainUnknownOption(name);
+}
