@@ -26,6 +26,7 @@ export const SUITES = {
   compat: { isolation: 'process', concurrency: 3, needsBuild: true },
   cluster: { isolation: 'sandbox', concurrency: 2, needsBuild: true },
   ecosystem: { isolation: 'sandbox', concurrency: 2, needsBuild: true },
+  deploy: { isolation: 'sandbox', concurrency: 2, needsBuild: true },
 } as const satisfies Record<string, Suite>;
 
 export type SuiteName = keyof typeof SUITES;

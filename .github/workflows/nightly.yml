@@ -20,4 +20,6 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare-linux
+      # The tests of deploy/ get their programs from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/nightly
