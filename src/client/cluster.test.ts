@@ -121,7 +121,7 @@ test('an operation fails when its time is over and no broker has responded', asy
 });
 
 test('an operation times out with the address of a broker that accepts connections but does not respond', async () => {
-  const silent = createServer((socket) => socket.on('error', () => undefined));
+  const silent = createServer((socket) => socket.resume().on('error', () => undefined));
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
   const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
   await using cluster = new Cluster({ bootstrapServers: address, ...FAST, operationTimeoutMs: 50 });
@@ -138,7 +138,7 @@ test('tries an address that hangs after the others', async () => {
   let asked = 0;
   const silent = createServer((socket) => {
     asked++;
-    socket.on('error', () => undefined);
+    socket.resume().on('error', () => undefined);
   });
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
   const broker = await ScriptedBroker.start();

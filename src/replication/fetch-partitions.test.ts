@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { type Clock, systemClock } from '../base/clock.ts';
+import { systemClock } from '../base/clock.ts';
 import { Deadlines } from '../base/deadlines.ts';
 import { disk } from '../base/disk.ts';
 import { isFileRegion } from '../base/file-region.ts';
@@ -19,11 +19,6 @@ import type { FetchParams, PartitionFetch, ReadResult } from './partition-fetch.
 import { SOLE_REPLICA } from './sole-replica.test-support.ts';
 
 const TOPIC_ID = 'qqqqqqqqqqqqqqqqqqqqqg';
-/** Keeps the test process alive while a fetch waits. */
-const clock: Clock = {
-  ...systemClock,
-  after: (delayMs, callback) => systemClock.after(delayMs, callback),
-};
 const never = { cancelled: false, stopping: false, onCancel: () => () => undefined };
 let directory = '';
 
@@ -69,13 +64,15 @@ function fetchPartitions(
   params: FetchParams,
   cancellation: Cancellation,
 ): Promise<ReadResult[]> {
-  const partitions = new FetchedPartitions({ wakeUp: WakeUp.of(clock), deadlines: new Deadlines(clock) });
+  const partitions = new FetchedPartitions({ wakeUp: WakeUp.of(systemClock), deadlines: new Deadlines(systemClock) });
   const added = fetches.map((each) => partitions.add(each));
-  return new Promise((resolve, fail) => {
+  // In a broker, the connection of the request keeps the process alive while the fetch waits.
+  const connection = systemClock.every(FOREVER_MS, () => undefined);
+  return new Promise<ReadResult[]>((resolve, fail) => {
     const complete = (): void => resolve(added.map(({ result }) => result!));
-    partitions.read({ params, cancellation, access: clock, findPartition, complete, fail });
+    partitions.read({ params, cancellation, access: systemClock, findPartition, complete, fail });
     partitions.close();
-  });
+  }).finally(() => connection.cancel());
 }
 
 /** Longer than any test, so a fetch that returns did not time out. */

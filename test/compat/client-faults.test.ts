@@ -64,7 +64,7 @@ function expectedError(code: string, retriable: boolean) {
 
 /** A server that accepts connections but never responds. */
 async function silentServer(): Promise<Server> {
-  const server = createServer(() => undefined);
+  const server = createServer((socket) => socket.resume().on('error', () => undefined));
   await new Promise<void>((resolve) => {
     server.listen(0, '127.0.0.1', resolve);
   });

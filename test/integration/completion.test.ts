@@ -134,7 +134,10 @@ describe('bash', () => {
 
   it('suggests nothing and prints no error if no broker answers', async () => {
     assert.deepEqual(await bash('sluice consume ', { clusterAddress: 'localhost:1' }), []);
-    const silentServer: Server = createServer(() => undefined).listen(0, '127.0.0.1');
+    const silentServer: Server = createServer((socket) => socket.resume().on('error', () => undefined)).listen(
+      0,
+      '127.0.0.1',
+    );
     await new Promise((resolve) => silentServer.once('listening', resolve));
     const { port } = silentServer.address() as { port: number };
     assert.deepEqual(await bash('sluice consume ', { clusterAddress: `127.0.0.1:${port}` }), []);

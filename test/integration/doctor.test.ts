@@ -88,7 +88,13 @@ it('reports whether an address refuses connections or belongs to another kind of
     refused.stdout,
     /localhost:1 refuses connections: no program listens on this port\n {2}→ Start a broker/,
   );
-  const webServer = createServer((socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')).listen(0, '127.0.0.1');
+  // A socket with unread bytes never closes.
+  const webServer = createServer((socket) =>
+    socket
+      .resume()
+      .on('error', () => undefined)
+      .end('HTTP/1.1 400 Bad Request\r\n\r\n'),
+  ).listen(0, '127.0.0.1');
   await new Promise((resolve) => webServer.once('listening', resolve));
   const { port } = webServer.address() as { port: number };
   const doctor = await sluice.run(['doctor', '-b', `127.0.0.1:${port}`, '--timeout', '30s']);
