@@ -33,13 +33,14 @@ test('a name without a test and wrong arguments fail the run', () => {
   }
 });
 
-/** Runs two test files in one process: one without a fault, and `untidy.test` with the given body of its test. */
+/** Runs `untidy.test` with the given body of its test in one process, between two files without a fault. */
 function runShared(t: TestContext, body: string): { status: number | null; stderr: string; stdout: string } {
   const root = mkdtempSync(join(tmpdir(), 'sluice-run-tests-'));
   t.after(() => rmSync(root, { recursive: true }));
   mkdirSync(join(root, 'src'));
-  const files = ['tidy', 'untidy'].map((name) => join(root, 'src', `${name}.test.mjs`));
-  writeFileSync(files[0]!, "import { test } from 'node:test'; test('tidy', () => {});");
+  const files = ['tidy', 'untidy', 'last'].map((name) => join(root, 'src', `${name}.test.mjs`));
+  for (const file of [files[0]!, files[2]!])
+    writeFileSync(file, "import { test } from 'node:test'; test('tidy', () => {});");
   writeFileSync(files[1]!, `import { test } from 'node:test'; test('untidy', async () => { ${body} });`);
   const entry = join(root, 'entry.mjs');
   writeFileSync(entry, sharedEntry(files, { root, leftOpenMs: 100 }));
@@ -47,21 +48,44 @@ function runShared(t: TestContext, body: string): { status: number | null; stder
   return spawnSync(process.execPath, [entry], { encoding: 'utf8', env });
 }
 
-test('if a test leaves a timer open, the run fails with an error that names the file', (t) => {
-  const { status, stderr } = runShared(t, 'setInterval(() => {}, 1000);');
-  assert.equal(status, 1);
-  assert.match(stderr, /Timeout.* keep the process alive. Left open by one of: src\/untidy.test/);
-});
-
-test('if a test leaves a connection open, the error names the file that opened it', (t) => {
-  const body = `const { connect, createServer } = await import('node:net');
-    const server = createServer().listen(0, '127.0.0.1');
-    await new Promise((resolve) => server.once('listening', resolve));
-    const socket = connect(server.address().port, '127.0.0.1');
-    await new Promise((resolve) => socket.write('abc', resolve));`;
+test('if a test leaves timers open, the run fails and names each with its file and its caller', (t) => {
+  const body = `const timers = await import('node:timers');
+    const promises = await import('node:timers/promises');
+    (function poll() { setInterval(() => {}, 1000); })();
+    (function expire() { timers.setTimeout(() => {}, 3600000); })();
+    (function sleep() { promises.setTimeout(3600001); })();
+    setInterval(() => {}, 7).unref();
+    clearTimeout(setTimeout(() => {}, 3600002));
+    await promises.setTimeout(1);`;
   const { status, stderr } = runShared(t, body);
   assert.equal(status, 1);
-  assert.match(stderr, /src\/untidy.test\S* opened the connection from port \d+ to \d+: 3 bytes written, 0 read/);
+  assert.deepEqual(stderr.match(/\S+ left a timer of \d+ ms, set at \w+/g), [
+    'src/untidy.test.mjs left a timer of 1000 ms, set at poll',
+    'src/untidy.test.mjs left a timer of 3600000 ms, set at expire',
+    'src/untidy.test.mjs left a timer of 3600001 ms, set at sleep',
+  ]);
+});
+
+test('if a test leaves a connection open, the error names both ends and the server with their file', (t) => {
+  const body = `const { Socket, createServer } = await import('node:net');
+    const server = createServer().listen(0, '127.0.0.1');
+    await new Promise((resolve) => server.once('listening', resolve));
+    new Socket().connect(server.address().port, '127.0.0.1').write('abc');
+    await new Promise((resolve) => server.once('connection', (socket) => socket.once('readable', resolve)));`;
+  const { status, stderr } = runShared(t, body);
+  assert.equal(status, 1);
+  assert.deepEqual(
+    stderr
+      .trim()
+      .replace(/\d{4,}/g, 'N')
+      .match(/\S+ left [^;\n]+/g)
+      ?.sort(),
+    [
+      'src/untidy.test.mjs left a Socket from port N to N: 0 bytes written, 3 received, 3 unread',
+      'src/untidy.test.mjs left a Socket from port N to N: 3 bytes written, 0 received, 0 unread',
+      'src/untidy.test.mjs left a server at port N',
+    ],
+  );
 });
 
 test('if a test causes an uncaught error, the run fails and names the file', (t) => {

@@ -3,13 +3,13 @@
  * files. Each file becomes a suite with its name, so that hooks at the top of a file apply only to that file.
  *
  * A timer or socket that a test leaves open would keep the process alive forever. The process then fails instead, and
- * names the files that left resources open.
+ * names each open resource with the file that made it.
  */
 import { relative } from 'node:path';
 import { after, before, describe } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { isSource } from '../test/harness/system/paths.ts';
-import { followSockets } from './open-sockets.ts';
+import { OpenResources } from './open-resources.ts';
 import { stopTracking } from './test-tracking.ts';
 
 /** A test file that takes longer hangs, even on a slow machine. From source, each process that it starts needs longer. */
@@ -27,27 +27,24 @@ export function describeFiles(
   files: readonly string[],
   { root, leftOpenMs = LEFT_OPEN_MS }: SharedProcessOptions,
 ): void {
-  const filesWithOpenResources: string[] = [];
   const imports: Promise<unknown>[] = [];
   let running = '';
   reportUncaughtErrors(() => running);
-  const openSockets = followSockets(() => running);
+  const resources = new OpenResources();
+  resources.followTimers();
   for (const [index, file] of files.entries()) {
     const name = relative(root, file);
     describe(name, { timeout: FILE_TIMEOUT_MS }, async () => {
-      let openBefore = 0;
       before(async () => {
         await Promise.all(imports);
         stopTracking();
         running = name;
-        openBefore = process.getActiveResourcesInfo().length;
+        resources.beginFile(name);
       });
       imports.push(import(pathToFileURL(file).href));
       await imports[index];
       after(() => {
-        if (process.getActiveResourcesInfo().length > openBefore) filesWithOpenResources.push(name);
-        if (index === files.length - 1)
-          setTimeout(() => failWithOpenResources(filesWithOpenResources, openSockets()), leftOpenMs).unref();
+        if (index === files.length - 1) setTimeout(() => failWithOpenResources(resources), leftOpenMs).unref();
       });
     });
   }
@@ -60,10 +57,10 @@ function reportUncaughtErrors(runningFile: () => string): void {
   process.on('unhandledRejection', report);
 }
 
-function failWithOpenResources(suspects: readonly string[], sockets: readonly string[]): void {
+function failWithOpenResources(resources: OpenResources): void {
   const open = process.getActiveResourcesInfo().join(', ');
-  const message = `The tests are done, but ${open} keep the process alive. Left open by one of: ${suspects.join(', ')}`;
+  const message = `The tests are done, but the process does not end. It has ${open}`;
   // One line, because the test runner drops later ones when the process has ended.
-  console.error([message, ...sockets].join('; '));
+  console.error([message, ...resources.describe()].join('; '));
   process.exit(1);
 }
