@@ -9,27 +9,25 @@ import { type Available, absent, buildOnce, findCommand } from '../harness/syste
 const PACKAGES = {
   helm: 'kubernetes-helm=4.2.0',
   'kube-apiserver': 'kubernetes-server=1.34.3',
-  kubectl: 'kubernetes-server=1.34.3',
+  kubectl: 'kubernetes-client=1.34.3',
   etcd: 'etcd=3.4.16',
   'docker-compose': 'docker-compose=5.5.1',
   prometheus: 'prometheus=2.34.0',
-  promtool: 'prometheus=2.34.0',
 } as const;
 const INSTALL_TIMEOUT_MS = 600_000;
 
-export type Tool = keyof typeof PACKAGES;
-export const TOOLS = Object.keys(PACKAGES) as Tool[];
+export type Tool = keyof typeof PACKAGES | 'promtool';
+export const TOOLS = [...Object.keys(PACKAGES), 'promtool'] as Tool[];
 
 /** Returns the path of the program. A machine without micromamba uses its own. */
 export async function findTool(name: Tool): Promise<Available<string>> {
+  // The package of conda-forge lacks it.
+  if (name === 'promtool') return onPath(name, 'install the system package promtool');
   const directory = join(cacheDirectory(), PACKAGES[name].replace('=', '-'));
   const path = join(directory, 'prefix', 'bin', name);
   if (existsSync(path)) return { value: path };
   const micromamba = findCommand('micromamba');
-  if (micromamba === undefined) {
-    const own = findCommand(name);
-    return own === undefined ? absent(`no ${name}, and no micromamba to install it`) : { value: own };
-  }
+  if (micromamba === undefined) return onPath(name, 'install it, or micromamba');
   const create = ['create', '--yes', '--quiet', '--override-channels', '--channel', 'conda-forge', PACKAGES[name]];
   try {
     await buildOnce(directory, (temporary) =>
@@ -41,4 +39,9 @@ export async function findTool(name: Tool): Promise<Available<string>> {
     return absent(`${name} cannot be installed: ${(error as Error).message}`);
   }
   return existsSync(path) ? { value: path } : absent(`${PACKAGES[name]} has no ${name}`);
+}
+
+function onPath(name: Tool, remedy: string): Available<string> {
+  const path = findCommand(name);
+  return path === undefined ? absent(`no ${name}: ${remedy}`) : { value: path };
 }
