@@ -86,7 +86,8 @@ function checkedValues(
   const ignoredOptions = new Map(container?.ignored);
   for (const [name, value] of written) {
     const mayBeIgnored = value.source !== 'flag' && findBrokerOption(name) === undefined && !isProviderSetting(name);
-    const ignored = ignoredOptionReason(name) ?? (mayBeIgnored ? container?.reasonToIgnore(name, value.text) : undefined);
+    const ignored =
+      ignoredOptionReason(name) ?? (mayBeIgnored ? container?.reasonToIgnore(name, value.text) : undefined);
     if (ignored !== undefined) ignoredOptions.set(name, ignored);
     if (ignored !== undefined || isProviderSetting(name)) continue;
     // What an overridden value refers to need not exist.

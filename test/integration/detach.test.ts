@@ -46,7 +46,10 @@ it('a broker outlives the command, survives a second start, and has released eve
   const waiting = sluice.json('wait', ['wait', ...brokers, '--topic', 'later']);
   const started = await detach('--json', '--timeout', '100s');
   assert.deepEqual([started.code, JSON.parse(started.stdout).addresses], [0, [`localhost:${port}`]]);
-  for (const more of [['--topic', 'later'], ['--min-brokers', '2']])
+  for (const more of [
+    ['--topic', 'later'],
+    ['--min-brokers', '2'],
+  ])
     assert.notEqual((await sluice.run(['wait', ...brokers, '--timeout', '300ms', ...more])).code, 0);
   await sluice.output(['topics', 'create', 'later', ...brokers]);
   await waiting;

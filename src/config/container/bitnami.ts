@@ -29,6 +29,7 @@ const VARIABLES: readonly string[] = [
   'KAFKA_INTER_BROKER_PASSWORD',
   'KAFKA_INTER_BROKER_USER',
   'KAFKA_KRAFT_CLUSTER_ID',
+  'KAFKA_SKIP_KRAFT_STORAGE_INIT',
   'KAFKA_TLS_CLIENT_AUTH',
   'KAFKA_TLS_TRUSTSTORE_FILE',
   'KAFKA_TLS_TYPE',
@@ -67,7 +68,6 @@ export function applyBitnami(settings: ContainerSettings, variables: BitnamiVari
   // The entries end with the id of a directory, which a new node chooses itself here.
   const voters = values.get('KAFKA_INITIAL_CONTROLLERS')?.replace(/(:\d+):[\w-]+/g, '$1');
   settings.setDefault('controller.quorum.voters', voters, 'KAFKA_INITIAL_CONTROLLERS');
-  if (settings.hasTls()) applyTls(settings, variables);
   const given = settings.variables.get('KAFKA_OPTS');
   const mounted = jaasFileOf({ KAFKA_OPTS: given }) === undefined ? findFile(settings, 'kafka_jaas.conf') : undefined;
   const javaOptions = mounted === undefined ? given : `${given ?? ''} -Djava.security.auth.login.config=${mounted}`;
@@ -82,7 +82,9 @@ function findFile(settings: ContainerSettings, name: string): string | undefined
 function refuseUnsupported(settings: ContainerSettings, { values }: BitnamiVariables): void {
   const { problems } = settings;
   if ((values.get('KAFKA_ZOOKEEPER_PROTOCOL') ?? 'PLAINTEXT') !== 'PLAINTEXT')
-    problems.push('KAFKA_ZOOKEEPER_PROTOCOL: only PLAINTEXT is translated; use the options in docs/zookeeper.md instead');
+    problems.push(
+      'KAFKA_ZOOKEEPER_PROTOCOL: only PLAINTEXT is translated; use the options in docs/zookeeper.md instead',
+    );
   const allowsPlaintext = /^(yes|true|1)$/i.test(values.get('ALLOW_PLAINTEXT_LISTENER') ?? 'yes');
   if (!allowsPlaintext && !settings.listeners().some(({ protocol }) => /SSL|SASL/.test(protocol)))
     problems.push('ALLOW_PLAINTEXT_LISTENER: forbids this broker, which has no listener with TLS or SASL');
@@ -91,7 +93,7 @@ function refuseUnsupported(settings: ContainerSettings, { values }: BitnamiVaria
     problems.push(`${INIT_SCRIPTS}: the image runs no scripts; run them in a service of their own`);
 }
 
-function applyTls(settings: ContainerSettings, { values }: BitnamiVariables): void {
+export function applyBitnamiTls(settings: ContainerSettings, { values }: BitnamiVariables): void {
   settings.setDefault('ssl.client.auth', values.get('KAFKA_TLS_CLIENT_AUTH') ?? 'required', 'KAFKA_TLS_CLIENT_AUTH');
   for (const [variable, value] of values) {
     const listener = LISTENER_CLIENT_AUTH.exec(variable)?.[1]?.toLowerCase();
@@ -101,7 +103,8 @@ function applyTls(settings: ContainerSettings, { values }: BitnamiVariables): vo
   if (type !== 'jks' && type !== 'pem') return void settings.problems.push('KAFKA_TLS_TYPE: allowed: JKS, PEM');
   const need = (name: string): string | undefined => {
     const path = findFile(settings, `certs/${name}`);
-    if (path === undefined) settings.problems.push(`${CONFIG_DIRECTORIES[0]}/certs/${name}: is missing, and TLS needs it`);
+    if (path === undefined)
+      settings.problems.push(`${CONFIG_DIRECTORIES[0]}/certs/${name}: is missing, and TLS needs it`);
     return path;
   };
   const content = (name: string): string | undefined => {

@@ -51,9 +51,9 @@ test('the listeners follow from the advertised ones, unless they are set', () =>
 
 test('the data is in the volume that is mounted', () => {
   const directory = (volume = ''): string => load({}, { volume }).text('log.dirs')!.slice(root.length);
-  mount('bitnami/kafka/other');
+  mount('bitnami/kafka/data/other');
   assert.equal(directory(), '/var/lib/kafka/data');
-  assert.equal(directory('bitnami'), '/bitnami/kafka/data');
+  for (const volume of ['bitnami', 'bitnami/kafka/data']) assert.equal(directory(volume), '/bitnami/kafka/data');
   mount('tmp/kraft-combined-logs/other');
   assert.equal(directory(), '/tmp/kraft-combined-logs');
   mount('var/lib/kafka/data/meta.properties');
@@ -86,6 +86,7 @@ test('options that Kafka ignores are listed as without effect', () => {
     CONFLUENT_METRICS_REPORTER_SASL_MECHANISM: 'PLAIN',
     KAFKA_INTER_BROKER_PROTOCOL_VERSION: '2.8',
     KAFKA_ZOOKEEPER_SASL_ENABLED: 'false',
+    KAFKA_SECURITY_PROTOCOL: 'PLAINTEXT',
     KAFKA_HEAP_OPTS: '-Xmx1g',
     KAFKA_CFG_LOG_RETENTION_HOUR: '1',
     KAFKA_SSL_KEY_CREDENTIALS: 'missing',
@@ -101,6 +102,9 @@ test('a variable that concerns safety and cannot be followed refuses the start, 
     [{ KAFKA_CFG_SSL_CLIENT_AUTHENTICATION: 'required' }, /KAFKA_CFG_SSL_CLIENT_AUTHENTICATION/],
     [{ KAFKA_CONFLUENT_AUTHORIZER_ACCESS_RULE_PROVIDERS: 'CONFLUENT' }, /confluent.authorizer/],
     [{ KAFKA_CONFLUENT_TIER_ENABLE: 'true' }, /confluent.tier.enable/],
+    [{ KAFKA_SECURITY_PROTOCOL: 'SSL' }, /KAFKA_SECURITY_PROTOCOL/],
+    [{ KAFKA_SASL_MECHANISM: 'PLAIN', KAFKA_SASL_ENABLED_MECHANISMS: 'PLAIN' }, /KAFKA_SASL_MECHANISM/],
+    [{ KAFKA_CFG_SASL_ENABLED: 'true' }, /KAFKA_CFG_SASL_ENABLED/],
     [{ KAFKA_BROKER_PASSWORD: 'hush' }, /KAFKA_BROKER_PASSWORD/],
     [{ KAFKA_CFG_PRINCIPAL_BUILDER_CLASS: 'a.B' }, /refused because/],
     [{ KAFKA_ZOOKEEPER_PROTOCOL: 'SASL' }, /only PLAINTEXT/],
@@ -108,7 +112,10 @@ test('a variable that concerns safety and cannot be followed refuses the start, 
     [{ KAFKA_NODE_ID_COMMAND: 'echo 2' }, /runs no commands/],
     [{ KAFKA_CREATE_TOPICS: 'a:0:1' }, /a:0:1 is not allowed/],
     [{ ...TLS, KAFKA_SSL_KEY_CREDENTIALS: 'none' }, /KAFKA_SSL_KEY_CREDENTIALS: .* does not exist/],
-    [{ ...TLS, KAFKA_SSL_KEYSTORE_FILENAME: 'a', KAFKA_SSL_CLIENT_AUTH: 'required' }, /TRUSTSTORE_FILENAME: is missing/],
+    [
+      { ...TLS, KAFKA_SSL_KEYSTORE_FILENAME: 'a', KAFKA_SSL_CLIENT_AUTH: 'required' },
+      /TRUSTSTORE_FILENAME: is missing/,
+    ],
     [{ KAFKA_CFG_LISTENERS: 'SSL://:1' }, /kafka.keystore.jks: is missing/],
     [BITNAMI_SASL, /KAFKA_CLIENT_PASSWORDS: is missing/],
     [{ ...BITNAMI_SASL, KAFKA_CLIENT_USERS: 'a,b', KAFKA_CLIENT_PASSWORDS: 'hush' }, /one password for each/],
@@ -150,6 +157,11 @@ test("Bitnami's stores need a certificate of clients by default, and one listene
   assert.equal(config.jaasFile?.path, jaas);
 });
 
+test("a stray variable of Bitnami's image does not change the TLS of the other images", () => {
+  const config = load({ ...TLS, KAFKA_SSL_KEYSTORE_FILENAME: 'a', ALLOW_PLAINTEXT_LISTENER: 'yes' });
+  assert.equal(config.get('ssl.client.auth'), 'none');
+});
+
 test('the initial controllers become the voters', () => {
   const config = load({
     KAFKA_CFG_LISTENERS: 'PLAINTEXT://:1,C://:2',
@@ -162,7 +174,12 @@ test('the initial controllers become the voters', () => {
 test('topics can be separated by lines, and then have both cleanup policies', () => {
   const variables = { KAFKA_CREATE_TOPICS: 'a:2:3:compact,delete\nb\n', KAFKA_CREATE_TOPICS_SEPARATOR: "$'\\n'" };
   assert.deepEqual(parseInitialTopics(variables), [
-    { name: 'a', numPartitions: 2, replicationFactor: 3, configs: [{ name: 'cleanup.policy', value: 'compact,delete' }] },
+    {
+      name: 'a',
+      numPartitions: 2,
+      replicationFactor: 3,
+      configs: [{ name: 'cleanup.policy', value: 'compact,delete' }],
+    },
     { name: 'b', numPartitions: -1, replicationFactor: -1, configs: [] },
   ]);
 });

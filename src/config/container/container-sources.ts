@@ -7,8 +7,8 @@ import { optionForVariable, spelledName } from '../environment.ts';
 import { listenersAt } from '../listeners.ts';
 import type { BrokerConfigSources } from '../load-broker-config.ts';
 import { parseProperties } from '../properties-file.ts';
-import { applyBitnami, bitnamiOptionName, takeBitnamiVariables } from './bitnami.ts';
-import { reasonToIgnore } from './ignored-options.ts';
+import { applyBitnami, applyBitnamiTls, bitnamiOptionName, takeBitnamiVariables } from './bitnami.ts';
+import { dropFulfilledOptions, reasonToIgnore } from './ignored-options.ts';
 import { takeInitialTopics } from './initial-topics.ts';
 import { type ContainerFiles, ContainerSettings } from './settings.ts';
 
@@ -21,8 +21,10 @@ export const MOUNTED_FILES: readonly string[] = [
 const SECRETS = '/etc/kafka/secrets';
 const DATA_DIRECTORY = '/var/lib/kafka/data';
 const BITNAMI_DATA_DIRECTORY = '/bitnami/kafka/data';
-/** The defaults of the other images. They exist only if they are mounted. */
-const OTHER_DATA_DIRECTORIES = [BITNAMI_DATA_DIRECTORY, '/tmp/kraft-combined-logs', '/tmp/kafka-logs'];
+/** The image has these directories, so that a new volume gets their owner. */
+const BITNAMI_VOLUMES = ['/bitnami', '/bitnami/kafka', BITNAMI_DATA_DIRECTORY];
+/** The defaults of Apache's image. They exist only if they are mounted. */
+const OTHER_DATA_DIRECTORIES = ['/tmp/kraft-combined-logs', '/tmp/kafka-logs'];
 /** The launchers test these with `-z`, so an empty value is none. */
 const UNSET_IF_EMPTY: readonly string[] = ['listeners', 'advertised.listeners', 'log.dirs', 'process.roles'];
 /** Kubernetes sets these for a service whose name begins with `kafka`. */
@@ -40,9 +42,13 @@ export function containerSources(sources: BrokerConfigSources, files: ContainerF
   takeOptions(settings);
   applyListeners(settings);
   applyStores(settings, stores);
+  // Files for the other images often have a stray variable of Bitnami's, which must not change how they use TLS.
+  if (bitnami !== undefined && stores.length === 0 && settings.hasTls()) applyBitnamiTls(settings, bitnami);
   const javaOptions = bitnami === undefined ? environment['KAFKA_OPTS'] : applyBitnami(settings, bitnami);
+  dropFulfilledOptions(settings);
   // With ZooKeeper, the id is stored there.
-  if (settings.get('zookeeper.connect') === undefined) settings.setDefault('sluice.cluster.id', clusterId, 'CLUSTER_ID');
+  if (settings.get('zookeeper.connect') === undefined)
+    settings.setDefault('sluice.cluster.id', clusterId, 'CLUSTER_ID');
   if (settings.get('log.dir') === undefined) settings.setDefault('log.dirs', dataDirectory(settings));
   if (settings.get('sluice.console.remote.enable')?.toLowerCase() === 'true')
     settings.setDefault('sluice.http.listener', '0.0.0.0:8092');
@@ -145,10 +151,11 @@ function applyStores(settings: ContainerSettings, stores: readonly StoreVariable
 /** A compose file that mounts a volume for the default directory of its image must keep its data there. */
 function dataDirectory(settings: ContainerSettings): string {
   if (settings.find([`${DATA_DIRECTORY}/meta.properties`]) !== undefined) return settings.path(DATA_DIRECTORY);
-  const hasBitnamiVolume = ['/bitnami', '/bitnami/kafka'].some((each) => {
+  const hasBitnamiVolume = BITNAMI_VOLUMES.some((each) => {
     const path = settings.find([each]);
     return path !== undefined && settings.files.isVolumeRoot(path);
   });
-  if (hasBitnamiVolume) return settings.path(BITNAMI_DATA_DIRECTORY);
+  const hasBitnamiData = settings.find([`${BITNAMI_DATA_DIRECTORY}/meta.properties`]) !== undefined;
+  if (hasBitnamiVolume || hasBitnamiData) return settings.path(BITNAMI_DATA_DIRECTORY);
   return settings.find(OTHER_DATA_DIRECTORIES) ?? settings.path(DATA_DIRECTORY);
 }

@@ -1,5 +1,7 @@
 /** Kafka starts with names that it does not know. A container does so too, unless the name suggests a protection. */
 import { explainUnknownOption } from '../hints.ts';
+import { splitList } from '../option.ts';
+import type { ContainerSettings } from './settings.ts';
 
 /** Variables of Kafka's scripts, spelled as options. */
 const FOR_JAVA = /^(heap|jmx|jvm|gc|log4j|tools|debug)\.|^(version|home)$/;
@@ -16,4 +18,30 @@ export function reasonToIgnore(name: string, value: string): string | undefined 
   const isOff = /\.enabled?$/.test(name) && value.trim().toLowerCase() === 'false';
   if (SAFETY.test(name) && !isOff && !REPLICAS.test(name) && !CONFLUENT_CLIENTS.test(name)) return undefined;
   return name.startsWith('confluent.') ? 'it is an option of Confluent Platform' : explainUnknownOption(name);
+}
+
+/**
+ * Many compose files give their broker options of clients, or invented ones. Such a name suggests a protection, but misleads
+ * nobody if the listeners have it.
+ */
+export function dropFulfilledOptions(settings: ContainerSettings): void {
+  const controllers = settings.controllerListeners();
+  const protocols = settings
+    .listeners()
+    .filter(({ name }) => !controllers.includes(name))
+    .map(({ protocol }) => protocol);
+  const allHave = (part: string): boolean => protocols.every((protocol) => protocol.includes(part));
+  const protocol = settings.get('security.protocol')?.toUpperCase() ?? '';
+  const mechanism = settings.get('sasl.mechanism')?.toUpperCase() ?? '';
+  const mechanisms = splitList(settings.get('sasl.enabled.mechanisms')?.toUpperCase() ?? '');
+  const fulfilled = {
+    'security.protocol': protocol === 'PLAINTEXT' || protocols.includes(protocol),
+    'sasl.mechanism': protocols.some((each) => each.startsWith('SASL_')) && mechanisms.includes(mechanism),
+    'sasl.enabled': allHave('SASL'),
+    'ssl.enabled': allHave('SSL'),
+  };
+  for (const [name, isFulfilled] of Object.entries(fulfilled)) {
+    if (isFulfilled && settings.values.delete(name))
+      settings.ignored.set(name, 'it is no option of a broker, whose listeners decide this');
+  }
 }

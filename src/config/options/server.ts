@@ -9,7 +9,10 @@ export const serverOptions = {
   'sluice.cluster.id': string(
     {
       default: null,
-      check: { accepts: (text) => /^[\w+/=.-]{1,255}$/.test(text), allowed: '1 to 255 letters, digits or characters of -._+/=' },
+      check: {
+        accepts: (text) => /^[\w+/=.-]{1,255}$/.test(text),
+        allowed: '1 to 255 letters, digits or characters of -._+/=',
+      },
     },
     'Id of a new KRaft cluster. The node refuses to start in a cluster with another id. If unset, a new cluster gets a random one.',
   ),

@@ -13,7 +13,11 @@ export interface ConsoleConfigOptions {
   readonly set?: readonly string[];
 }
 
-const ONLY_FOR_BROKERS: readonly string[] = ['sluice.http.listener', 'sluice.http.metrics.token', 'sluice.console.remote.enable'];
+const ONLY_FOR_BROKERS: readonly string[] = [
+  'sluice.http.listener',
+  'sluice.http.metrics.token',
+  'sluice.console.remote.enable',
+];
 const NAMES: ReadonlySet<string> = new Set([
   ...Object.keys(httpOptions).filter((name) => !ONLY_FOR_BROKERS.includes(name)),
   'sasl.oauthbearer.sub.claim.name',

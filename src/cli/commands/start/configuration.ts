@@ -55,7 +55,11 @@ function sourcesOf(
   const root = process.env['SLUICE_CONTAINER_ROOT'] || '/';
   const mounted = container === true ? MOUNTED_FILES.map((path) => join(root, path)) : [];
   const path = config ?? mounted.find((each) => disk.exists(each));
-  const sources = { environment: process.env, overrides, ...(path === undefined ? {} : { file: readConfigFile(path) }) };
+  const sources = {
+    environment: process.env,
+    overrides,
+    ...(path === undefined ? {} : { file: readConfigFile(path) }),
+  };
   return container === true ? containerSources(sources, { root, fileSystem: disk, isVolumeRoot }) : sources;
 }
 

@@ -29,7 +29,8 @@ type Pending = ReadonlyMap<InitialTopic, string>;
 /** Resolves after the first attempt. Further ones follow in the background, and failures are logged. */
 export async function createInitialTopics(topics: readonly InitialTopic[], dependencies: Dependencies): Promise<void> {
   const pending = await attempt(topics, dependencies);
-  for (const [{ name }, reason] of pending) dependencies.logger.warn('A topic is created later', { topic: name, reason });
+  for (const [{ name }, reason] of pending)
+    dependencies.logger.warn('A topic is created later', { topic: name, reason });
   void retry(pending, dependencies);
 }
 

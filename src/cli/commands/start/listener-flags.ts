@@ -2,7 +2,13 @@
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
-import { controllerListeners, type Endpoint, isWildcard, listenersAt, parseListeners } from '../../../config/listeners.ts';
+import {
+  controllerListeners,
+  type Endpoint,
+  isWildcard,
+  listenersAt,
+  parseListeners,
+} from '../../../config/listeners.ts';
 
 export interface ListenerFlags {
   readonly host?: string | undefined;

@@ -24,7 +24,8 @@ export async function stopBroker(options: StopOptions): Promise<void> {
   while (processId !== undefined && backgroundProcessId(directory) === processId) {
     if (systemClock.monotonicMs() >= deadlineMs) {
       throw new SluiceError('STOP_FAILED', `process ${processId} still runs after ${options.timeout}`, {
-        remedy: 'Its log, sluice.out in the data directory, says what it waits for. Another sluice stop ends it at once.',
+        remedy:
+          'Its log, sluice.out in the data directory, says what it waits for. Another sluice stop ends it at once.',
       });
     }
     await sleep(systemClock, POLL_MS);
@@ -39,9 +40,13 @@ export async function stopBroker(options: StopOptions): Promise<void> {
 function refuseOtherOwner(directory: string): void {
   const owner = lockOwner(directory);
   if (owner === undefined) return;
-  throw new SluiceError('STOP_FAILED', `process ${owner} uses ${directory}, but sluice start --detach did not start it`, {
-    remedy: 'Stop it where it was started.',
-  });
+  throw new SluiceError(
+    'STOP_FAILED',
+    `process ${owner} uses ${directory}, but sluice start --detach did not start it`,
+    {
+      remedy: 'Stop it where it was started.',
+    },
+  );
 }
 
 function terminate(processId: number): void {
