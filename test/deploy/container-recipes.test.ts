@@ -1,7 +1,13 @@
 /** Runs the recipes for containers and for tests, with their own ports. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { it } from 'node:test';
+import { projectRoot } from '../harness/system/paths.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 import { readProjectFile, runContainers, skip, type Variables } from './containers.ts';
+import { findTool } from './tools.ts';
 
 function variablesIn(path: string): Variables {
   const matches = readProjectFile(path).matchAll(/^ +(KAFKA_\w+): "?(.*?)"?$/gm);
@@ -12,6 +18,21 @@ function variablesIn(path: string): Variables {
 function askConsole(host: string, header = ''): string {
   return `curl -s -w '\\n${host}${header && ' forwarded'}: %{http_code}\\n' -H 'Host: ${host}:8092' ${header} sluice:8092/api/topics`;
 }
+
+it('docker compose accepts the files, which publish their ports to this machine only', async (t) => {
+  const compose = requireToolchain(t, await findTool('docker-compose'));
+  if (compose === undefined) return;
+  const serviceIn = (input: string, name: string) => {
+    const args = ['--project-directory', join(projectRoot, 'deploy'), '-f', '-', 'config', '--format', 'json'];
+    return JSON.parse(execFileSync(compose, args, { input, encoding: 'utf8' })).services[name];
+  };
+  const own = serviceIn(readProjectFile('deploy/compose.yaml'), 'sluice');
+  const example = serviceIn(/```yaml\n(.*?)```/s.exec(readProjectFile('docs/containers.md'))![1]!, 'kafka');
+  assert.ok(existsSync(join(own.build.context, own.build.dockerfile)));
+  assert.deepEqual(own.environment, variablesIn('deploy/compose.yaml'));
+  assert.equal(example.image, own.image);
+  for (const port of [...own.ports, ...example.ports]) assert.equal(port.host_ip, '127.0.0.1');
+});
 
 it('without variables, the image serves clients at its port, and its console only itself', { skip }, () => {
   const lines = [

@@ -146,7 +146,7 @@ test("Bitnami's stores need a certificate of clients by default, and one listene
     KAFKA_CFG_LISTENERS: 'SSL://:1,SASL_SSL://:2',
     KAFKA_CFG_LISTENER_NAME_SASL_SSL_SASL_ENABLED_MECHANISMS: 'PLAIN',
     KAFKA_TLS_SASL_SSL_CLIENT_AUTH: 'requested',
-    KAFKA_CERTIFICATE_PASSWORD_FILE: mount('password', 'hush\n'),
+    KAFKA_CERTIFICATE_PASSWORD_FILE: mount('password', '\ufeffhush\r\n'),
   });
   assert.deepEqual(
     ['SSL', 'SASL_SSL'].map((listener) => config.getForListener(listener, 'ssl.client.auth')),

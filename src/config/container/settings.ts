@@ -7,7 +7,7 @@ import type { GivenValue } from '../broker-config.ts';
 import { canonicalOptionName } from '../broker-options.ts';
 import type { Environment } from '../config-providers.ts';
 import { splitList } from '../option.ts';
-import { parseProperties } from '../properties-file.ts';
+import { decodeProperties, parseProperties } from '../properties-file.ts';
 
 export interface ContainerFiles {
   /** The directory that stands for `/` in the fixed paths of the images. */
@@ -76,12 +76,10 @@ export class ContainerSettings {
     return paths.map((path) => this.path(path)).find((path) => this.files.fileSystem.exists(path));
   }
 
-  /** The content of a file without the line breaks at its end. Notes a problem if it cannot be read. */
+  /** The content of a file without a byte-order mark and the line breaks at its end. Notes a problem if it cannot be read. */
   read(path: string, origin: string): string | undefined {
     try {
-      return readSmallFile(path)
-        .toString()
-        .replace(/[\r\n]+$/, '');
+      return decodeProperties(readSmallFile(path), path).replace(/^\ufeff|[\r\n]+$/g, '');
     } catch (error) {
       this.problems.push(`${origin}: ${messageOf(error)}`);
       return undefined;
