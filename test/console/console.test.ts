@@ -20,6 +20,7 @@ import { testOverview } from './overview.ts';
 import { testPhone } from './phone.ts';
 import { testReassignments } from './reassignments.ts';
 import { testRecordStarts, testStoppedSearch } from './record-browsing.ts';
+import { testRecordDetails, testRetention } from './record-details.ts';
 import { testExport, testImport } from './record-files.ts';
 import { testBinaryValues, testRecordSearch, testSending } from './records.ts';
 import { testRecordDeletion, testTopicChanges, testTopicList } from './topics.ts';
@@ -82,6 +83,8 @@ describe('the web console in a browser', { skip: skipReason }, () => {
   testGroupTabs(context);
   testResetTargets(context);
   testReassignments(context);
+  testRecordDetails(context);
+  testRetention(context);
   testControls(context);
   testPhone(context);
 });

@@ -1,5 +1,6 @@
 /** Parses the values of command-line options. All functions that take the name of the option throw INVALID_ARGUMENT. */
 import { SluiceError } from '../../base/errors.ts';
+import { parseBytes } from '../../base/parse-units.ts';
 
 /** Collects the values of a repeatable option, for commander. */
 export function collect(value: string, previous: readonly string[]): readonly string[] {
@@ -43,29 +44,10 @@ export function numberList(option: string, text: string): number[] {
   return [...numbers].sort((left, right) => left - right);
 }
 
-const UNITS: Readonly<Record<string, number>> = {
-  '': 1,
-  b: 1,
-  k: 2 ** 10,
-  m: 2 ** 20,
-  g: 2 ** 30,
-  t: 2 ** 40,
-  kb: 1e3,
-  mb: 1e6,
-  gb: 1e9,
-  tb: 1e12,
-  kib: 2 ** 10,
-  mib: 2 ** 20,
-  gib: 2 ** 30,
-  tib: 2 ** 40,
-};
-
 /** Parses `1048576`, `50MiB` and `1.5GB`. */
 export function byteCount(option: string, text: string): number {
-  const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(text.trim());
-  const unit = UNITS[match?.[2]?.toLowerCase() ?? ''];
-  const bytes = match === null || unit === undefined ? 0 : Math.floor(Number(match[1]) * unit);
-  if (Number.isSafeInteger(bytes) && bytes >= 1) return bytes;
+  const bytes = parseBytes(text);
+  if (bytes !== undefined && bytes >= 1) return bytes;
   throw invalidArgument(option, text, 'give bytes, as in 1048576 or 50MiB');
 }
 

@@ -73,6 +73,18 @@ async function resolved(text: string, stopAtEnd = false): Promise<(readonly [num
 }
 
 describe('resolveOffsetRange', () => {
+  it('reports a start outside of the log', async () => {
+    const messages: string[] = [];
+    const onOutside = (message: string): void => void messages.push(message);
+    for (const text of ['start', 'end', '-100000', '3', '100000']) {
+      const options = { isolation: 'read_uncommitted', stopAtEnd: true, onOutside } as const;
+      await resolveOffsetRange(admin, [{ topic: 't', partition: 1 }], parseOffsetRange(text, NOW_MS), options);
+    }
+    assert.equal(messages.length, 2);
+    assert.equal(messages[0], 't-1: offset 3 is before the first offset, 50');
+    assert.match(messages[1]!, /^t-1: offset 100000 is after the end, \d+$/);
+  });
+
   it('resolves the range for each partition', async () => {
     for (const [text, ranges] of [
       [

@@ -79,12 +79,19 @@ export interface ResolvedRange extends TopicPartition {
   readonly until: Offset;
 }
 
+interface ResolveOptions {
+  readonly isolation: Isolation;
+  readonly stopAtEnd: boolean;
+  /** Gets a message for each partition in which the range begins outside of the log. */
+  readonly onOutside?: (message: string) => void;
+}
+
 /** Returns the offsets of a range in each partition. With `stopAtEnd`, it ends at the current end of the log at the latest. */
 export async function resolveOffsetRange(
   admin: Admin,
   partitions: readonly TopicPartition[],
   { from, until }: OffsetRange,
-  options: { readonly isolation: Isolation; readonly stopAtEnd: boolean },
+  options: ResolveOptions,
 ): Promise<ResolvedRange[]> {
   const { isolation } = options;
   const listOffsets = async (at: 'earliest' | 'latest' | Timestamp): Promise<Offset[]> => {
@@ -101,6 +108,10 @@ export async function resolveOffsetRange(
   return partitions.map(({ topic, partition }, index) => {
     const bounds = { start: starts[index]!, end: ends[index]! };
     const first = offsetOf(from, bounds, fromTimes?.[index]);
+    if (first < bounds.start || first > bounds.end) {
+      const place = first < bounds.start ? `before the first offset, ${bounds.start}` : `after the end, ${bounds.end}`;
+      options.onOutside?.(`${topic}-${partition}: offset ${first} is ${place}`);
+    }
     const last = until === undefined ? Infinity : offsetOf(until, bounds, untilTimes?.[index]);
     return { topic, partition, from: first, until: options.stopAtEnd ? Math.min(last, bounds.end) : last };
   });

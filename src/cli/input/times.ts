@@ -1,19 +1,8 @@
 /** Parses times and durations in the notations that people type. */
 import { parseDate } from '../../base/parse-date.ts';
+import { parseDuration } from '../../base/parse-units.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { invalidArgument } from './arguments.ts';
-
-const DAY_MS = 86_400_000;
-const UNITS_MS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: DAY_MS,
-  w: 7 * DAY_MS,
-};
-
-const ISO_DURATION = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/i;
 
 /** Parses `90m`, `1h30m`, `2d` and, like Kafka's tools, `PT1H30M`. Returns milliseconds. Throws INVALID_ARGUMENT. */
 export function duration(option: string, text: string): number {
@@ -24,19 +13,6 @@ export function duration(option: string, text: string): number {
     ? `a unit, as in ${text}ms or ${text}s`
     : 'a duration such as 100ms, 5s, 1h30m, 2d or PT1H30M';
   throw invalidArgument(option, text, `give ${examples}`);
-}
-
-export function parseDuration(text: string): number | undefined {
-  // Zero needs no unit.
-  if (text === '0') return 0;
-  if (/^(\d+(?:\.\d+)?(ms|s|m|h|d|w))+$/.test(text)) {
-    const parts = text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d|w)/g);
-    return Math.round([...parts].reduce((sum, [, count, unit]) => sum + Number(count) * UNITS_MS[unit!]!, 0));
-  }
-  const iso = ISO_DURATION.exec(text);
-  if (iso === null || iso.slice(1).every((part) => part === undefined)) return undefined;
-  const [days, hours, minutes, seconds] = iso.slice(1).map((part) => Number(part ?? 0));
-  return Math.round(((days! * 24 + hours!) * 60 + minutes!) * 60_000 + seconds! * 1000);
 }
 
 /** Larger numbers are microseconds or nanoseconds: as milliseconds they would be after the year 5000. */

@@ -56,6 +56,10 @@ export class FetchedBatch {
     return batch.leaderEpoch(this.#bytes, this.#at);
   }
 
+  get isTransactional(): boolean {
+    return batch.isTransactional(batch.attributes(this.#bytes, this.#at));
+  }
+
   get codec(): number {
     return batch.codecOf(batch.attributes(this.#bytes, this.#at));
   }
@@ -101,6 +105,9 @@ export class FetchedBatch {
   }
 }
 
+/** A batch of an aborted transaction. Only readers with `keepsAborted` get them. */
+export class AbortedBatch extends FetchedBatch {}
+
 /** The record at the cursor, with its partition. */
 export function consumedRecord(batch: FetchedBatch, cursor: RecordCursor): ConsumedRecord {
   const { offset, timestamp, key, value, headers } = viewRecord(cursor);
@@ -125,6 +132,8 @@ export interface FetchedBytes {
   readonly highWatermark: Offset;
   /** Aborted transactions, whose records `read_committed` leaves out. */
   readonly aborted: readonly AbortedTransaction[];
+  /** Returns their batches as `AbortedBatch` instead. */
+  readonly keepsAborted?: boolean;
   readonly checkCrcs: boolean;
   readonly maxUncompressedBytes: number | undefined;
 }
@@ -176,7 +185,12 @@ export function splitFetch(source: TopicPartition & FetchedBytes, window: Offset
       const nextOffset = last >= next && last - next < MAX_PLAUSIBLE_RECORDS ? last + 1 : next + 1;
       return { batches, next, epoch, isIncomplete: false, fault: { message, nextOffset } };
     }
-    if (!aborted.isHidden && last >= window.from) batches.push(new FetchedBatch(source, at, size, window));
+    if (last >= window.from) {
+      if (!aborted.isHidden) batches.push(new FetchedBatch(source, at, size, window));
+      else if (source.keepsAborted && !batch.isControl(batch.attributes(bytes, at))) {
+        batches.push(new AbortedBatch(source, at, size, window));
+      }
+    }
     next = Math.max(next, Math.min(last + 1, window.before));
     epoch = batch.leaderEpoch(bytes, at);
     at += size;

@@ -363,7 +363,7 @@ export class Fetcher {
     }
     position.emptyResponses = 0;
     const { topic, partition } = position;
-    const { checkCrcs, maxUncompressedBytes } = this.#options;
+    const { checkCrcs, maxUncompressedBytes, keepsAborted } = this.#options;
     const aborted = response.abortedTransactions ?? [];
     const source = {
       topic,
@@ -371,6 +371,7 @@ export class Fetcher {
       bytes,
       highWatermark: response.highWatermark,
       aborted,
+      keepsAborted,
       checkCrcs,
       maxUncompressedBytes,
     };

@@ -71,11 +71,15 @@ export interface FetchOptions {
   readonly waitsForTopics: boolean;
   /** Whether the batches of a partition in one response are delivered as one, see `JoinedBatch`. */
   readonly joinsBatches: boolean;
+  /** Whether `read_committed` delivers aborted transactions too, see `AbortedBatch`. */
+  readonly keepsAborted: boolean;
 }
 
 export function resolveFetchOptions(
   options: FetchSettings &
-    Partial<Pick<FetchOptions, 'whenOutOfRange' | 'connectionName' | 'waitsForTopics' | 'joinsBatches'>>,
+    Partial<
+      Pick<FetchOptions, 'whenOutOfRange' | 'connectionName' | 'waitsForTopics' | 'joinsBatches' | 'keepsAborted'>
+    >,
 ): FetchOptions {
   return {
     isolation: options.isolation ?? 'read_uncommitted',
@@ -91,5 +95,6 @@ export function resolveFetchOptions(
     connectionName: options.connectionName ?? 'fetch',
     waitsForTopics: options.waitsForTopics ?? false,
     joinsBatches: options.joinsBatches ?? false,
+    keepsAborted: options.keepsAborted ?? false,
   };
 }

@@ -160,6 +160,20 @@ export interface TopicDetails extends TopicSummary {
   readonly id: string;
   readonly partitionList: readonly PartitionDetails[];
   readonly consumers: readonly TopicConsumer[];
+  /** Null if the user may not describe the configs of the topic. */
+  readonly retention: Retention | null;
+}
+
+/** Which records a topic keeps. */
+export interface Retention {
+  /** Whether `cleanup.policy` has `compact`. */
+  readonly compacts: boolean;
+  /** Whether `cleanup.policy` has `delete`. Only then the limits apply. */
+  readonly deletes: boolean;
+  /** `retention.ms`; negative for no limit. */
+  readonly ms: number;
+  /** `retention.bytes`, for each partition; negative for no limit. */
+  readonly bytes: number;
 }
 
 export interface PartitionDetails {
@@ -223,6 +237,8 @@ export interface ConfigEntry {
   /** `boolean`, `string`, `int`, `short`, `long`, `double`, `list`, `class`, `password` or `unknown`. */
   readonly type: string;
   readonly documentation: string | null;
+  /** Why the config has no effect, as a clause after "because". Null if it has one, and if the broker is not Sluice. */
+  readonly withoutEffect: string | null;
   /** All settings that could determine the value, in order of precedence. */
   readonly synonyms: readonly { readonly name: string; readonly value: string | null; readonly source: string }[];
 }
@@ -250,6 +266,12 @@ export interface RecordsQuery {
   readonly key?: string;
   readonly value?: string;
   readonly header?: string;
+  /** `contains` (default), or `exact`: the key equals the text. */
+  readonly keyMatch?: string;
+  /** `match` (default), or `ignore`: upper and lower case are the same in all three texts. */
+  readonly case?: string;
+  /** `show` (default), or `hide`: leaves out the records of aborted transactions. */
+  readonly aborted?: string;
   /** `1`: continues with new records until the request is closed. */
   readonly live?: string;
 }
@@ -273,13 +295,22 @@ export type RecordsEvent =
 export interface BrowsedRecord {
   readonly partition: number;
   readonly offset: string;
+  /** -1 if the record has none. */
   readonly timestamp: number;
   readonly key: RecordData | null;
   readonly value: RecordData | null;
   readonly headers: readonly { readonly key: string; readonly value: RecordData | null }[];
   /** Size of the key, value and headers. */
   readonly bytes: number;
+  /** Null if the record was not written in a transaction. */
+  readonly transaction: TransactionOutcome | null;
 }
+
+/** `pending`: at or after the last stable offset, because this transaction or an earlier one in the partition is open. */
+export type TransactionOutcome = 'committed' | 'aborted' | 'pending';
+
+// GET /api/topics/NAME/record?partition=P&offset=N&part=record|key|value responds with a file: the record as a JSON line, or the bytes
+// of its key or value.
 
 /** A key or value. */
 export interface RecordData {
@@ -440,7 +471,7 @@ export interface Reassignment extends TopicPartition {
 
 /**
  * `GET /api/topics/:name/replica-plan?brokers=1,2,3&replicas=2&partitions=0-3,7` responds with the partitions that must change, so
- * that each has this many replicas, spread over these brokers. Without `partitions` it plans all.
+ * that each has this many replicas, spread over these brokers. Without `partitions` it plans all. It leaves out fenced brokers.
  */
 export interface PlannedMove {
   readonly partition: number;
@@ -451,7 +482,7 @@ export interface PlannedMove {
   readonly bytesToCopy: number | null;
 }
 
-/** `POST /api/reassignments` */
+/** `POST /api/reassignments`. A request that cancels the last reassignment also removes the throttle. */
 export interface ReassignRequest {
   readonly moves: readonly (TopicPartition & {
     /** Broker ids, starting with the preferred leader. Null cancels an ongoing reassignment. */

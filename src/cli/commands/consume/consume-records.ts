@@ -121,6 +121,7 @@ async function readPartitions(
   const resolved = await resolveOffsetRange(new Admin(cluster), partitions, spec, {
     isolation,
     stopAtEnd: options.exit,
+    onOutside: printMessage,
   });
   for (const each of resolved) ranges.set(`${each.topic}/${each.partition}`, each);
   const rangeOf = ({ topic, partition }: TopicPartition) => ranges.get(`${topic}/${partition}`)!;

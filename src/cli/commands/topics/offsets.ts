@@ -6,7 +6,7 @@ import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { numberList } from '../../input/arguments.ts';
 import { type OffsetSpec, parseOffsetSpec, resolveOffsetRange } from '../../input/offset-range.ts';
-import { printRows, type Row } from '../../output/output.ts';
+import { printMessage, printRows, type Row } from '../../output/output.ts';
 import { selectPartitions } from './partitions.ts';
 
 export interface OffsetsOptions extends ClientOptions {
@@ -35,6 +35,7 @@ async function offsetRows(
     const resolved = await resolveOffsetRange(admin, partitions, range, {
       isolation: 'read_uncommitted',
       stopAtEnd: false,
+      onOutside: printMessage,
     });
     return resolved.map(({ topic, partition, from }) => ({ topic, partition, offset: from, timestamp: null }));
   }

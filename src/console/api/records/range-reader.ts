@@ -6,11 +6,13 @@ import type { Clock } from '../../../base/clock.ts';
 import type { Offset } from '../../../base/units.ts';
 import { onAbort } from '../../../base/waiting.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import type { FetchedBatch } from '../../../client/consumer/fetched-batch.ts';
+import { AbortedBatch, type FetchedBatch } from '../../../client/consumer/fetched-batch.ts';
 import { Fetcher } from '../../../client/consumer/fetcher.ts';
 import { resolveFetchOptions } from '../../../client/consumer/options.ts';
 import { readPosition } from '../../../client/consumer/read-position.ts';
 import { aborted, PartitionError } from '../../../client/errors.ts';
+import { type Isolation, listOffsets } from '../../../client/list-offsets.ts';
+import type { TransactionOutcome } from '../api-types.ts';
 
 export interface OffsetRange {
   readonly partition: number;
@@ -22,6 +24,8 @@ export interface OffsetRange {
 export interface RangeReaderOptions {
   readonly cluster: Cluster;
   readonly topic: string;
+  /** Leaves out the records of aborted transactions. */
+  readonly hidesAborted: boolean;
   readonly signal: AbortSignal;
   readonly clock: Clock;
 }
@@ -41,6 +45,8 @@ let readers = 0;
 export class RangeReader implements AsyncDisposable {
   readonly #options: RangeReaderOptions;
   readonly #connectionName = `console-${++readers}`;
+  /** The last stable offset of each partition, as far as it is known. */
+  readonly #stableOffsets = new Map<number, Offset>();
   #bytesSincePause = 0;
 
   constructor(options: RangeReaderOptions) {
@@ -52,11 +58,41 @@ export class RangeReader implements AsyncDisposable {
    * continues after it. Rejects with other errors, and with ABORTED when the signal fires.
    */
   async *read(ranges: readonly OffsetRange[]): AsyncGenerator<FetchedBatch | PartitionError, void, void> {
+    await this.#updateStableOffsets(ranges);
+    // Brokers name the aborted transactions only for read_committed, which ends at the last stable offset.
+    const stableOf = ({ partition }: OffsetRange): Offset => this.#stableOffsets.get(partition)!;
+    const stable = ranges.map((range) => ({ ...range, before: Math.min(range.before, stableOf(range)) }));
+    const unstable = ranges.map((range) => ({ ...range, from: Math.max(range.from, stableOf(range)) }));
+    yield* this.#fetch(stable.filter(hasOffsets), 'read_committed');
+    yield* this.#fetch(unstable.filter(hasOffsets), 'read_uncommitted');
+  }
+
+  /** What became of the transaction of the batch that `read` has just yielded; null if it has none. */
+  outcomeOf(batch: FetchedBatch): TransactionOutcome | null {
+    if (!batch.isTransactional) return null;
+    if (batch instanceof AbortedBatch) return 'aborted';
+    return batch.baseOffset < this.#stableOffsets.get(batch.partition)! ? 'committed' : 'pending';
+  }
+
+  async #updateStableOffsets(ranges: readonly OffsetRange[]): Promise<void> {
+    const { cluster, topic, signal } = this.#options;
+    const requests = ranges
+      .filter(({ partition, before }) => before > (this.#stableOffsets.get(partition) ?? -1))
+      .map(({ partition }) => ({ topic, partition, at: 'latest' as const }));
+    const found = await listOffsets(cluster, requests, { isolation: 'read_committed', signal });
+    for (const { partition, offset } of found) this.#stableOffsets.set(partition, offset);
+  }
+
+  async *#fetch(
+    ranges: readonly OffsetRange[],
+    isolation: Isolation,
+  ): AsyncGenerator<FetchedBatch | PartitionError, void, void> {
+    if (ranges.length === 0) return;
     const { cluster, topic, signal } = this.#options;
     const positions = new Map(
       ranges.map(({ partition, from, before }) => [partition, readPosition({ topic, partition }, from, before)]),
     );
-    const fetcher = new Fetcher(cluster, this.#fetchOptions(ranges.length), [...positions.values()]);
+    const fetcher = new Fetcher(cluster, this.#fetchOptions(ranges.length, isolation), [...positions.values()]);
     const detach = onAbort(signal, () => fetcher.stop(aborted(signal)));
     try {
       for (;;) {
@@ -79,9 +115,11 @@ export class RangeReader implements AsyncDisposable {
     }
   }
 
-  #fetchOptions(partitions: number) {
+  #fetchOptions(partitions: number, isolation: Isolation) {
     const share = Math.floor(MAX_BUFFERED_BYTES / partitions);
     return resolveFetchOptions({
+      isolation,
+      keepsAborted: !this.#options.hidesAborted,
       connectionName: this.#connectionName,
       maxBytes: MAX_BUFFERED_BYTES,
       prefetchBytes: MAX_BUFFERED_BYTES,
@@ -101,6 +139,10 @@ export class RangeReader implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#options.cluster.closeConnections(this.#connectionName);
   }
+}
+
+function hasOffsets({ from, before }: OffsetRange): boolean {
+  return from < before;
 }
 
 function asDamagedBatch(error: unknown): PartitionError {

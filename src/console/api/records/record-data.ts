@@ -1,7 +1,7 @@
 /** Recognizes keys and values as JSON, text or binary, for people who look at them. */
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
-import type { BrowsedRecord, RecordData } from '../api-types.ts';
+import type { BrowsedRecord, RecordData, TransactionOutcome } from '../api-types.ts';
 
 /** Longer values are called JSON if they begin and end like it. Parsing them would take too long. */
 const MAX_PARSED_BYTES = 64 * 1024;
@@ -14,7 +14,11 @@ const END_OF_JSON = /[\]}]\s*$/;
 const BASE64_GROUP_BYTES = 3;
 
 /** `maxBytes` limits each key, value and header. */
-export function browsedRecord(record: ConsumedRecord, maxBytes: number): BrowsedRecord {
+export function browsedRecord(
+  record: ConsumedRecord,
+  transaction: TransactionOutcome | null,
+  maxBytes: number,
+): BrowsedRecord {
   const { partition, offset, timestamp, key, value, headers } = record;
   let bytes = (key?.length ?? 0) + (value?.length ?? 0);
   for (const header of headers) bytes += Buffer.byteLength(header.key) + (header.value?.length ?? 0);
@@ -26,6 +30,7 @@ export function browsedRecord(record: ConsumedRecord, maxBytes: number): Browsed
     value: recordData(value, maxBytes),
     headers: headers.map((header) => ({ key: header.key, value: recordData(header.value, maxBytes) })),
     bytes,
+    transaction,
   };
 }
 

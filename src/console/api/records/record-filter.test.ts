@@ -61,3 +61,23 @@ function matches(record: NewRecord, { key, value, name, header }: Texts): boolea
       record.headers!.some((each) => each.key.includes(name) && (header === null || contains(each.value, header))))
   );
 }
+
+test('a filter can ignore case, also outside of ASCII, and match the whole key', () => {
+  const records = ['user-1', 'user-12', 'USER-1', 'Ärger', 'ΟΔΟΣ Α', null].map((key) => {
+    const field = key === null ? null : Buffer.from(key);
+    return { key: field, value: field, timestamp: 1, headers: [{ key: 'Trace', value: field }] };
+  });
+  const source = { topic: 't', partition: 0, bytes: buildBatch({ baseOffset: 0, records }), highWatermark: 6 };
+  const [batch] = splitFetch(
+    { ...source, aborted: [], checkCrcs: true, maxUncompressedBytes: undefined },
+    { from: 0, before: 6 },
+  ).batches;
+  const find = (...settings: ConstructorParameters<typeof RecordFilter>): number[] =>
+    Array.from(new RecordFilter(...settings).matches(batch!), ({ offset }) => offset);
+  assert.deepEqual(find({ key: 'user-1' }), [0, 1]);
+  assert.deepEqual(find({ key: 'user-1' }, { isKeyExact: true }), [0]);
+  assert.deepEqual(find({ key: 'user-1' }, { ignoresCase: true }), [0, 1, 2]);
+  assert.deepEqual(find({ key: 'User-1' }, { isKeyExact: true, ignoresCase: true }), [0, 2]);
+  assert.deepEqual(find({ value: 'äRG' }, { ignoresCase: true }), [3]);
+  assert.deepEqual(find({ header: 'trace=οδος' }, { ignoresCase: true }), [4]);
+});

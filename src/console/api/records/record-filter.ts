@@ -1,6 +1,6 @@
 /**
  * Finds the records whose key, value or headers contain a text. It searches the bytes of a whole batch first, because most batches
- * contain no match, and then looks only at the records around the occurrences.
+ * contain no match, and then looks only at the records around the occurrences. A search that ignores case has to decode every field.
  */
 import type { FetchedBatch } from '../../../client/consumer/fetched-batch.ts';
 import { BATCH_HEADER_BYTES } from '../../../records/batch.ts';
@@ -14,21 +14,31 @@ export interface FilterTexts {
   readonly header?: string | null;
 }
 
+export interface FilterOptions {
+  /** Whether the key must equal the text. Otherwise it must contain it. */
+  readonly isKeyExact?: boolean;
+  readonly ignoresCase?: boolean;
+}
+
+/** Examines the field at a position. The length of a null field is negative. */
+type FieldTest = (bytes: Buffer, at: number, length: number) => boolean;
 type Condition = (record: RecordCursor) => boolean;
 
 export class RecordFilter {
   readonly #searches: BytesSearch[] = [];
   readonly #conditions: Condition[] = [];
+  readonly #ignoresCase: boolean;
 
   /** A record has to match all texts. Null and an empty text match every record. */
-  constructor({ key, value, header }: FilterTexts) {
+  constructor({ key, value, header }: FilterTexts, { isKeyExact = false, ignoresCase = false }: FilterOptions = {}) {
+    this.#ignoresCase = ignoresCase;
     if (key) {
-      const search = this.#searchFor(key);
-      this.#conditions.push(({ bytes, keyAt, keyLength }) => contains(bytes, keyAt, keyLength, search));
+      const isKey = isKeyExact ? this.#equals(key) : this.#contains(key);
+      this.#conditions.push(({ bytes, keyAt, keyLength }) => isKey(bytes, keyAt, keyLength));
     }
     if (value) {
-      const search = this.#searchFor(value);
-      this.#conditions.push(({ bytes, valueAt, valueLength }) => contains(bytes, valueAt, valueLength, search));
+      const isValue = this.#contains(value);
+      this.#conditions.push(({ bytes, valueAt, valueLength }) => isValue(bytes, valueAt, valueLength));
     }
     if (header) this.#addHeader(header);
   }
@@ -37,25 +47,36 @@ export class RecordFilter {
     return this.#conditions.length === 0;
   }
 
-  /** Undefined for an empty text, which every field contains. */
-  #searchFor(text: string): BytesSearch | undefined {
-    if (text === '') return undefined;
+  /** The fields of a batch must be examined in their order, see `BytesSearch`. */
+  #contains(text: string): FieldTest {
+    if (text === '') return (_bytes, _at, length) => length >= 0;
+    if (this.#ignoresCase) {
+      const wanted = text.toUpperCase();
+      return (bytes, at, length) => length > 0 && upperCaseAt(bytes, at, length).includes(wanted);
+    }
     const search = new BytesSearch(Buffer.from(text));
     this.#searches.push(search);
-    return search;
+    return (bytes, at, length) => length > 0 && search.find(bytes, at, at + length) >= 0;
+  }
+
+  #equals(text: string): FieldTest {
+    if (this.#ignoresCase) {
+      const wanted = text.toUpperCase();
+      return (bytes, at, length) => length > 0 && upperCaseAt(bytes, at, length) === wanted;
+    }
+    const contains = this.#contains(text);
+    const wantedLength = Buffer.byteLength(text);
+    return (bytes, at, length) => length === wantedLength && contains(bytes, at, length);
   }
 
   #addHeader(header: string): void {
     const equals = header.indexOf('=');
-    const name = this.#searchFor(equals < 0 ? header : header.slice(0, equals));
-    const needsValue = equals >= 0;
-    const text = needsValue ? this.#searchFor(header.slice(equals + 1)) : undefined;
+    const isName = this.#contains(equals < 0 ? header : header.slice(0, equals));
+    const isValue = equals < 0 ? () => true : this.#contains(header.slice(equals + 1));
     this.#conditions.push((record) => {
       let isFound = false;
       record.forEachHeader((keyAt, keyLength, valueAt, valueLength) => {
-        isFound ||=
-          contains(record.bytes, keyAt, keyLength, name) &&
-          (!needsValue || contains(record.bytes, valueAt, valueLength, text));
+        isFound ||= isName(record.bytes, keyAt, keyLength) && isValue(record.bytes, valueAt, valueLength);
       });
       return isFound;
     });
@@ -88,8 +109,7 @@ export class RecordFilter {
   }
 }
 
-/** The fields of a batch must be examined in their order, see `BytesSearch`. */
-function contains(bytes: Buffer, at: number, length: number, search: BytesSearch | undefined): boolean {
-  if (length < 0) return false;
-  return search === undefined || search.find(bytes, at, at + length) >= 0;
+/** Upper case does not depend on the place of a letter in its word. The lower case of the Greek sigma does. */
+function upperCaseAt(bytes: Buffer, at: number, length: number): string {
+  return bytes.toString('utf8', at, at + length).toUpperCase();
 }

@@ -18,6 +18,7 @@ import { PartitionError } from '../../../client/errors.ts';
 import { listOffsets } from '../../../client/list-offsets.ts';
 import type { OffsetRequest } from '../../../client/offset-request.ts';
 import { CorruptRecords } from '../../../records/corrupt-records.ts';
+import type { TransactionOutcome } from '../api-types.ts';
 import { type Found, PartitionScan, takeInOrder } from './partition-scan.ts';
 import { type OffsetRange, RangeReader } from './range-reader.ts';
 import type { RecordFilter } from './record-filter.ts';
@@ -29,12 +30,14 @@ export interface RecordSearch<T> {
   readonly partitions: readonly number[];
   readonly start: SearchStart;
   readonly filter: RecordFilter;
+  /** Leaves out the records of aborted transactions. */
+  readonly hidesAborted: boolean;
   /** Infinity for all matching records. */
   readonly limit: number;
   /** Continues with new records until the signal fires. */
   readonly isLive: boolean;
   /** Called once for each matching record. Its buffers are valid only during the call. */
-  readonly render: (record: ConsumedRecord) => T;
+  readonly render: (record: ConsumedRecord, transaction: TransactionOutcome | null) => T;
   readonly signal: AbortSignal;
   readonly clock: Clock;
 }
@@ -220,10 +223,15 @@ class SearchRun<T> {
 
   #matches(batch: FetchedBatch, max: number): { found: Found<T>[]; damage?: PartitionError } {
     const found: Found<T>[] = [];
+    const transaction = this.#reader.outcomeOf(batch);
     try {
       for (const cursor of this.#search.filter.matches(batch)) {
         const record = consumedRecord(batch, cursor);
-        found.push({ offset: record.offset, timestamp: record.timestamp, item: this.#search.render(record) });
+        found.push({
+          offset: record.offset,
+          timestamp: record.timestamp,
+          item: this.#search.render(record, transaction),
+        });
         if (found.length >= max) break;
       }
     } catch (error) {

@@ -1,8 +1,10 @@
 /** The routes of records: browse and search, send, import and export. */
 
+import { Readable } from 'node:stream';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
 import { jsonLine } from '../../../client/record-text/json-line.ts';
+import { invalidRequest, RequestError } from '../../../http/request-error.ts';
 import { Download } from '../../../http/responses.ts';
 import { choiceParameter, numberParameter } from '../../../http/validation.ts';
 import type { BrowsedRecord, ErrorResponse, RecordsEvent } from '../api-types.ts';
@@ -17,6 +19,7 @@ import { parseStart } from './search-start.ts';
 
 export const recordRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/topics/:name/records', handle: browseRecords },
+  { method: 'GET', path: '/api/topics/:name/record', handle: downloadRecord },
   {
     method: 'POST',
     path: '/api/topics/:name/records',
@@ -43,7 +46,9 @@ async function browseRecords(request: ApiRequest): Promise<Download> {
   const limit = numberParameter(query, 'limit', MAX_LIMIT) ?? DEFAULT_LIMIT;
   const maxBytes = limit === 1 ? MAX_SINGLE_BYTES : MAX_SHOWN_BYTES;
   const from = query.get('from') ?? 'newest';
-  const search = await searchOf(request, { limit, isLive, from }, (record) => browsedRecord(record, maxBytes));
+  const search = await searchOf(request, { limit, isLive, from }, (record, transaction) =>
+    browsedRecord(record, transaction, maxBytes),
+  );
   return new Download('application/x-ndjson; charset=utf-8', eventLines(search));
 }
 
@@ -98,6 +103,30 @@ async function* exportedLines(search: RecordSearch<string>, header: string): Asy
   }
 }
 
+/** One whole record as a line of an export, or the bytes of its key or value. */
+async function downloadRecord(request: ApiRequest): Promise<Download> {
+  const { query, params } = request;
+  const part = choiceParameter(query, 'part', ['record', 'key', 'value'], 'record');
+  const [partition, offset] = [query.get('partition') ?? '', query.get('offset') ?? ''];
+  if (!/^\d+$/.test(partition) || !/^\d+$/.test(offset)) throw invalidRequest('give a partition and an offset');
+  const search = await searchOf(request, { limit: 1, isLive: false, from: `offset:${offset}` }, (record) => {
+    // If the offset has no record, the search finds the next one.
+    const bytes = record.offset !== Number(offset) ? null : part === 'record' ? jsonLine(record) : record[part];
+    return bytes === null ? null : Buffer.from(bytes);
+  });
+  let content: Buffer | null = null;
+  let damage: SluiceError | undefined;
+  for await (const event of runCountedSearch(search)) {
+    if (event.type === 'records') content = event.records[0] ?? null;
+    else if (event.type === 'damage') damage ??= event.error;
+  }
+  if (content === null) {
+    throw damage ?? new RequestError(404, 'NOT_FOUND', `Partition ${partition} has no ${part} at offset ${offset}.`);
+  }
+  const name = `${params['name']}-${partition}-${offset}.${part === 'record' ? 'jsonl' : part}`;
+  return new Download('application/octet-stream', Readable.from([content]), name);
+}
+
 async function importFile({ cluster, params, query, stream }: ApiRequest) {
   const topic = params['name']!;
   const format = choiceParameter(query, 'format', IMPORT_FORMATS, IMPORT_FORMATS[0]);
@@ -115,7 +144,7 @@ interface SearchSettings {
 async function searchOf<T>(
   { cluster, params, query, signal, clock }: ApiRequest,
   { limit, isLive, from }: SearchSettings,
-  render: (record: ConsumedRecord) => T,
+  render: RecordSearch<T>['render'],
 ): Promise<RecordSearch<T>> {
   if (searches >= MAX_SEARCHES) {
     throw new SluiceError('THROTTLING_QUOTA_EXCEEDED', `${searches} searches are running already`, {
@@ -126,8 +155,15 @@ async function searchOf<T>(
   const start = parseStart(from);
   const { partitions: all } = await cluster.topic(topic, { signal });
   const partitions = partitionsOf(query, all.length);
-  const filter = new RecordFilter({ key: query.get('key'), value: query.get('value'), header: query.get('header') });
-  return { cluster, topic, partitions, start, filter, limit, isLive, render, signal, clock };
+  const filter = new RecordFilter(
+    { key: query.get('key'), value: query.get('value'), header: query.get('header') },
+    {
+      isKeyExact: choiceParameter(query, 'keyMatch', ['contains', 'exact'], 'contains') === 'exact',
+      ignoresCase: choiceParameter(query, 'case', ['match', 'ignore'], 'match') === 'ignore',
+    },
+  );
+  const hidesAborted = choiceParameter(query, 'aborted', ['show', 'hide'], 'show') === 'hide';
+  return { cluster, topic, partitions, start, filter, hidesAborted, limit, isLive, render, signal, clock };
 }
 
 async function* runCountedSearch<T>(search: RecordSearch<T>): AsyncGenerator<SearchEvent<T>, void, void> {

@@ -1,13 +1,18 @@
 /** Configs of topics, brokers and groups, with the source of each value. */
 
+import type { ConfigResource } from '../../../client/admin/configs.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { listOf, mapOf, text } from '../../../client/arguments.ts';
+import { whyWithoutEffect } from '../../../config/without-effect.ts';
 import { invalidRequest, RequestError } from '../../../http/request-error.ts';
 import { checkedBody } from '../../../http/validation.ts';
+import { sluiceQuery } from '../../../protocol/apis/sluice-query.ts';
 import type { ChangeConfigsRequest, ConfigEntry, ConfigResourceType, Done } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 const TYPES: readonly string[] = ['topic', 'broker', 'group'] satisfies ConfigResourceType[];
+
+const MAX_CONNECT_WAIT_MS = 1000;
 
 export const configRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/configs/:type/:name', handle: describeConfigs },
@@ -27,7 +32,9 @@ function resourceOf({ params }: ApiRequest): { readonly type: ConfigResourceType
 
 async function describeConfigs(request: ApiRequest): Promise<ConfigEntry[]> {
   const settings = { synonyms: true, documentation: true };
-  const [described] = allOrThrow(await request.admin.describeConfigs([resourceOf(request)], settings));
+  const resource = resourceOf(request);
+  const [described] = allOrThrow(await request.admin.describeConfigs([resource], settings));
+  const isSluice = await isServedBySluice(request, resource);
   return described!.entries
     .map((entry) => ({
       name: entry.name,
@@ -38,9 +45,29 @@ async function describeConfigs(request: ApiRequest): Promise<ConfigEntry[]> {
       isSensitive: entry.sensitive,
       type: entry.type,
       documentation: entry.documentation,
+      withoutEffect: (isSluice ? whyWithoutEffect(resource.type, entry.name) : undefined) ?? null,
       synonyms: entry.synonyms,
     }))
     .sort((left, right) => (left.name < right.name ? -1 : 1));
+}
+
+/** In a cluster that also has brokers of Apache Kafka, the configs of topics and groups take effect on those. */
+async function isServedBySluice({ cluster }: ApiRequest, { type, name }: ConfigResource): Promise<boolean> {
+  await cluster.retrying(undefined, () => cluster.fetchMetadata([]));
+  const ids = type === 'broker' && name !== '' ? [Number(name)] : cluster.brokers.map(({ id }) => id);
+  // Brokers that do not answer soon must not hold up the page.
+  const answers: boolean[] = [];
+  const asked = Promise.allSettled(
+    ids.map(async (id) => answers.push((await cluster.connection(id)).versions.serves(sluiceQuery))),
+  );
+  await new Promise<void>((resolve) => {
+    const timer = cluster.dependencies.clock.after(MAX_CONNECT_WAIT_MS, resolve);
+    void asked.then(() => {
+      timer.cancel();
+      resolve();
+    });
+  });
+  return answers.length > 0 && !answers.includes(false);
 }
 
 async function changeConfigs(request: ApiRequest): Promise<Done> {

@@ -1,10 +1,12 @@
 /** Reassignments: plan, progress, start and cancel. */
 
+import { messageOf, SluiceError } from '../../../base/errors.ts';
 import { partitionName } from '../../../base/units.ts';
+import type { Admin } from '../../../client/admin/admin.ts';
 import type { LogDirectory } from '../../../client/admin/brokers.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { planRebalance } from '../../../client/admin/rebalance-plan.ts';
-import { newReplicas } from '../../../client/admin/replica-moves.ts';
+import { newReplicas, removeThrottle } from '../../../client/admin/replica-moves.ts';
 import { either, fields, listOf, oneOf, text, wholeNumber } from '../../../client/arguments.ts';
 import { invalidRequest } from '../../../http/request-error.ts';
 import { checkedBody } from '../../../http/validation.ts';
@@ -47,8 +49,29 @@ const MOVE = fields<ReassignRequest['moves'][number]>(
 async function reassign({ admin, body }: ApiRequest): Promise<Done> {
   const { moves } = checkedBody<ReassignRequest>(body, { moves: listOf(MOVE) }, {});
   if (moves.length === 0) throw invalidRequest('moves must not be empty');
-  allOrThrow(await admin.reassignPartitions(moves));
+  const outcomes = await admin.reassignPartitions(moves);
+  // Also if some of the moves have ended by themselves in the meantime.
+  if (moves.some(({ replicas }) => replicas === null)) await removeUnusedThrottle(admin);
+  allOrThrow(outcomes);
   return {};
+}
+
+/** A throttle that stays would slow down replicas that catch up after a restart. */
+async function removeUnusedThrottle(admin: Admin): Promise<void> {
+  if ((await admin.ongoingReassignments()).length > 0) return;
+  try {
+    await removeThrottle(admin);
+  } catch (error) {
+    if (!(error instanceof SluiceError)) throw error;
+    throw new SluiceError(
+      error.code,
+      `no replica is moving any more, but the throttle is still set: ${messageOf(error)}`,
+      {
+        remedy:
+          'Remove it with sluice cluster rebalance --cancel, as a user who may alter the configs of brokers and topics.',
+      },
+    );
+  }
 }
 
 async function planReplicas({ params, query, admin }: ApiRequest): Promise<PlannedMove[]> {
@@ -60,10 +83,13 @@ async function planReplicas({ params, query, admin }: ApiRequest): Promise<Plann
   ]);
   const sizes = replicaSizes(directories);
   const all = allOrThrow(described)[0]!.partitions;
-  const chosen = selected(query, 'brokers', brokers, ({ id }) => id);
+  // A move to a fenced broker would not end before that broker returns.
+  const chosen = selected(query, 'brokers', brokers, ({ id }) => id).filter(({ fenced }) => !fenced);
   const count = Number(query.get('replicas'));
   if (!Number.isInteger(count) || count < 1 || count > chosen.length) {
-    throw invalidRequest(`replicas must be from 1 to the number of chosen brokers, ${chosen.length}`);
+    throw invalidRequest(
+      `replicas must be from 1 to the number of chosen brokers that are not fenced, ${chosen.length}`,
+    );
   }
   const partitions = selected(query, 'partitions', all, ({ partition }) => partition).map(({ partition, replicas }) => {
     return { topic, partition, replicas, bytes: Math.max(0, ...sizes(topic, partition, replicas)) };

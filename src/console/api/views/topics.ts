@@ -1,5 +1,6 @@
 /** Topics: list, details, create, delete, add partitions, delete all records. */
 
+import type { Admin } from '../../../client/admin/admin.ts';
 import { allOffsets } from '../../../client/admin/all-offsets.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { mapOf, text, wholeNumber } from '../../../client/arguments.ts';
@@ -12,6 +13,7 @@ import type {
   CreateTopicRequest,
   Done,
   PartitionDetails,
+  Retention,
   TopicConsumer,
   TopicDetails,
   TopicSummary,
@@ -81,12 +83,13 @@ function difference(end: number | undefined, start: number | undefined): number 
 /** Reads the topic itself now, and takes only rates and groups from the snapshot. */
 async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest): Promise<TopicDetails> {
   const info = await readTopic({ params, cluster });
-  const [starts, ends, newest, directories, snapshot] = await Promise.all([
+  const [starts, ends, newest, directories, snapshot, retention] = await Promise.all([
     allOffsets(cluster, [info], 'earliest'),
     allOffsets(cluster, [info], 'latest'),
     allOffsets(cluster, [info], 'newest'),
     admin.describeLogDirectories({ topics: [info.name] }).catch(() => []),
     snapshots.read(),
+    readRetention(admin, info.name),
   ]);
   const bytes = info.partitions.map(({ partition, leader }) => {
     const replicas = directories.filter(({ broker }) => broker === leader).flatMap((each) => each.replicas);
@@ -110,6 +113,21 @@ async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest):
     id: info.id,
     partitionList: partitionsOf(state),
     consumers: consumers ?? [],
+    retention,
+  };
+}
+
+async function readRetention(admin: Admin, name: string): Promise<Retention | null> {
+  const options = ['cleanup.policy', 'retention.ms', 'retention.bytes'];
+  const [described] = await admin.describeConfigs([{ type: 'topic', name, options }]).catch(() => []);
+  if (described?.ok !== true) return null;
+  const [policy, ms, bytes] = options.map((option) => described.entries.find((each) => each.name === option)?.value);
+  if (typeof policy !== 'string') return null;
+  return {
+    compacts: policy.includes('compact'),
+    deletes: policy.includes('delete'),
+    ms: Number(ms ?? -1),
+    bytes: Number(bytes ?? -1),
   };
 }
 

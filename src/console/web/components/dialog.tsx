@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { type ApiError, asApiError } from '../browser/api.ts';
+import { copy } from '../browser/clipboard.ts';
 import { notify } from '../browser/notices.ts';
 import { reloadAll } from '../browser/resource.ts';
 import { visibleText } from '../model/visible-text.ts';
@@ -41,15 +42,6 @@ export function Dialog({ label, isWide = false, onClose, children }: DialogProps
   );
 }
 
-async function copy(text: string): Promise<boolean> {
-  try {
-    await navigator.clipboard.writeText(text);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
 /** Browsers break lines after each dash, which would tear options and host names apart. */
 function wordsOf(text: string): ComponentChildren {
   return text.split(/( +)/).map((word) => (word.startsWith(' ') ? word : <span>{word}</span>));
@@ -60,7 +52,7 @@ export function CopyBox({ label, text }: { label: string; text: string }) {
   const [isCopied, setCopied] = useState(false);
   const line = useRef<HTMLPreElement>(null);
   const onCopy = async (): Promise<void> => {
-    // Browsers allow it only on localhost and with HTTPS. Elsewhere the user copies the selected text.
+    // If the browser refuses, the user copies the selected text.
     setCopied(await copy(text));
     if (line.current !== null) getSelection()?.selectAllChildren(line.current);
   };

@@ -1,6 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatAge, formatBytes, formatCount, formatDuration, formatRate, formatShort, UNKNOWN } from './format.ts';
+import {
+  formatAge,
+  formatBytes,
+  formatCount,
+  formatDuration,
+  formatRate,
+  formatShort,
+  formatTimestamp,
+  UNKNOWN,
+} from './format.ts';
 
 test('sizes use the largest unit in which they are at least 1', () => {
   assert.deepEqual([0, 1023, 1024, 1536, 10_240, 1_048_575, 5 * 2 ** 40].map(formatBytes), [
@@ -38,4 +47,8 @@ test('a value that the cluster did not report is a dash and not zero', () => {
     assert.equal(format(null), UNKNOWN);
   }
   assert.equal(formatAge(null, 0), UNKNOWN);
+});
+
+test('a timestamp that is no date is not shown as one', () => {
+  assert.deepEqual([-1, 9e15].map(formatTimestamp), ['no timestamp', '9000000000000000']);
 });

@@ -67,6 +67,26 @@ export function formatDuration(seconds: OptionalNumber): string {
   return '0 s';
 }
 
+/** Without rounding, for limits: 36 hours are `1 day 12 h`. */
+export function formatExactDuration(ms: number): string {
+  const parts: string[] = [];
+  let rest = ms;
+  for (const [seconds, one, many] of DURATIONS) {
+    const count = Math.floor(rest / (seconds * 1000));
+    if (count > 0) parts.push(plural(count, one, many));
+    rest %= seconds * 1000;
+  }
+  if (rest > 0 || parts.length === 0) parts.push(`${rest} ms`);
+  return parts.join(' ');
+}
+
+/** Producers may send a record without a timestamp, or with one that is too large for a date. */
+export function formatTimestamp(timestamp: number): string {
+  if (timestamp < 0) return 'no timestamp';
+  const time = formatTime(timestamp, { hasMilliseconds: true });
+  return time === UNKNOWN ? String(timestamp) : time;
+}
+
 export function formatAge(time: OptionalNumber, now: number): string {
   if (time === null || time === undefined) return UNKNOWN;
   const seconds = (now - time) / 1000;

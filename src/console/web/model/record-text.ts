@@ -1,13 +1,23 @@
 /** How keys and values of records look. */
 import type { RecordData } from '../../api/api-types.ts';
+import { formatBytes } from './format.ts';
 import { visibleLine } from './visible-text.ts';
 
 const MAX_PREVIEW_LENGTH = 300;
+const MAX_BASE64_PREVIEW_LENGTH = 80;
 
-/** The beginning of a text, on one line. */
+/** The beginning of a text, on one line. It ends with an ellipsis if there is more. */
 export function previewText({ kind, text }: RecordData): string {
-  if (kind === 'binary') return hexOf(bytesOf(text.slice(0, 80)));
-  return visibleLine(text.slice(0, MAX_PREVIEW_LENGTH));
+  const shown = text.slice(0, kind === 'binary' ? MAX_BASE64_PREVIEW_LENGTH : MAX_PREVIEW_LENGTH);
+  return `${kind === 'binary' ? hexOf(bytesOf(shown)) : visibleLine(shown)}${shown.length < text.length ? '…' : ''}`;
+}
+
+/** Says how much of a key, value or header the details show; undefined if they show all of it. */
+export function cutNote({ kind, text, bytes, isTruncated }: RecordData): string | undefined {
+  const isBinary = kind === 'binary';
+  if (!isTruncated && !(isBinary && text.length > MAX_DUMP_LENGTH)) return undefined;
+  const shown = isBinary ? (Math.min(text.length, MAX_DUMP_LENGTH) * 3) / 4 : new TextEncoder().encode(text).length;
+  return `Cut: these are the first ${formatBytes(shown)} of ${formatBytes(bytes)}. A saved file has all of it.`;
 }
 
 export interface JsonPart {

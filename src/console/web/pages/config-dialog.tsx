@@ -6,7 +6,7 @@ import { Button, Check, Select, TextField } from '../components/controls.tsx';
 import { ChangeDialog, Dialog } from '../components/dialog.tsx';
 import { Facts } from '../components/page.tsx';
 import { Name } from '../components/text.tsx';
-import { meaningOf } from '../model/config-meaning.ts';
+import { meaningOf, typedValue } from '../model/config-meaning.ts';
 import { buildUrl } from '../model/url.ts';
 import { visibleText } from '../model/visible-text.ts';
 
@@ -21,7 +21,9 @@ interface ConfigDialogProps {
 /** What a config means, where its value comes from, and a field to change it. */
 export function ConfigDialog(props: ConfigDialogProps) {
   const { entry, onClose } = props;
-  if (!entry.isReadOnly && allowsChanges()) return <ConfigForm {...props} />;
+  // A config without effect can only be removed.
+  const isChangeable = !entry.isReadOnly && (entry.withoutEffect === null || entry.source === props.type);
+  if (isChangeable && allowsChanges()) return <ConfigForm {...props} />;
   return (
     <Dialog label={entry.name} onClose={onClose}>
       <div class="content">
@@ -29,7 +31,7 @@ export function ConfigDialog(props: ConfigDialogProps) {
           <Name>{entry.name}</Name>
         </h2>
         <Explanation entry={entry} />
-        {entry.isReadOnly && (
+        {entry.isReadOnly && entry.withoutEffect === null && (
           <p class="quiet">This config is set in the configuration file, and a change needs a restart.</p>
         )}
         <div class="actions">
@@ -42,10 +44,11 @@ export function ConfigDialog(props: ConfigDialogProps) {
 
 function ConfigForm({ type, resource, entry, onClose }: ConfigDialogProps) {
   const { name, source } = entry;
-  const [value, setValue] = useState(entry.value ?? '');
+  const [text, setText] = useState(entry.value ?? '');
+  const { value } = typedValue(name, text);
   const [isReset, setReset] = useState(false);
-  const change: ChangeConfigsRequest = isReset ? { reset: [name] } : { set: { [name]: value } };
-  const isChanged = isReset || value !== (entry.value ?? '');
+  const change: ChangeConfigsRequest = isReset ? { reset: [name] } : { set: { [name]: value ?? text } };
+  const isChanged = isReset || (value !== undefined && value !== (entry.value ?? ''));
   return (
     <ChangeDialog
       title={name}
@@ -56,7 +59,7 @@ function ConfigForm({ type, resource, entry, onClose }: ConfigDialogProps) {
       onClose={onClose}
     >
       <Explanation entry={entry} />
-      {!isReset && <ValueField entry={entry} value={value} onInput={setValue} />}
+      {!isReset && entry.withoutEffect === null && <ValueField entry={entry} value={text} onInput={setText} />}
       {source === type && <Check label="Use the default" isChecked={isReset} onChange={setReset} />}
     </ChangeDialog>
   );
@@ -82,23 +85,26 @@ function ValueField({ entry: { name, type, isSensitive }, value, onInput }: Valu
       />
     );
   }
+  const typed = typedValue(name, value);
   return (
     <TextField
       label="Value"
       type={isSensitive ? 'password' : 'text'}
       value={value}
       onInput={onInput}
-      hint={meaningOf({ name, value })}
+      hint={meaningOf({ name, value: typed.value ?? null })}
+      fault={value === '' ? undefined : typed.fault}
       hasFocus
     />
   );
 }
 
 /** The setting that applies comes first. */
-function Explanation({ entry: { documentation, synonyms } }: { entry: ConfigEntry }) {
+function Explanation({ entry: { documentation, synonyms, withoutEffect } }: { entry: ConfigEntry }) {
   return (
     <>
       {documentation !== null && <p>{visibleText(documentation)}</p>}
+      {withoutEffect !== null && <p>This config has no effect, because {withoutEffect}.</p>}
       <Facts
         facts={synonyms.map(({ name, value, source }) => [
           source,

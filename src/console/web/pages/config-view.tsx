@@ -6,7 +6,7 @@ import { Check, SearchInput } from '../components/controls.tsx';
 import { Empty, Loaded } from '../components/messages.tsx';
 import { Toolbar } from '../components/page.tsx';
 import { type Column, Table } from '../components/table.tsx';
-import { Name } from '../components/text.tsx';
+import { Name, Tag } from '../components/text.tsx';
 import { meaningOf } from '../model/config-meaning.ts';
 import { plural } from '../model/format.ts';
 import { matchesFilter } from '../model/rows.ts';
@@ -18,7 +18,7 @@ interface ConfigViewProps {
   readonly name: string;
 }
 
-/** All configs with the place where each value is set. Clicking one explains and changes it. */
+/** The configs that have an effect or are set, with the place where each value is set. Clicking one explains and changes it. */
 export function ConfigView({ type, name }: ConfigViewProps) {
   const configs = useResource<ConfigEntry[]>(buildUrl(['api', 'configs', type, name]));
   const [openName, setOpenName] = useState<string>();
@@ -46,7 +46,8 @@ interface ConfigTableProps {
 
 function ConfigTable({ entries, onOpen }: ConfigTableProps) {
   const { filter = '', changed } = location.value.query;
-  const shown = entries.filter(
+  const offered = entries.filter(({ isDefault, withoutEffect }) => !isDefault || withoutEffect === null);
+  const shown = offered.filter(
     ({ name, documentation, isDefault }) =>
       (changed !== '1' || !isDefault) && (filter === '' || matchesFilter(`${name} ${documentation ?? ''}`, filter)),
   );
@@ -77,10 +78,13 @@ const COLUMNS: readonly Column<ConfigEntry>[] = [
     id: 'name',
     title: 'Config',
     sortBy: ({ name }) => name,
-    render: ({ name }) => (
-      <button type="button" class="text-button">
-        <Name>{name}</Name>
-      </button>
+    render: ({ name, withoutEffect }) => (
+      <>
+        <button type="button" class="text-button">
+          <Name>{name}</Name>
+        </button>{' '}
+        {withoutEffect !== null && <Tag>no effect</Tag>}
+      </>
     ),
   },
   {

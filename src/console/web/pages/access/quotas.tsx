@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { parseBytes } from '../../../../base/parse-units.ts';
 import type { Quota, QuotaEntity } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { commands } from '../../browser/session.ts';
@@ -68,7 +69,8 @@ function QuotaForm({ row, onClose }: FormProps<Quota>) {
   const [draft, setDraft] = useState(NEW);
   const [name, setName] = useState(row?.quota ?? 'producer_byte_rate');
   const [text, setText] = useState(row === undefined ? '' : String(row.value));
-  const value = Number(text);
+  const isBytes = name.endsWith('_byte_rate');
+  const value = isBytes ? (parseBytes(text) ?? Number(text)) : Number(text);
   const quota: Quota = { ...(row ?? entityOf(draft)), quota: name, value };
   const change = (next: Draft): void => {
     setDraft(next);
@@ -97,12 +99,13 @@ function QuotaForm({ row, onClose }: FormProps<Quota>) {
       )}
       <TextField
         label={row === undefined ? 'Limit' : (QUOTAS[name] ?? visibleText(name))}
-        type="number"
-        min={0}
+        placeholder={isBytes ? 'Such as 10MiB' : undefined}
         value={text}
         onInput={setText}
         hint={value > 0 ? `${quotaValueText(quota)} on each broker` : undefined}
-        fault={text === '' || value > 0 ? undefined : 'Enter a number above 0.'}
+        fault={
+          text === '' || value > 0 ? undefined : `Enter a number above 0${isBytes ? ', or a size such as 10MiB' : ''}.`
+        }
         isRequired
         hasFocus={row !== undefined}
       />

@@ -42,8 +42,9 @@ function isPossible({ brokers, replicas }: Proposal): boolean {
   return /^\d+$/.test(replicas) && Number(replicas) >= 1 && Number(replicas) <= brokers.length;
 }
 
-/** All brokers, but not the one to leave if the others are enough. */
-function proposedBrokers(topic: TopicDetails, brokers: readonly Broker[], from: number | undefined): number[] {
+/** All brokers that are not fenced, but not the one to leave if the others are enough. */
+function proposedBrokers(topic: TopicDetails, all: readonly Broker[], from: number | undefined): number[] {
+  const brokers = all.filter(({ isFenced }) => !isFenced);
   const others = brokers.filter(({ id }) => id !== from);
   return (others.length >= topic.replicationFactor ? others : brokers).map(({ id }) => id);
 }
@@ -113,21 +114,29 @@ interface ReassignFieldsProps {
 
 function ReassignFields({ topic, brokers, draft, onChange }: ReassignFieldsProps) {
   const { brokers: chosen, replicas } = draft;
+  const fenced = brokers.filter(({ isFenced }) => isFenced).map(({ id }) => id);
   const toggle = (id: number, isChosen: boolean): void =>
     onChange({ brokers: isChosen ? [...chosen, id] : chosen.filter((each) => each !== id) });
   return (
     <>
       <fieldset class="choices">
         <legend>Spread over the brokers</legend>
-        {brokers.map(({ id, host }) => (
-          <Check
-            key={id}
-            label={`${id} (${host})`}
-            isChecked={chosen.includes(id)}
-            onChange={(isChosen) => toggle(id, isChosen)}
-          />
-        ))}
+        {brokers
+          .filter(({ isFenced }) => !isFenced)
+          .map(({ id, host }) => (
+            <Check
+              key={id}
+              label={`${id} (${host})`}
+              isChecked={chosen.includes(id)}
+              onChange={(isChosen) => toggle(id, isChosen)}
+            />
+          ))}
       </fieldset>
+      {fenced.length > 0 && (
+        <p class="quiet">
+          Fenced brokers cannot take replicas, and give up those of these partitions: {fenced.join(', ')}.
+        </p>
+      )}
       <div class="form-row">
         <TextField
           label="Partitions"

@@ -144,7 +144,9 @@ function CancelDialog({ moves, isAll, onClose }: CancelDialogProps) {
       done={`The replicas of ${what} stay where they were.`}
       onClose={onClose}
     >
-      <p>The new replicas are deleted with what they have copied. The old ones stay.</p>
+      <p>
+        The new replicas are deleted with what they have copied. The old ones stay.{isAll && ' A throttle is removed.'}
+      </p>
     </ChangeDialog>
   );
 }

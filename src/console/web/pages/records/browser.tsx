@@ -1,20 +1,23 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { BrowsedRecord, RecordData } from '../../../api/api-types.ts';
+import type { BrowsedRecord, PartitionDetails, RecordData } from '../../../api/api-types.ts';
 import { location, setQuery } from '../../browser/location.ts';
 import { RecordSearch, type SearchState } from '../../browser/record-search.ts';
 import { changes } from '../../browser/resource.ts';
 import { Button } from '../../components/controls.tsx';
-import { Empty, ErrorMessage, Progress } from '../../components/messages.tsx';
+import { Empty, ErrorMessage, Message, Progress } from '../../components/messages.tsx';
 import { type Column, Table } from '../../components/table.tsx';
-import { formatBytes, formatCount, formatTime, plural } from '../../model/format.ts';
+import { Badge } from '../../components/text.tsx';
+import { formatBytes, formatCount, formatTimestamp, plural } from '../../model/format.ts';
+import { outsideLogNotes } from '../../model/log-bounds.ts';
 import { previewText } from '../../model/record-text.ts';
+import type { Query } from '../../model/url.ts';
 import { RecordDetail } from './detail.tsx';
 import { Filters } from './filters.tsx';
-import { recordsQuery } from './query.ts';
+import { recordsQuery, startOf } from './query.ts';
 
 interface RecordsProps {
   readonly topic: string;
-  readonly partitions: number;
+  readonly partitions: readonly PartitionDetails[];
 }
 
 function keyOf({ partition, offset }: BrowsedRecord): string {
@@ -37,7 +40,8 @@ export function RecordBrowser({ topic, partitions }: RecordsProps) {
   const open = query['record'];
   return (
     <>
-      <Filters query={query} partitions={partitions} />
+      <Filters query={query} partitions={partitions.length} />
+      <StartNotes query={searchQuery} partitions={partitions} />
       <Status search={search} onRepeat={() => setRuns(runs + 1)} />
       {state.error !== undefined && <ErrorMessage error={state.error} onRetry={() => setRuns(runs + 1)} />}
       <div class={open === undefined ? undefined : 'split'}>
@@ -56,6 +60,25 @@ export function RecordBrowser({ topic, partitions }: RecordsProps) {
         )}
       </div>
     </>
+  );
+}
+
+/** The search begins at the nearest offset that exists, so say if that is not the requested one. */
+function StartNotes({ query, partitions }: { query: Query; partitions: readonly PartitionDetails[] }) {
+  const { start, position } = startOf(query['from']);
+  if (start !== 'offset') return null;
+  const chosen = query['partition']?.split(',').map(Number);
+  const notes = outsideLogNotes(
+    partitions.filter(({ partition }) => chosen?.includes(partition) ?? true),
+    Number(position),
+  );
+  if (notes.length === 0) return null;
+  return (
+    <Message tone="quiet">
+      {notes.map((note) => (
+        <p key={note}>{note}</p>
+      ))}
+    </Message>
   );
 }
 
@@ -149,10 +172,28 @@ const COLUMNS: readonly Column<BrowsedRecord>[] = [
     title: 'Time',
     width: '13rem',
     from: 'tablet',
-    render: ({ timestamp }) => formatTime(timestamp, { hasMilliseconds: true }),
+    render: ({ timestamp }) => formatTimestamp(timestamp),
   },
   { id: 'key', title: 'Key', width: '20%', from: 'desktop', render: ({ key }) => <Preview data={key} /> },
-  { id: 'value', title: 'Value', render: ({ value }) => <Preview data={value} /> },
+  {
+    id: 'value',
+    title: 'Value',
+    render: ({ value, transaction }) => (
+      <>
+        {transaction === 'aborted' && (
+          <>
+            <Badge tone="bad">Aborted</Badge>{' '}
+          </>
+        )}
+        {transaction === 'pending' && (
+          <>
+            <Badge tone="warning">Pending</Badge>{' '}
+          </>
+        )}
+        <Preview data={value} />
+      </>
+    ),
+  },
   {
     id: 'bytes',
     title: 'Size',

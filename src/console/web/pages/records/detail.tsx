@@ -1,18 +1,24 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { BrowsedRecord, RecordData } from '../../../api/api-types.ts';
+import type { BrowsedRecord, PartitionDetails, RecordData, TransactionOutcome } from '../../../api/api-types.ts';
+import { asApiError, open } from '../../browser/api.ts';
+import { fullPath } from '../../browser/base-path.ts';
+import { copy } from '../../browser/clipboard.ts';
+import { notify } from '../../browser/notices.ts';
 import { RecordSearch } from '../../browser/record-search.ts';
 import { allowsChanges } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
-import { ErrorMessage, Loading } from '../../components/messages.tsx';
+import { ErrorMessage, Loading, Message } from '../../components/messages.tsx';
 import { Facts } from '../../components/page.tsx';
-import { formatBytes, formatTime } from '../../model/format.ts';
-import { hexDump, indentJson } from '../../model/record-text.ts';
+import { formatBytes, formatTimestamp } from '../../model/format.ts';
+import { whyMissing } from '../../model/log-bounds.ts';
+import { cutNote, hexDump, indentJson } from '../../model/record-text.ts';
+import { buildUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 import { SendDialog } from './send.tsx';
 
 interface DetailProps {
   readonly topic: string;
-  readonly partitions: number;
+  readonly partitions: readonly PartitionDetails[];
   /** `PARTITION:OFFSET` */
   readonly position: string;
   /** The record as the list has it, perhaps only with the beginning of its value. */
@@ -43,6 +49,7 @@ function useWholeRecord(topic: string, position: string, known: BrowsedRecord | 
 
 export function RecordDetail({ topic, partitions, position, known, onClose }: DetailProps) {
   const { record, status, error } = useWholeRecord(topic, position, known);
+  const [partition, offset] = position.split(':');
   const [isSending, setSending] = useState(false);
   const panel = useRef<HTMLElement>(null);
   useEffect(() => {
@@ -63,46 +70,103 @@ export function RecordDetail({ topic, partitions, position, known, onClose }: De
   return (
     <aside ref={panel} tabIndex={-1} class="panel" aria-label="Record">
       <div class="panel-head">
-        <h2>Record {position.split(':')[1]}</h2>
+        <h2>Record {offset}</h2>
         <Button kind="plain" icon="close" label="Close" onClick={onClose} />
       </div>
       {error !== undefined && <ErrorMessage error={error} />}
       {record === undefined &&
         error === undefined &&
-        (status === 'running' ? <Loading /> : <p>This record does not exist. Retention may have deleted it.</p>)}
+        (status === 'running' ? (
+          <Loading />
+        ) : (
+          <p>
+            {whyMissing(
+              partitions.find((each) => String(each.partition) === partition),
+              Number(offset),
+            )}
+          </p>
+        ))}
       {record !== undefined && (
         <>
-          <Parts record={record} />
-          {allowsChanges() && (
-            <div>
+          <Parts topic={topic} record={record} />
+          <div class="record-actions">
+            <CopyButton
+              class="button"
+              label="Copy record"
+              text={async () => (await open(fileUrl(topic, record, 'record'))).text()}
+            />
+            <a class="button" href={fullPath(fileUrl(topic, record, 'record'))} download="">
+              Save record
+            </a>
+            {allowsChanges() && (
               <Button isDisabled={!isComplete(record)} onClick={() => setSending(true)}>
                 Edit and send again
               </Button>
-            </div>
-          )}
+            )}
+          </div>
         </>
       )}
       {isSending && (
-        <SendDialog topic={topic} partitions={partitions} record={record} onClose={() => setSending(false)} />
+        <SendDialog topic={topic} partitions={partitions.length} record={record} onClose={() => setSending(false)} />
       )}
     </aside>
   );
 }
 
-function Parts({ record }: { record: BrowsedRecord }) {
-  const { partition, offset, timestamp, key, value, headers, bytes } = record;
+/** Where the whole record is, or all bytes of its key or value. */
+function fileUrl(topic: string, { partition, offset }: BrowsedRecord, part: 'record' | 'key' | 'value'): string {
+  return buildUrl(['api', 'topics', topic, 'record'], { partition: String(partition), offset, part });
+}
+
+interface CopyButtonProps {
+  readonly class: string;
+  readonly label: string;
+  /** Default: the label. */
+  readonly children?: string;
+  readonly text: () => Promise<string>;
+}
+
+function CopyButton({ class: className, label, children = label, text }: CopyButtonProps) {
+  const onClick = async (): Promise<void> => {
+    try {
+      notify((await copy(await text())) ? 'Copied.' : 'The browser does not allow copying. Save it instead.');
+    } catch (error) {
+      notify(asApiError(error).message);
+    }
+  };
+  return (
+    <button type="button" class={className} aria-label={label} onClick={() => void onClick()}>
+      {children}
+    </button>
+  );
+}
+
+const OUTCOMES: Readonly<Record<Exclude<TransactionOutcome, 'committed'>, string>> = {
+  aborted: 'The transaction of this record was aborted. Consumers with read_committed never get it.',
+  pending:
+    'The transaction of this record, or an earlier one, is still open. Consumers with read_committed wait for its end.',
+};
+
+function Parts({ topic, record }: { topic: string; record: BrowsedRecord }) {
+  const { partition, offset, timestamp, key, value, headers, bytes, transaction } = record;
   return (
     <>
+      {transaction !== null && transaction !== 'committed' && (
+        <Message tone="warning">
+          <p>{OUTCOMES[transaction]}</p>
+        </Message>
+      )}
       <Facts
         facts={[
           ['Partition', partition],
           ['Offset', offset],
-          ['Time', formatTime(timestamp, { hasMilliseconds: true })],
+          ['Time', formatTimestamp(timestamp)],
           ['Size', formatBytes(bytes)],
+          ['Transaction', transaction ?? 'none'],
         ]}
       />
-      <Data title="Key" data={key} />
-      <Data title="Value" data={value} />
+      <Data title="Key" data={key} url={fileUrl(topic, record, 'key')} />
+      <Data title="Value" data={value} url={fileUrl(topic, record, 'value')} />
       {headers.length > 0 && (
         <section class="data">
           <h3>Headers</h3>
@@ -117,7 +181,8 @@ function Parts({ record }: { record: BrowsedRecord }) {
 
 const KINDS: Readonly<Record<RecordData['kind'], string>> = { text: 'Text', json: 'JSON', binary: 'Binary' };
 
-function Data({ title, data }: { title: string; data: RecordData | null }) {
+function Data({ title, data, url }: { title: string; data: RecordData | null; url: string }) {
+  const name = title.toLowerCase();
   return (
     <section class="data">
       <h3>
@@ -127,15 +192,35 @@ function Data({ title, data }: { title: string; data: RecordData | null }) {
             {KINDS[data.kind]}, {formatBytes(data.bytes)}
           </span>
         )}
+        {data !== null && !data.isTruncated && (
+          <CopyButton class="text-button" label={`Copy ${name}`} text={async () => data.text}>
+            {data.kind === 'binary' ? 'Copy base64' : 'Copy'}
+          </CopyButton>
+        )}
+        {data !== null && (
+          <a class="text-button" aria-label={`Save ${name}`} href={fullPath(url)} download="">
+            Save
+          </a>
+        )}
       </h3>
       <Content data={data} />
-      {data?.isTruncated && <p class="quiet">This is only the beginning.</p>}
     </section>
   );
 }
 
 function Content({ data }: { data: RecordData | null }) {
   if (data === null) return <span class="quiet">null</span>;
+  const note = cutNote(data);
+  // The note comes first, because the end of a long value is far out of sight.
+  return (
+    <>
+      {note !== undefined && <p class="quiet">{note}</p>}
+      <Payload data={data} />
+    </>
+  );
+}
+
+function Payload({ data }: { data: RecordData }) {
   if (data.kind === 'binary') return <pre class="payload">{hexDump(data.text)}</pre>;
   if (data.kind === 'text' || data.isTruncated) {
     return (

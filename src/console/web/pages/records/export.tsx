@@ -9,11 +9,17 @@ import { recordsQuery } from './query.ts';
 
 /** The browser saves the file while the server reads the topic, so its size does not matter. */
 export function ExportDialog({ topic, onClose }: { topic: string; onClose: () => void }) {
-  const { live: _, ...filters } = recordsQuery(location.value.query);
+  const { live: _, aborted: __, ...filters } = recordsQuery(location.value.query);
   const hasFilters = Object.keys(filters).length > 0;
   const [format, setFormat] = useState<'jsonl' | 'csv'>('jsonl');
   const [isFiltered, setFiltered] = useState(hasFilters);
-  const url = buildUrl(['api', 'topics', topic, 'export'], { ...(isFiltered ? filters : {}), format });
+  // A file does not mark them, so an import would turn them into ordinary records.
+  const [hasAborted, setAborted] = useState(false);
+  const url = buildUrl(['api', 'topics', topic, 'export'], {
+    ...(isFiltered ? filters : {}),
+    format,
+    aborted: hasAborted ? 'show' : 'hide',
+  });
   return (
     <Dialog label="Export records" onClose={onClose}>
       <div class="content">
@@ -30,6 +36,7 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
         {hasFilters && (
           <Check label="Only what the filters of the page match" isChecked={isFiltered} onChange={setFiltered} />
         )}
+        <Check label="Include records of aborted transactions" isChecked={hasAborted} onChange={setAborted} />
         <div class="actions">
           <Button onClick={onClose}>Cancel</Button>
           <a class="button primary" href={fullPath(url)} download="" onClick={() => setTimeout(onClose)}>

@@ -9,6 +9,14 @@ interface FiltersProps {
   readonly partitions: number;
 }
 
+/** The label, the parameter of the URL, and its value while the box is checked. */
+const SWITCHES = [
+  ['Live', 'live', '1'],
+  ['Exact key', 'keyMatch', 'exact'],
+  ['Ignore case', 'case', 'ignore'],
+  ['Hide aborted records', 'aborted', 'hide'],
+] as const;
+
 /** Choices apply at once, texts when the user presses Enter or Search. */
 export function Filters({ query, partitions }: FiltersProps) {
   const applied = {
@@ -31,12 +39,14 @@ export function Filters({ query, partitions }: FiltersProps) {
   };
   return (
     <form class="filters" onSubmit={search}>
-      <StartFields
-        start={start}
-        position={position}
-        onStart={choose}
-        onPosition={(to) => setStart({ start, position: to })}
-      />
+      {query['live'] !== '1' && (
+        <StartFields
+          start={start}
+          position={position}
+          onStart={choose}
+          onPosition={(to) => setStart({ start, position: to })}
+        />
+      )}
       <Select
         label="Partition"
         value={query['partition'] ?? ''}
@@ -46,7 +56,11 @@ export function Filters({ query, partitions }: FiltersProps) {
         ]}
         onChange={(partition) => setQuery({ partition, record: undefined })}
       />
-      <TextField label="Key contains" value={texts.key} onInput={(key) => setTexts({ ...texts, key })} />
+      <TextField
+        label={query['keyMatch'] === 'exact' ? 'Key is' : 'Key contains'}
+        value={texts.key}
+        onInput={(key) => setTexts({ ...texts, key })}
+      />
       <TextField label="Value contains" value={texts.value} onInput={(value) => setTexts({ ...texts, value })} />
       <TextField
         label="Header contains"
@@ -55,11 +69,16 @@ export function Filters({ query, partitions }: FiltersProps) {
         onInput={(header) => setTexts({ ...texts, header })}
       />
       <Button type="submit">Search</Button>
-      <Check
-        label="Live"
-        isChecked={query['live'] === '1'}
-        onChange={(isLive) => setQuery({ live: isLive ? '1' : undefined, record: undefined })}
-      />
+      <div class="switches">
+        {SWITCHES.map(([label, name, on]) => (
+          <Check
+            key={name}
+            label={label}
+            isChecked={query[name] === on}
+            onChange={(isOn) => setQuery({ ...texts, [name]: isOn ? on : undefined, record: undefined })}
+          />
+        ))}
+      </div>
     </form>
   );
 }

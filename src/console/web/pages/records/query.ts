@@ -8,11 +8,16 @@ const PARAMETERS = [
   'key',
   'value',
   'header',
+  'keyMatch',
+  'case',
+  'aborted',
   'live',
 ] as const satisfies readonly (keyof RecordsQuery)[];
 
 export function recordsQuery(query: Query): Query {
-  return Object.fromEntries(PARAMETERS.filter((name) => query[name]).map((name) => [name, query[name]!]));
+  // A live view always begins at the end.
+  const names = PARAMETERS.filter((name) => name !== 'from' || query['live'] !== '1');
+  return Object.fromEntries(names.filter((name) => query[name]).map((name) => [name, query[name]!]));
 }
 
 export type Start = 'newest' | 'oldest' | 'time' | 'offset';

@@ -21,6 +21,8 @@ interface ActionProps {
 export function TopicActions({ topic }: { topic: TopicDetails }) {
   const [action, setAction] = useState<Action>();
   const onClose = (): void => setAction(undefined);
+  // Brokers refuse to delete records of a topic that is only compacted.
+  const canEmpty = topic.retention === null || topic.retention.deletes || !topic.retention.compacts;
   if (!allowsChanges()) {
     return (
       <>
@@ -40,7 +42,7 @@ export function TopicActions({ topic }: { topic: TopicDetails }) {
           { label: 'Import records', onClick: () => setAction('import') },
           { label: 'Export records', onClick: () => setAction('export') },
           { label: 'Add partitions', onClick: () => setAction('partitions') },
-          { label: 'Delete all records', isDangerous: true, onClick: () => setAction('empty') },
+          ...(canEmpty ? [{ label: 'Delete all records', isDangerous: true, onClick: () => setAction('empty') }] : []),
           { label: 'Delete topic', isDangerous: true, onClick: () => setAction('delete') },
         ]}
       />
@@ -85,10 +87,11 @@ function AddPartitionsDialog({ topic: { name, partitions }, onClose }: ActionPro
 }
 
 /** What a deletion would remove. */
-function Content({ topic: { records, bytes } }: { topic: TopicDetails }) {
+function Content({ topic: { records, bytes, retention } }: { topic: TopicDetails }) {
   if (records === null) return <>all records</>;
   return (
     <>
+      {retention?.compacts && 'up to '}
       {plural(records, 'record')} ({formatBytes(bytes)})
     </>
   );

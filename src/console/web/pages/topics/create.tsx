@@ -4,6 +4,7 @@ import { request } from '../../browser/api.ts';
 import { commands } from '../../browser/session.ts';
 import { Select, TextArea, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
+import { meaningOf, typedValue } from '../../model/config-meaning.ts';
 
 const MAX_NAME_LENGTH = 249;
 
@@ -16,15 +17,16 @@ function nameFault(name: string): string | undefined {
 }
 
 /** A config per line, as NAME=VALUE. */
-function parseConfigs(text: string): Record<string, string> | undefined {
-  const lines = text.split('\n').filter((line) => line.trim() !== '');
-  if (!lines.every((line) => /^\s*[\w.]+\s*=/.test(line))) return undefined;
-  return Object.fromEntries(
-    lines.map((line) => {
-      const at = line.indexOf('=');
-      return [line.slice(0, at).trim(), line.slice(at + 1).trim()];
-    }),
-  );
+function parseConfigs(text: string): { readonly configs?: Record<string, string>; readonly fault?: string } {
+  const entries: [string, string][] = [];
+  for (const line of text.split('\n').filter((each) => each.trim() !== '')) {
+    const [start, name] = /^\s*([\w.]+)\s*=/.exec(line) ?? [];
+    if (start === undefined || name === undefined) return { fault: 'Write each config as name=value.' };
+    const { value, fault } = typedValue(name, line.slice(start.length).trim());
+    if (value === undefined) return { fault: `${name}: ${fault}` };
+    entries.push([name, value]);
+  }
+  return { configs: Object.fromEntries(entries) };
 }
 
 function countOf(text: string): number | undefined {
@@ -37,14 +39,30 @@ interface Draft {
   readonly partitions: string;
   readonly replicas: string;
   readonly policy: '' | 'delete' | 'compact' | 'compact,delete';
+  readonly keptTime: string;
+  readonly keptSize: string;
   readonly configs: string;
 }
 
-const EMPTY: Draft = { name: '', partitions: '', replicas: '', policy: '', configs: '' };
+const EMPTY: Draft = { name: '', partitions: '', replicas: '', policy: '', keptTime: '', keptSize: '', configs: '' };
+
+const LIMITS = [
+  { field: 'keptTime', config: 'retention.ms', label: 'Keep for', placeholder: 'Such as 3d' },
+  { field: 'keptSize', config: 'retention.bytes', label: 'Keep in each partition', placeholder: 'Such as 10GiB' },
+] as const;
+
+/** The limits have no effect on a topic that is only compacted. */
+function limitsOf(policy: Draft['policy']): readonly (typeof LIMITS)[number][] {
+  return policy === 'compact' ? [] : LIMITS;
+}
 
 /** Returns undefined until the draft is complete. */
-function topicOf({ name, partitions, replicas, policy, configs }: Draft): CreateTopicRequest | undefined {
-  const others = parseConfigs(configs);
+function topicOf(draft: Draft): CreateTopicRequest | undefined {
+  const { name, partitions, replicas, policy, configs } = draft;
+  const limits = limitsOf(policy).filter(({ field }) => draft[field].trim() !== '');
+  const others = parseConfigs(
+    [...limits.map(({ config, field }) => `${config}=${draft[field]}`), configs].join('\n'),
+  ).configs;
   if (name === '' || nameFault(name) !== undefined || others === undefined) return undefined;
   return {
     name,
@@ -114,14 +132,32 @@ function TopicFields({ draft, onChange }: TopicFieldsProps) {
         ]}
         onChange={(value) => onChange({ policy: value })}
       />
+      {limitsOf(policy).length > 0 && (
+        <div class="form-row">
+          {LIMITS.map(({ field, config, label, placeholder }) => {
+            const { value = null, fault } = draft[field].trim() === '' ? {} : typedValue(config, draft[field]);
+            return (
+              <TextField
+                key={field}
+                label={label}
+                placeholder={placeholder}
+                value={draft[field]}
+                onInput={(text) => onChange({ [field]: text })}
+                hint={meaningOf({ name: config, value })}
+                fault={fault}
+              />
+            );
+          })}
+        </div>
+      )}
       <TextArea
         label="Other configs"
         rows={2}
         value={configs}
         onInput={(text) => onChange({ configs: text })}
-        placeholder="retention.ms=86400000"
+        placeholder="segment.bytes=256MiB"
         hint="One per line"
-        fault={parseConfigs(configs) === undefined ? 'Write each config as name=value.' : undefined}
+        fault={parseConfigs(configs).fault}
       />
     </>
   );

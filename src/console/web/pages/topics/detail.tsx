@@ -5,7 +5,8 @@ import { Empty, Loaded } from '../../components/messages.tsx';
 import { Facts, Figures, Page, Tabs } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Age, Badge, Link, Name } from '../../components/text.tsx';
-import { formatByteRate, formatBytes, formatCount, formatRate } from '../../model/format.ts';
+import { retentionText } from '../../model/config-meaning.ts';
+import { formatByteRate, formatBytes, formatCount, formatRate, UNKNOWN } from '../../model/format.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 import { ConfigView } from '../config-view.tsx';
 import { LAG_COLUMN, LAG_TIME_COLUMN, STATE_COLUMN } from '../groups/columns.tsx';
@@ -47,7 +48,7 @@ function TabContent({ topic, tab }: { topic: TopicDetails; tab: string }) {
     case '':
       return <TopicOverview topic={topic} />;
     case 'records':
-      return <RecordBrowser topic={topic.name} partitions={topic.partitions} />;
+      return <RecordBrowser topic={topic.name} partitions={topic.partitionList} />;
     case 'partitions':
       return <Partitions topic={topic} />;
     case 'consumers':
@@ -65,7 +66,7 @@ function TopicOverview({ topic }: { topic: TopicDetails }) {
     <>
       <Figures
         figures={[
-          { label: 'Records', value: formatCount(topic.records) },
+          recordsFigure(topic),
           { label: 'Size', value: formatBytes(topic.bytes), note: 'Without replicas' },
           {
             label: 'Written',
@@ -93,11 +94,20 @@ function TopicOverview({ topic }: { topic: TopicDetails }) {
               </Badge>
             ),
           ],
+          ['Retention', topic.retention === null ? UNKNOWN : retentionText(topic.retention)],
           ['Id', <span class="mono">{topic.id}</span>],
         ]}
       />
     </>
   );
+}
+
+/** Brokers know only the offsets. Compaction leaves gaps between them, and the end of each transaction takes one. */
+function recordsFigure({ records, retention }: TopicDetails) {
+  if (retention?.compacts && records !== null && records > 0) {
+    return { label: 'Records', value: `≤ ${formatCount(records)}`, note: 'Fewer after compaction' };
+  }
+  return { label: 'Records', value: formatCount(records), note: 'Counted by offsets' };
 }
 
 /** The preferred leader comes first. Replicas that are not in sync are named. */

@@ -44,7 +44,8 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
   },
   {
     id: 'records',
-    title: 'Records',
+    // Compaction and transactions leave fewer records, and brokers do not know how many.
+    title: 'Offsets',
     width: '8.5rem',
     isNumber: true,
     from: 'tablet',

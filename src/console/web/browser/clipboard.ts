@@ -1,0 +1,23 @@
+/** Returns false if the browser refuses. */
+export async function copy(text: string): Promise<boolean> {
+  try {
+    await navigator.clipboard.writeText(text);
+    return true;
+  } catch {
+    return copyByCommand(text);
+  }
+}
+
+/** Browsers have `navigator.clipboard` only on localhost and with HTTPS. */
+function copyByCommand(text: string): boolean {
+  let isCopied = false;
+  const onCopy = (event: ClipboardEvent): void => {
+    event.clipboardData?.setData('text/plain', text);
+    event.preventDefault();
+    isCopied = event.clipboardData !== null;
+  };
+  document.addEventListener('copy', onCopy);
+  const isAllowed = document.execCommand('copy');
+  document.removeEventListener('copy', onCopy);
+  return isAllowed && isCopied;
+}
