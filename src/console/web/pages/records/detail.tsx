@@ -88,7 +88,6 @@ export function RecordDetail({ topic, partitions, position, known, onClose }: De
         ))}
       {record !== undefined && (
         <>
-          <Parts topic={topic} record={record} />
           <div class="record-actions">
             <CopyButton
               class="button"
@@ -104,6 +103,7 @@ export function RecordDetail({ topic, partitions, position, known, onClose }: De
               </Button>
             )}
           </div>
+          <Parts topic={topic} record={record} />
         </>
       )}
       {isSending && (
