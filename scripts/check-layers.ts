@@ -20,7 +20,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['client', 'zookeeper'],
   ['metadata', 'http'],
   ['controller', 'replication'],
-  ['coordinator'],
+  ['coordinator', 'balancer'],
   ['broker'],
   ['node'],
   ['console', 'repair'],

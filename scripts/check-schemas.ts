@@ -23,6 +23,8 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'ConsumerGroupDescribeResponse.groups.lastRebalance: unknown to Kafka': 'a tagged field, which other clients skip',
   'SluiceQueryRequest: unknown to Kafka': 'only for brokers that announce it',
   'SluiceQueryResponse: unknown to Kafka': 'only for the request above',
+  'SluiceMoveRequest: unknown to Kafka': 'only for controllers that announce it',
+  'SluiceMoveResponse: unknown to Kafka': 'only for the request above',
   'SluiceReplicateRequest: unknown to Kafka': 'only for brokers that announce it',
   'SluiceReplicateResponse: unknown to Kafka': 'only for the request above',
   'ListConfigResourcesRequest.clientMetrics: unknown to Kafka': 'a tagged field, which other brokers skip',

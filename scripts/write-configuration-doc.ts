@@ -3,6 +3,7 @@ import { DEFAULT_DATA_DIRECTORY } from '../src/cli/commands/start/configuration.
 import { openListener } from '../src/cli/commands/start/listener-flags.ts';
 import { brokerOptions, IGNORED_FAMILIES } from '../src/config/broker-options.ts';
 import { describeAllowed, type Option } from '../src/config/option.ts';
+import { balancerOptions } from '../src/config/options/balancer.ts';
 import { coordinationOptions } from '../src/config/options/coordination.ts';
 import { delegationTokenOptions } from '../src/config/options/delegation-tokens.ts';
 import { httpOptions } from '../src/config/options/http.ts';
@@ -26,6 +27,7 @@ const SECTIONS: readonly (readonly [string, Readonly<Record<string, Option>>])[]
   ['TLS to ZooKeeper', zooKeeperTlsOptions],
   ['Logs on disk', logOptions],
   ['Replication', replicationOptions],
+  ['Balancer', balancerOptions],
   ['Groups and transactions', coordinationOptions],
 ];
 

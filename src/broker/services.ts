@@ -1,3 +1,4 @@
+import type { Balancer } from '../balancer/balancer.ts';
 import type { Clock } from '../base/clock.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig, DynamicValues } from '../config/broker-config.ts';
@@ -46,6 +47,7 @@ export interface BrokerServices {
   readonly addressTickets: AddressTickets;
   readonly quorum: MetadataQuorum;
   readonly controller: Controller;
+  readonly balancer: Balancer;
   readonly topics: TopicLookup;
   readonly topicCreation: TopicCreation;
   readonly producerIds: ProducerIds;

@@ -1,5 +1,6 @@
 /** All broker options by name, their synonyms, and the options of Kafka that are ignored. */
 import type { Option, ValueOf } from './option.ts';
+import { balancerOptions } from './options/balancer.ts';
 import { coordinationOptions } from './options/coordination.ts';
 import { delegationTokenOptions } from './options/delegation-tokens.ts';
 import { httpOptions } from './options/http.ts';
@@ -18,6 +19,7 @@ export const brokerOptions = {
   ...httpOptions,
   ...logOptions,
   ...replicationOptions,
+  ...balancerOptions,
   ...coordinationOptions,
   ...saslOptions,
   ...tlsOptions,

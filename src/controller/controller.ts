@@ -57,6 +57,7 @@ import type {
   ListPartitionReassignmentsResponse,
 } from '../protocol/apis/list-partition-reassignments.ts';
 import type { RenewDelegationTokenRequest } from '../protocol/apis/renew-delegation-token.ts';
+import type { SluiceMoveRequest, SluiceMoveResponse } from '../protocol/apis/sluice-move.ts';
 import type { UnregisterBrokerRequest, UnregisterBrokerResponse } from '../protocol/apis/unregister-broker.ts';
 import type {
   UnregisterControllerRequest,
@@ -68,6 +69,7 @@ import type { Principal } from '../security/principal.ts';
 import { createAcls, createAclsErrorResponse, deleteAcls, deleteAclsErrorResponse } from './acls.ts';
 import { alterPartition, alterPartitionErrorResponse } from './alter-partition.ts';
 import { type ApiError, apiErrorOf, isApiError } from './api-error.ts';
+import { applyBalancerMoves, balancerMovesErrorResponse } from './balancer-moves.ts';
 import { brokerHeartbeat, type HeartbeatOutcome } from './broker-heartbeat.ts';
 import { BrokerSessions } from './broker-sessions.ts';
 import { type AddressNames, alterClientQuotas, alterClientQuotasErrorResponse } from './client-quotas.ts';
@@ -333,6 +335,11 @@ export class Controller {
       (image) => ({ records: [], result: listPartitionReassignments(image, request) }),
       (error) => ({ ...error, topics: [] }),
     );
+  }
+
+  applyBalancerMoves(request: SluiceMoveRequest): Promise<SluiceMoveResponse> {
+    const config = this.#config();
+    return this.#respond((image) => applyBalancerMoves(image, request, config), balancerMovesErrorResponse);
   }
 
   electLeaders(request: ElectLeadersRequest): Promise<ElectLeadersResponse> {

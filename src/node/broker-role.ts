@@ -74,6 +74,14 @@ export class BrokerRole {
     this.#services.producerIds.start();
     this.#monitorIsolation();
     this.#monitorController();
+    this.#startBalancer();
+  }
+
+  #startBalancer(): void {
+    const { balancer, quorum } = this.#services;
+    this.#node.lifecycle.onStop(() => balancer.close());
+    quorum.subscribe(() => balancer.onMetadataUpdate());
+    balancer.onMetadataUpdate();
   }
 
   #createMembership(): ClusterMembership {

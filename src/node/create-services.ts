@@ -1,5 +1,7 @@
 /** Builds the services that request handlers use, and connects them. */
 
+import { Balancer } from '../balancer/balancer.ts';
+import { localLoad } from '../balancer/local-load.ts';
 import { AccessControl } from '../broker/access-control.ts';
 import { RequestAudit } from '../broker/audit/request-audit.ts';
 import { AddressTickets } from '../broker/authentication/address-tickets.ts';
@@ -27,6 +29,7 @@ import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { RequestHandler } from '../network/connection.ts';
 import { alterPartition } from '../protocol/apis/alter-partition.ts';
+import { sluiceMove } from '../protocol/apis/sluice-move.ts';
 import type { TopicLookup } from '../replication/replicas.ts';
 import { Replication } from '../replication/replication.ts';
 import { createCoordinators } from './coordinators.ts';
@@ -79,6 +82,7 @@ export function createServices(
     addressTickets: new AddressTickets(brokerId, { random, brokers: nodes.brokers }),
     quorum,
     controller: role.controller,
+    balancer: createBalancer(context, quorum, replication, gateway),
     topics,
     topicCreation: new TopicCreation({ config }, { createTopics }),
     producerIds,
@@ -213,6 +217,31 @@ function createReplication(
   );
   lifecycle.onStop(() => replication.stop());
   return replication;
+}
+
+function createBalancer(
+  { nodeId: brokerId, brokerEpoch, config, clock, logger, auditLog, logs, nodes }: NodeContext,
+  quorum: MetadataQuorum,
+  { replicas }: Replication,
+  gateway: ControllerGateway,
+): Balancer {
+  const actor = { user: null, host: 'itself', listener: 'itself', clientId: 'balancer' };
+  return new Balancer(
+    { brokerId },
+    {
+      clock,
+      logger,
+      config,
+      image: () => quorum.image(),
+      brokers: nodes.brokers,
+      ownLoad: () => localLoad(logs, replicas, config()),
+      sendMoves: (moves) => gateway.request(sluiceMove, { brokerId, brokerEpoch: brokerEpoch(), moves }),
+      audit: (resourceName, details) => {
+        const event = { action: 'Balance', outcome: 'done', resourceType: 'topic', resourceName } as const;
+        auditLog.record(actor, { ...event, details: () => details });
+      },
+    },
+  );
 }
 
 function createProducerIds(context: NodeContext, gateway: ControllerGateway): ProducerIds {

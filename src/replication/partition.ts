@@ -39,7 +39,7 @@ import type {
   ServedPartition,
   Verified,
 } from './served-partition.ts';
-import { TopicStatistics } from './statistics.ts';
+import { ClientTraffic, TopicStatistics } from './statistics.ts';
 import { NO_THROTTLE, type PartitionThrottle } from './throttle.ts';
 
 export interface PartitionOptions {
@@ -78,6 +78,7 @@ export class Partition implements ServedPartition {
   #deletionWaits: CommitWaits | undefined;
   #minInSyncReplicas: number;
   throttle: PartitionThrottle;
+  readonly traffic = new ClientTraffic();
   readonly #statistics: TopicStatistics;
   /** The partition is no longer assigned to this broker. */
   #isRemoved = false;
@@ -223,10 +224,12 @@ export class Partition implements ServedPartition {
     const outcome = this.#append(batches, options, requiredAcks);
     const statistics = this.#statistics;
     statistics.produceRequests++;
+    this.traffic.requests++;
     if (!outcome.ok) statistics.failedProduceRequests++;
     else if (!outcome.duplicate) {
       statistics.recordsIn += outcome.lastOffset - outcome.firstOffset + 1;
       statistics.bytesIn += batches.length;
+      this.traffic.bytesIn += batches.length;
     }
     return outcome;
   }

@@ -12,7 +12,7 @@ import { Partition } from './partition.ts';
 import type { PartitionState } from './partition-state.ts';
 import type { ServedPartitions } from './served-partition.ts';
 import type { ReplicaStatistics } from './statistics.ts';
-import { isThrottled, type PartitionThrottle } from './throttle.ts';
+import { isThrottled, type PartitionThrottle, type ReplicationThrottle } from './throttle.ts';
 
 /** The part of a topic's configuration that its replicas use. */
 export interface ReplicaConfig {
@@ -49,6 +49,8 @@ export interface ReplicasDependencies {
   readonly fetchers: Fetchers;
   /** The throttles that all throttled replicas of this broker share. */
   readonly throttle: PartitionThrottle;
+  /** The throttle of a replica that this broker copies for the balancer; undefined for all others. */
+  readonly balancerThrottle?: (partition: TopicPartition) => ReplicationThrottle | undefined;
   readonly statistics: ReplicaStatistics;
 }
 
@@ -93,6 +95,7 @@ export class Replicas implements ServedPartitions {
   readonly #environment: LeaderEnvironment;
   readonly #fetchers: Fetchers;
   readonly #throttle: PartitionThrottle;
+  readonly #balancerThrottle: ReplicasDependencies['balancerThrottle'];
   #pending: PendingPartition[] = [];
   #creationsThisTurn = 0;
   #isCreationScheduled = false;
@@ -111,6 +114,7 @@ export class Replicas implements ServedPartitions {
     this.#clock = dependencies.clock;
     this.#environment = dependencies.environment;
     this.#fetchers = dependencies.fetchers;
+    this.#balancerThrottle = dependencies.balancerThrottle;
     this.#throttle = dependencies.throttle;
     this.statistics = dependencies.statistics;
   }
@@ -235,7 +239,7 @@ export class Replicas implements ServedPartitions {
         state,
         minInSyncReplicas: config.minInSyncReplicas,
         highWatermark: this.#logs.checkpointedHighWatermark(id) ?? 0,
-        throttle: this.#throttleOf(id.partition, config),
+        throttle: this.#throttleOf(id, config),
         statistics: this.statistics.topic(id.topic),
       },
       this.#environment,
@@ -311,11 +315,13 @@ export class Replicas implements ServedPartitions {
     this.#pending = [];
   }
 
-  #throttleOf(partition: number, { throttledLeaders, throttledFollowers }: ReplicaConfig): PartitionThrottle {
+  #throttleOf(id: TopicPartition, { throttledLeaders, throttledFollowers }: ReplicaConfig): PartitionThrottle {
     const { leader, follower } = this.#throttle;
     return {
-      leader: isThrottled(throttledLeaders, partition, this.#brokerId) ? leader : undefined,
-      follower: isThrottled(throttledFollowers, partition, this.#brokerId) ? follower : undefined,
+      leader: isThrottled(throttledLeaders, id.partition, this.#brokerId) ? leader : undefined,
+      follower:
+        this.#balancerThrottle?.(id) ??
+        (isThrottled(throttledFollowers, id.partition, this.#brokerId) ? follower : undefined),
     };
   }
 
@@ -333,7 +339,7 @@ export class Replicas implements ServedPartitions {
         continue;
       }
       partition.log.setConfig(config.log);
-      partition.throttle = this.#throttleOf(partition.partition, config);
+      partition.throttle = this.#throttleOf(partition, config);
       partition.setMinInSyncReplicas(config.minInSyncReplicas);
     }
   }

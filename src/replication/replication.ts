@@ -7,6 +7,7 @@ import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';
 import type { NodeConnection } from '../network/nodes/node-connection.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import { applyDelta, applyImage } from './apply-metadata.ts';
+import { balancerThrottle } from './balancer-throttle.ts';
 import type { FetcherSettings } from './fetcher/fetcher-dependencies.ts';
 import { FetcherPool } from './fetcher/fetcher-pool.ts';
 import { type AlterPartition, IsrProposalQueue } from './isr-proposals.ts';
@@ -79,6 +80,7 @@ export class Replication {
         fetchers: this.#fetchers,
         environment: this.#leaderEnvironment(),
         statistics: this.#statistics,
+        balancerThrottle: balancerThrottle(brokerId, config, (limit) => this.#throttle(limit)),
         throttle: {
           leader: this.#throttle(() => config().get('leader.replication.throttled.rate')),
           follower: this.#throttle(() => config().get('follower.replication.throttled.rate')),

@@ -13,6 +13,7 @@ import type { VerificationRequest } from '../storage/producers/transaction-verif
 import type { CommitWait } from './commit-waits.ts';
 import type { OffsetLookup } from './offset-lookup.ts';
 import type { FetchParams, Isolation, PartitionFetch, ReadLimits, ReadResult } from './partition-fetch.ts';
+import type { ClientTraffic } from './statistics.ts';
 
 export interface ServedPartition extends TopicPartition {
   readonly startOffset: Offset;
@@ -20,6 +21,7 @@ export interface ServedPartition extends TopicPartition {
   readonly highWatermark: Offset;
   /** The first offset of an open transaction, or the high watermark. `read_committed` consumers read the records below it. */
   readonly lastStableOffset: Offset;
+  readonly traffic: ClientTraffic;
 
   /**
    * Checks the batches and assigns their offsets before it returns, so records are in the order of the calls. With

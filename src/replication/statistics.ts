@@ -12,6 +12,14 @@ export class TopicStatistics {
   failedFetchRequests = 0;
 }
 
+/** What clients have asked of one replica since it was opened. The balancer computes rates from it. */
+export class ClientTraffic {
+  bytesIn = 0;
+  bytesOut = 0;
+  /** Appends, and fetches that returned records. */
+  requests = 0;
+}
+
 export class ReplicaStatistics {
   readonly topics = new Map<string, TopicStatistics>();
   isrShrinks = 0;

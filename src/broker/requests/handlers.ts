@@ -71,6 +71,7 @@ import {
 } from './handlers/quorum-peers.ts';
 import { handleAddRaftVoter, handleRemoveRaftVoter } from './handlers/raft-voters.ts';
 import { handleSaslAuthenticate, handleSaslHandshake } from './handlers/sasl.ts';
+import { handleSluiceMove } from './handlers/sluice-move.ts';
 import { handleSluiceQuery } from './handlers/sluice-query.ts';
 import { handleSluiceReplicate } from './handlers/sluice-replicate.ts';
 import { handleSyncGroup } from './handlers/sync-group.ts';
@@ -160,6 +161,7 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleDescribeQuorum,
   handleSluiceQuery,
   handleSluiceReplicate,
+  handleSluiceMove,
 ];
 
 export function createHandlers(services: BrokerServices): Handler[] {

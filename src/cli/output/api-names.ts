@@ -1,3 +1,4 @@
+import { sluiceMove } from '../../protocol/apis/sluice-move.ts';
 import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
 import { sluiceReplicate } from '../../protocol/apis/sluice-replicate.ts';
 
@@ -102,6 +103,7 @@ export const API_NAMES: readonly string[] = [
 
 export function apiName(key: number): string {
   if (key === sluiceQuery.key) return sluiceQuery.name;
+  if (key === sluiceMove.key) return sluiceMove.name;
   if (key === sluiceReplicate.key) return sluiceReplicate.name;
   return API_NAMES[key] ?? `Unknown(${key})`;
 }

@@ -39,6 +39,8 @@ export interface JsonOutput {
 const value = (shape: Shape): JsonOutput => ({ kind: 'value', shape });
 const lines = (shape: Shape): JsonOutput => ({ kind: 'lines', shape });
 
+const BROKER_LOAD = { storedBytes: 'number', bytesPerSecond: 'number', requestsPerSecond: 'number' } as const;
+
 const GROUP_LAG = {
   group: 'string',
   topic: 'string',
@@ -431,6 +433,26 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   'cluster rebalance --cancel': value([{ topic: 'string', partition: 'number', cancelled: 'boolean' }]),
   'cluster drain': value(MOVES),
   'cluster reassign': value(MOVES),
+  'cluster balancer': value({
+    enabled: 'boolean',
+    broker: 'number',
+    throttleBytesPerSecond: 'number',
+    measuredMs: 'number',
+    notes: ['string'],
+    brokers: [{ broker: 'number', state: 'string', now: BROKER_LOAD, planned: BROKER_LOAD }],
+    moves: [
+      {
+        topic: 'string',
+        partition: 'number',
+        kind: 'string',
+        from: 'number',
+        to: 'number',
+        bytes: 'number',
+        running: 'boolean',
+        reason: 'string',
+      },
+    ],
+  }),
   'cluster reassignments': value([
     { topic: 'string', partition: 'number', replicas: ['number'], adding: ['number'], removing: ['number'] },
   ]),

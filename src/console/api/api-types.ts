@@ -459,6 +459,43 @@ export interface BrokerReplica extends TopicPartition {
 
 // Reassignments
 
+/** `GET /api/balancer`; null if the cluster has none. One that is off has brokers and moves only with `?preview=true`. */
+export interface Balancer {
+  readonly enabled: boolean;
+  /** The broker that has made the plan. */
+  readonly broker: number;
+  readonly throttleBytesPerSecond: number;
+  /** The time over which the rates were measured. */
+  readonly measuredMs: number;
+  readonly notes: readonly string[];
+  readonly brokers: readonly BalancedBroker[];
+  readonly moves: readonly BalancerMove[];
+}
+
+export interface BalancedBroker {
+  readonly broker: number;
+  /** `up`, `away`, `excluded` or `unknown` */
+  readonly state: string;
+  readonly now: BrokerLoad;
+  readonly planned: BrokerLoad;
+}
+
+export interface BrokerLoad {
+  readonly storedBytes: number;
+  readonly bytesPerSecond: number;
+  readonly requestsPerSecond: number;
+}
+
+export interface BalancerMove extends TopicPartition {
+  /** `leader` or `copy` */
+  readonly kind: string;
+  readonly from: number;
+  readonly to: number;
+  readonly bytes: number;
+  readonly running: boolean;
+  readonly reason: string;
+}
+
 /** `GET /api/reassignments` responds with a list. */
 export interface Reassignment extends TopicPartition {
   readonly replicas: readonly number[];

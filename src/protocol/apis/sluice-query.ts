@@ -4,6 +4,7 @@ import {
   array,
   bool,
   bytes,
+  type DecodedFields,
   type Encodable,
   float64,
   int16,
@@ -15,7 +16,7 @@ import {
 } from '../schema.ts';
 
 /** Each field that does not have its default asks for one field of the response. */
-const request = message('SluiceQueryRequest', '0', '0+', {
+const request = message('SluiceQueryRequest', '0-1', '0+', {
   wantsConsoleSample: bool('0+', { default: false }),
   /** Asks for `clients`, with the last values of these metrics. */
   clientMetrics: array('0+', string('0+'), { nullable: '0+', default: null }),
@@ -28,7 +29,53 @@ const request = message('SluiceQueryRequest', '0', '0+', {
     { issuer: int32('0+'), secret: bytes('0+'), isFromBroker: bool('0+') },
     { nullable: '0+', default: null },
   ),
+  wantsLoad: bool('1+', { default: false }),
+  wantsBalancer: bool('1+', { default: false }),
+  /** With `wantsBalancer`: a balancer that is off measures for a moment, and plans. */
+  wantsPreview: bool('1+', { default: false }),
 });
+
+/** An online log directory. The counters of a replica start at 0 when the broker opens it. */
+const DISK = {
+  totalBytes: int64('1+'),
+  usableBytes: int64('1+'),
+  isCordoned: bool('1+'),
+  replicas: array('1+', {
+    topic: string('1+'),
+    partition: int32('1+'),
+    bytes: int64('1+'),
+    bytesIn: float64('1+'),
+    bytesOut: float64('1+'),
+    requests: float64('1+'),
+  }),
+};
+
+const LOAD = { storedBytes: int64('1+'), bytesPerSecond: int64('1+'), requestsPerSecond: int64('1+') };
+
+const BALANCER = {
+  enabled: bool('1+'),
+  broker: int32('1+'),
+  throttleBytesPerSecond: int64('1+'),
+  /** The time over which the rates were measured. */
+  measuredMs: int64('1+'),
+  notes: array('1+', string('1+')),
+  brokers: array('1+', {
+    broker: int32('1+'),
+    state: string('1+'),
+    now: struct('1+', LOAD),
+    planned: struct('1+', LOAD),
+  }),
+  moves: array('1+', {
+    topic: string('1+'),
+    partition: int32('1+'),
+    kind: string('1+'),
+    from: int32('1+'),
+    to: int32('1+'),
+    bytes: int64('1+'),
+    running: bool('1+'),
+    reason: string('1+'),
+  }),
+};
 
 /** A client that sends its metrics to the broker (KIP-714). */
 export const MEASURED_CLIENT = {
@@ -43,7 +90,7 @@ export const MEASURED_CLIENT = {
   values: array('0+', float64('0+')),
 };
 
-const response = message('SluiceQueryResponse', '0', '0+', {
+const response = message('SluiceQueryResponse', '0-1', '0+', {
   throttleTimeMs: int32('0+'),
   errorCode: int16('0+'),
   /** A frame as in src/console/history/frames.ts; null if this broker takes no samples. */
@@ -51,9 +98,13 @@ const response = message('SluiceQueryResponse', '0', '0+', {
   clients: array('0+', MEASURED_CLIENT, { nullable: '0+', default: null }),
   /** Null if the ticket is not valid. */
   ticketAddress: string('0+', { nullable: '0+', default: null }),
+  disks: array('1+', DISK, { nullable: '1+', default: null }),
+  balancer: struct('1+', BALANCER, { nullable: '1+', default: null }),
 });
 
 /** The key is "SL" in ASCII, far from those of Kafka and of other brokers. */
 export const sluiceQuery = api({ key: 0x534c, name: 'SluiceQuery', request, response });
 
+export type DiskLoad = DecodedFields<typeof DISK>;
+export type BalancerReport = DecodedFields<typeof BALANCER>;
 export type SluiceQueryResponse = Encodable<typeof response>;

@@ -274,7 +274,11 @@ function replicaSelectorFor(
 function countBytesSent(included: readonly FetchedPartition[], { replicas }: BrokerServices): void {
   for (const { result, source } of included) {
     const { records } = result!;
-    if (records !== undefined) replicas.statistics.topic((source as ServedPartition).topic).bytesOut += records.length;
+    if (records === undefined || records.length === 0) continue;
+    const { topic, traffic } = source as ServedPartition;
+    replicas.statistics.topic(topic).bytesOut += records.length;
+    traffic.bytesOut += records.length;
+    traffic.requests++;
   }
 }
 

@@ -1,4 +1,4 @@
-/** SluiceQuery (21324), version 0: what the web console needs from a broker and Kafka's APIs do not have. */
+/** SluiceQuery (21324), versions 0-1: what the web console and the balancer need from a broker and Kafka's APIs do not have. */
 
 import { type SluiceQueryResponse, sluiceQuery } from '../../../protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
@@ -15,21 +15,30 @@ const RIGHTS = [
   // The sample consists of what DescribeLogDirs and ListOffsets return.
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsConsoleSample'] === true }),
   onCluster(Operation.describeConfigs, { appliesTo: (request) => request['clientMetrics'] !== null }),
+  onCluster(Operation.clusterAction, { appliesTo: (request) => request['wantsLoad'] === true }),
+  // Like DescribeLogDirs and ListPartitionReassignments, it names partitions of all topics.
+  onCluster(Operation.describe, { appliesTo: (request) => request['wantsBalancer'] === true }),
 ];
 
 export const handleSluiceQuery = (services: BrokerServices) =>
   handler(
     sluiceQuery,
     RIGHTS,
-    async ({ wantsConsoleSample, clientMetrics, addressTicket }, { connection }): Promise<SluiceQueryResponse> => {
+    async (request, { connection }): Promise<SluiceQueryResponse> => {
+      const { wantsConsoleSample, clientMetrics, addressTicket, wantsLoad, wantsBalancer, wantsPreview } = request;
       // Only tickets are handled while the broker serves no clients, because its ACLs may be out of date.
-      if ((wantsConsoleSample || clientMetrics !== null) && !services.servingGate.isOpen) {
+      if (
+        (wantsConsoleSample || clientMetrics !== null || wantsLoad || wantsBalancer) &&
+        !services.servingGate.isOpen
+      ) {
         return { errorCode: ErrorCode.BROKER_NOT_AVAILABLE };
       }
       const tickets = services.addressTickets;
       return {
         consoleSample: wantsConsoleSample ? (services.consoleSample() ?? null) : null,
         ...(clientMetrics && clientsWith(clientMetrics, services)),
+        disks: wantsLoad ? await services.balancer.ownLoad() : null,
+        balancer: wantsBalancer ? await services.balancer.report({ wantsPreview }) : null,
         ticketAddress:
           addressTicket &&
           (addressTicket.isFromBroker

@@ -105,6 +105,13 @@ function addReassignmentCommands(command: AddCommand): void {
       await reassign(options);
     });
 
+  command('balancer', 'show the load of the brokers and what the balancer moves, or would move if it were on').action(
+    async (options: ClientOptions) => {
+      const { describeBalancer } = await import('./balancer.ts');
+      await describeBalancer(options);
+    },
+  );
+
   command('reassignments', 'list the reassignments in progress').action(async (options: ClientOptions) => {
     const { listReassignments } = await import('./reassignments.ts');
     await listReassignments(options);

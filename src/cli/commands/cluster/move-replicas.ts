@@ -5,6 +5,7 @@
 import { SluiceError } from '../../../base/errors.ts';
 import { type BrokerId, partitionName } from '../../../base/units.ts';
 import { Admin } from '../../../client/admin/admin.ts';
+import { balancerReport } from '../../../client/admin/balancer.ts';
 import { type ClusterState, readClusterState } from '../../../client/admin/cluster-state.ts';
 import type { PlannedMove, RebalancePlan } from '../../../client/admin/rebalance-plan.ts';
 import {
@@ -14,6 +15,7 @@ import {
   removeThrottle,
   startMoves,
 } from '../../../client/admin/replica-moves.ts';
+import type { Cluster } from '../../../client/cluster.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { byteCount } from '../../input/arguments.ts';
@@ -30,6 +32,9 @@ export interface MoveOptions extends ClientOptions {
   readonly throttle?: string;
 }
 
+/** A warning must not hold up the command. */
+const BALANCER_TIMEOUT_MS = 2000;
+
 /** `drainedId` is the broker that has no replicas at the end, if the command drains one. */
 export async function moveReplicas(
   options: MoveOptions,
@@ -40,6 +45,7 @@ export async function moveReplicas(
   await using cluster = await openCluster(options, 'sluice-cluster');
   const admin = new Admin(cluster);
   if (options.cancel) return await cancelReassignments(admin, options);
+  await warnOfBalancer(cluster, drainedId);
   const ongoing = await admin.ongoingReassignments();
   if (ongoing.length > 0) return await followOngoing(admin, ongoing.length, options, drainedId);
   const state = await readClusterState(admin);
@@ -58,6 +64,19 @@ export async function moveReplicas(
   if (options.watch) await watchUntilMoved(admin, drainedId);
   else if (moves.length > 0) printMessage('The reassignment has started. Run the command with --watch to follow it.');
   else if (drainedId !== undefined) await checkDrained(admin, drainedId);
+}
+
+async function warnOfBalancer(cluster: Cluster, drainedId: BrokerId | undefined): Promise<void> {
+  const report = await balancerReport(cluster, { signal: AbortSignal.timeout(BALANCER_TIMEOUT_MS) }).catch(
+    () => undefined,
+  );
+  if (report?.enabled !== true) return;
+  if (report.brokers.some(({ broker, state }) => broker === drainedId && state === 'excluded')) return;
+  const exclude =
+    drainedId === undefined
+      ? 'the topics in sluice.balancer.excluded.topics'
+      : `broker ${drainedId} in sluice.balancer.excluded.brokers`;
+  printMessage(`The balancer is on and may move replicas back. To prevent that, name ${exclude}.`);
 }
 
 /** A new plan would conflict with a reassignment in progress, so the command only watches that one, or fails. */

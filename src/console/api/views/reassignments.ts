@@ -3,6 +3,7 @@
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import { partitionName } from '../../../base/units.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
+import { balancerReport } from '../../../client/admin/balancer.ts';
 import type { LogDirectory } from '../../../client/admin/brokers.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { planRebalance } from '../../../client/admin/rebalance-plan.ts';
@@ -10,14 +11,19 @@ import { newReplicas, removeThrottle } from '../../../client/admin/replica-moves
 import { either, fields, listOf, oneOf, text, wholeNumber } from '../../../client/arguments.ts';
 import { invalidRequest } from '../../../http/request-error.ts';
 import { checkedBody } from '../../../http/validation.ts';
-import type { Done, PlannedMove, Reassignment, ReassignRequest } from '../api-types.ts';
+import type { Balancer, Done, PlannedMove, Reassignment, ReassignRequest } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 export const reassignmentRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/reassignments', handle: listReassignments },
   { method: 'POST', path: '/api/reassignments', handle: reassign },
   { method: 'GET', path: '/api/topics/:name/replica-plan', handle: planReplicas },
+  { method: 'GET', path: '/api/balancer', handle: describeBalancer },
 ];
+
+async function describeBalancer({ cluster, query, signal }: ApiRequest): Promise<Balancer | null> {
+  return (await balancerReport(cluster, { wantsPreview: query.get('preview') === 'true', signal })) ?? null;
+}
 
 async function listReassignments({ admin }: ApiRequest): Promise<Reassignment[]> {
   const ongoing = await admin.ongoingReassignments();

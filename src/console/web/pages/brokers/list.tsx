@@ -10,6 +10,7 @@ import { Badge, Link, Name, Tag } from '../../components/text.tsx';
 import { formatBytes, formatCount } from '../../model/format.ts';
 import { buildUrl } from '../../model/url.ts';
 import { DiskUse } from '../overview.tsx';
+import { BalancerSection } from './balancer.tsx';
 import { ChooseTopicDialog } from './choose-topic.tsx';
 import { ReassignDialog } from './reassign.tsx';
 import { Reassignments } from './reassignments.tsx';
@@ -84,6 +85,7 @@ export function BrokersPage() {
         )}
       </Loaded>
       <Reassignments />
+      <BalancerSection />
       {isChoosing && (
         <ChooseTopicDialog
           title="Move replicas"

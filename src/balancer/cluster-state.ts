@@ -1,0 +1,75 @@
+/** Joins the metadata and the measurements to the input of the planner. */
+import { type BrokerId, partitionName } from '../base/units.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { isReassigning } from '../controller/reassignments.ts';
+import { withHost } from '../controller/replica-hosts.ts';
+import { runningCopies } from '../metadata/balancer-copies.ts';
+import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';
+import type { BrokerState, ClusterState, PartitionState } from './cluster-model.ts';
+import type { LoadMeter } from './load-meter.ts';
+import type { BalancerSettings } from './settings.ts';
+
+export interface Observations {
+  readonly image: MetadataImage;
+  readonly config: BrokerConfig;
+  readonly settings: BalancerSettings;
+  readonly meter: LoadMeter;
+  /** For how long a broker that is not active has been away. */
+  readonly awayMs: (id: BrokerId) => number;
+  readonly isResting: (partition: string) => boolean;
+}
+
+export function clusterStateOf(observations: Observations): ClusterState {
+  const { image, settings, meter, isResting } = observations;
+  const partitions: PartitionState[] = [];
+  const ids = new Set([...image.brokers.keys()].filter((id) => isActiveBroker(image, id)));
+  let reassignments = 0;
+  for (const { name: topic, partitions: states } of image.topics.byName.values()) {
+    for (const [partition, state] of states.entries()) {
+      const { isr, leader, addingReplicas: adding, removingReplicas: removing } = state;
+      const name = partitionName(topic, partition);
+      const sizes = isr.flatMap((id) => meter.brokers.get(id)?.replicas.get(name)?.bytes ?? []);
+      const rates = meter.perSecond(name);
+      for (const id of state.replicas) ids.add(id);
+      if (isReassigning(state)) reassignments++;
+      partitions.push({
+        topic,
+        partition,
+        name,
+        replicas: state.replicas.filter((id) => !removing.includes(id)),
+        isr,
+        leader,
+        adding,
+        removing,
+        moves: settings.excludedTopics.has(topic) ? 'never' : isResting(name) ? 'for repairs' : 'freely',
+        bytes: sizes.length === 0 ? undefined : Math.max(...sizes),
+        bytesInPerSecond: rates.bytesIn,
+        bytesOutPerSecond: rates.bytesOut,
+        requestsPerSecond: rates.requests,
+      });
+    }
+  }
+  const brokers = [...ids].sort((a, b) => a - b).map((id) => brokerStateOf(id, observations));
+  const wait = reassignments > runningCopies(image).length ? 'a reassignment of an operator is in progress' : undefined;
+  return { brokers, partitions, wait };
+}
+
+function brokerStateOf(id: BrokerId, { image, config, settings, meter, awayMs }: Observations): BrokerState {
+  const broker = image.brokers.get(id);
+  const isActive = isActiveBroker(image, id);
+  const disks = (isActive ? meter.brokers.get(id) : undefined)?.disks.map((disk) => ({
+    totalBytes: disk.totalBytes,
+    usedBytes: disk.totalBytes - disk.usableBytes,
+    isCordoned: disk.isCordoned,
+    partitions: new Set(disk.replicas.map(({ topic, partition }) => partitionName(topic, partition))),
+  }));
+  return {
+    id,
+    rack: broker?.rack ?? null,
+    host: broker?.endpoints[0]?.host ?? `broker ${id}`,
+    isHostExclusive: broker !== undefined && withHost(broker, config).host !== undefined,
+    isExcluded: settings.excludedBrokers.has(id) || disks?.every(({ isCordoned }) => isCordoned) === true,
+    awayMs: isActive ? undefined : awayMs(id),
+    disks,
+  };
+}

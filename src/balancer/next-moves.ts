@@ -1,0 +1,37 @@
+/** Decides which part of a plan starts now, and which running copies are given up. */
+import { directoryOf, isOnlineDirectory } from '../controller/log-directories.ts';
+import type { BalancerCopy } from '../metadata/balancer-copies.ts';
+import { isActiveBroker, type MetadataImage, NO_LEADER } from '../metadata/image.ts';
+import type { Move } from './cluster-model.ts';
+import type { LoadMeter } from './load-meter.ts';
+import type { BalancerSettings } from './settings.ts';
+
+/** The clients of each partition pause for a moment when its leader changes. */
+const MAX_LEADER_MOVES_PER_ROUND = 20;
+
+/** The beginning of the plan, because each move assumes the earlier ones. Leaders need not wait for copies. */
+export function nextMoves(planned: readonly Move[], freeCopies: number): Move[] {
+  const leaders = planned.filter(({ kind }) => kind === 'leader');
+  const ready = leaders.length > MAX_LEADER_MOVES_PER_ROUND ? planned.slice(0, planned.indexOf(leaders[0]!)) : planned;
+  const copies = ready.filter(({ kind }) => kind === 'copy');
+  return [...copies.slice(0, Math.max(0, freeCopies)), ...leaders.slice(0, MAX_LEADER_MOVES_PER_ROUND)];
+}
+
+/** Undefined if the copy can go on. */
+export function reasonToCancel(
+  { topic, partition, to }: BalancerCopy,
+  { image, settings, meter }: { image: MetadataImage; settings: BalancerSettings; meter: LoadMeter },
+): string | undefined {
+  const state = image.topics.byName.get(topic)!.partitions[partition]!;
+  if (!settings.isEnabled) return 'the balancer was turned off';
+  if (settings.excludedTopics.has(topic)) return 'its topic is excluded';
+  if (settings.excludedBrokers.has(to)) return `broker ${to} is excluded`;
+  if (!isActiveBroker(image, to)) return `broker ${to} is away`;
+  if (state.leader === NO_LEADER) return 'it has no leader to copy from';
+  if (!isOnlineDirectory(image, to, directoryOf(state, to))) return `its directory on broker ${to} has failed`;
+  const disk = meter.brokers
+    .get(to)
+    ?.disks.find(({ replicas }) => replicas.some((each) => each.topic === topic && each.partition === partition));
+  const isFull = disk !== undefined && 100 * (1 - disk.usableBytes / disk.totalBytes) > settings.maxDiskPercent;
+  return isFull ? `its disk on broker ${to} is more than ${settings.maxDiskPercent}% full` : undefined;
+}

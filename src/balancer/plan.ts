@@ -1,0 +1,156 @@
+/**
+ * Plans moves, the most urgent first: replicas of brokers that stay away, replicas on full disks, replicas that share a rack,
+ * and then the balance of the load. A plan is a pure function of the state of the cluster.
+ */
+import { formatCounted } from '../base/quantities.ts';
+import type { BrokerId } from '../base/units.ts';
+import {
+  type BrokerState,
+  ClusterModel,
+  type ClusterState,
+  type Load,
+  type Move,
+  type PartitionState,
+  type PlanSettings,
+  type Step,
+  sumOf,
+} from './cluster-model.ts';
+import { evenOut, unevenLoads } from './even-out.ts';
+
+export interface Plan {
+  /** Each move assumes the earlier ones. */
+  readonly moves: readonly Move[];
+  /** What the plan leaves undone, and why. */
+  readonly notes: readonly string[];
+  readonly brokers: readonly { readonly state: BrokerState; readonly now: Load; readonly planned: Load }[];
+}
+
+/** The next plan continues where this one ends. */
+export const MAX_PLANNED_MOVES = 200;
+
+export function planMoves(cluster: ClusterState, settings: PlanSettings): Plan {
+  const model = new ClusterModel(cluster, settings);
+  const loads = cluster.brokers.map((state) => ({ state, now: { ...model.loadOf(state.id) } }));
+  const notes = replaceAwayBrokers(model, cluster, settings);
+  const wait = reasonToWait(cluster);
+  if (wait === undefined) {
+    notes.push(...relieveDisks(model, cluster, settings));
+    spreadOverRacks(model, cluster);
+    evenOut(model, cluster.partitions, MAX_PLANNED_MOVES);
+    if (model.moves.length === 0) notes.push(...unevenLoads(model));
+  } else notes.push(`Balancing waits: ${wait}.`);
+  if (isFull(model)) notes.push(`More moves may follow these ${MAX_PLANNED_MOVES}.`);
+  const brokers = loads.map((each) => ({ ...each, planned: model.loadOf(each.state.id) }));
+  return { moves: model.moves, notes, brokers };
+}
+
+const isFull = ({ moves }: ClusterModel): boolean => moves.length >= MAX_PLANNED_MOVES;
+
+/** The loads say little while a broker is missing from them. */
+function reasonToWait({ brokers, wait }: ClusterState): string | undefined {
+  const away = brokers.find(({ awayMs }) => awayMs !== undefined);
+  if (away !== undefined) return `broker ${away.id} is away`;
+  const unknown = brokers.find(({ disks }) => disks === undefined);
+  if (unknown === undefined) return wait;
+  return `broker ${unknown.id} does not report its load; it is unreachable, Apache Kafka, or an older Sluice`;
+}
+
+function replaceAwayBrokers(
+  model: ClusterModel,
+  { brokers, partitions }: ClusterState,
+  settings: PlanSettings,
+): string[] {
+  const away = brokers.filter(({ awayMs }) => awayMs !== undefined);
+  if (away.length === 0 || settings.maxAwayMs < 0) return [];
+  // That is rather a fault of the network than of the brokers, and the rest could not take their load.
+  if (away.length * 2 >= brokers.length) {
+    return [`No replica is replaced, because ${away.length} of ${brokers.length} brokers are away.`];
+  }
+  const notes = away
+    .filter(({ awayMs }) => awayMs! < settings.maxAwayMs)
+    .map(({ id, awayMs }) => `The replicas of broker ${id} are replaced in ${seconds(settings.maxAwayMs - awayMs!)}.`);
+  const isGone = (id: BrokerId): boolean => (model.broker(id).awayMs ?? -1) >= settings.maxAwayMs;
+  const affected = partitions.filter(({ replicas, adding }) => adding.length === 0 && replicas.some(isGone));
+  const stuck: PartitionState[] = [];
+  // Those with the fewest in-sync replicas are closest to refusing writes, or to losing records.
+  for (const partition of affected.sort((a, b) => a.isr.length - b.isr.length)) {
+    if (isFull(model)) break;
+    const from = partition.replicas.find(isGone)!;
+    const step = model.mayRepair(partition) ? bestCopy(model, partition, from, () => true) : undefined;
+    const reason = `broker ${from} stays away for more than ${seconds(settings.maxAwayMs)}`;
+    if (step === undefined) stuck.push(partition);
+    else model.apply({ ...step, cause: 'away', reason });
+  }
+  if (stuck.length > 0) {
+    const which = `${formatCounted(stuck.length, 'partition')}, such as ${stuck[0]!.name}`;
+    notes.push(`No replica can be replaced in ${which}: ${whyStuck(stuck[0]!)}.`);
+  }
+  return notes;
+}
+
+function whyStuck({ moves, leader, bytes, removing }: PartitionState): string {
+  if (moves === 'never') return 'its topic is excluded';
+  if (leader < 0) return 'it has no leader';
+  if (removing.length > 0) return 'it is being reassigned';
+  return bytes === undefined ? 'its size is unknown' : 'no other broker can take it';
+}
+
+function relieveDisks(model: ClusterModel, { partitions }: ClusterState, { maxDiskPercent }: PlanSettings): string[] {
+  const notes: string[] = [];
+  for (const { id, disks } of model.active) {
+    for (const disk of disks!) {
+      let excessBytes = disk.usedBytes - (disk.totalBytes * maxDiskPercent) / 100;
+      if (excessBytes <= 0) continue;
+      const reason = `a disk of broker ${id} is ${Math.ceil((100 * disk.usedBytes) / disk.totalBytes)}% full`;
+      const stored = partitions.filter(({ name, bytes = 0 }) => bytes > 0 && disk.partitions.has(name));
+      for (const { removing, bytes } of stored) if (removing.includes(id)) excessBytes -= bytes!;
+      for (const partition of stored.sort((a, b) => b.bytes! - a.bytes!)) {
+        if (excessBytes <= 0 || isFull(model)) break;
+        if (!partition.replicas.includes(id) || !model.mayImprove(partition)) continue;
+        const step = bestCopy(model, partition, id, (each) => model.keepsSpread(each));
+        if (step === undefined) continue;
+        model.apply({ ...step, cause: 'disk', reason });
+        excessBytes -= partition.bytes!;
+      }
+      if (excessBytes > 0 && !isFull(model))
+        notes.push(`No other broker can take enough replicas, although ${reason}.`);
+    }
+  }
+  return notes;
+}
+
+/** Replacements share a rack if a whole rack was away. */
+function spreadOverRacks(model: ClusterModel, { partitions }: ClusterState): void {
+  const racks = new Set(model.open.map(({ rack }) => rack));
+  if (racks.has(null)) return;
+  const isBetter = (step: Step): boolean => model.spreadChange(step, 'rack') > 0 && model.keepsSpread(step);
+  for (const partition of partitions) {
+    if (isFull(model)) return;
+    const used = new Set(partition.replicas.map((id) => model.broker(id).rack));
+    if (used.size >= Math.min(racks.size, partition.replicas.length) || !model.mayImprove(partition)) continue;
+    const steps = partition.replicas.map((from) => bestCopy(model, partition, from, isBetter));
+    const step = steps.findLast((each) => each !== undefined);
+    if (step === undefined) continue;
+    model.apply({ ...step, cause: 'rack', reason: `rack ${model.broker(step.from).rack} has several of its replicas` });
+  }
+}
+
+/** The target that spreads the replicas best, then the one with the least load, then the one with the fewest replicas. */
+function bestCopy(
+  model: ClusterModel,
+  partition: PartitionState,
+  from: BrokerId,
+  isAllowed: (step: Step) => boolean,
+): Step | undefined {
+  const steps = model.open.map(({ id }): Step => ({ kind: 'copy', partition, from, to: id }));
+  const byPreference = (a: Step, b: Step): number =>
+    model.spreadChange(b, 'rack') - model.spreadChange(a, 'rack') ||
+    model.spreadChange(b, 'host') - model.spreadChange(a, 'host') ||
+    sumOf(model.gain(b)) - sumOf(model.gain(a)) ||
+    model.replicaCount(a.to) - model.replicaCount(b.to);
+  return steps.filter((step) => model.mayCopy(step) && isAllowed(step)).sort(byPreference)[0];
+}
+
+function seconds(ms: number): string {
+  return `${Math.ceil(ms / 1000)} s`;
+}

@@ -1,0 +1,26 @@
+/** Reads the state and the plan of the balancer. Only brokers of Sluice have one. */
+
+import { type BalancerReport, sluiceQuery } from '../../protocol/apis/sluice-query.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { Cluster } from '../cluster.ts';
+import { brokerError } from '../errors.ts';
+import type { CallSettings } from './topics.ts';
+
+/**
+ * Asks the broker with the lowest id, which runs the balancer. Undefined if that broker has none. With `wantsPreview`, a
+ * balancer that is off measures for two seconds and tells what it would do.
+ */
+export function balancerReport(
+  cluster: Cluster,
+  { wantsPreview = false, signal }: CallSettings & { readonly wantsPreview?: boolean } = {},
+): Promise<BalancerReport | undefined> {
+  return cluster.retrying(signal, async () => {
+    await cluster.fetchMetadata([]);
+    const broker = Math.min(...cluster.brokers.map(({ id }) => id));
+    const connection = await cluster.connection(broker);
+    if (!connection.versions.serves(sluiceQuery) || connection.versions.choose(sluiceQuery) < 1) return undefined;
+    const { errorCode, balancer } = await connection.request(sluiceQuery, { wantsBalancer: true, wantsPreview });
+    if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, `broker ${broker}`);
+    return balancer ?? undefined;
+  });
+}

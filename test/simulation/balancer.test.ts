@@ -1,0 +1,162 @@
+/** The balancer in simulated clusters: scenarios, and random faults under which no acknowledged record may be lost. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { forEachSeed } from '../../src/base/random-tests.test-support.ts';
+import { balancerReport } from '../../src/client/admin/balancer.ts';
+import { allOrThrow } from '../../src/client/admin/outcome.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
+import { recordedCopies, runningCopies } from '../../src/metadata/balancer-copies.ts';
+import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
+import { startCluster } from './cluster-origins.ts';
+import { ClusterRun } from './cluster-run.ts';
+import { runClusterStep } from './cluster-steps.ts';
+import { randomClusterHistory } from './simulate-cluster.ts';
+
+const LAYOUTS: readonly Layout[] = [
+  { ...PLAIN_LAYOUT, nodes: 'dedicated', security: 'secured' },
+  { ...PLAIN_LAYOUT, nodes: 'zookeeper' },
+  { ...PLAIN_LAYOUT, nodes: 'combined' },
+];
+const EAGER = {
+  'sluice.balancer.enable': 'true',
+  'sluice.balancer.interval.ms': '100',
+  'sluice.balancer.broker.away.ms': '1000',
+  'sluice.balancer.tolerance.percent': '5',
+  'sluice.balancer.tolerance.bytes': '100',
+  'sluice.balancer.tolerance.bytes.per.second': '100',
+  'sluice.balancer.tolerance.requests.per.second': '1',
+};
+const NEVER = String(2 ** 31 - 1);
+/** Only stored bytes count, and a partition of `BULK_BYTES` takes about ten seconds. */
+const SLOW = {
+  ...EAGER,
+  'sluice.balancer.interval.ms': '200',
+  'sluice.balancer.copies.max': '1',
+  'sluice.balancer.tolerance.bytes': '50000',
+  'sluice.balancer.tolerance.bytes.per.second': NEVER,
+  'sluice.balancer.tolerance.requests.per.second': NEVER,
+  'sluice.balancer.throttle.bytes.per.second': '20000',
+};
+const BATCH_BYTES = 10_000;
+const BULK_BYTES = 20 * BATCH_BYTES;
+
+async function simulate(
+  layout: Layout,
+  seed: number,
+  scenario: (cluster: ReturnType<typeof controlsOf>) => Promise<void>,
+) {
+  const lines: string[] = [];
+  const print = (line: string): void => void (line.includes('The balancer') && lines.push(line));
+  const run = new ClusterRun({
+    layout,
+    seed,
+    brokers: 5,
+    print,
+    config: { 'replica.fetch.max.bytes': String(BATCH_BYTES) },
+  });
+  try {
+    await startCluster(run);
+    await scenario(controlsOf(run, lines));
+    await run.finish();
+  } finally {
+    run.close();
+  }
+}
+
+function controlsOf(run: ClusterRun, lines: readonly string[]) {
+  const { world, admin } = run;
+  const settle = <T>(work: Promise<T>): Promise<T> => world.runUntilSettled(work, 60_000);
+  const image = () => world.brokers.findLast(({ hasStarted }) => hasStarted)!.services!.quorum.image();
+  const configure = async (set: Record<string, string>) =>
+    allOrThrow(await settle(admin.alterConfigs([{ type: 'broker', name: '', set }])));
+  const bulk = () => image().topics.byName.get('bulk')!.partitions;
+  /** Creates large partitions on the second and third broker. */
+  const createBulk = async (): Promise<void> => {
+    const replicas = world.brokers.slice(1, 3).map(({ brokerId }) => brokerId);
+    await settle(admin.createTopic({ name: 'bulk', assignments: [replicas, replicas, replicas] }));
+    const producer = new Producer(run.operator, {});
+    for (let bytes = 0; bytes < BULK_BYTES; bytes += BATCH_BYTES) {
+      await settle(
+        Promise.all(
+          [0, 1, 2].map((partition) => producer.send({ topic: 'bulk', partition, value: Buffer.alloc(BATCH_BYTES) })),
+        ),
+      );
+    }
+    await settle(producer.close());
+  };
+  const nextCopy = async () => {
+    await run.expectSoon('a copy begins', () => runningCopies(image()).length > 0);
+    return runningCopies(image())[0]!;
+  };
+  return { run, world, lines, settle, image, configure, bulk, createBulk, nextCopy };
+}
+
+for (const layout of LAYOUTS.slice(0, 2)) {
+  test(`a successor gives up a copy whose target has died, and replaces the replicas of that broker (${layout.nodes})`, () =>
+    simulate(layout, 1, async ({ run, world, lines, image, configure, createBulk, nextCopy }) => {
+      await createBulk();
+      const [first] = world.brokers;
+      const others = world.brokers.slice(3).map(({ brokerId }) => brokerId);
+      await configure({ ...SLOW, 'sluice.balancer.excluded.brokers': others.join(',') });
+      assert.equal((await nextCopy()).to, first!.brokerId);
+      await configure({ 'sluice.balancer.excluded.brokers': '' });
+      for (let index = 0; index < 10; index++) run.workload.produce();
+      await run.stopNodes([first!], () => true);
+      await run.expectSoon('its replicas are replaced', () => !image().replicaCounts.get(first!.brokerId));
+      assert.match(lines.join('\n'), /gives up the move of a replica.*is away[\s\S]*moves a replica.*stays away/);
+      await configure({ 'sluice.balancer.enable': 'false' });
+      run.startNode(first!);
+      await run.expectSoon('no copy is recorded', () => recordedCopies(image()) === '');
+    }));
+}
+
+test('a preview moves nothing, a copy is throttled, and what an operator has set or started stays', () =>
+  simulate(LAYOUTS[2]!, 2, async ({ run, world, lines, settle, image, configure, bulk, createBulk, nextCopy }) => {
+    await createBulk();
+    await configure({ ...SLOW, 'sluice.balancer.enable': 'false' });
+    const preview = await settle(balancerReport(run.operator, { wantsPreview: true }));
+    assert.match(preview!.moves[0]!.reason, /^broker [23] stores \d+.* KiB, broker [145] /);
+    assert.deepEqual([preview!.enabled, lines], [false, []]);
+
+    const slowly = { 'follower.replication.throttled.rate': '1' };
+    const throttles = [
+      { type: 'broker', name: '5', set: slowly },
+      { type: 'topic', name: 'bulk', set: { 'follower.replication.throttled.replicas': '0:5' } },
+    ] as const;
+    allOrThrow(await settle(run.admin.alterConfigs(throttles)));
+    allOrThrow(await settle(run.admin.reassignPartitions([{ topic: 'bulk', partition: 0, replicas: [2, 5] }])));
+    await configure({ 'sluice.balancer.enable': 'true' });
+    await world.runFor(3000);
+    assert.match((await settle(balancerReport(run.operator)))!.notes.join(), /a reassignment of an operator/);
+    assert.deepEqual([bulk()[0]!.addingReplicas, lines], [[5], []]);
+    allOrThrow(await settle(run.admin.reassignPartitions([{ topic: 'bulk', partition: 0, replicas: null }])));
+
+    const { partition, to } = await nextCopy();
+    const startMs = world.clock.monotonicMs();
+    await run.expectSoon('the copy ends', () => bulk()[partition]!.isr.includes(to));
+    const tookMs = world.clock.monotonicMs() - startMs;
+    assert.ok(tookMs > 7000 && tookMs < 14_000, `the copy took ${tookMs} ms`);
+
+    const second = await nextCopy();
+    await configure({ 'sluice.balancer.enable': 'false' });
+    await run.expectSoon('no copy is recorded', () => recordedCopies(image()) === '');
+    assert.ok(!bulk()[second.partition]!.replicas.includes(second.to));
+    const configs = [...image().configs.values()]
+      .flatMap((values) => [...values])
+      .filter(([name]) => name.includes('.throttled.'));
+    assert.deepEqual(Object.fromEntries(configs), { ...slowly, ...throttles[1].set });
+  }));
+
+test('an eager balancer loses no acknowledged record under random faults', async () => {
+  let moves = 0;
+  await forEachSeed({ quick: 2, thorough: 90 }, (seed) =>
+    simulate(LAYOUTS[seed % LAYOUTS.length]!, seed, async ({ run, world, lines, configure }) => {
+      await configure(EAGER);
+      for (let index = 0; index < 20; index++) run.workload.produce();
+      await world.runFor(1200);
+      for (const step of randomClusterHistory(seed, 40).steps) await runClusterStep(run, step);
+      moves += lines.length;
+    }),
+  );
+  assert.ok(moves > 0);
+});
