@@ -18,8 +18,8 @@ import {
 
 /** After a move, its target stays below the former load of its source by this many tolerances, and this share of the move. */
 const MARGIN = { tolerances: 0.5, share: 0.25 };
-/** A move of fewer tolerances is not worth a change of metadata. */
-const MIN_SIZE = 0.001;
+/** A move must shift this share of the load of an average replica of its source, or it is not worth the disturbance. */
+const MIN_SHARE = 0.1;
 /** The share of its gain that a move may lose in the other measures. */
 const MAX_LOSS = 0.75;
 /** The partitions of a broker that are compared for one move. The plan runs on the event loop of a broker. */
@@ -56,13 +56,14 @@ function bestStep(model: ClusterModel, source: Source, partitions: readonly Part
     .filter(({ id }) => deviation > 1 || (deviation > 0 && model.deviation(id, measure) < -1))
     .map(({ id }) => ({ to: id, gap: deviation - model.deviation(id, measure) }));
   if (targets.length === 0) return undefined;
+  const minSize = (MIN_SHARE * model.loadOf(from)[measure]) / model.replicaCount(from) / model.tolerance[measure];
   source.candidates ??= partitions
     .filter(({ leader }) => kind === 'copy' || leader === from)
     .map((partition) => ({
       partition,
       size: shiftedLoad({ kind, partition, from })[measure] / model.tolerance[measure],
     }))
-    .filter(({ size }) => size >= MIN_SIZE)
+    .filter(({ size }) => size > minSize)
     .sort((a, b) => b.size - a.size);
   let best: { readonly step: Step; readonly score: number } | undefined;
   let compared = 0;
@@ -92,7 +93,7 @@ function scoreOf(model: ClusterModel, step: Step, measure: Measure): number {
 
 function reasonOf(model: ClusterModel, { from, to }: Step, measure: Measure): string {
   const of = (id: BrokerId): string => amount(measure, model.loadOf(id)[measure]);
-  return `broker ${from} ${VERBS[measure]} ${of(from)}, broker ${to} ${of(to)}`;
+  return `broker ${from} ${VERBS[measure]} ${of(from)}, broker ${to} only ${of(to)}`;
 }
 
 /** A note for each measure in which a broker is outside the tolerance. */

@@ -52,7 +52,10 @@ const notesOf = (cluster: ClusterState): string => planMoves(cluster, SETTINGS).
 test('moves leaderships and no data if that evens out the requests', () => {
   const cluster = clusterOf(times(3, {}), times(6, { replicas: [1, 2, 3], bytes: 1000, requestsPerSecond: 100 }));
   assert.deepEqual(summary(cluster).sort(), [...times(2, 'leader 1>2 requests'), ...times(2, 'leader 1>3 requests')]);
-  assert.equal(planMoves(cluster, SETTINGS).moves[0]!.reason, 'broker 1 handles 600 requests/s, broker 2 0 requests/s');
+  assert.equal(
+    planMoves(cluster, SETTINGS).moves[0]!.reason,
+    'broker 1 handles 600 requests/s, broker 2 only 0 requests/s',
+  );
 });
 
 test('goes by bytes where the counts are equal', () => {

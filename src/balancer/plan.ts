@@ -37,7 +37,7 @@ export function planMoves(cluster: ClusterState, settings: PlanSettings): Plan {
     notes.push(...relieveDisks(model, cluster, settings));
     spreadOverRacks(model, cluster);
     evenOut(model, cluster.partitions, MAX_PLANNED_MOVES);
-    if (model.moves.length === 0) notes.push(...unevenLoads(model));
+    if (model.moves.length === 0) notes.push(...unevenLoads(model), ...restingPartitions(cluster));
   } else notes.push(`Balancing waits: ${wait}.`);
   if (isFull(model)) notes.push(`More moves may follow these ${MAX_PLANNED_MOVES}.`);
   const brokers = loads.map((each) => ({ ...each, planned: model.loadOf(each.state.id) }));
@@ -45,6 +45,11 @@ export function planMoves(cluster: ClusterState, settings: PlanSettings): Plan {
 }
 
 const isFull = ({ moves }: ClusterModel): boolean => moves.length >= MAX_PLANNED_MOVES;
+
+function restingPartitions({ partitions }: ClusterState): string[] {
+  const count = partitions.filter(({ moves }) => moves === 'for repairs').length;
+  return count === 0 ? [] : [`Partitions that have just moved stay where they are for a while: ${count}.`];
+}
 
 /** The loads say little while a broker is missing from them. */
 function reasonToWait({ brokers, wait }: ClusterState): string | undefined {

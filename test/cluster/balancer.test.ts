@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { it } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
-import { until } from '../../src/base/until.test-support.ts';
+import { poll, until } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
 import type { BalancerReport } from '../../src/protocol/apis/sluice-query.ts';
 import { commandsIn, NodeProcesses } from '../harness/sluice/node-processes.ts';
@@ -57,6 +57,8 @@ function startClients(client: Client) {
     for await (const { partition, value } of consumer)
       assert.equal(Number.parseInt(String(value), 10), read[partition]!++);
   })();
+  // If the test fails earlier, the errors of the closed client must not hide the cause.
+  void Promise.allSettled([writing, reading]);
   const finish = async (): Promise<void> => {
     isWriting = false;
     await writing;
@@ -85,7 +87,10 @@ it('four secured brokers even out their load and replace a killed broker, and cl
   writeFileSync(nodes.path(1, 'guest.properties'), properties.replace(/admin|secret/g, 'guest'));
   const [turnOn, turnOff] = commandsIn('Automatic balancing');
   const follow = (id: number, commands: string) =>
-    nodes.follow(id, `export SLUICE_COMMAND_CONFIG=${nodes.path(1, 'admin.properties')}\n${commands}`);
+    nodes.follow(
+      id,
+      `sluice() { "$NODE" "$MAIN" "$@" --command-config ${nodes.path(1, 'admin.properties')}; }\n${commands}`,
+    );
   const status = () =>
     sluice.json<BalancerReport>('cluster balancer', ['cluster', 'balancer', '--command-config', 'admin.properties']);
   await using client = new Client({
@@ -104,31 +109,29 @@ it('four secured brokers even out their load and replace a killed broker, and cl
   const clients = startClients(client);
   await until(clients.hasStarted);
 
-  const refused = await sluice.run(['cluster', 'balancer', '--command-config', 'guest.properties']);
-  assert.match(refused.stderr, /CLUSTER_AUTHORIZATION_FAILED/);
+  const refused = await sluice.run(['cluster', 'balancer', '--command-config', 'guest.properties', '--json']);
+  assert.match(refused.stdout + refused.stderr, /CLUSTER_AUTHORIZATION_FAILED/);
   const output = await follow(1, turnOn!);
-  context.diagnostic(output);
   assert.match(
     output,
     /off, so this is a preview[\s\S]*orders +\d +leader +1 +[23] +planned +broker 1 [\s\S]*on, and runs on broker 1/,
   );
-  let report = await status();
-  const isEven = (): boolean =>
+  const isEven = ({ brokers, moves }: BalancerReport): boolean =>
+    moves.length === 0 &&
     (['storedBytes', 'bytesPerSecond', 'requestsPerSecond'] as const).every((measure) => {
-      const values = report.brokers.map(({ now }) => now[measure]);
+      const values = brokers.map(({ now }) => now[measure]);
       return Math.min(...values) > 0.3 * Math.max(...values);
     });
-  await until(
-    async () => (report = await status()).moves.length === 0 && isEven(),
-    () => JSON.stringify(report),
-  );
-  context.diagnostic(JSON.stringify(report));
-  assert.match(nodes.log(1), /The balancer moves a leadership.*broker 1 (handles|transfers)/);
+  const report = await poll(status, isEven, { timeoutMs: 20_000, pauseMs: 1000 });
+  assert.ok(isEven(report), JSON.stringify(report));
+  assert.match(nodes.log(1), /"reason":"broker 1 (handles|transfers).*The balancer moves a leadership/);
   assert.match(await follow(1, 'sluice cluster drain 4'), /name broker 4 in sluice.balancer.excluded.brokers/);
 
   await nodes.kill(1);
-  await until(async () => (await partitions()).every(({ replicas, isr }) => !replicas.includes(1) && isr.length === 3));
-  assert.match(nodes.log(2), /The balancer moves a replica.*broker 1 stays away/);
+  await until(async () =>
+    (await partitions()).every(({ replicas, inSync }) => !replicas.includes(1) && inSync.length === 3),
+  );
+  assert.match(nodes.log(2), /broker 1 stays away.*The balancer moves a replica/);
   assert.equal((await status()).broker, 2);
   await follow(2, turnOff!);
   await until(() => nodes.log(2).includes('no longer runs the balancer'));

@@ -65,6 +65,33 @@ export function testReassignments(context: Context): void {
     const [end] = await client.admin().listOffsets([{ topic: TOPIC, partition: 0, at: 'latest' }]);
     assert.equal(end?.offset, BigInt(BATCHES));
   });
+
+  it('previews what the balancer would move, and shows it at work', async () => {
+    const { page } = context();
+    const config = { 'sluice.balancer.tolerance.bytes': '1000', 'sluice.balancer.disk.max.percent': '100' };
+    await using first = await startTestBroker({ config });
+    const address = `127.0.0.1:${first.port}`;
+    await using _second = await startTestBroker({
+      config: { 'node.id': '2', 'process.roles': 'broker', 'controller.quorum.voters': `1@${address}` },
+    });
+    await using served = await serveConsoleOf(address);
+    await fillTopic(served.client);
+    await page.open(served, '/brokers');
+    await page.page.getByText('The balancer is off.').waitFor();
+    await page.button('Preview').click();
+    await page
+      .row(TOPIC)
+      .getByText(/^Copy 4[\d.]* KiB from 2 to 1$/)
+      .waitFor();
+    await page.photograph('balancer');
+    await onPhone(page, () => checkFitsPhone(page, 'balancer'));
+
+    const set = { 'sluice.balancer.enable': 'true', 'sluice.balancer.interval.ms': '100' };
+    await served.client.admin().alterConfigs([{ type: 'broker', name: '', set }]);
+    await untilReplicas(served.client, '1 2 2');
+    await page.open(served, '/brokers');
+    await page.page.getByText(/^The balancer runs on broker 1\./).waitFor();
+  });
 }
 
 async function fillTopic(client: Client): Promise<void> {
