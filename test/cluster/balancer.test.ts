@@ -7,11 +7,22 @@ import { poll, until } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
 import type { BalancerReport } from '../../src/protocol/apis/sluice-query.ts';
 import { commandsIn, NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
+import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 const IDS = [1, 2, 3, 4];
 const PARTITIONS = 8;
 const LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret"';
 const PADDING = '.'.repeat(2000);
+const EAGER = {
+  'sluice.balancer.interval.ms': '300',
+  'sluice.balancer.broker.away.ms': '3000',
+  'sluice.balancer.disk.max.percent': '100',
+  'sluice.balancer.tolerance.bytes': '100000',
+  'sluice.balancer.tolerance.bytes.per.second': '10000',
+  'sluice.balancer.tolerance.requests.per.second': '5',
+};
 
 function securedOptions(nodes: NodeProcesses, id: number): Record<string, string> {
   const controller = id <= 3 ? `,CONTROLLER://${nodes.address(id, 'controller')}` : '';
@@ -28,12 +39,7 @@ function securedOptions(nodes: NodeProcesses, id: number): Record<string, string
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:admin',
     'sluice.http.listener': 'none',
-    'sluice.balancer.interval.ms': '300',
-    'sluice.balancer.broker.away.ms': '3000',
-    'sluice.balancer.disk.max.percent': '100',
-    'sluice.balancer.tolerance.bytes': '100000',
-    'sluice.balancer.tolerance.bytes.per.second': '10000',
-    'sluice.balancer.tolerance.requests.per.second': '5',
+    ...EAGER,
   };
 }
 
@@ -136,4 +142,37 @@ it('four secured brokers even out their load and replace a killed broker, and cl
   await follow(2, turnOff!);
   await until(() => nodes.log(2).includes('no longer runs the balancer'));
   await clients.finish();
+});
+
+it('with a released broker in the cluster, nothing is balanced, and replicas are replaced on the others', async (context) => {
+  const main = requireToolchain(context, await findReleasedSluice('78167f8'));
+  if (main === undefined) return;
+  const nodes = await NodeProcesses.create(context);
+  for (const id of IDS)
+    nodes.configureMember(id, [1], { 'sluice.http.listener': 'none', ...(id > 1 && { 'process.roles': 'broker' }) });
+  await nodes.start(1, 2, 3);
+  await using client = new Client({ brokers: nodes.address(1) });
+  const admin = client.admin();
+  await admin.alterConfigs([{ type: 'broker', name: '', set: { ...EAGER, 'sluice.balancer.broker.away.ms': '-1' } }]);
+  const released = new SluiceProcess(['--config', 'server.properties', '--json'], { main, cwd: nodes.path(4) });
+  context.after(() => released.end('SIGKILL'));
+  await released.ready;
+  await admin.alterConfigs([{ type: 'broker', name: '', set: { 'sluice.balancer.enable': 'true' } }]);
+  await admin.createTopic({
+    name: 'orders',
+    assignments: [
+      [4, 2, 3],
+      [4, 2, 3],
+    ],
+  });
+  await client.producer().send({ topic: 'orders', partition: 0, value: PADDING });
+  const output = await nodes.follow(1, 'sluice cluster balancer');
+  assert.match(output, /4 +unknown[\s\S]*Nothing to move.\nBalancing waits: broker 4 does not report its load/);
+
+  await nodes.kill(3);
+  await admin.alterConfigs([{ type: 'broker', name: '', set: { 'sluice.balancer.broker.away.ms': '0' } }]);
+  await until(async () => {
+    const [topic] = await admin.describeTopics(['orders']);
+    return topic!.partitions.every(({ replicas, inSync }) => replicas.join() === '4,2,1' && inSync.length === 3);
+  });
 });
