@@ -34,3 +34,7 @@ for (const [seed, values, kind, title] of OPERATOR_SEEDS) {
 test('a single node starts after a kill although its only log directory is gone', async () => {
   await simulateCluster(3, drawLayout(3, narrowChoices('single,founded,separate-metadata,open')));
 });
+
+test('a copy of a voter is refused before the log has the new address of that voter', async () => {
+  await simulateCluster(9153, drawLayout(9153, narrowChoices('dedicated,dynamic-voters,one,secured')));
+});

@@ -1,5 +1,6 @@
 /** Joins a KRaft quorum: as its only voter, as one of several, or as an observer. */
 import { join } from 'node:path';
+import { formatEndpoint } from '../../base/endpoint.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { newUuid, type Uuid } from '../../base/uuid.ts';
 import { firstCredentials } from '../../broker/authentication/first-users.ts';
@@ -15,6 +16,7 @@ import {
   storeDirectoryId,
 } from '../../metadata/quorums/raft/stored-log.ts';
 import type { Voter, VoterSet } from '../../metadata/quorums/raft/voters.ts';
+import type { Address } from '../../network/nodes/node-connector.ts';
 import { controllerUnreachable, type DecidedIdentity, findIdentity } from '../identity/find-identity.ts';
 import { type DirectoryState, decideIdentity, isAlone } from '../identity/identity.ts';
 import type { QuorumSettings } from '../identity/node-settings.ts';
@@ -136,10 +138,7 @@ export async function joinRaft(joining: RaftJoin, node: NodeContext): Promise<vo
     settings.node.isController &&
     (logged ?? settings.voters).some(({ id }) => id !== nodeId)
   ) {
-    const addresses = [settings.self, ...(logged ?? [])].flatMap(({ id, endpoints }) =>
-      id === nodeId ? endpoints.slice(0, 1) : [],
-    );
-    await refuseRunningTwin({ clusterId, nodeId }, addresses, nodes.controllers);
+    await refuseRunningTwin({ clusterId, nodeId }, twinAddresses(settings, logged ?? []), nodes.controllers);
     lifecycle.check();
   }
   const onlyVoter = identity.kind === 'found' ? undefined : identity.onlyVoter;
@@ -271,6 +270,15 @@ function homeOf({ states }: RaftJoin): DirectoryState {
 
 function voterWithId(id: number, { voters, self }: QuorumSettings): Voter {
   return voters.find((voter) => voter.id === id) ?? self;
+}
+
+/** Where this voter may run already. After a change of addresses, the bootstrap servers name the new one before the log does. */
+function twinAddresses(settings: QuorumSettings, logged: VoterSet): Address[] {
+  const { self } = settings;
+  const own = [self, ...logged].flatMap(({ id, endpoints }) => (id === self.id ? endpoints.slice(0, 1) : []));
+  if (logged.length === 0) return own;
+  const known = new Set(logged.flatMap(({ endpoints }) => endpoints.map(formatEndpoint)));
+  return [...own, ...settings.bootstrapServers.filter((address) => !known.has(formatEndpoint(address)))];
 }
 
 /** The other nodes that may know the cluster. */
