@@ -27,6 +27,8 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'SluiceMoveResponse: unknown to Kafka': 'only for the request above',
   'SluiceReplicateRequest: unknown to Kafka': 'only for brokers that announce it',
   'SluiceReplicateResponse: unknown to Kafka': 'only for the request above',
+  'OffsetFetchRequest.groups.includeTimes: unknown to Kafka': 'a tagged field, which other brokers skip',
+  'OffsetFetchResponse.groups.topics.partitions.unchangedSince: unknown to Kafka': 'sent only for includeTimes',
   'ListConfigResourcesRequest.clientMetrics: unknown to Kafka': 'a tagged field, which other brokers skip',
   'ListConfigResourcesResponse.clients: unknown to Kafka': 'only for requests with the field above',
   'Produce: advertises 0-13, serves 3-13': 'librdkafka disables compression unless the range starts at 0',

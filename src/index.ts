@@ -37,7 +37,7 @@ export type {
 export type { DelegationToken, NewDelegationToken } from './client/admin/delegation-tokens.ts';
 export type { GroupDescription, GroupMember } from './client/admin/describe-groups.ts';
 export type { Feature, FeatureUpdate } from './client/admin/features.ts';
-export type { DescribedGroup, PartitionLag } from './client/admin/group-lag.ts';
+export type { DescribedGroup, GroupLagSettings, PartitionLag } from './client/admin/group-lag.ts';
 export type { GroupOffset, ListedGroup, ListGroupsSettings, NewGroupOffset } from './client/admin/groups.ts';
 export type { Outcome } from './client/admin/outcome.ts';
 export type {

@@ -1,7 +1,9 @@
 /** A connection to a broker, with the API versions that both sides support. */
+
 import { SluiceError } from '../base/errors.ts';
 import { onAbort } from '../base/waiting.ts';
 import type { Channel } from '../network/channel.ts';
+import { metadata } from '../protocol/apis/metadata.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
 import { type BrokerVersions, HANDSHAKE_VERSIONS, requestApiVersions } from './api-versions.ts';
 import { type Endpoint, formatEndpoint } from './bootstrap.ts';
@@ -117,6 +119,11 @@ export class BrokerConnection {
   close(timeoutMs?: number): Promise<void> {
     return this.#channel.close(timeoutMs);
   }
+}
+
+/** Sends the cheapest request that every user may send. */
+export async function ping(connection: BrokerConnection): Promise<void> {
+  await connection.request(metadata, { topics: [], allowAutoTopicCreation: false });
 }
 
 function controllerPort(endpoint: Endpoint, api: Api): SluiceError {

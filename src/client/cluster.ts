@@ -2,6 +2,7 @@
  * Access to a cluster, which producers, consumers and admin share. It finds brokers through the bootstrap servers,
  * caches metadata, keeps the connections to brokers, and retries requests.
  */
+
 import { SluiceError } from '../base/errors.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
@@ -9,10 +10,11 @@ import { metadata } from '../protocol/apis/metadata.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
 import { type Endpoint, formatEndpoint } from './bootstrap.ts';
-import type { BrokerConnection, RequestOptions } from './broker-connection.ts';
+import { type BrokerConnection, ping, type RequestOptions } from './broker-connection.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import { type ClientDependencies, systemDependencies } from './dependencies.ts';
 import { brokerError, clientClosed, mayRetry, permanent, permanentBrokerError } from './errors.ts';
+import { firstSuccess } from './first-success.ts';
 import {
   type BrokerInfo,
   type LeaderHint,
@@ -55,6 +57,9 @@ const AVOID_FAILED_ADDRESS_MS = 10_000;
 const DOUBTED_METADATA_MS = 1000;
 /** A topic that was just created may not have reached every broker, so an unknown one is requested several times. */
 const MAX_TOPIC_REQUESTS = 3;
+const DEFAULT_PATIENCE_MS = 2500;
+/** With `skipsSlowBrokers`: when the next broker is tried, and for how long a response shows that a broker is alive. */
+const SLOW_BROKER_MS = 500;
 
 export class Cluster implements AsyncDisposable {
   readonly options: ResolvedOptions;
@@ -69,6 +74,11 @@ export class Cluster implements AsyncDisposable {
   #metadataRequestedMs = Number.NEGATIVE_INFINITY;
   /** Called with each failure that is retried, so that a program can show why an operation takes long. */
   onRetry: ((error: unknown) => void) | undefined;
+  /** How long a broker may leave a probe without a response before partial results leave it out. */
+  patienceMs: number = DEFAULT_PATIENCE_MS;
+  /** For tools at which a person waits: a request for any broker goes to one that has just responded. */
+  skipsSlowBrokers = false;
+  readonly #respondedMs = new WeakMap<BrokerConnection, number>();
 
   constructor(options: ClusterOptions, dependencies: ClientDependencies = systemDependencies) {
     this.options = resolveClusterOptions(options);
@@ -279,20 +289,46 @@ export class Cluster implements AsyncDisposable {
     // An address that hangs costs every caller the whole connection timeout.
     const avoided = all.filter(({ endpoint }) => this.#failedLately(endpoint));
     const attempts: FailedAttempt[] = [];
-    for (const { id, endpoint } of [...all.filter((each) => !avoided.includes(each)), ...avoided]) {
-      try {
-        const connection = await this.#pool.get(id, endpoint, connectionName);
-        this.#failures.delete(formatEndpoint(endpoint));
-        return connection;
-      } catch (error) {
-        if (this.closing.aborted) throw clientClosed();
-        this.#failures.set(formatEndpoint(endpoint), clock.monotonicMs());
-        attempts.push({ endpoint, error });
+    const candidates = [...all.filter((each) => !avoided.includes(each)), ...avoided].map(({ id, endpoint }) => {
+      const avoid = (): void => void this.#failures.set(formatEndpoint(endpoint), clock.monotonicMs());
+      const run = async (): Promise<BrokerConnection> => {
+        try {
+          const connection = await this.#pool.get(id, endpoint, connectionName);
+          if (this.skipsSlowBrokers && known.length > 1) await this.#checkResponds(connection);
+          this.#failures.delete(formatEndpoint(endpoint));
+          return connection;
+        } catch (error) {
+          avoid();
+          attempts.push({ endpoint, error });
+          throw error;
+        }
+      };
+      return { run, onSlow: avoid };
+    });
+    if (this.skipsSlowBrokers) {
+      const connection = await firstSuccess(clock, SLOW_BROKER_MS, candidates);
+      if (connection !== undefined) return connection;
+    } else {
+      for (const { run } of candidates) {
+        try {
+          return await run();
+        } catch {
+          if (this.closing.aborted) break;
+        }
       }
     }
+    if (this.closing.aborted) throw clientClosed();
     // If no error is retriable, a retry of the operation cannot help.
     if (!attempts.some(({ error }) => mayRetry(error))) throw attempts[0]!.error;
     throw noBrokerReachable(attempts);
+  }
+
+  /** The connection to a broker that hangs stays open. */
+  async #checkResponds(connection: BrokerConnection): Promise<void> {
+    const { clock } = this.dependencies;
+    if (clock.monotonicMs() - (this.#respondedMs.get(connection) ?? -Infinity) < SLOW_BROKER_MS) return;
+    await ping(connection);
+    this.#respondedMs.set(connection, clock.monotonicMs());
   }
 
   #failedLately(endpoint: Endpoint): boolean {

@@ -91,6 +91,40 @@ export function testGroupTabs(context: Context): void {
     await page.page.getByRole('heading', { name: 'The group has no members' }).waitFor();
   });
 
+  it('offers to skip the record at which a group is stuck', async () => {
+    const { served, page } = context();
+    const admin = served.client.admin();
+    await admin.createTopic({ name: 'letters', partitions: 1 });
+    await using producer = served.client.producer();
+    await producer.send({ topic: 'letters', value: Buffer.from('torn') });
+    await admin.commitGroupOffsets('sorting', [{ topic: 'letters', partition: 0, offset: 0n }]);
+    // A group counts as stuck only after minutes, so the test adds that to the response.
+    const stuck = {
+      topic: 'letters',
+      partition: 0,
+      offset: '0',
+      seconds: 600,
+      cause: 'record',
+      message: 'value "torn"',
+    };
+    await page.page.route('**/api/groups/sorting', async (route) => {
+      const details = await (await route.fetch()).json();
+      await route.fulfill({ json: { ...details, isStuck: true, stuckList: [stuck] } });
+    });
+    await page.open(served, '/groups/sorting');
+    await page.page.getByText('Stuck', { exact: true }).waitFor();
+    await page.photograph('stuck-group');
+    await page.button('Skip record').click();
+    assert.match(
+      await page.apply('Skip record'),
+      /^sluice groups skip sorting --topic letters:0 --offset 0 --execute /,
+    );
+    assert.equal((await admin.groupOffsets('sorting'))[0]!.offset, 1n);
+    await page.page.unrouteAll({ behavior: 'ignoreErrors' });
+    await admin.deleteGroups(['sorting']);
+    await admin.deleteTopic('letters');
+  });
+
   it('changes a config of a group', async () => {
     const { served, page } = context();
     const config = 'consumer.session.timeout.ms';

@@ -1,6 +1,7 @@
 import { systemClock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { Cluster } from '../../client/cluster.ts';
+import type { ClusterOptions } from '../../client/options.ts';
 import { printMessage } from '../output/output.ts';
 import { connectionErrorReporter } from './connection-errors.ts';
 import { type ConnectionOptions, clusterOptionsOf } from './connection-options.ts';
@@ -17,7 +18,7 @@ const RETRY_TIMEOUT_MS = 15_000;
  */
 export async function openCluster(options: ConnectionOptions, clientId: string): Promise<Cluster> {
   const clusterOptions = clusterOptionsOf(options, clientId);
-  const cluster = new Cluster(clusterOptions);
+  const cluster = createCluster(clusterOptions, options);
   const retryTimeoutMs = Math.min(RETRY_TIMEOUT_MS, clusterOptions.operationTimeoutMs ?? RETRY_TIMEOUT_MS);
   const startedMs = systemClock.monotonicMs();
   for (;;) {
@@ -39,4 +40,12 @@ export async function openCluster(options: ConnectionOptions, clientId: string):
       throw new SluiceError(code, message, { retriable, cause, remedy: REMEDY });
     }
   }
+}
+
+/** With --timeout, a broker has that long to respond before a command shows its results without it. */
+export function createCluster(clusterOptions: ClusterOptions, { timeout }: ConnectionOptions): Cluster {
+  const cluster = new Cluster(clusterOptions);
+  cluster.skipsSlowBrokers = true;
+  if (timeout !== undefined) cluster.patienceMs = cluster.options.operationTimeoutMs;
+  return cluster;
 }

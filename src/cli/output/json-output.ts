@@ -51,6 +51,12 @@ const GROUP_LAG = {
   consumerId: 'string?',
   host: 'string?',
   clientId: 'string?',
+  'unavailable?': 'string',
+  'stuckSeconds?': 'number',
+  'stuckCause?': 'string',
+  'stuckOffset?': 'number',
+  'stuckKey?': 'string?',
+  'stuckValue?': 'string?',
 } as const;
 
 const QUOTA = { user: 'string?', clientId: 'string?', ip: 'string?', quota: 'string' } as const;
@@ -86,7 +92,16 @@ const CONFIG = { name: 'string', value: 'string?', source: 'string' } as const;
 const FILTERED_PARTITIONS = Object.fromEntries(
   ['under-replicated', 'unavailable', 'under-min-isr', 'at-min-isr'].map((flag) => [
     `topics describe --${flag}`,
-    value([{ topic: 'string', partition: 'number', leader: 'number', replicas: ['number'], inSync: ['number'] }]),
+    value([
+      {
+        topic: 'string',
+        partition: 'number',
+        leader: 'number',
+        replicas: ['number'],
+        inSync: ['number'],
+        'unavailable?': 'string',
+      },
+    ]),
   ]),
 );
 
@@ -236,7 +251,9 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     headers: [{ key: 'string', value: 'text' }],
   }),
   'topics create': value([{ name: 'string', id: 'string', partitions: 'number', replicationFactor: 'number' }]),
-  'topics list': value([{ name: 'string', id: 'string', partitions: 'number', replicas: 'number' }]),
+  'topics list': value([
+    { name: 'string', id: 'string', partitions: 'number', replicas: 'number', 'unavailable?': 'number' },
+  ]),
   'topics describe': value([
     {
       name: 'string',
@@ -250,13 +267,16 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
           inSync: ['number'],
           startOffset: 'number?',
           endOffset: 'number?',
+          'unavailable?': 'string',
         },
       ],
       configs: [CONFIG],
     },
   ]),
   ...FILTERED_PARTITIONS,
-  'topics offsets': value([{ topic: 'string', partition: 'number', offset: 'number?', timestamp: 'number?' }]),
+  'topics offsets': value([
+    { topic: 'string', partition: 'number', offset: 'number?', timestamp: 'number?', 'unavailable?': 'string' },
+  ]),
   'topics producers': value([
     {
       topic: 'string',
@@ -326,6 +346,9 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   'quotas set': value([{ ...QUOTA, value: 'number' }]),
   'quotas remove': value([{ ...QUOTA, removed: 'boolean' }]),
   'groups list': value([{ group: 'string', type: 'string', state: 'string', protocolType: 'string' }]),
+  'groups skip': value([
+    { group: 'string', topic: 'string', partition: 'number', currentOffset: 'number', newOffset: 'number' },
+  ]),
   'groups describe': value([GROUP_LAG]),
   'groups describe --watch': lines({ time: 'number', groups: [GROUP_LAG] }),
   'groups describe --members': value([
@@ -392,7 +415,13 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
       'voters?': [QUORUM_REPLICA],
       'observers?': [QUORUM_REPLICA],
     },
-    partitions: { total: 'number', underReplicated: 'number', underMinInSync: 'number', leaderless: 'number' },
+    partitions: {
+      total: 'number',
+      underReplicated: 'number',
+      underMinInSync: 'number',
+      leaderless: 'number',
+      'unavailable?': 'number',
+    },
     brokers: [
       {
         broker: 'number',
@@ -403,6 +432,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
         replicas: 'number',
         leaders: 'number',
         preferred: 'number',
+        'responds?': 'boolean',
       },
     ],
   }),
@@ -483,7 +513,16 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   doctor: value({
     errors: 'number',
     warnings: 'number',
-    findings: [{ check: 'string', severity: 'string', message: 'string', remedy: 'string?', broker: 'number?' }],
+    findings: [
+      {
+        check: 'string',
+        severity: 'string',
+        message: 'string',
+        remedy: 'string?',
+        broker: 'number?',
+        'commands?': ['string'],
+      },
+    ],
   }),
   'log dump': lines(new Alternatives(DUMPED, { file: 'string' })),
   'log restore-strays': value({

@@ -27,7 +27,7 @@ import type { LogDirectorySettings, ReplicaMove } from './brokers.ts';
 import { type ConfigChange, type ConfigsRequest, type DescribeConfigsSettings, RESOURCE_TYPES } from './configs.ts';
 import type { NewDelegationToken } from './delegation-tokens.ts';
 import { FEATURE_CHANGES, type FeatureUpdate } from './features.ts';
-import type { DescribedGroup } from './group-lag.ts';
+import type { DescribedGroup, GroupLagSettings } from './group-lag.ts';
 import type { ListGroupsSettings, NewGroupOffset } from './groups.ts';
 import type { DeleteRecordsRequest, LeaderEpochRequest } from './partitions.ts';
 import type { QuotaSettings } from './quota-retries.ts';
@@ -51,6 +51,7 @@ function settings<T extends CallSettings>(checks: Parameters<typeof fields<T>>[1
 }
 
 export const callSettings = settings<CallSettings>({ signal: abortSignal });
+export const groupLagSettings = settings<GroupLagSettings>({ signal: abortSignal, partial: flag });
 export const changeSettings = settings<ChangeSettings>(change);
 const quota = { retryOnQuotaViolation: flag };
 export const topicChangeSettings = settings<ChangeSettings & QuotaSettings>({ ...change, ...quota });

@@ -42,7 +42,7 @@ import {
 } from './delegation-tokens.ts';
 import { describeGroup, type GroupDescription } from './describe-groups.ts';
 import { describeFeatures, type Feature, type FeatureUpdate, updateFeatures } from './features.ts';
-import { type DescribedGroup, groupLag, type PartitionLag } from './group-lag.ts';
+import { type DescribedGroup, type GroupLagSettings, groupLag, type PartitionLag } from './group-lag.ts';
 import {
   commitGroupOffsets,
   deleteGroupOffsets,
@@ -383,10 +383,10 @@ export class Admin {
   }
 
   /** How far a group is behind in each partition. Accepts the id of the group or its description. */
-  async groupLag(group: string | DescribedGroup, settings?: CallSettings): Promise<PartitionLag[]> {
+  async groupLag(group: string | DescribedGroup, settings?: GroupLagSettings): Promise<PartitionLag[]> {
     checked('group', group, check.group);
     const described = typeof group === 'string' ? await this.describeGroup(group, settings) : group;
-    return groupLag(this.#cluster, described, check.callSettings(settings));
+    return groupLag(this.#cluster, described, check.groupLagSettings(settings));
   }
 }
 

@@ -1,5 +1,6 @@
 /** All groups of a cluster with their members and offsets, with few requests. */
-import type { BrokerId, Offset, TopicPartition } from '../../base/units.ts';
+
+import type { BrokerId, Offset, Timestamp, TopicPartition } from '../../base/units.ts';
 import { consumerGroupDescribe } from '../../protocol/apis/consumer-group-describe.ts';
 import { describeGroups } from '../../protocol/apis/describe-groups.ts';
 import { describeShareGroupOffsets } from '../../protocol/apis/describe-share-group-offsets.ts';
@@ -10,6 +11,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
+import { unlessSilent } from '../silent-brokers.ts';
 import { classicGroup, consumerGroup, type GroupMember, shareGroup } from './describe-groups.ts';
 import type { ListedGroup } from './groups.ts';
 
@@ -17,15 +19,21 @@ export interface GroupOverview extends ListedGroup {
   readonly coordinator: BrokerId;
   /** Undefined if this client cannot describe groups of this type. */
   readonly members: readonly GroupMember[] | undefined;
-  readonly offsets: readonly (TopicPartition & { readonly offset: Offset })[];
+  readonly offsets: readonly TimedOffset[];
+}
+
+export interface TimedOffset extends TopicPartition {
+  readonly offset: Offset;
+  /** Since when the group has committed no other offset. Only Sluice brokers report it. */
+  readonly unchangedSince?: Timestamp;
 }
 
 /** A broker blocks other clients while it describes the groups of one request. */
 const MAX_GROUPS_PER_REQUEST = 200;
 
 /** Sorted by id. Leaves out the groups of brokers that do not respond. Rejects if no broker responds. */
-export function allGroups(cluster: Cluster): Promise<GroupOverview[]> {
-  return fromAllBrokers(cluster, groupsOf);
+export function allGroups(cluster: Cluster, brokers?: readonly BrokerId[]): Promise<GroupOverview[]> {
+  return fromAllBrokers(cluster, groupsOf, brokers);
 }
 
 /** Like `allGroups`, but without members and offsets, which take much longer. */
@@ -33,10 +41,16 @@ export function listedGroups(cluster: Cluster): Promise<GroupOverview[]> {
   return fromAllBrokers(cluster, listedGroupsOf);
 }
 
-async function fromAllBrokers(cluster: Cluster, read: typeof groupsOf): Promise<GroupOverview[]> {
+async function fromAllBrokers(
+  cluster: Cluster,
+  read: typeof groupsOf,
+  brokers?: readonly BrokerId[],
+): Promise<GroupOverview[]> {
   await cluster.fetchMetadata([]);
   const results = await Promise.allSettled(
-    cluster.brokers.map(async ({ id }) => read(await cluster.connection(id), id)),
+    (brokers ?? cluster.brokers.map(({ id }) => id)).map((id) =>
+      unlessSilent(cluster, id, async () => read(await cluster.connection(id), id)),
+    ),
   );
   const found = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   const failure = results.find((result) => result.status === 'rejected');
@@ -114,20 +128,32 @@ async function describeShare(
   }
 }
 
+/** The committed offsets of one group, from its coordinator. Does not retry. */
+export async function timedOffsets(
+  cluster: Cluster,
+  id: string,
+  coordinator: BrokerId,
+): Promise<readonly TimedOffset[]> {
+  const offsets: Offsets = new Map();
+  await readOffsets(await cluster.connection(coordinator), [id], offsets);
+  return offsets.get(id) ?? [];
+}
+
 async function readOffsets(connection: BrokerConnection, ids: readonly string[], offsets: Offsets): Promise<void> {
   const settings = { atMostVersion: offsetFetch.before.topicIds };
   const takesList = connection.versions.choose(offsetFetch, offsetFetch.before.topicIds) >= offsetFetch.since.groupList;
   const bodies = takesList
-    ? [{ groupId: '', topics: [], groups: ids.map((groupId) => ({ groupId, topics: null })) }]
+    ? [{ groupId: '', topics: [], groups: ids.map((groupId) => ({ groupId, topics: null, includeTimes: true })) }]
     : ids.map((groupId) => ({ groupId, topics: null, groups: [] }));
   for (const body of bodies) {
     const response = await connection.request(offsetFetch, body, settings);
     for (const { groupId, topics } of takesList ? response.groups : [{ ...response, groupId: body.groupId }]) {
       const known = topics.flatMap(({ name: topic, partitions }) =>
-        partitions.map(({ partitionIndex: partition, committedOffset: offset }) => ({
+        partitions.map((each) => ({
           topic,
-          partition,
-          offset: Number(offset),
+          partition: each.partitionIndex,
+          offset: Number(each.committedOffset),
+          unchangedSince: 'unchangedSince' in each && each.unchangedSince >= 0 ? each.unchangedSince : undefined,
         })),
       );
       offsets.set(

@@ -1,9 +1,11 @@
 /** The offsets of all partitions of many topics, with few requests. */
+
 import type { BrokerId, Offset, Timestamp } from '../../base/units.ts';
 import { listOffsets as api } from '../../protocol/apis/list-offsets.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
+import { unlessSilent } from '../silent-brokers.ts';
 
 /** `newest` finds the record with the highest timestamp. */
 export type OffsetPlace = 'earliest' | 'latest' | 'newest';
@@ -39,22 +41,24 @@ export async function allOffsets(
   );
   await Promise.all(
     [...batchesByLeader(topics, TIMESTAMPS[place])]
-      .map(async ([leader, batches]) => {
-        const connection = await cluster.connection(leader);
-        if (place === 'newest' && connection.versions.choose(api) < api.since.maxTimestamp) return;
-        for (const batch of batches) {
-          const { requestTimeoutMs: timeoutMs } = cluster.options.connection;
-          const request = { replicaId: -1, isolationLevel: 0, topics: batch, timeoutMs };
-          const response = await connection.request(api, request);
-          for (const { name, partitions } of response.topics) {
-            const offsets = found.get(name);
-            for (const { partitionIndex, errorCode, offset, timestamp } of partitions) {
-              if (offsets !== undefined && errorCode === ErrorCode.NONE)
-                offsets[partitionIndex] = { offset, timestamp: Number(timestamp) };
+      .map(([leader, batches]) =>
+        unlessSilent(cluster, leader, async () => {
+          const connection = await cluster.connection(leader);
+          if (place === 'newest' && connection.versions.choose(api) < api.since.maxTimestamp) return;
+          for (const batch of batches) {
+            const { requestTimeoutMs: timeoutMs } = cluster.options.connection;
+            const request = { replicaId: -1, isolationLevel: 0, topics: batch, timeoutMs };
+            const response = await connection.request(api, request);
+            for (const { name, partitions } of response.topics) {
+              const offsets = found.get(name);
+              for (const { partitionIndex, errorCode, offset, timestamp } of partitions) {
+                if (offsets !== undefined && errorCode === ErrorCode.NONE)
+                  offsets[partitionIndex] = { offset, timestamp: Number(timestamp) };
+              }
             }
           }
-        }
-      })
+        }),
+      )
       .map((request) => request.catch(() => undefined)),
   );
   return found;

@@ -1,4 +1,5 @@
 /** Brokers of a cluster: their addresses, API versions and log directories. */
+
 import { type BrokerId, partitionName, type TopicPartition } from '../../base/units.ts';
 import { alterReplicaLogDirs as alterReplicaLogDirsApi } from '../../protocol/apis/alter-replica-log-dirs.ts';
 import { describeCluster as describeClusterApi } from '../../protocol/apis/describe-cluster.ts';
@@ -9,6 +10,7 @@ import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { groupByTopic } from '../group-by-topic.ts';
 import type { BrokerInfo } from '../metadata-cache.ts';
+import { type BrokerResults, fromBrokers } from './availability.ts';
 import { type Outcome, toOutcome } from './outcome.ts';
 import type { CallSettings } from './topics.ts';
 
@@ -130,6 +132,17 @@ export async function describeLogDirectories(
     }),
   );
   return described.flat();
+}
+
+/** Like `describeLogDirectories`, but does not wait for brokers that are down or hang. */
+export async function availableLogDirectories(
+  cluster: Cluster,
+  { brokers, topics }: Omit<LogDirectorySettings, 'signal'> = {},
+): Promise<BrokerResults<Outcome<LogDirectory>>> {
+  if (!brokers) await cluster.retrying(undefined, () => cluster.fetchMetadata([]));
+  return fromBrokers(cluster, brokers ?? cluster.brokers.map(({ id }) => id), (id, signal) =>
+    describeLogDirectories(cluster, { brokers: [id], topics, signal }),
+  );
 }
 
 /** A replica and the log directory that it should move to. */

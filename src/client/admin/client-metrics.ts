@@ -5,6 +5,7 @@ import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
+import { unlessSilent } from '../silent-brokers.ts';
 import type { CallSettings } from './topics.ts';
 
 export interface ClientMetrics {
@@ -31,7 +32,9 @@ export async function clientMetrics(
   settings: CallSettings = {},
 ): Promise<ClientMetrics[] | undefined> {
   await cluster.retrying(settings.signal, () => cluster.fetchMetadata([]));
-  const results = await Promise.allSettled(cluster.brokers.map(({ id }) => askBroker(cluster, id, names)));
+  const results = await Promise.allSettled(
+    cluster.brokers.map(({ id }) => unlessSilent(cluster, id, () => askBroker(cluster, id, names))),
+  );
   const answers = results.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
   if (answers.length === 0) throw (results[0] as PromiseRejectedResult).reason;
   const known = answers.filter((clients) => clients !== undefined);

@@ -1,8 +1,12 @@
 /** Computes the lag of a group from its committed offsets and the ends of the logs. */
+
+import { SluiceError } from '../../base/errors.ts';
 import type { TopicPartition } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
+import { unlessAborted } from '../abort.ts';
 import type { Cluster } from '../cluster.ts';
 import { listOffsets } from '../list-offsets.ts';
+import { fromLeaders } from './availability.ts';
 import type { GroupDescription, GroupMember } from './describe-groups.ts';
 import { compareTopicPartitions, groupOffsets, shareGroupOffsets } from './groups.ts';
 import type { CallSettings } from './topics.ts';
@@ -11,12 +15,19 @@ import type { CallSettings } from './topics.ts';
 export interface PartitionLag extends TopicPartition {
   /** The committed offset; undefined if there is none. */
   readonly current: bigint | undefined;
-  /** End of the log; undefined if the topic does not exist any more. */
+  /** End of the log; undefined if the topic does not exist any more, or with `error`. */
   readonly end: bigint | undefined;
   /** Number of offsets from `current` to `end`; undefined if either is undefined. */
   readonly lag: number | undefined;
   /** The member that reads the partition; undefined if there is none, or if several members of a share group read it. */
   readonly member: GroupMember | undefined;
+  /** Only with `partial`: why the end of the log is unknown. */
+  readonly error?: SluiceError;
+}
+
+export interface GroupLagSettings extends CallSettings {
+  /** Do not wait for partitions that have no leader, or whose leader is down or hangs. They get an `error`. Default false. */
+  readonly partial?: boolean;
 }
 
 /** The part of a `GroupDescription` that `groupLag` needs. */
@@ -26,7 +37,7 @@ export type DescribedGroup = Pick<GroupDescription, 'id' | 'members'> & Partial<
 export async function groupLag(
   cluster: Cluster,
   { id, members, type }: DescribedGroup,
-  settings: CallSettings = {},
+  settings: GroupLagSettings = {},
 ): Promise<PartitionLag[]> {
   const offsets = type === 'share' ? shareGroupOffsets(cluster, id, settings) : groupOffsets(cluster, id, settings);
   const committed = new Map((await offsets).map((each) => [partitionName(each.topic, each.partition), each]));
@@ -42,11 +53,14 @@ export async function groupLag(
   }
   const ends = await logEnds(cluster, [...topicPartitions.values()], settings);
   return [...topicPartitions]
-    .map(([name, { topic, partition }]) => {
+    .map(([name, { topic, partition }]): PartitionLag => {
       const current = committed.get(name)?.offset;
       const end = ends.get(name);
+      const member = readers.get(name);
+      if (end instanceof SluiceError)
+        return { topic, partition, current, end: undefined, lag: undefined, member, error: end };
       const lag = current === undefined || end === undefined ? undefined : Math.max(0, Number(end - current));
-      return { topic, partition, current, end, lag, member: readers.get(name) };
+      return { topic, partition, current, end, lag, member };
     })
     .sort(compareTopicPartitions);
 }
@@ -55,17 +69,22 @@ export async function groupLag(
 async function logEnds(
   cluster: Cluster,
   topicPartitions: readonly TopicPartition[],
-  settings: CallSettings,
-): Promise<Map<string, bigint>> {
+  settings: GroupLagSettings,
+): Promise<Map<string, bigint | SluiceError>> {
   const topics = [...new Set(topicPartitions.map(({ topic }) => topic))];
   if (topics.length === 0) return new Map();
   const response = await cluster.retrying(settings.signal, () => cluster.fetchMetadata(topics));
   const partitions = new Map(response.topics.map(({ name, partitions: list }) => [name, list.length]));
   const existing = topicPartitions.filter(({ topic, partition }) => partition < (partitions.get(topic) ?? 0));
-  const ends = await listOffsets(
-    cluster,
-    existing.map(({ topic, partition }) => ({ topic, partition, at: 'latest' })),
-    settings,
-  );
-  return new Map(ends.map(({ topic, partition, offset }) => [partitionName(topic, partition), BigInt(offset)]));
+  const requests = existing.map(({ topic, partition }) => ({ topic, partition, at: 'latest' as const }));
+  const { results, unavailable } = settings.partial
+    ? await unlessAborted(
+        fromLeaders(cluster, requests, (own, signal) => listOffsets(cluster, own, { signal })),
+        [settings.signal],
+      )
+    : { results: await listOffsets(cluster, requests, settings), unavailable: [] };
+  const ends = new Map<string, bigint | SluiceError>();
+  for (const { topic, partition, offset } of results) ends.set(partitionName(topic, partition), BigInt(offset));
+  for (const { topic, partition, error } of unavailable) ends.set(partitionName(topic, partition), error);
+  return ends;
 }

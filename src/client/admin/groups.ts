@@ -1,4 +1,5 @@
 /** Lists and deletes groups, and reads, commits and deletes their offsets. */
+
 import type { BrokerId, LeaderEpoch, Offset, TopicPartition } from '../../base/units.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { deleteGroups as deleteGroupsApi } from '../../protocol/apis/delete-groups.ts';
@@ -13,6 +14,7 @@ import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { findCoordinator } from '../find-coordinator.ts';
 import { groupByTopic } from '../group-by-topic.ts';
+import { type CoordinatorResults, fromCoordinators } from './coordinators.ts';
 import { type Outcome, toOutcome } from './outcome.ts';
 import type { CallSettings } from './topics.ts';
 
@@ -35,26 +37,45 @@ export interface ListGroupsSettings extends CallSettings {
 
 /** The groups of all brokers. */
 export async function listGroups(cluster: Cluster, settings: ListGroupsSettings = {}): Promise<ListedGroup[]> {
-  const { states = [], types = [] } = settings;
   await cluster.retrying(settings.signal, () => cluster.fetchMetadata([]));
-  const lists = await Promise.all(
-    cluster.brokers.map(({ id }) =>
-      cluster.retrying(settings.signal, async () => {
-        const connection = await cluster.connection(id);
-        const knowsTypes = connection.versions.choose(listGroupsApi) >= listGroupsApi.since.groupTypes;
-        const filters = { statesFilter: states, typesFilter: knowsTypes ? types : [] };
-        const response = await connection.request(listGroupsApi, filters);
-        if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, `the groups of broker ${id}`);
-        if (knowsTypes) return response.groups;
-        const hasClassic = types.length === 0 || types.some((type) => type.toLowerCase() === 'classic');
-        return hasClassic ? response.groups.map((group) => ({ ...group, groupType: 'classic' })) : [];
-      }),
-    ),
+  const lists = await Promise.all(cluster.brokers.map(({ id }) => listGroupsOf(cluster, id, settings)));
+  return lists.flat().sort(compareGroups);
+}
+
+/** Like `listGroups`, but does not wait for brokers that are down or hang. */
+export async function listAvailableGroups(
+  cluster: Cluster,
+  filters: Omit<ListGroupsSettings, 'signal'> = {},
+): Promise<CoordinatorResults<ListedGroup>> {
+  const listed = await fromCoordinators(cluster, 'group', (id, signal) =>
+    listGroupsOf(cluster, id, { ...filters, signal }),
   );
-  return lists
-    .flat()
-    .map(({ groupId: id, groupType: type, groupState: state, protocolType }) => ({ id, type, state, protocolType }))
-    .sort((left, right) => (left.id < right.id ? -1 : 1));
+  listed.results.sort(compareGroups);
+  return listed;
+}
+
+async function listGroupsOf(cluster: Cluster, broker: BrokerId, settings: ListGroupsSettings): Promise<ListedGroup[]> {
+  const { states = [], types = [] } = settings;
+  const groups = await cluster.retrying(settings.signal, async () => {
+    const connection = await cluster.connection(broker);
+    const knowsTypes = connection.versions.choose(listGroupsApi) >= listGroupsApi.since.groupTypes;
+    const filters = { statesFilter: states, typesFilter: knowsTypes ? types : [] };
+    const response = await connection.request(listGroupsApi, filters);
+    if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, `the groups of broker ${broker}`);
+    if (knowsTypes) return response.groups;
+    const hasClassic = types.length === 0 || types.some((type) => type.toLowerCase() === 'classic');
+    return hasClassic ? response.groups.map((group) => ({ ...group, groupType: 'classic' })) : [];
+  });
+  return groups.map(({ groupId: id, groupType: type, groupState: state, protocolType }) => ({
+    id,
+    type,
+    state,
+    protocolType,
+  }));
+}
+
+function compareGroups(left: ListedGroup, right: ListedGroup): number {
+  return left.id < right.id ? -1 : 1;
 }
 
 /**

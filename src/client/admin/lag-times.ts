@@ -1,4 +1,5 @@
 /** How many seconds groups are behind: the age of the first record that they have not read. */
+
 import type { BrokerId, Offset, Timestamp, TopicPartition } from '../../base/units.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -6,6 +7,7 @@ import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import { ageSeconds, firstTimestamp } from '../../records/max-timestamp.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
+import { unlessSilent } from '../silent-brokers.ts';
 
 export interface Lag extends TopicPartition {
   readonly committed: Offset;
@@ -58,15 +60,16 @@ async function readTimes(cluster: Cluster, lags: readonly Lag[], times: Map<stri
     if (leader >= 0) byLeader.set(leader, [...(byLeader.get(leader) ?? []), each]);
   }
   await Promise.all(
-    [...byLeader].map(async ([leader, own]) => {
-      const connection = await cluster.connection(leader).catch(() => undefined);
-      if (connection === undefined) return;
-      // A response contains a whole batch only for its first partition, so each partition needs a request.
-      for (const each of own) {
-        const time = await timeAt(connection, each).catch(() => undefined);
-        if (time !== undefined) times.set(keyOf(each), time);
-      }
-    }),
+    [...byLeader].map(([leader, own]) =>
+      unlessSilent(cluster, leader, async () => {
+        const connection = await cluster.connection(leader);
+        // A response contains a whole batch only for its first partition, so each partition needs a request.
+        for (const each of own) {
+          const time = await timeAt(connection, each).catch(() => undefined);
+          if (time !== undefined) times.set(keyOf(each), time);
+        }
+      }).catch(() => undefined),
+    ),
   );
 }
 

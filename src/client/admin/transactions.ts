@@ -1,4 +1,6 @@
 /** Lists, describes and aborts transactions, and finds those that no coordinator will end. */
+
+import { SluiceError } from '../../base/errors.ts';
 import type { BrokerId, Offset, ProducerId, Timestamp, TopicPartition } from '../../base/units.ts';
 import { describeTransactions as describeTransactionsApi } from '../../protocol/apis/describe-transactions.ts';
 import { initProducerId } from '../../protocol/apis/init-producer-id.ts';
@@ -8,6 +10,9 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { findCoordinator } from '../find-coordinator.ts';
+import { OUTAGE_REMEDY } from '../silent-brokers.ts';
+import { formatPartitions } from './availability.ts';
+import { type CoordinatorResults, fromCoordinators } from './coordinators.ts';
 import { allOrThrow } from './outcome.ts';
 import { describeProducers, type ProducerState } from './partitions.ts';
 import type { CallSettings } from './topics.ts';
@@ -32,23 +37,42 @@ export async function listTransactions(
   cluster: Cluster,
   settings: ListTransactionsSettings = {},
 ): Promise<ListedTransaction[]> {
-  const { states: stateFilters = [], producerIds: producerIdFilters = [], signal } = settings;
-  await cluster.retrying(signal, () => cluster.fetchMetadata([]));
-  const lists = await Promise.all(
-    cluster.brokers.map(({ id: coordinator }) =>
-      cluster.retrying(signal, async () => {
-        const connection = await cluster.connection(coordinator);
-        const response = await connection.request(listTransactionsApi, { stateFilters, producerIdFilters });
-        if (response.errorCode !== ErrorCode.NONE) {
-          throw brokerError(response.errorCode, `the transactions of broker ${coordinator}`);
-        }
-        return response.transactionStates.map(({ transactionalId, producerId, transactionState: state }) => {
-          return { transactionalId, coordinator, producerId, state };
-        });
-      }),
-    ),
+  await cluster.retrying(settings.signal, () => cluster.fetchMetadata([]));
+  const lists = await Promise.all(cluster.brokers.map(({ id }) => listTransactionsOf(cluster, id, settings)));
+  return lists.flat().sort(compareTransactions);
+}
+
+/** Like `listTransactions`, but does not wait for brokers that are down or hang. */
+export async function listAvailableTransactions(
+  cluster: Cluster,
+  filters: Omit<ListTransactionsSettings, 'signal'> = {},
+): Promise<CoordinatorResults<ListedTransaction>> {
+  const listed = await fromCoordinators(cluster, 'transactional id', (id, signal) =>
+    listTransactionsOf(cluster, id, { ...filters, signal }),
   );
-  return lists.flat().sort((left, right) => (left.transactionalId < right.transactionalId ? -1 : 1));
+  listed.results.sort(compareTransactions);
+  return listed;
+}
+
+function listTransactionsOf(
+  cluster: Cluster,
+  coordinator: BrokerId,
+  { states: stateFilters = [], producerIds: producerIdFilters = [], signal }: ListTransactionsSettings,
+): Promise<ListedTransaction[]> {
+  return cluster.retrying(signal, async () => {
+    const connection = await cluster.connection(coordinator);
+    const response = await connection.request(listTransactionsApi, { stateFilters, producerIdFilters });
+    if (response.errorCode !== ErrorCode.NONE) {
+      throw brokerError(response.errorCode, `the transactions of broker ${coordinator}`);
+    }
+    return response.transactionStates.map(({ transactionalId, producerId, transactionState: state }) => {
+      return { transactionalId, coordinator, producerId, state };
+    });
+  });
+}
+
+function compareTransactions(left: ListedTransaction, right: ListedTransaction): number {
+  return left.transactionalId < right.transactionalId ? -1 : 1;
 }
 
 export interface DescribedTransaction extends ListedTransaction {
@@ -95,7 +119,8 @@ export interface OpenTransaction extends TopicPartition {
 
 /**
  * The transactions among those open in `partitions` that their coordinator does not know, so that it will never end them.
- * They block consumers with `read_committed`. Leaves out transactions with a record newer than `since`.
+ * They block consumers with `read_committed`. Leaves out transactions with a record newer than `since`. Rejects with
+ * COORDINATOR_NOT_AVAILABLE if a coordinator is missing that may know one of them.
  */
 export async function findHangingTransactions(
   cluster: Cluster,
@@ -111,7 +136,7 @@ export async function findHangingTransactions(
   );
   if (open.length === 0) return [];
   const producerIds = [...new Set(open.map(({ producer }) => producer.producerId))];
-  const known = await listTransactions(cluster, { ...settings, producerIds });
+  const { results: known, errors, uncoordinated } = await listAvailableTransactions(cluster, { producerIds });
   const details = await Promise.all(
     known.map(({ transactionalId }) => describeTransaction(cluster, transactionalId, settings)),
   );
@@ -123,7 +148,12 @@ export async function findHangingTransactions(
           (topicPartition) => topicPartition.topic === topic && topicPartition.partition === partition,
         ),
     );
-  return open.filter((transaction) => !isKnown(transaction));
+  const hanging = open.filter((transaction) => !isKnown(transaction));
+  const gap = errors[0]?.message ?? uncoordinated;
+  if (hanging.length === 0 || gap === undefined) return hanging;
+  // The missing coordinator may have decided to commit, and an abort would then tear the transaction apart.
+  const message = `cannot tell whether the open transactions in ${formatPartitions(hanging)} hang, because ${gap}`;
+  throw new SluiceError('COORDINATOR_NOT_AVAILABLE', message, { retriable: true, remedy: OUTAGE_REMEDY });
 }
 
 /**

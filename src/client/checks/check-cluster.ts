@@ -1,4 +1,5 @@
 /** Runs the checks of a cluster that `sluice doctor` prints and the web console shows. */
+
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { Admin } from '../admin/admin.ts';
@@ -17,8 +18,9 @@ import {
   checkReassignments,
   checkVersions,
 } from './cluster-checks.ts';
-import { checkAdvertisedListeners, checkBootstrapServers } from './connection-checks.ts';
+import { checkAdvertisedListeners, checkBootstrapServers, Prober } from './connection-checks.ts';
 import type { Findings } from './findings.ts';
+import { checkGroups } from './group-checks.ts';
 import { checkController, checkObservers } from './quorum-checks.ts';
 
 /** Returns the brokers that clients can reach, or undefined if no address responds. */
@@ -27,14 +29,17 @@ export async function checkConnections(
   findings: Findings,
 ): Promise<ReadonlySet<BrokerId> | undefined> {
   const { bootstrap, connection } = cluster.options;
-  const metadata = await checkBootstrapServers(bootstrap, connection, findings);
-  const endpoints = [...bootstrap, ...(metadata?.brokers ?? [])];
+  // A probe here includes the login.
+  const limitMs = 2 * cluster.patienceMs;
+  const prober = new Prober({ ...connection, requestTimeoutMs: Math.min(connection.requestTimeoutMs, limitMs) });
+  const metadata = await checkBootstrapServers(bootstrap, prober, findings);
+  const brokers = metadata && (await checkAdvertisedListeners(metadata, bootstrap, prober, findings));
+  const endpoints = [...bootstrap, ...(metadata?.brokers ?? [])].filter((endpoint) => !prober.hangs(endpoint));
   await checkCertificates(endpoints, connection, cluster.dependencies.clock.wallMs(), findings);
-  if (metadata === undefined) {
+  if (brokers === undefined) {
     if (!findings.all.some(({ check }) => check === 'authentication')) await explainRefusal(cluster, findings);
     return undefined;
   }
-  const brokers = await checkAdvertisedListeners(metadata, bootstrap, connection, findings);
   checkVersions(brokers, findings);
   return new Set(brokers.keys());
 }
@@ -64,6 +69,8 @@ export interface ClusterCheckOptions {
   /** The brokers that clients can reach, as `checkConnections` returns them. */
   readonly reachable: ReadonlySet<BrokerId>;
   readonly used?: UsedResources;
+  /** How long a group may stay at one offset. */
+  readonly stuckAfterMs?: number;
   /** Checks to run last. */
   readonly moreChecks?: (cluster: CheckedCluster) => readonly Check[];
 }
@@ -72,7 +79,7 @@ export interface ClusterCheckOptions {
 export async function checkCluster(
   cluster: Cluster,
   findings: Findings,
-  { reachable, used = { topic: [], group: [] }, moreChecks = () => [] }: ClusterCheckOptions,
+  { reachable, used = { topic: [], group: [] }, stuckAfterMs, moreChecks = () => [] }: ClusterCheckOptions,
 ): Promise<void> {
   const admin = new Admin(cluster);
   let state: ClusterState;
@@ -88,22 +95,26 @@ export async function checkCluster(
   const quorum = await describeQuorum(cluster, brokers);
   const hasController = checkController(state.controllerId, quorum, findings);
   const nodes = { registered: state.brokers.map(({ id }) => id), reachable: brokers };
-  checkBrokers(state, findings);
+  // If this client reaches no broker at its advertised address, that says nothing about the brokers.
+  const silent = new Set(brokers.length === 0 ? [] : availableBrokers(state).filter((id) => !reachable.has(id)));
+  const outage = { silent, isFrozen: !hasController };
+  checkBrokers(state, findings, outage);
   const topics = [...new Set(state.partitions.map(({ topic }) => topic))];
   const checks: Check[] = [
     ['quorum', async () => (quorum.kind === 'led' ? checkObservers(admin, quorum, nodes, findings) : undefined)],
     ['rights', () => checkClusterRights(cluster, findings)],
     ['rights', () => checkUsedResources(cluster, used, findings)],
-    ['partitions', async () => checkPartitions(state, await readMinIsr(admin, topics), findings)],
+    ['partitions', async () => checkPartitions(state, await readMinIsr(admin, topics), findings, outage)],
     ...brokers.flatMap((id): Check[] => [
       ['disk', async () => checkDisks(await admin.describeLogDirectories({ brokers: [id] }), findings)],
       ['settings', () => checkBrokerOptions(admin, id, findings)],
       ['open-listener', () => checkOpenListeners(admin, id, findings)],
     ]),
-    ['clock', () => checkOffsetTimestamps(admin, cluster.dependencies.clock.wallMs(), findings)],
+    ['clock', () => checkOffsetTimestamps(admin, brokers, cluster.dependencies.clock.wallMs(), findings)],
   ];
-  // Only the controller lists reassignments.
-  if (hasController && reachable.has(state.controllerId)) {
+  if (brokers.length > 0) checks.push(['stuck-group', () => checkGroups(cluster, { brokers, stuckAfterMs }, findings)]);
+  // Only the controller lists reassignments, and a throttle can only be removed while all brokers respond.
+  if (hasController && silent.size === 0 && reachable.has(state.controllerId)) {
     checks.push(['throttle', () => checkReassignments(admin, brokers, findings)]);
   }
   checks.push(...moreChecks({ admin, state, brokers, topics }));

@@ -49,9 +49,14 @@ export function remedyForRefusedToken(brokerMs: Timestamp, nowMs: Timestamp): st
  * Checks clocks without writing a record: brokers set the timestamps of committed offsets. A timestamp in the future shows a
  * clock that is ahead. A clock that is behind stays unnoticed.
  */
-export async function checkOffsetTimestamps(admin: Admin, nowMs: Timestamp, findings: Findings): Promise<void> {
+export async function checkOffsetTimestamps(
+  admin: Admin,
+  reachable: readonly number[],
+  nowMs: Timestamp,
+  findings: Findings,
+): Promise<void> {
   const topic = (await admin.listTopics()).find(({ name }) => name === OFFSETS_TOPIC);
-  const partitions = topic?.partitions.filter(({ leader }) => leader >= 0) ?? [];
+  const partitions = topic?.partitions.filter(({ leader }) => reachable.includes(leader)) ?? [];
   if (partitions.length === 0) return;
   const newest = await admin.listOffsets(
     partitions.map(({ partition }) => ({ topic: OFFSETS_TOPIC, partition, at: 'max-timestamp' })),

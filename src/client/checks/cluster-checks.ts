@@ -1,14 +1,21 @@
 /** Checks of a cluster that need only its metadata and configuration. */
 
 import { formatBytes, formatCounted } from '../../base/quantities.ts';
-import { type BrokerId, partitionName } from '../../base/units.ts';
+import type { BrokerId } from '../../base/units.ts';
 import type { Admin } from '../admin/admin.ts';
+import { formatPartitions, isUnavailable } from '../admin/availability.ts';
 import type { LogDirectory } from '../admin/brokers.ts';
-import { type ClusterPartition, type ClusterState, isUnderReplicated } from '../admin/cluster-state.ts';
+import {
+  availableBrokers,
+  type ClusterPartition,
+  type ClusterState,
+  isUnderReplicated,
+} from '../admin/cluster-state.ts';
+import { COORDINATOR_TOPICS } from '../admin/coordinators.ts';
 import { type MinIsrByTopic, requiredIsrSize } from '../admin/min-isr.ts';
 import type { Outcome } from '../admin/outcome.ts';
 import type { BrokerVersions } from '../api-versions.ts';
-import type { Findings } from './findings.ts';
+import type { Advice, Findings } from './findings.ts';
 
 const RECOMMENDED_REPLICAS = 3;
 
@@ -32,44 +39,117 @@ export function checkVersions(
   if (features.length > 0) findings.ok('features', `features: ${features.join(', ')}`);
 }
 
-export function checkBrokers({ brokers, partitions }: ClusterState, findings: Findings): void {
+/** What the metadata does not show. */
+export interface Outage {
+  /** The brokers that it lists as serving, but that do not respond. */
+  readonly silent: ReadonlySet<BrokerId>;
+  /** There is no controller, so leaders and in-sync replicas stay as they are, and no command can change them. */
+  readonly isFrozen: boolean;
+}
+
+const NO_OUTAGE: Outage = { silent: new Set(), isFrozen: false };
+const MAX_SUGGESTED_ELECTIONS = 5;
+
+export function checkBrokers(state: ClusterState, findings: Findings, outage: Outage = NO_OUTAGE): void {
+  const { brokers, partitions } = state;
+  const remedyFor = (id: BrokerId): string | Advice => {
+    const others = availableBrokers(state).filter((other) => other !== id).length;
+    // A move copies from the leader to a broker that has no replica yet.
+    const canMove = ({ leader, replicas }: ClusterPartition) =>
+      !replicas.includes(id) || (leader >= 0 && replicas.length <= others);
+    if (outage.isFrozen || outage.silent.size > 0 || !partitions.every(canMove)) return `Start broker ${id}.`;
+    const commands = [{ words: ['cluster', 'drain', '--execute', '--watch'], name: `${id}` }];
+    if (brokers.some((broker) => broker.id === id)) commands.push({ words: ['cluster', 'unregister'], name: `${id}` });
+    return { remedy: `Start broker ${id}. If it is gone for good, remove it from the cluster.`, commands };
+  };
   for (const { id } of brokers.filter(({ fenced }) => fenced)) {
-    const remedy = `Start it. To remove it: sluice cluster drain ${id} --execute --watch, then sluice cluster unregister ${id}.`;
-    findings.warning('broker', `broker ${id} is registered, but fenced`, remedy, id);
+    findings.warning(
+      'broker',
+      `broker ${id} is registered, but fenced: it is down, or cut off from the controller`,
+      remedyFor(id),
+      id,
+    );
   }
   const registered = new Set(brokers.map(({ id }) => id));
   const missing = new Set(partitions.flatMap(({ replicas }) => replicas.filter((id) => !registered.has(id))));
-  for (const id of missing) {
-    const remedy = `Start it, or move its replicas to other brokers: sluice cluster drain ${id} --execute.`;
-    findings.warning('broker', `broker ${id} has replicas, but is not registered`, remedy, id);
-  }
+  for (const id of missing)
+    findings.warning('broker', `broker ${id} has replicas, but is not registered`, remedyFor(id), id);
 }
 
-export function checkPartitions(state: ClusterState, minIsr: MinIsrByTopic, findings: Findings): void {
+export function checkPartitions(
+  state: ClusterState,
+  minIsr: MinIsrByTopic,
+  findings: Findings,
+  outage: Outage = NO_OUTAGE,
+): void {
+  const { silent, isFrozen } = outage;
   const { partitions } = state;
-  const leaderless = partitions.filter(({ leader }) => leader < 0);
-  const withLeader = partitions.filter(({ leader }) => leader >= 0);
+  const unavailable = partitions.filter((partition) => isUnavailable(partition, silent));
+  const withLeader = partitions
+    .filter((partition) => !isUnavailable(partition, silent))
+    .map((each) => (isFrozen ? { ...each, inSync: each.inSync.filter((id) => !silent.has(id)) } : each));
   const underReplicated = withLeader.filter(isUnderReplicated);
   const underMinIsr = withLeader.filter((partition) => partition.inSync.length < requiredIsrSize(partition, minIsr));
-  if (leaderless.length > 0) {
-    const remedy =
-      'Start the brokers that have their replicas. If those are lost for good: sluice cluster elect-leaders --unclean.';
-    findings.error('leaders', `${formatPartitions(leaderless)} without a leader cannot be read or written`, remedy);
-  }
+  if (unavailable.length > 0) reportUnavailable(unavailable, state, outage, findings);
   if (underMinIsr.length > 0) {
     const remedy = 'Start the missing brokers. Until then, producers with acks=all cannot write to these partitions.';
     const message = `${formatPartitions(underMinIsr)} with fewer in-sync replicas than min.insync.replicas`;
     findings.error('min-in-sync', message, remedy);
   }
   if (underReplicated.length > 0) {
-    const remedy =
-      'Check that their brokers run and have free disk space. sluice topics describe --under-replicated shows the replicas.';
+    const remedy = isFrozen
+      ? 'Start the missing brokers. No controller can remove them from the in-sync replicas, so producers with acks=all wait.'
+      : {
+          remedy: 'Check that their brokers run and have free disk space. This command shows the replicas.',
+          commands: [{ words: ['topics', 'describe', '--under-replicated'] }],
+        };
     findings.warning('replicas', `${formatPartitions(underReplicated)} with replicas that are not in sync`, remedy);
   }
-  if (leaderless.length + underReplicated.length === 0) {
+  if (unavailable.length + underReplicated.length === 0) {
     findings.ok('replicas', `all ${partitions.length} partitions have a leader, and all replicas are in sync`);
   }
   checkReplication(state, minIsr, findings);
+}
+
+function reportUnavailable(
+  unavailable: readonly ClusterPartition[],
+  state: ClusterState,
+  { silent, isFrozen }: Outage,
+  findings: Findings,
+): void {
+  // People know their own topics best, so those are named first.
+  const sorted = unavailable.toSorted((left, right) => Number(left.internal) - Number(right.internal));
+  const running = availableBrokers(state).filter((id) => !silent.has(id));
+  const leaderless = sorted.filter(({ leader }) => leader < 0);
+  const reason = leaderless.length === sorted.length ? 'without a leader' : 'without a leader that responds';
+  const missing = [...new Set(sorted.flatMap(({ replicas }) => replicas.filter((id) => !running.includes(id))))];
+  const start =
+    missing.length === 0
+      ? 'See the logs of the brokers that have their replicas.'
+      : `Bring back broker ${missing.sort((left, right) => left - right).join(', ')}.`;
+  const electable = isFrozen
+    ? []
+    : leaderless.filter(({ replicas }) => missing.length > 0 && replicas.some((id) => running.includes(id)));
+  const selection = electable
+    .slice(0, MAX_SUGGESTED_ELECTIONS)
+    .flatMap(({ topic, partition }) => ['--topic', `${topic}:${partition}`]);
+  const commands = [{ words: ['topics', 'describe', '--unavailable'] }];
+  if (electable.length > 0) commands.push({ words: ['cluster', 'elect-leaders', '--unclean', ...selection] });
+  const more =
+    electable.length === 0
+      ? 'This command lists the partitions.'
+      : 'The first command lists the partitions. If the brokers are lost for good, the second elects replicas that may lack records.';
+  findings.error('leaders', `${formatPartitions(sorted)} ${reason} cannot be read or written`, {
+    remedy: `${start} ${more}`,
+    commands,
+  });
+  for (const [kind, topic] of Object.entries(COORDINATOR_TOPICS)) {
+    const count = unavailable.filter((each) => each.topic === topic).length;
+    if (count === 0) continue;
+    const total = state.partitions.filter((each) => each.topic === topic).length;
+    const message = `the ${kind}s in ${count} of ${formatCounted(total, 'partition')} of ${topic} have no coordinator: they cannot commit, and lists lack them`;
+    findings.error('coordinators', message, start);
+  }
 }
 
 /** In a cluster that is large enough, a partition should survive the loss of a broker. */
@@ -90,13 +170,6 @@ function checkReplication({ partitions, brokers }: ClusterState, minIsr: MinIsrB
   }
 }
 
-/** `5 partitions (orders-0, orders-1, orders-2, ...)` */
-function formatPartitions(partitions: readonly ClusterPartition[]): string {
-  const names = partitions.slice(0, 3).map(({ topic, partition }) => partitionName(topic, partition));
-  const more = partitions.length > names.length ? ', ...' : '';
-  return `${formatCounted(partitions.length, 'partition')} (${names.join(', ')}${more})`;
-}
-
 /** Space is low if it is below both limits: a small disk can be half empty, and a large one at 90 % has room for days. */
 const LOW_SPACE = { ratio: 0.15, bytes: 10 * 2 ** 30 };
 const CRITICAL_SPACE = { ratio: 0.03, bytes: 2 ** 30 };
@@ -115,8 +188,7 @@ export function checkDisks(directories: readonly Outcome<LogDirectory>[], findin
     if (totalBytes <= 0 || usableBytes < 0) continue;
     const message = `${name} has ${formatBytes(usableBytes)} of ${formatBytes(totalBytes)} free`;
     const isBelow = ({ ratio, bytes }: typeof LOW_SPACE) => usableBytes < bytes && usableBytes < totalBytes * ratio;
-    const remedy =
-      'Reduce retention, move partitions to other brokers (sluice cluster rebalance), or enlarge the disk.';
+    const remedy = 'Reduce retention, move partitions to other brokers, or enlarge the disk.';
     if (isBelow(CRITICAL_SPACE)) findings.error('disk', message, remedy, broker);
     else if (isBelow(LOW_SPACE)) findings.warning('disk', message, remedy, broker);
     else findings.ok('disk', message, broker);

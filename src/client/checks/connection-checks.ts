@@ -34,6 +34,26 @@ type ProbeResult =
   | { readonly ok: true; readonly metadata: BrokerMetadata; readonly latencyMs: number }
   | { readonly ok: false; readonly error: unknown };
 
+/** Probes addresses, and waits only once for one that hangs. */
+export class Prober {
+  readonly #options: ConnectionOptions;
+  readonly #timedOut = new Map<string, ProbeResult>();
+
+  constructor(options: ConnectionOptions) {
+    this.#options = options;
+  }
+
+  hangs(endpoint: Endpoint): boolean {
+    return this.#timedOut.has(formatEndpoint(endpoint));
+  }
+
+  async probe(endpoint: Endpoint): Promise<ProbeResult> {
+    const result = this.#timedOut.get(formatEndpoint(endpoint)) ?? (await probe(endpoint, this.#options));
+    if (!result.ok && isTimeout(result.error)) this.#timedOut.set(formatEndpoint(endpoint), result);
+    return result;
+  }
+}
+
 async function probe(endpoint: Endpoint, options: ConnectionOptions): Promise<ProbeResult> {
   const { clock } = systemDependencies;
   let connection: BrokerConnection | undefined;
@@ -57,10 +77,10 @@ async function probe(endpoint: Endpoint, options: ConnectionOptions): Promise<Pr
 /** Returns the metadata of the first address that responds, or undefined if none does. */
 export async function checkBootstrapServers(
   endpoints: readonly Endpoint[],
-  options: ConnectionOptions,
+  prober: Prober,
   findings: Findings,
 ): Promise<BrokerMetadata | undefined> {
-  const results = await Promise.all(endpoints.map((endpoint) => probe(endpoint, options)));
+  const results = await Promise.all(endpoints.map((endpoint) => prober.probe(endpoint)));
   const first = results.find((result) => result.ok);
   for (const [index, endpoint] of endpoints.entries()) {
     const address = formatEndpoint(endpoint);
@@ -79,7 +99,12 @@ export async function checkBootstrapServers(
     const message = refusal?.message ?? `${address} ${describeFailure(result.error)}`;
     const remedy = refusal?.remedy ?? remedyFor(result.error, endpoint);
     if (first === undefined) findings.error(check, message, remedy);
-    else findings.warning(check, message, `${remedy} Clients can still use the other addresses.`);
+    else {
+      // `sluice start --port` would begin another cluster at the address of a broker that is down.
+      const isDown = isDownOrHanging(result.error);
+      const advice = isDown ? 'Check the address, and that its broker runs.' : remedy;
+      findings.warning(check, message, `${advice} Clients can still use the other addresses.`);
+    }
   }
   return first?.metadata;
 }
@@ -88,12 +113,12 @@ export async function checkBootstrapServers(
 export async function checkAdvertisedListeners(
   cluster: BrokerMetadata,
   bootstrapServers: readonly Endpoint[],
-  options: ConnectionOptions,
+  prober: Prober,
   findings: Findings,
 ): Promise<ReadonlyMap<BrokerId, BrokerMetadata>> {
   const reachable = new Map<BrokerId, BrokerMetadata>();
   const brokerByAddress = new Map<string, BrokerId>();
-  await Promise.all(
+  const probed = await Promise.all(
     cluster.brokers.map(async (broker) => {
       const address = formatEndpoint(broker);
       const other = brokerByAddress.get(address);
@@ -102,12 +127,43 @@ export async function checkAdvertisedListeners(
         const message = `brokers ${other} and ${broker.id} both advertise ${address}`;
         findings.error('advertised-listener', message, 'Give each broker its own advertised.listeners.', broker.id);
       }
-      const result = await probe(broker, options);
+      const result = await prober.probe(broker);
       if (result.ok) reachable.set(broker.id, result.metadata);
-      checkAdvertisedListener({ ...broker, address }, result, { cluster, bootstrapServers }, findings);
+      return { broker: { ...broker, address }, result };
     }),
   );
+  // If other brokers respond at their advertised addresses, or the user has given this one, the address is rarely the mistake.
+  const isKnownAddress = (broker: Endpoint): boolean =>
+    bootstrapServers.some((each) => formatEndpoint(each) === formatEndpoint(broker));
+  for (const { broker, result } of probed) {
+    const isPlausible = isKnownAddress(broker) || (reachable.size > 0 && !isOnlyLocal(broker.host, bootstrapServers));
+    if (!result.ok && isDownOrHanging(result.error) && isPlausible) {
+      reportSilentBroker(broker, result.error, findings);
+    } else checkAdvertisedListener(broker, result, { cluster, bootstrapServers }, findings);
+  }
   return reachable;
+}
+
+function isDownOrHanging(error: unknown): boolean {
+  return isTimeout(error) || ['ECONNREFUSED', 'EHOSTUNREACH', 'ETIMEDOUT'].includes(systemCodeOf(error) ?? '');
+}
+
+function reportSilentBroker(
+  { id, address }: { readonly id: BrokerId; readonly address: string },
+  error: unknown,
+  findings: Findings,
+): void {
+  const action =
+    systemCodeOf(error) === 'ECONNREFUSED'
+      ? `Start broker ${id}.`
+      : `Check the machine of broker ${id}. If the broker hangs, see its log and restart it.`;
+  const remedy = `${action} If it runs and serves other clients, check firewalls and the address that it advertises.`;
+  findings.error(
+    'broker',
+    `broker ${id} does not respond: ${address} ${isTimeout(error) ? 'is silent' : describeFailure(error)}`,
+    remedy,
+    id,
+  );
 }
 
 function checkAdvertisedListener(
@@ -118,8 +174,7 @@ function checkAdvertisedListener(
 ): void {
   const check = 'advertised-listener';
   const option = `advertised.listeners of broker ${id} (or listeners, if that is not set)`;
-  // The broker advertises a loopback or wildcard address, but none of the bootstrap servers is local.
-  const isLocalOnly = isOwnMachine(host) && !context.bootstrapServers.some((each) => isOwnMachine(each.host));
+  const isLocalOnly = isOnlyLocal(host, context.bootstrapServers);
   const refusal = result.ok ? undefined : refusalIn(result.error);
   if (refusal !== undefined) findings.error('authentication', refusal.message, refusal.remedy, id);
   else if (!result.ok) {
@@ -140,6 +195,11 @@ function checkAdvertisedListener(
     const message = `broker ${id} at ${address} takes ${Math.round(result.latencyMs)} ms for a metadata request`;
     findings.warning('latency', message, 'Check the load of its machine and the network.', id);
   } else findings.ok(check, `broker ${id} responds at ${address} in ${result.latencyMs.toFixed(1)} ms`, id);
+}
+
+/** The broker advertises a loopback or wildcard address, but none of the bootstrap servers is local. */
+function isOnlyLocal(host: string, bootstrapServers: readonly Endpoint[]): boolean {
+  return isOwnMachine(host) && !bootstrapServers.some((each) => isOwnMachine(each.host));
 }
 
 /** A client that connects to a wildcard address reaches its own machine. */

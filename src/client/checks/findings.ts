@@ -10,38 +10,77 @@ export interface Finding {
   readonly remedy: string | null;
   /** The broker, if the finding is about a single one. */
   readonly broker: number | null;
+  /** The commands that the remedy speaks of, for a shell. They work in the state that the checks have found. */
+  readonly commands?: readonly string[];
 }
+
+export interface Advice {
+  readonly remedy: string;
+  /** The words after `sluice`, and the name of a group or the like, which may begin with a dash. */
+  readonly commands: readonly { readonly words: readonly string[]; readonly name?: string }[];
+}
+
+/** The checks that find an outage. Each can be the cause of what those after it find. */
+const CAUSES = [
+  'authentication',
+  'broker',
+  'advertised-listener',
+  'controller',
+  'disk',
+  'leaders',
+  'coordinators',
+  'min-in-sync',
+];
 
 export class Findings {
   readonly all: Finding[] = [];
-  readonly #onFinding: (finding: Finding) => void;
+  readonly #connection: readonly string[];
 
-  constructor(onFinding: (finding: Finding) => void = () => undefined) {
-    this.#onFinding = onFinding;
+  /** `connection` are the options with which a suggested command reaches the same cluster. */
+  constructor(connection: readonly string[] = []) {
+    this.#connection = connection;
+  }
+
+  /** Outages with their causes first, then everything else in the order of the checks. */
+  get causesFirst(): Finding[] {
+    const rankOf = ({ check, severity }: Finding): number => {
+      const isOutage = severity === 'error' || (severity === 'warning' && check === 'broker');
+      return isOutage && CAUSES.includes(check) ? CAUSES.indexOf(check) : CAUSES.length;
+    };
+    return this.all.toSorted((left, right) => rankOf(left) - rankOf(right));
   }
 
   ok(check: string, message: string, broker: number | null = null): void {
-    this.#add({ check, severity: 'ok', message, remedy: null, broker });
+    this.all.push({ check, severity: 'ok', message, remedy: null, broker });
   }
 
   note(check: string, message: string, remedy: string | null, broker: number | null = null): void {
-    this.#add({ check, severity: 'note', message, remedy, broker });
+    this.all.push({ check, severity: 'note', message, remedy, broker });
   }
 
-  warning(check: string, message: string, remedy: string, broker: number | null = null): void {
-    this.#add({ check, severity: 'warning', message, remedy, broker });
+  warning(check: string, message: string, remedy: string | Advice, broker: number | null = null): void {
+    this.all.push({ check, severity: 'warning', message, broker, ...this.#adviceOf(remedy) });
   }
 
-  error(check: string, message: string, remedy: string, broker: number | null = null): void {
-    this.#add({ check, severity: 'error', message, remedy, broker });
+  error(check: string, message: string, remedy: string | Advice, broker: number | null = null): void {
+    this.all.push({ check, severity: 'error', message, broker, ...this.#adviceOf(remedy) });
   }
 
   count(severity: Severity): number {
     return this.all.filter((finding) => finding.severity === severity).length;
   }
 
-  #add(finding: Finding): void {
-    this.all.push(finding);
-    this.#onFinding(finding);
+  #adviceOf(advice: string | Advice): Pick<Finding, 'remedy' | 'commands'> {
+    if (typeof advice === 'string') return { remedy: advice };
+    const commands = advice.commands.map(({ words, name }) => {
+      const options = [...words.slice(2), ...this.#connection];
+      const rest = name === undefined ? options : name.startsWith('-') ? [...options, '--', name] : [name, ...options];
+      return ['sluice', ...words.slice(0, 2), ...rest].map(quote).join(' ');
+    });
+    return { remedy: advice.remedy, ...(commands.length > 0 && { commands }) };
   }
+}
+
+function quote(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

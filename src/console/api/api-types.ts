@@ -100,6 +100,10 @@ export interface Overview {
   readonly bytes: number | null;
   /** Partitions without a leader. */
   readonly offlinePartitions: number;
+  /** Also those whose leader does not respond. */
+  readonly unavailablePartitions: number;
+  /** The lists that may be incomplete, because a coordinator is unavailable. */
+  readonly incomplete: readonly ('groups' | 'transactions')[];
   readonly underReplicatedPartitions: number;
 }
 
@@ -131,6 +135,8 @@ export interface Problem {
   readonly message: string;
   readonly remedy: string | null;
   readonly broker: number | null;
+  /** The commands that the remedy speaks of. */
+  readonly commands?: readonly string[];
 }
 
 // Topics
@@ -143,6 +149,8 @@ export interface TopicSummary {
   readonly replicationFactor: number;
   /** Partitions with a replica that is not in sync. */
   readonly underReplicated: number;
+  /** Partitions without a leader that responds. Missing if there are none. Records and sizes leave them out. */
+  readonly unavailable?: number;
   /** Offsets between the start and the end of the log. Compaction and transactions leave fewer records. */
   readonly records: number | null;
   /** Size of the leaders' logs on disk. */
@@ -188,6 +196,8 @@ export interface PartitionDetails {
 }
 
 export interface TopicConsumer {
+  /** As in `GroupSummary`. */
+  readonly isStuck?: true;
   readonly group: string;
   readonly state: string;
   /** In this topic. */
@@ -370,10 +380,14 @@ export interface GroupSummary {
   readonly lagSeconds: number | null;
   /** Broker id. */
   readonly coordinator: number | null;
+  /** A member has not moved its offset for minutes, although it has a record to read. */
+  readonly isStuck?: true;
 }
 
 /** `GET /api/groups/ID` */
 export interface GroupDetails extends GroupSummary {
+  /** Only with `isStuck`. */
+  readonly stuckList?: readonly StuckGroupPartition[];
   /** Such as `connect`; null for groups of consumers. */
   readonly otherProtocol: string | null;
   readonly assignor: string | null;
@@ -399,6 +413,23 @@ export interface GroupPartition extends TopicPartition {
   readonly lagSeconds: number | null;
   /** Id of the member that reads the partition. */
   readonly member: string | null;
+  /** Why the end offset and the lag are unknown. */
+  readonly unavailable?: string;
+}
+
+export interface StuckGroupPartition extends TopicPartition {
+  readonly offset: string;
+  readonly seconds: number;
+  /** What is at the offset. `unreadable`: the user may not read the topic. */
+  readonly cause: 'record' | 'damage' | 'transaction' | 'unreadable';
+  readonly transactionalId: string | null;
+  /** Includes the key and the start of the value. */
+  readonly message: string;
+}
+
+/** `POST /api/groups/ID/skip` skips the record at this offset, if the group reads it next and has no members. */
+export interface SkipRecordRequest extends TopicPartition {
+  readonly offset: string;
 }
 
 /** `POST /api/groups/ID/offsets` responds with a list of `OffsetReset`. */
@@ -429,6 +460,8 @@ export interface Broker {
   readonly isController: boolean;
   /** Registered, but not serving clients. */
   readonly isFenced: boolean;
+  /** Not fenced, but down or hanging. Missing if it responds. */
+  readonly isSilent?: true;
   /** Partitions that the broker leads. */
   readonly leaders: number;
   readonly replicas: number;

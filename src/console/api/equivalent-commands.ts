@@ -16,6 +16,7 @@ import type {
   QuotaEntity,
   ReassignRequest,
   ResetOffsetsRequest,
+  SkipRecordRequest,
 } from './api-types.ts';
 
 type Option = string | readonly [name: string, value: string | number];
@@ -69,6 +70,14 @@ export class EquivalentCommands {
       return ['--topic', partitions === undefined ? topic : `${topic}:${partitions.join(',')}`];
     });
     return this.#command('groups reset-offsets', group, [...selections, resetTarget(to), '--execute']);
+  }
+
+  skipRecord(group: string, { topic, partition, offset }: SkipRecordRequest): string {
+    return this.#command('groups skip', group, [
+      ['--topic', `${topic}:${partition}`],
+      ['--offset', offset],
+      '--execute',
+    ]);
   }
 
   deleteGroup(group: string): string {

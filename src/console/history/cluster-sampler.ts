@@ -1,10 +1,12 @@
 /** Measures the throughput of topics and the lag of groups, with a few requests to each broker. */
+
 import type { Admin } from '../../client/admin/admin.ts';
 import { allGroups } from '../../client/admin/all-groups.ts';
 import { allOffsets } from '../../client/admin/all-offsets.ts';
 import { LagTimes } from '../../client/admin/lag-times.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
+import { unlessSilent } from '../../client/silent-brokers.ts';
 import { type GroupState, groupStates } from '../api/snapshot/cluster-snapshot.ts';
 import { CLUSTER, emptyRow, groupSeries, type Row, type Sample, SERIES, topicSeries } from './frames.ts';
 
@@ -73,7 +75,9 @@ export class ClusterSampler {
     const infos = new Map(topics.map((info) => [info.name, info]));
     await Promise.all(
       this.#cluster.brokers.map(async ({ id }) => {
-        const directories = await this.#admin.describeLogDirectories({ brokers: [id] }).catch(() => []);
+        const directories = await unlessSilent(this.#cluster, id, (signal) =>
+          this.#admin.describeLogDirectories({ brokers: [id], signal }),
+        ).catch(() => []);
         for (const { topic, partition, bytes: size, future } of directories.flatMap(({ replicas }) => replicas)) {
           if (!future && infos.get(topic)?.partitions[partition]?.leader === id) bytes.get(topic)![partition] = size;
         }

@@ -28,7 +28,12 @@ export class UserConnection {
         await admitting?.admit(channel);
         return channel;
       };
-      return new Cluster({ ...TIMEOUTS, clientId: 'sluice-console', ...options }, { ...dependencies, connect });
+      const cluster = new Cluster(
+        { ...TIMEOUTS, clientId: 'sluice-console', ...options },
+        { ...dependencies, connect },
+      );
+      cluster.skipsSlowBrokers = true;
+      return cluster;
     };
     this.#guard = guard;
     this.cluster = this.#connect(guard);

@@ -1,3 +1,4 @@
+import { OWN_TAG } from '../own-tag.ts';
 import {
   api,
   array,
@@ -7,6 +8,7 @@ import {
   exactInt64,
   int16,
   int32,
+  int64,
   message,
   string,
   uuid,
@@ -35,6 +37,8 @@ const request = message('OffsetFetchRequest', '1-10', '6+', {
       },
       { nullable: '8+' },
     ),
+    /** Only this broker knows it: asks for `unchangedSince`. */
+    includeTimes: bool('8+', { tag: OWN_TAG, default: false, ignorable: true }),
   }),
   requireStable: bool('7+', { default: false }),
 });
@@ -63,6 +67,8 @@ const response = message('OffsetFetchResponse', '1-10', '6+', {
         committedLeaderEpoch: int32('8+', { default: -1, ignorable: true }),
         metadata: string('8+', { nullable: '8+' }),
         errorCode: int16('8+'),
+        /** Since when the group has committed no other offset. */
+        unchangedSince: int64('8+', { tag: OWN_TAG, default: -1, ignorable: true }),
       }),
     }),
     errorCode: int16('8+', { default: 0 }),

@@ -1,6 +1,8 @@
 /** `sluice cluster describe` */
+
 import type { BrokerId } from '../../../base/units.ts';
 import { Admin } from '../../../client/admin/admin.ts';
+import { isUnavailable } from '../../../client/admin/availability.ts';
 import {
   availableBrokers,
   type ClusterPartition,
@@ -10,6 +12,7 @@ import {
 } from '../../../client/admin/cluster-state.ts';
 import { readMinIsr, requiredIsrSize } from '../../../client/admin/min-isr.ts';
 import { describeQuorum, quorumProblem } from '../../../client/admin/quorum.ts';
+import { silentBroker, silentBrokers } from '../../../client/silent-brokers.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { controllerProblem } from '../../connection/controller-problem.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -24,16 +27,25 @@ export async function describeCluster(options: ClientOptions): Promise<void> {
   const admin = new Admin(cluster);
   const state = await readClusterState(admin, { sizes: false });
   const { clusterId, controllerId } = state;
-  const report = await describeQuorum(cluster, availableBrokers(state));
-  const quorum = await summarizeQuorum(admin, state, report);
+  const listed = availableBrokers(state);
+  const [report, silent] = await Promise.all([describeQuorum(cluster, listed), silentBrokers(cluster, listed)]);
+  const responding = {
+    controllerId: silent.has(controllerId) ? -1 : controllerId,
+    brokers: state.brokers.filter(({ id }) => !silent.has(id)),
+  };
+  const quorum = await summarizeQuorum(admin, { ...state, ...responding }, report);
+  const unavailable = state.partitions.filter((partition) => isUnavailable(partition, silent)).length;
   const partitions = {
     total: state.partitions.length,
     underReplicated: state.partitions.filter(isUnderReplicated).length,
     underMinInSync: await countUnderMinIsr(admin, state),
     leaderless: state.partitions.filter(({ leader }) => leader < 0).length,
+    ...(unavailable > 0 && { unavailable }),
   };
   const obstacle = quorumProblem(report) ?? (controllerId < 0 ? await controllerProblem(admin) : undefined);
-  const brokers = brokerRows(state);
+  const brokers = brokerRows(state).map(
+    (row): Row => (silent.has(Number(row['broker'])) ? { ...row, responds: false } : row),
+  );
   if (options.json) {
     printJson({
       clusterId,
@@ -48,14 +60,23 @@ export async function describeCluster(options: ClientOptions): Promise<void> {
   }
   const controller = formatController(state, quorum);
   printLine(`cluster ${clusterId}, controller: ${controller}, quorum: ${formatQuorum(quorum)}`);
+  for (const id of silent) printLine(colours.red(silentBroker(id).message));
   if (obstacle !== undefined) printLine(colours.red(obstacle));
+  if (obstacle !== undefined && silent.size > 0)
+    printLine('leaders and in-sync replicas are those that the last controller recorded');
   const { total, underReplicated, underMinInSync, leaderless } = partitions;
-  const isHealthy = underReplicated + underMinInSync + leaderless === 0;
+  const isHealthy = underReplicated + underMinInSync + unavailable === 0;
   const problems = `${underReplicated} under-replicated, ${underMinInSync} under min.insync.replicas`;
-  const summary = `${total} partitions, ${problems}, ${leaderless} without a leader`;
+  const stale = unavailable > leaderless ? `, ${unavailable - leaderless} with a leader that does not respond` : '';
+  const summary = `${total} partitions, ${problems}, ${leaderless} without a leader${stale}`;
   printLine(isHealthy ? summary : colours.red(summary));
   printLine('');
-  printLine(formatTable(brokers, BROKER_COLUMNS));
+  printLine(
+    formatTable(
+      brokers.map((row) => (row['responds'] === false ? { ...row, state: 'no response' } : row)),
+      BROKER_COLUMNS,
+    ),
+  );
   for (const table of formatQuorumTables(quorum)) printLine(table);
 }
 

@@ -1,10 +1,10 @@
 /** `sluice cluster log-dirs` */
 import { Admin } from '../../../client/admin/admin.ts';
-import type { LogDirectory } from '../../../client/admin/brokers.ts';
+import { availableLogDirectories, type LogDirectory } from '../../../client/admin/brokers.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { reportFailures } from '../../output/outcomes.ts';
-import { printJson, printRows, type Row } from '../../output/output.ts';
+import { printJson, printRows, type Row, reportError } from '../../output/output.ts';
 import { formatBytes } from '../../output/progress.ts';
 import { selectBrokers } from './select-brokers.ts';
 
@@ -22,7 +22,7 @@ export async function describeLogDirectories(options: LogDirsOptions): Promise<v
   const admin = new Admin(cluster);
   const brokers = await selectBrokers(admin, options.broker);
   const topics = options.topic.length > 0 ? options.topic : undefined;
-  const outcomes = await admin.describeLogDirectories({ brokers, topics });
+  const { results: outcomes, errors } = await availableLogDirectories(cluster, { brokers, topics });
   const directories = outcomes.flatMap((each) => (each.ok ? [each] : []));
   if (options.json) printJson(directories.map(toJson));
   else if (options.replicas) {
@@ -32,6 +32,7 @@ export async function describeLogDirectories(options: LogDirsOptions): Promise<v
     printRows(rows, { json: false, columns: REPLICA_COLUMNS });
   } else printRows(directories.map(directoryRow), { json: false, columns: DIRECTORY_COLUMNS });
   reportFailures(outcomes);
+  for (const error of errors) reportError(error);
 }
 
 function toJson({ broker, path, totalBytes, usableBytes, cordoned, replicas }: LogDirectory) {

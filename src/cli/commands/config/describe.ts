@@ -1,10 +1,14 @@
 /** `sluice config describe` */
+
 import { Admin } from '../../../client/admin/admin.ts';
+import { fromBrokers } from '../../../client/admin/availability.ts';
 import type { ConfigDescription, ConfigEntry, ResourceType } from '../../../client/admin/configs.ts';
+import { listAvailableGroups } from '../../../client/admin/groups.ts';
+import type { Cluster } from '../../../client/cluster.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { reportFailures } from '../../output/outcomes.ts';
-import { formatTable, printJson, printLine, printMessage, type Row } from '../../output/output.ts';
+import { reportFailures, reportMissing } from '../../output/outcomes.ts';
+import { formatTable, printJson, printLine, printMessage, type Row, reportError } from '../../output/output.ts';
 
 export interface DescribeConfigOptions extends ClientOptions {
   readonly all: boolean;
@@ -28,22 +32,29 @@ export async function describeConfig(
 ): Promise<void> {
   await using cluster = await openCluster(options, 'sluice-config');
   const admin = new Admin(cluster);
-  const names = name === undefined ? await namesOfType(admin, type) : [name];
+  const names = name === undefined ? await namesOfType(cluster, type) : [name];
   const keys = options.option.length > 0 ? options.option : undefined;
-  const outcomes = await admin.describeConfigs(
-    names.map((each) => ({ type, name: each, options: keys })),
-    { synonyms: options.synonyms },
-  );
+  const describe = (some: readonly string[], signal?: AbortSignal) =>
+    admin.describeConfigs(
+      some.map((each) => ({ type, name: each, options: keys })),
+      { synonyms: options.synonyms, signal },
+    );
+  const isPerBroker = (type === 'broker' || type === 'broker-logger') && names.every((each) => /^\d+$/.test(each));
+  const { results: outcomes, errors } = isPerBroker
+    ? await fromBrokers(cluster, names.map(Number), (id, signal) => describe([String(id)], signal))
+    : { results: await describe(names), errors: [] };
   const isShown = ({ source }: ConfigEntry): boolean =>
     options.all || keys !== undefined || DYNAMIC_SOURCES[type].includes(source);
   const described = outcomes.flatMap((each) => (each.ok ? [{ ...each, entries: each.entries.filter(isShown) }] : []));
   if (options.json) printJson(described.map((each) => toJson(each, options)));
   else for (const each of described) printConfigs(each, options);
   reportFailures(outcomes);
+  for (const error of errors) reportError(error);
 }
 
 /** For brokers, the empty name stands for the cluster-wide default; for other types, all resources are described. */
-async function namesOfType(admin: Admin, type: ResourceType): Promise<string[]> {
+async function namesOfType(cluster: Cluster, type: ResourceType): Promise<string[]> {
+  const admin = new Admin(cluster);
   switch (type) {
     case 'broker':
       return [''];
@@ -52,7 +63,7 @@ async function namesOfType(admin: Admin, type: ResourceType): Promise<string[]> 
     case 'broker-logger':
       return (await admin.describeCluster()).brokers.map(({ id }) => String(id));
     case 'group':
-      return (await admin.listGroups()).map(({ id }) => id);
+      return reportMissing(await listAvailableGroups(cluster)).map(({ id }) => id);
     case 'client-metrics':
       return (await admin.listConfigResources([type])).map((resource) => resource.name);
   }

@@ -1,9 +1,11 @@
 /** Prints records, either by reading partitions directly or as a member of a consumer group. */
+
 import { subscribe } from 'node:diagnostics_channel';
 import { systemClock, type Timer } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { TopicPartition } from '../../../base/units.ts';
 import { Admin } from '../../../client/admin/admin.ts';
+import { availablePartitions, incompleteResult } from '../../../client/admin/availability.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { Consumer } from '../../../client/consumer/consumer.ts';
 import type { ConsumerEvents } from '../../../client/consumer/consumer-events.ts';
@@ -17,7 +19,7 @@ import { numberList, regularExpression, wholeNumber } from '../../input/argument
 import { type OffsetRange, parseOffsetRange, resolveOffsetRange } from '../../input/offset-range.ts';
 import { type FilterOptions, recordFilter } from '../../input/record-filter.ts';
 import { duration } from '../../input/times.ts';
-import { onOutputClosed, printMessage } from '../../output/output.ts';
+import { onOutputClosed, printMessage, reportError } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
 import { recordFormatter } from '../../output/record-format.ts';
 import { recordUnpacker } from '../../output/record-unpack.ts';
@@ -115,7 +117,7 @@ async function readPartitions(
   printer: RecordPrinter,
 ): Promise<void> {
   const { isolation, rack } = options;
-  const partitions = await selectPartitions(cluster, topics, numbers);
+  const partitions = await partitionsToRead(cluster, await selectPartitions(cluster, topics, numbers), options);
   const ranges = new Map<string, { readonly from: number; readonly until: number }>();
   const spec = range ?? { from: { at: 'end' }, until: undefined };
   const resolved = await resolveOffsetRange(new Admin(cluster), partitions, spec, {
@@ -143,6 +145,24 @@ async function readPartitions(
       if (!(typeof more === 'boolean' ? more : await more)) return;
     }
   }
+}
+
+/** A command without an end waits for unavailable partitions, because it would miss all their future records. */
+async function partitionsToRead(
+  cluster: Cluster,
+  selected: readonly TopicPartition[],
+  { exit }: ConsumeOptions,
+): Promise<readonly TopicPartition[]> {
+  const { results: available, unavailable } = await availablePartitions(cluster, selected);
+  if (unavailable.length === 0) return selected;
+  const error = incompleteResult(unavailable);
+  if (!exit) {
+    printMessage(`${error.message}; waiting. With --exit or --partition, the others are read at once.`);
+    return selected;
+  }
+  if (available.length === 0) throw error;
+  reportError(error);
+  return available;
 }
 
 async function selectPartitions(

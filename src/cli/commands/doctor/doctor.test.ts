@@ -7,7 +7,7 @@ import { BrokerVersions } from '../../../client/api-versions.ts';
 import { checkCertificates } from '../../../client/checks/certificate-checks.ts';
 import { checkClock } from '../../../client/checks/clock-checks.ts';
 import { checkBrokers, checkDisks, checkPartitions, checkVersions } from '../../../client/checks/cluster-checks.ts';
-import { checkAdvertisedListeners, checkBootstrapServers } from '../../../client/checks/connection-checks.ts';
+import { checkAdvertisedListeners, checkBootstrapServers, Prober } from '../../../client/checks/connection-checks.ts';
 import { Findings } from '../../../client/checks/findings.ts';
 import { ScriptedBroker, UNRESOLVABLE_HOST } from '../../../client/scripted-broker.test-support.ts';
 import { createAuthority } from '../../../security/tls/certificate-authority.ts';
@@ -184,7 +184,7 @@ describe('connection checks', () => {
         { host: '127.0.0.1', port: 1 },
         { host: UNRESOLVABLE_HOST, port: 9092 },
       ];
-      const metadata = await checkBootstrapServers(given, options, findings);
+      const metadata = await checkBootstrapServers(given, new Prober(options), findings);
       assert.equal(metadata?.clusterId, 'scripted');
       assert.deepEqual(
         findings.all.map(({ severity }) => severity),
@@ -192,7 +192,7 @@ describe('connection checks', () => {
       );
       assert.match(findings.all[1]!.message, /127\.0\.0\.1:1 refuses connections/);
       assert.match(findings.all[2]!.message, /n\.invalid:9092 has a host name that does not resolve/);
-      assert.equal(await checkBootstrapServers(given.slice(1, 2), options, findings), undefined);
+      assert.equal(await checkBootstrapServers(given.slice(1, 2), new Prober(options), findings), undefined);
       assert.equal(findings.all.at(-1)!.severity, 'error');
       assert.match(findings.all.at(-1)!.remedy!, /sluice start --port 1/);
     } finally {
@@ -206,17 +206,20 @@ describe('connection checks', () => {
     two.peers = [one, two];
     try {
       const endpoint = { host: '127.0.0.1', port: one.port };
-      const metadata = (await checkBootstrapServers([endpoint], options, new Findings()))!;
+      const metadata = (await checkBootstrapServers([endpoint], new Prober(options), new Findings()))!;
       const both = new Findings();
       assert.deepEqual(
-        [...(await checkAdvertisedListeners(metadata, [endpoint], options, both)).keys()].sort(),
+        [...(await checkAdvertisedListeners(metadata, [endpoint], new Prober(options), both)).keys()].sort(),
         [1, 2],
       );
       assert.deepEqual(both.count('ok'), 2);
       await two.stop();
       const alone = new Findings();
       const elsewhere = [{ host: 'brokers.example', port: 9092 }];
-      assert.deepEqual([...(await checkAdvertisedListeners(metadata, elsewhere, options, alone)).keys()], [1]);
+      assert.deepEqual(
+        [...(await checkAdvertisedListeners(metadata, elsewhere, new Prober(options), alone)).keys()],
+        [1],
+      );
       const byBroker = new Map(alone.all.map((finding) => [finding.broker, finding]));
       assert.equal(byBroker.get(1)!.severity, 'warning', 'clients on other machines cannot reach a loopback address');
       assert.equal(byBroker.get(2)!.severity, 'error');

@@ -12,6 +12,7 @@ Checks
   - controllers: the active one, the lag of each voter, a lost majority
   - brokers: API versions, features, clocks, disk space, risky options
   - partitions: leaders, in-sync replicas, replication factor
+  - groups: missing coordinators, members that are stuck at a record or behind an open transaction
   - with --config: what sluice start checks, such as options, key stores, users, hosts and directories; not whether ports are free
   - stray logs: in the directories of --config and --data-dir, and of brokers on this machine
   - with --migration: feature levels, broker options, topic configs, groups and record formats that Sluice does not support
@@ -29,6 +30,7 @@ export function addDoctorCommand(program: Command): void {
     .option('--migration', 'also find what this cluster of Apache Kafka uses and Sluice does not have', false)
     .option('--config <file>', 'check that Sluice can start on this machine with this file (repeatable)', collect, [])
     .option('--data-dir <dir>', 'check this data directory for stray logs (repeatable)', collect, [])
+    .option('--stuck-after <duration>', 'report a group whose member has not moved its offset for so long', '5m')
     .option('-v, --verbose', 'also show the checks that passed', false)
     .addHelpText('after', HELP)
     .action(async (options: DoctorOptions) => {

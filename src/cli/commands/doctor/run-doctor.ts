@@ -1,4 +1,5 @@
-/** Runs all checks of `sluice doctor`, and prints each finding at once. */
+/** Runs all checks of `sluice doctor`, and prints the findings with the causes first. */
+
 import { resolve } from 'node:path';
 import { disk } from '../../../base/disk.ts';
 import type { UsedResources } from '../../../client/checks/access-checks.ts';
@@ -8,12 +9,14 @@ import {
   checkCluster,
   checkConnections,
 } from '../../../client/checks/check-cluster.ts';
-import { type Finding, Findings, type Severity } from '../../../client/checks/findings.ts';
-import { Cluster } from '../../../client/cluster.ts';
+import type { Findings } from '../../../client/checks/findings.ts';
+import type { Cluster } from '../../../client/cluster.ts';
 import { configuredDirectories } from '../../../repair/stopped-node.ts';
 import { type ClientOptions, clusterOptionsOf } from '../../connection/connection-options.ts';
+import { createCluster } from '../../connection/open-cluster.ts';
 import { ExitCode } from '../../exit-codes.ts';
-import { colours } from '../../output/colours.ts';
+import { duration } from '../../input/times.ts';
+import { createFindings, formatFinding } from '../../output/findings.ts';
 import { printJson, printLine, printMessage } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
 import { checkConfigFile } from './config-checks.ts';
@@ -31,6 +34,7 @@ import { checkWrites } from './write-check.ts';
 export interface DoctorOptions extends ClientOptions, UsedResources {
   readonly write: boolean;
   readonly verbose: boolean;
+  readonly stuckAfter: string;
   /** Whether to look for Kafka features that the cluster uses and Sluice does not support. */
   readonly migration: boolean;
   /** Paths of `server.properties` files of nodes on this machine. */
@@ -43,7 +47,8 @@ export interface DoctorOptions extends ClientOptions, UsedResources {
 const DEFAULT_TIMEOUT = '5s';
 
 export async function runDoctor(options: DoctorOptions): Promise<void> {
-  const findings = new Findings(options.json ? undefined : (finding) => printFinding(finding, options.verbose));
+  const findings = createFindings(options);
+  const stuckAfterMs = duration('--stuck-after', options.stuckAfter);
   checkMachine(thisMachine(), findings);
   const strays = new StrayChecks(findings, disk);
   for (const path of options.config) {
@@ -52,7 +57,7 @@ export async function runDoctor(options: DoctorOptions): Promise<void> {
   }
   for (const path of options.dataDir) strays.checkGiven(resolve(path));
   const clusterOptions = clusterOptionsOf({ ...options, timeout: options.timeout ?? DEFAULT_TIMEOUT }, 'sluice-doctor');
-  await using cluster = new Cluster(clusterOptions);
+  await using cluster = createCluster(clusterOptions, options);
   const reachable = await checkConnections(cluster, findings);
   if (reachable !== undefined) {
     const moreChecks = (found: CheckedCluster): Check[] => [
@@ -60,7 +65,7 @@ export async function runDoctor(options: DoctorOptions): Promise<void> {
       ...(options.migration ? migrationChecks(cluster, found, findings) : []),
       ...(options.write ? [writeCheck(cluster, found, findings)] : []),
     ];
-    await checkCluster(cluster, findings, { reachable, used: options, moreChecks });
+    await checkCluster(cluster, findings, { reachable, used: options, stuckAfterMs, moreChecks });
   }
   printSummary(findings, options);
   const isRefused = findings.all.some(({ check }) => check === 'authentication');
@@ -86,25 +91,14 @@ function writeCheck(cluster: Cluster, { admin, brokers }: CheckedCluster, findin
   return ['write', () => checkWrites(cluster, admin, brokers, findings)];
 }
 
-const SYMBOLS: Readonly<Record<Severity, string>> = {
-  ok: colours.green('✓'),
-  note: colours.cyan('·'),
-  warning: colours.yellow('!'),
-  error: colours.red('✗'),
-};
-
-function printFinding({ severity, message, remedy }: Finding, verbose: boolean): void {
-  if (severity === 'ok' && !verbose) return;
-  printLine(`${SYMBOLS[severity]} ${message}`);
-  if (remedy !== null) printLine(`  ${colours.dim('→')} ${remedy}`);
-}
-
-function printSummary(findings: Findings, { json }: DoctorOptions): void {
+function printSummary(findings: Findings, { json, verbose }: DoctorOptions): void {
   const [errors, warnings] = [findings.count('error'), findings.count('warning')];
   if (json) {
-    printJson({ errors, warnings, findings: findings.all });
+    printJson({ errors, warnings, findings: findings.causesFirst });
     return;
   }
+  for (const finding of findings.causesFirst)
+    if (verbose || finding.severity !== 'ok') printLine(formatFinding(finding));
   const problems = `${formatCounted(errors, 'error')}, ${formatCounted(warnings, 'warning')}`;
   const passed = `${formatCounted(findings.count('ok'), 'check')} passed`;
   printMessage(errors + warnings === 0 ? `no problems found, ${passed}` : `${problems}, ${passed}`);

@@ -1,12 +1,22 @@
 /** `sluice groups describe` */
+
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { sleep } from '../../../base/waiting.ts';
-import { Admin } from '../../../client/admin/admin.ts';
-import { type GroupDescription, hasPartitions } from '../../../client/admin/describe-groups.ts';
+import { fromCoordinator } from '../../../client/admin/coordinators.ts';
+import { describeGroup, type GroupDescription, hasPartitions } from '../../../client/admin/describe-groups.ts';
+import { groupLag } from '../../../client/admin/group-lag.ts';
+import { listAvailableGroups } from '../../../client/admin/groups.ts';
+import { type StuckPartition, stuckPartitionsOf } from '../../../client/admin/stuck-groups.ts';
+import type { Findings } from '../../../client/checks/findings.ts';
+import { reportStuck } from '../../../client/checks/group-checks.ts';
+import type { Cluster } from '../../../client/cluster.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { wholeNumber } from '../../input/arguments.ts';
+import { duration } from '../../input/times.ts';
+import { createFindings, formatFinding } from '../../output/findings.ts';
+import { reportMissing, reportUnavailable } from '../../output/outcomes.ts';
 import {
   formatTable,
   printJson,
@@ -21,6 +31,7 @@ export interface DescribeGroupsOptions extends ClientOptions {
   readonly all: boolean;
   readonly members: boolean;
   readonly state: boolean;
+  readonly stuckAfter: string;
   /** The interval in seconds; true if the option has no value. */
   readonly watch?: string | true;
 }
@@ -39,6 +50,10 @@ const OFFSET_COLUMNS = [
   'host',
   'clientId',
 ];
+/** Shown only if a row has them. */
+const MARK_COLUMNS = ['unavailable', 'stuckSeconds'];
+/** Groups that wait for the same missing broker wait together. */
+const MAX_CONCURRENT_GROUPS = 32;
 const MEMBER_COLUMNS = ['group', 'consumerId', 'instanceId', 'host', 'clientId', 'partitions', 'assignment'];
 const STATE_COLUMNS = ['group', 'type', 'state', 'coordinator', 'assignor', 'members', 'protocolType'];
 
@@ -46,51 +61,68 @@ export async function describeGroups(names: readonly string[], options: Describe
   if (names.length === 0 && !options.all) {
     throw new SluiceError('INVALID_ARGUMENT', 'no group given: name one, or use --all');
   }
+  duration('--stuck-after', options.stuckAfter);
   await using cluster = await openCluster(options, 'sluice-groups');
-  const admin = new Admin(cluster);
   if (options.watch === undefined) {
-    await printGroups(admin, names, options);
+    await printGroups(cluster, names, options);
     return;
   }
   const seconds = options.watch === true ? DEFAULT_WATCH_SECONDS : wholeNumber('--watch', options.watch, 1);
   for (;;) {
     if (process.stdout.isTTY && !options.json) process.stdout.write(CLEAR_SCREEN);
-    await printGroups(admin, names, options);
+    await printGroups(cluster, names, options);
     await sleep(systemClock, seconds * 1000);
   }
 }
 
-async function printGroups(admin: Admin, names: readonly string[], options: DescribeGroupsOptions): Promise<void> {
-  const ids = options.all ? (await admin.listGroups()).map(({ id }) => id) : names;
+async function printGroups(cluster: Cluster, names: readonly string[], options: DescribeGroupsOptions): Promise<void> {
+  const ids = options.all ? reportMissing(await listAvailableGroups(cluster)).map(({ id }) => id) : names;
   const rows: Row[] = [];
+  const findings = createFindings(options);
   const columns = options.members ? MEMBER_COLUMNS : options.state ? STATE_COLUMNS : OFFSET_COLUMNS;
-  for (const id of ids) {
-    try {
-      const group = await admin.describeGroup(id);
-      if (!options.json && group.members.length === 0 && columns !== STATE_COLUMNS) {
-        printMessage(`group ${id} has no members (${group.state})`);
-      }
-      if (!options.json && !hasPartitions(group.protocolType) && columns !== STATE_COLUMNS) {
-        printMessage(`group ${id} is not a consumer group (${group.protocolType}), so its members have no partitions`);
-      }
-      rows.push(...(await groupRows(admin, group, options)));
-    } catch (error) {
-      reportError(error);
+  const describe = async (id: string): Promise<Row[]> => {
+    const group = await fromCoordinator(cluster, { kind: 'group', key: id }, (signal) =>
+      describeGroup(cluster, id, { signal }),
+    );
+    if (!options.json && group.members.length === 0 && columns !== STATE_COLUMNS) {
+      printMessage(`group ${id} has no members (${group.state})`);
+    }
+    if (!options.json && !hasPartitions(group.protocolType) && columns !== STATE_COLUMNS) {
+      printMessage(`group ${id} is not a consumer group (${group.protocolType}), so its members have no partitions`);
+    }
+    return groupRows(cluster, group, options, findings);
+  };
+  for (let from = 0; from < ids.length; from += MAX_CONCURRENT_GROUPS) {
+    for (const result of await Promise.allSettled(ids.slice(from, from + MAX_CONCURRENT_GROUPS).map(describe))) {
+      if (result.status === 'fulfilled') rows.push(...result.value);
+      else reportError(result.reason);
     }
   }
   if (options.json && options.watch !== undefined) printJsonLine({ time: systemClock.wallMs(), groups: rows });
   else if (options.json) printJson(rows);
-  else if (rows.length > 0) printLine(formatTable(rows, columns).trimEnd());
+  else if (rows.length > 0) {
+    const marks = MARK_COLUMNS.filter((column) => rows.some((row) => column in row));
+    printLine(formatTable(rows, [...columns, ...marks]).trimEnd());
+  }
+  if (!options.json) for (const finding of findings.all) printMessage(formatFinding(finding));
 }
 
-async function groupRows(admin: Admin, group: GroupDescription, options: DescribeGroupsOptions): Promise<Row[]> {
+async function groupRows(
+  cluster: Cluster,
+  group: GroupDescription,
+  options: DescribeGroupsOptions,
+  findings: Findings,
+): Promise<Row[]> {
   if (options.members) return memberRows(group);
   if (options.state) {
     const { id, type, state, coordinator, assignor, members, protocolType } = group;
     return [{ group: id, type, state, coordinator, assignor: assignor || null, members: members.length, protocolType }];
   }
-  const partitions = await admin.groupLag(group);
-  const rows = partitions.map(({ topic, partition, current, end, lag, member }) => ({
+  const partitions = await groupLag(cluster, group, { partial: true });
+  reportUnavailable(partitions.flatMap(({ topic, partition, error }) => (error ? [{ topic, partition, error }] : [])));
+  const stuck = await stuckPartitionsOf(cluster, group, partitions, duration('--stuck-after', options.stuckAfter));
+  for (const each of stuck) reportStuck(each, findings);
+  const rows = partitions.map(({ topic, partition, current, end, lag, member, error }) => ({
     group: group.id,
     topic,
     partition,
@@ -100,6 +132,8 @@ async function groupRows(admin: Admin, group: GroupDescription, options: Describ
     consumerId: member?.id ?? null,
     host: member?.host ?? null,
     clientId: member?.clientId ?? null,
+    ...(error && { unavailable: error.message }),
+    ...stuckFields(stuck.find((each) => each.topic === topic && each.partition === partition)),
   }));
   // Like Kafka's tool, the table also has a row for each member without partitions. In JSON, every row has a partition.
   const idle = options.json ? [] : group.members.filter(({ assignment }) => assignment.length === 0);
@@ -108,6 +142,13 @@ async function groupRows(admin: Admin, group: GroupDescription, options: Describ
     ...rows,
     ...idle.map(({ id: consumerId, host, clientId }) => ({ group: group.id, ...none, consumerId, host, clientId })),
   ];
+}
+
+function stuckFields(stuck: StuckPartition | undefined): Row {
+  if (stuck === undefined) return {};
+  const { seconds, at } = stuck;
+  const record: Row = at.cause === 'record' ? { stuckKey: at.record.key, stuckValue: at.record.value } : {};
+  return { stuckSeconds: seconds, stuckCause: at.cause, stuckOffset: at.offset, ...record };
 }
 
 function memberRows({ id: group, members }: GroupDescription): Row[] {

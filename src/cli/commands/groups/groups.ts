@@ -8,6 +8,7 @@ import type { DeleteOffsetsOptions } from './delete-offsets.ts';
 import type { DescribeGroupsOptions } from './describe.ts';
 import type { ListGroupsOptions } from './list.ts';
 import type { ResetOffsetsOptions } from './reset-offsets.ts';
+import type { SkipOptions } from './skip.ts';
 
 type AddCommand = (usage: string, description: string) => Command;
 
@@ -28,6 +29,7 @@ export function addGroupsCommand(program: Command): void {
     .option('--members', 'show members and their assigned partitions instead of offsets', false)
     .option('--state', 'show state, coordinator and number of members instead of offsets', false)
     .option('--watch [seconds]', 'repeat at this interval (default: 2)')
+    .option('--stuck-after <duration>', 'report a group whose member has not moved its offset for so long', '5m')
     .action(async (names: readonly string[], options: DescribeGroupsOptions) => {
       const { describeGroups } = await import('./describe.ts');
       await describeGroups(names, options);
@@ -44,6 +46,18 @@ export function addGroupsCommand(program: Command): void {
 }
 
 function addOffsetCommands(command: AddCommand): void {
+  addExecuteOption(
+    command('skip <group>', 'show the record that a group reads next in a partition, and skip it'),
+    'skip the record',
+  )
+    .requiredOption('--topic <name:partition>', 'the partition, such as orders:2')
+    .option('--offset <offset>', 'skip the record only if it has this offset')
+    .option('--wait <duration>', 'how long to wait until the consumers of the group have stopped', '5m')
+    .action(async (group: string, options: SkipOptions) => {
+      const { skipRecord } = await import('./skip.ts');
+      await skipRecord(group, options);
+    });
+
   addTopicSelectionOption(
     addExecuteOption(
       command('reset-offsets <group>', 'change the committed offsets of a group without members'),

@@ -1,8 +1,9 @@
 /** `sluice groups list` */
-import { Admin } from '../../../client/admin/admin.ts';
+import { listAvailableGroups } from '../../../client/admin/groups.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { invalidArgument } from '../../input/arguments.ts';
+import { reportMissing } from '../../output/outcomes.ts';
 import { printRows } from '../../output/output.ts';
 
 export interface ListGroupsOptions extends ClientOptions {
@@ -27,7 +28,7 @@ export async function listGroups(options: ListGroupsOptions): Promise<void> {
   for (const state of options.state) checkChoice('--state', state, STATES);
   for (const type of options.type) checkChoice('--type', type, TYPES);
   await using cluster = await openCluster(options, 'sluice-groups');
-  const groups = await new Admin(cluster).listGroups({ states: options.state, types: options.type });
+  const groups = reportMissing(await listAvailableGroups(cluster, { states: options.state, types: options.type }));
   const rows = groups.map(({ id: group, type, state, protocolType }) => ({ group, type, state, protocolType }));
   printRows(rows, { json: options.json, columns: ['group', 'type', 'state', 'protocolType'] });
 }

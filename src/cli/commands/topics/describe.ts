@@ -1,11 +1,14 @@
 /** `sluice topics describe` */
-import { messageOf, SluiceError } from '../../../base/errors.ts';
-import type { BrokerId } from '../../../base/units.ts';
+
+import { SluiceError } from '../../../base/errors.ts';
 import { Admin } from '../../../client/admin/admin.ts';
+import { fromLeaders, incompleteResult, isUnavailable } from '../../../client/admin/availability.ts';
 import { readMinIsr, requiredIsrSize } from '../../../client/admin/min-isr.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import type { TopicDescription } from '../../../client/admin/topics.ts';
-import { abortAfter } from '../../connection/abort-after.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { listOffsets } from '../../../client/list-offsets.ts';
+import { silentBroker, silentBrokers } from '../../../client/silent-brokers.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { formatTable, printJson, printLine, printMessage, printRows, type Row } from '../../output/output.ts';
@@ -18,8 +21,6 @@ export interface DescribeTopicsOptions extends ClientOptions {
   readonly atMinIsr: boolean;
 }
 
-const OFFSETS_TIMEOUT_MS = 6000;
-
 export async function describeTopics(names: readonly string[], options: DescribeTopicsOptions): Promise<void> {
   const { underReplicated, unavailable, underMinIsr, atMinIsr } = options;
   const isFiltered = underReplicated || unavailable || underMinIsr || atMinIsr;
@@ -27,51 +28,60 @@ export async function describeTopics(names: readonly string[], options: Describe
     throw new SluiceError('INVALID_ARGUMENT', 'no topic given: name one, or use a filter such as --under-replicated');
   }
   await using cluster = await openCluster(options, 'sluice-topics');
-  const admin = new Admin(cluster);
-  if (isFiltered) await printFilteredPartitions(admin, names, options);
-  else await printTopics(admin, names, options);
+  if (isFiltered) await printFilteredPartitions(cluster, names, options);
+  else await printTopics(cluster, names, options);
 }
 
 async function printFilteredPartitions(
-  admin: Admin,
+  cluster: Cluster,
   names: readonly string[],
   options: DescribeTopicsOptions,
 ): Promise<void> {
+  const admin = new Admin(cluster);
   const all = names.length > 0 ? names : (await admin.listTopics()).map(({ name }) => name);
   const topics = allOrThrow(await admin.describeTopics(all));
   const minIsr = options.underMinIsr || options.atMinIsr ? await readMinIsr(admin, all) : new Map<string, number>();
+  const silent = await silentBrokers(
+    cluster,
+    topics.flatMap(({ partitions }) => partitions.map(({ leader }) => leader)),
+  );
   const partitions = topics
     .flatMap(({ name: topic, partitions: list }) =>
       list.map(({ partition, leader, replicas, inSync }) => ({ topic, partition, leader, replicas, inSync })),
     )
     .filter((partition) => {
-      const { leader, replicas, inSync } = partition;
+      const { replicas, inSync } = partition;
       const required = requiredIsrSize(partition, minIsr);
       return (
-        (options.unavailable && leader < 0) ||
+        (options.unavailable && isUnavailable(partition, silent)) ||
         (options.underReplicated && inSync.length < replicas.length) ||
         (options.underMinIsr && inSync.length < required) ||
         (options.atMinIsr && inSync.length === required)
       );
-    });
+    })
+    .map((each) => (silent.has(each.leader) ? { ...each, unavailable: silentBroker(each.leader).message } : each));
   if (options.json) printJson(partitions);
   else if (partitions.length === 0) printMessage('no partition matches');
   else {
     const rows = partitions.map((each) => {
       return { ...each, replicas: each.replicas.join(','), inSync: each.inSync.join(',') };
     });
-    printRows(rows, { json: false, columns: ['topic', 'partition', 'leader', 'replicas', 'inSync'] });
+    printRows(rows, {
+      json: false,
+      columns: ['topic', 'partition', 'leader', 'replicas', 'inSync', ...unavailableColumn(rows)],
+    });
   }
 }
 
-async function printTopics(admin: Admin, names: readonly string[], options: DescribeTopicsOptions): Promise<void> {
+async function printTopics(cluster: Cluster, names: readonly string[], options: DescribeTopicsOptions): Promise<void> {
+  const admin = new Admin(cluster);
   const topics = allOrThrow(await admin.describeTopics(names));
   const configs = allOrThrow(await admin.describeConfigs(names.map((name) => ({ type: 'topic' as const, name }))));
   const described = await Promise.all(
     topics.map(async (topic, index) => ({
       name: topic.name,
       id: topic.id,
-      partitions: await readPartitions(admin, topic),
+      partitions: await readPartitions(cluster, topic),
       configs: configs[index]!.entries.filter((entry) => options.allConfigs || entry.source === 'topic').map(
         ({ name, value, source }): Row => ({ name, value, source }),
       ),
@@ -90,40 +100,42 @@ interface DescribedPartition {
   /** Null if there is no leader or it does not respond. */
   readonly startOffset: number | null;
   readonly endOffset: number | null;
+  /** Why the offsets are missing. */
+  readonly unavailable?: string;
 }
 
-/** Asks each leader separately, so that one that does not respond hides only the offsets of its own partitions. */
-async function readPartitions(admin: Admin, topic: TopicDescription): Promise<DescribedPartition[]> {
-  const withLeader = topic.partitions.filter(({ leader }) => leader >= 0);
-  const starts = new Map<number, number>();
-  const ends = new Map<number, number>();
-  const readOffsets = async (leader: BrokerId): Promise<void> => {
-    const partitions = withLeader.filter((each) => each.leader === leader).map(({ partition }) => partition);
-    const listOffsets = (at: 'earliest' | 'latest', signal: AbortSignal) =>
-      admin.listOffsets(
-        partitions.map((partition) => ({ topic: topic.name, partition, at })),
+async function readPartitions(
+  cluster: Cluster,
+  { name: topic, partitions }: TopicDescription,
+): Promise<DescribedPartition[]> {
+  const wanted = partitions.map(({ partition }) => ({ topic, partition }));
+  const { results, unavailable } = await fromLeaders(cluster, wanted, async (own, signal) => {
+    const find = (at: 'earliest' | 'latest') =>
+      listOffsets(
+        cluster,
+        own.map((each) => ({ ...each, at })),
         { signal },
       );
-    try {
-      const [first, last] = await abortAfter(OFFSETS_TIMEOUT_MS, (signal) =>
-        Promise.all([listOffsets('earliest', signal), listOffsets('latest', signal)]),
-      );
-      for (const { partition, offset } of first) starts.set(partition, Number(offset));
-      for (const { partition, offset } of last) ends.set(partition, Number(offset));
-    } catch (error) {
-      printMessage(`cannot read the offsets of ${topic.name} from broker ${leader}: ${messageOf(error)}`);
-    }
-  };
-  await Promise.all([...new Set(withLeader.map(({ leader }) => leader))].map(readOffsets));
-  return topic.partitions.map(({ partition, leader, leaderEpoch, replicas, inSync }) => ({
+    const [starts, ends] = await Promise.all([find('earliest'), find('latest')]);
+    return own.map((each, index) => ({ ...each, start: starts[index]!.offset, end: ends[index]!.offset }));
+  });
+  if (unavailable.length > 0) printMessage(incompleteResult(unavailable).message);
+  const offsets = new Map(results.map((each) => [each.partition, each]));
+  const reasons = new Map(unavailable.map(({ partition, error }) => [partition, { unavailable: error.message }]));
+  return partitions.map(({ partition, leader, leaderEpoch, replicas, inSync }) => ({
     partition,
     leader,
     leaderEpoch,
     replicas,
     inSync,
-    startOffset: starts.get(partition) ?? null,
-    endOffset: ends.get(partition) ?? null,
+    startOffset: offsets.get(partition)?.start ?? null,
+    endOffset: offsets.get(partition)?.end ?? null,
+    ...reasons.get(partition),
   }));
+}
+
+function unavailableColumn(rows: readonly object[]): string[] {
+  return rows.some((row) => 'unavailable' in row) ? ['unavailable'] : [];
 }
 
 function printTopic(topic: {
@@ -137,6 +149,6 @@ function printTopic(topic: {
   const rows = topic.partitions.map((each) => {
     return { ...each, replicas: each.replicas.join(','), inSync: each.inSync.join(',') };
   });
-  printLine(formatTable(rows, columns));
+  printLine(formatTable(rows, [...columns, ...unavailableColumn(rows)]));
   if (topic.configs.length > 0) printLine(formatTable(topic.configs, ['name', 'value', 'source']));
 }

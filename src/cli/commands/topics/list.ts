@@ -1,5 +1,8 @@
 /** `sluice topics list` */
+
 import { Admin } from '../../../client/admin/admin.ts';
+import { isUnavailable } from '../../../client/admin/availability.ts';
+import { silentBrokers } from '../../../client/silent-brokers.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { regularExpression } from '../../input/arguments.ts';
@@ -14,6 +17,10 @@ export async function listTopics(options: ListTopicsOptions): Promise<void> {
   const match = options.match === undefined ? undefined : regularExpression('--match', options.match);
   await using cluster = await openCluster(options, 'sluice-topics');
   const topics = await new Admin(cluster).listTopics();
+  const silent = await silentBrokers(
+    cluster,
+    topics.flatMap(({ partitions }) => partitions.map(({ leader }) => leader)),
+  );
   const rows = topics
     .filter(({ internal }) => options.internal || !internal)
     .filter(({ name }) => match === undefined || match.test(name))
@@ -22,7 +29,11 @@ export async function listTopics(options: ListTopicsOptions): Promise<void> {
       id,
       partitions: partitions.length,
       replicas: partitions[0]?.replicas.length ?? 0,
+      unavailable: partitions.filter((partition) => isUnavailable(partition, silent)).length,
     }))
     .sort((left, right) => (left.name < right.name ? -1 : 1));
-  printRows(rows, { json: options.json, columns: ['name', 'partitions', 'replicas', 'id'] });
+  const isComplete = rows.every(({ unavailable }) => unavailable === 0);
+  const shown = rows.map(({ unavailable, ...row }) => (isComplete ? row : { ...row, unavailable }));
+  const columns = ['name', 'partitions', 'replicas', 'id', ...(isComplete ? [] : ['unavailable'])];
+  printRows(shown, { json: options.json, columns });
 }

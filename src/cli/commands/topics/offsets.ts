@@ -1,11 +1,14 @@
 /** `sluice topics offsets` */
+
 import { systemClock } from '../../../base/clock.ts';
 import type { Timestamp, TopicPartition } from '../../../base/units.ts';
 import { Admin } from '../../../client/admin/admin.ts';
+import { availablePartitions, inOrderOf } from '../../../client/admin/availability.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { numberList } from '../../input/arguments.ts';
 import { type OffsetSpec, parseOffsetSpec, resolveOffsetRange } from '../../input/offset-range.ts';
+import { reportUnavailable } from '../../output/outcomes.ts';
 import { printMessage, printRows, type Row } from '../../output/output.ts';
 import { selectPartitions } from './partitions.ts';
 
@@ -20,15 +23,21 @@ export async function listOffsets(names: readonly string[], options: OffsetsOpti
   const numbers = options.partition.flatMap((text) => numberList('--partition', text));
   await using cluster = await openCluster(options, 'sluice-topics');
   const partitions = await selectPartitions(cluster, names, { numbers, internal: options.internal });
-  const rows = await offsetRows(new Admin(cluster), partitions, spec);
-  printRows(rows, { json: options.json, columns: ['topic', 'partition', 'offset', 'timestamp'] });
+  const { results: available, unavailable } = await availablePartitions(cluster, partitions);
+  const missing = unavailable.map(({ topic, partition, error }) => {
+    return { topic, partition, offset: null, timestamp: null, unavailable: error.message };
+  });
+  const rows = inOrderOf(partitions, [...(await offsetRows(new Admin(cluster), available, spec)), ...missing]);
+  const columns = ['topic', 'partition', 'offset', 'timestamp', ...(missing.length > 0 ? ['unavailable'] : [])];
+  printRows(rows, { json: options.json, columns });
+  reportUnavailable(unavailable);
 }
 
 async function offsetRows(
   admin: Admin,
   partitions: readonly TopicPartition[],
   spec: OffsetSpec | 'max-timestamp',
-): Promise<Row[]> {
+): Promise<(Row & TopicPartition)[]> {
   const at = listOffsetsSpec(spec);
   if (at === undefined) {
     const range = { from: spec as OffsetSpec, until: undefined };

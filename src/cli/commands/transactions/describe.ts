@@ -1,5 +1,7 @@
 /** `sluice transactions describe` */
+
 import { partitionName } from '../../../base/units.ts';
+import { fromCoordinator } from '../../../client/admin/coordinators.ts';
 import * as transactions from '../../../client/admin/transactions.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -21,7 +23,11 @@ export async function describeTransactions(ids: readonly string[], options: Clie
   const rows: Row[] = [];
   for (const id of ids) {
     try {
-      const { partitions, startedAt, ...transaction } = await transactions.describeTransaction(cluster, id);
+      const { partitions, startedAt, ...transaction } = await fromCoordinator(
+        cluster,
+        { kind: 'transactional id', key: id },
+        (signal) => transactions.describeTransaction(cluster, id, { signal }),
+      );
       const names = partitions.map(({ topic, partition }) => partitionName(topic, partition)).join(' ');
       rows.push({ ...transaction, startedAt: startedAt < 0 ? null : startedAt, partitions: names || null });
     } catch (error) {

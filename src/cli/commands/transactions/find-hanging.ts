@@ -1,10 +1,13 @@
 /** `sluice transactions find-hanging` */
+
 import { systemClock } from '../../../base/clock.ts';
+import { availablePartitions } from '../../../client/admin/availability.ts';
 import * as transactions from '../../../client/admin/transactions.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { duration } from '../../input/times.ts';
 import { parseTopicSelection, selectedPartitions } from '../../input/topic-selection.ts';
+import { reportUnavailable } from '../../output/outcomes.ts';
 import { printRows } from '../../output/output.ts';
 import { selectPartitions } from '../topics/partitions.ts';
 
@@ -22,7 +25,9 @@ export async function findHangingTransactions(options: FindHangingOptions): Prom
     options.topic.length === 0
       ? await selectPartitions(cluster, [], { numbers: [], internal: true })
       : await selectedPartitions(cluster, options.topic.map(parseTopicSelection));
-  const found = await transactions.findHangingTransactions(cluster, partitions, since);
+  const { results: available, unavailable } = await availablePartitions(cluster, partitions);
+  reportUnavailable(unavailable);
+  const found = await transactions.findHangingTransactions(cluster, available, since);
   const rows = found.map(({ topic, partition, producer }) => {
     const { transactionStart: startOffset, producerId, producerEpoch, lastTimestamp } = producer;
     return { topic, partition, startOffset, producerId, producerEpoch, lastTimestamp };

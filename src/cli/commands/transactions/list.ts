@@ -1,8 +1,10 @@
 /** `sluice transactions list` */
+
 import * as transactions from '../../../client/admin/transactions.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { invalidArgument } from '../../input/arguments.ts';
+import { reportMissing } from '../../output/outcomes.ts';
 import { printRows } from '../../output/output.ts';
 
 export interface ListTransactionsOptions extends ClientOptions {
@@ -14,7 +16,9 @@ const STATES = ['Empty', 'Ongoing', 'PrepareCommit', 'PrepareAbort', 'CompleteCo
 export async function listTransactions(options: ListTransactionsOptions): Promise<void> {
   const states = options.state.map(stateName);
   await using cluster = await openCluster(options, 'sluice-transactions');
-  const rows = (await transactions.listTransactions(cluster, { states })).map((transaction) => ({ ...transaction }));
+  const rows = reportMissing(await transactions.listAvailableTransactions(cluster, { states })).map((transaction) => ({
+    ...transaction,
+  }));
   printRows(rows, { json: options.json, columns: ['transactionalId', 'coordinator', 'producerId', 'state'] });
 }
 

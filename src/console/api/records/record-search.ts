@@ -7,10 +7,12 @@
  * - A live view looks for new records twice a second. Without a filter it begins with the newest page, and reads only the last
  *   records, however many were written. With a filter it returns only new records.
  */
+
 import type { Clock } from '../../../base/clock.ts';
 import type { SluiceError } from '../../../base/errors.ts';
 import type { Offset } from '../../../base/units.ts';
 import { sleep } from '../../../base/waiting.ts';
+import { availablePartitions, incompleteResult } from '../../../client/admin/availability.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { type ConsumedRecord, consumedRecord, type FetchedBatch } from '../../../client/consumer/fetched-batch.ts';
 import { corruptBatchError } from '../../../client/consumer/fetcher.ts';
@@ -50,7 +52,7 @@ export type SearchEvent<T> =
       readonly scannedBytes: number;
       readonly totalRecords: number | null;
     }
-  /** A damaged batch, which the search skips. */
+  /** A damaged batch or unavailable partitions, which the search skips. */
   | { readonly type: 'damage'; readonly error: SluiceError }
   | { readonly type: 'end'; readonly next: string | null };
 
@@ -69,8 +71,18 @@ const MAX_LIVE_RECORDS = 100;
  */
 const MAX_PINNED_PARTITIONS = 500;
 
-/** Rejects if the topic or a partition cannot be read. */
-export async function* searchRecords<T>(search: RecordSearch<T>): AsyncGenerator<SearchEvent<T>, void, void> {
+/** Leaves out unavailable partitions. Rejects if there are no others, or if the topic cannot be read. */
+export async function* searchRecords<T>(wanted: RecordSearch<T>): AsyncGenerator<SearchEvent<T>, void, void> {
+  const { cluster, topic, partitions } = wanted;
+  const { results, unavailable } = await availablePartitions(
+    cluster,
+    partitions.map((partition) => ({ topic, partition })),
+  );
+  if (unavailable.length > 0) {
+    if (results.length === 0) throw incompleteResult(unavailable);
+    yield { type: 'damage', error: incompleteResult(unavailable) };
+  }
+  const search = { ...wanted, partitions: results.map(({ partition }) => partition) };
   await using reader = new RangeReader(search);
   yield* new SearchRun(search, reader, await openScans(search)).events();
 }

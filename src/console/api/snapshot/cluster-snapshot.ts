@@ -31,11 +31,15 @@ export interface GroupState extends GroupOverview {
 
 export interface ClusterSnapshot {
   readonly cluster: ClusterDescription;
+  /** The brokers that are not fenced, but do not respond. */
+  readonly silent: ReadonlySet<BrokerId>;
   /** `host:port,...` */
   readonly bootstrap: string;
   readonly topics: ReadonlyMap<string, TopicState>;
   /** By id. Undefined if they are not known yet, or if the user may not list them. */
   readonly groups: ReadonlyMap<string, GroupState> | undefined;
+  /** The ids of the groups that are stuck in a partition. */
+  readonly stuckGroups: ReadonlySet<string>;
   /** Undefined if the broker did not respond, or if the user may not describe the cluster. */
   readonly disks: ReadonlyMap<BrokerId, readonly Outcome<LogDirectory>[]>;
   /** On a clock that does not jump. */

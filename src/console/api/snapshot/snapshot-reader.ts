@@ -1,13 +1,17 @@
 /** Reads snapshots of a cluster with few requests. */
+
 import type { Offset } from '../../../base/units.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { allGroups } from '../../../client/admin/all-groups.ts';
 import { allOffsets, type OffsetsByTopic } from '../../../client/admin/all-offsets.ts';
 import type { ClusterDescription } from '../../../client/admin/brokers.ts';
+import { availableBrokers } from '../../../client/admin/cluster-state.ts';
 import { LagTimes } from '../../../client/admin/lag-times.ts';
+import { stuckPartitions } from '../../../client/admin/stuck-groups.ts';
 import { formatEndpoint } from '../../../client/bootstrap.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
+import { silentBrokers, unlessSilent } from '../../../client/silent-brokers.ts';
 import { type ClusterSnapshot, groupStates, type TopicState } from './cluster-snapshot.ts';
 import { NewestRecords } from './newest-records.ts';
 
@@ -33,6 +37,7 @@ export class SnapshotReader {
   /** Reads only the brokers and topics, which is quick, and takes everything else from the previous snapshot. */
   async readTopics(previous: ClusterSnapshot | undefined): Promise<ClusterSnapshot> {
     const [cluster, topics] = await Promise.all([this.#admin.describeCluster(), this.#admin.listTopics()]);
+    const silent = await silentBrokers(this.#cluster, availableBrokers(cluster));
     const states = topics.map((info): [string, TopicState] => {
       const before = previous?.topics.get(info.name);
       const isSame = before !== undefined && before.info.id === info.id;
@@ -40,9 +45,11 @@ export class SnapshotReader {
     });
     return {
       cluster,
+      silent,
       bootstrap: this.#cluster.options.bootstrap.map(formatEndpoint).join(','),
       topics: new Map(states),
       groups: previous?.groups,
+      stuckGroups: previous?.stuckGroups ?? new Set(),
       disks: previous?.disks ?? new Map(),
       readAtMs: this.#cluster.dependencies.clock.monotonicMs(),
     };
@@ -78,13 +85,23 @@ export class SnapshotReader {
       });
     }
     const states = groups === undefined ? undefined : await groupStates(groups, topics, this.#lagTimes);
-    return { cluster: listed.cluster, bootstrap: listed.bootstrap, topics, groups: states, disks, readAtMs };
+    const stuck = await stuckPartitions(this.#cluster, groups ?? [], {
+      endOf: ({ topic, partition }) => topics.get(topic)?.ends[partition],
+    });
+    const stuckGroups = new Set(stuck.map(({ group }) => group));
+    return { ...listed, topics, groups: states, stuckGroups, disks, readAtMs };
   }
 
   async #readStarts(topics: readonly TopicInfo[], isChanged: boolean): Promise<OffsetsByTopic> {
     const nowMs = this.#cluster.dependencies.clock.monotonicMs();
     const isOld = nowMs - this.#startsReadAtMs > MAX_START_AGE_MS;
-    const isKnown = ({ name, partitions }: TopicInfo): boolean => this.#starts.get(name)?.length === partitions.length;
+    const isKnown = ({ name, partitions }: TopicInfo): boolean => {
+      const starts = this.#starts.get(name);
+      return (
+        starts?.length === partitions.length &&
+        partitions.every(({ leader }, index) => leader < 0 || starts[index] !== undefined)
+      );
+    };
     if (isChanged || isOld || !topics.every(isKnown)) {
       this.#starts = await allOffsets(this.#cluster, topics, 'earliest');
       this.#startsReadAtMs = nowMs;
@@ -95,7 +112,9 @@ export class SnapshotReader {
   async #readDisks({ brokers }: ClusterDescription): Promise<ClusterSnapshot['disks']> {
     const available = brokers.filter(({ fenced }) => !fenced).map(({ id }) => id);
     const described = available.map(async (id) => {
-      const directories = await this.#admin.describeLogDirectories({ brokers: [id] }).catch(() => undefined);
+      const directories = await unlessSilent(this.#cluster, id, (signal) =>
+        this.#admin.describeLogDirectories({ brokers: [id], signal }),
+      ).catch(() => undefined);
       return directories === undefined ? [] : [[id, directories] as const];
     });
     return new Map((await Promise.all(described)).flat());

@@ -27,7 +27,16 @@ class Reader {
 function snapshot(readAtMs: number, count = 0): ClusterSnapshot {
   const topics = new Map(Array.from({ length: count }, (_, index) => [`${index}`, {} as TopicState]));
   const cluster = { clusterId: 'c', controllerId: 1, brokers: [] };
-  return { cluster, bootstrap: '', topics, groups: undefined, disks: new Map(), readAtMs };
+  return {
+    cluster,
+    bootstrap: '',
+    topics,
+    groups: undefined,
+    silent: new Set(),
+    stuckGroups: new Set(),
+    disks: new Map(),
+    readAtMs,
+  };
 }
 
 /** Lets promises resolve in the meantime. */

@@ -142,7 +142,8 @@ export class Snapshots {
       await this.#sleeper.sleep(this.#clock, DETAILS_DELAY_MS, { keepsProcessAlive: false });
     this.#complete = await this.#reader.readDetails(listed, { previous, isChanged: changes > this.#included });
     this.#included = changes;
-    const tookMs = this.#clock.monotonicMs() - startedMs;
+    // Waiting for a broker costs no CPU, and during an outage the pages must stay current.
+    const tookMs = listed.silent.size > 0 ? 0 : this.#clock.monotonicMs() - startedMs;
     const pauseMs = previous === undefined ? FIRST_PAUSE_MS : Math.max(MIN_PAUSE_MS, tookMs * PAUSE_PER_MS);
     this.#schedule(Math.min(MAX_PAUSE_MS, pauseMs));
   }

@@ -1,7 +1,9 @@
 /** The overview, the brokers and the controllers. */
 
+import { isUnavailable } from '../../../client/admin/availability.ts';
 import type { ClusterDescription } from '../../../client/admin/brokers.ts';
 import { availableBrokers } from '../../../client/admin/cluster-state.ts';
+import { COORDINATOR_TOPICS } from '../../../client/admin/coordinators.ts';
 import { describeQuorum, quorumProblem } from '../../../client/admin/quorum.ts';
 import { RequestError } from '../../../http/request-error.ts';
 import type { Broker, BrokerDetails, BrokerDisk, BrokerReplica, Overview, Quorum } from '../api-types.ts';
@@ -33,17 +35,31 @@ const overviewOf = perSnapshot((snapshot): Overview => {
     lag: lagOf(snapshot),
     bytes: sumOf(brokers.map(({ bytes }) => bytes ?? undefined)) ?? null,
     offlinePartitions: partitions.filter(({ leader }) => leader < 0).length,
-    underReplicatedPartitions: partitions.filter(({ replicas, inSync }) => inSync.length < replicas.length).length,
+    unavailablePartitions: partitions.filter((partition) => isUnavailable(partition, snapshot.silent)).length,
+    incomplete: incompleteLists(snapshot),
+    underReplicatedPartitions: partitions.filter(
+      ({ replicas, inSync }) => inSync.filter((id) => !snapshot.silent.has(id)).length < replicas.length,
+    ).length,
   };
 });
 const brokerList = perSnapshot(brokersOf);
+
+function incompleteLists({ topics, silent }: ClusterSnapshot): Overview['incomplete'] {
+  const lacksCoordinator = (topic: string): boolean =>
+    // A user who may not describe the topic only knows which brokers do not respond.
+    topics.get(topic)?.info.partitions.some((partition) => isUnavailable(partition, silent)) ?? silent.size > 0;
+  return [
+    ...(lacksCoordinator(COORDINATOR_TOPICS.group) ? (['groups'] as const) : []),
+    ...(lacksCoordinator(COORDINATOR_TOPICS['transactional id']) ? (['transactions'] as const) : []),
+  ];
+}
 
 function lagOf({ groups }: ClusterSnapshot): number | null {
   if (groups === undefined) return null;
   return sumOf([...groups.values()].flatMap(({ partitions }) => partitions.map(({ lag }) => lag))) ?? 0;
 }
 
-function brokersOf({ cluster, topics, disks }: ClusterSnapshot): Broker[] {
+function brokersOf({ cluster, topics, disks, silent }: ClusterSnapshot): Broker[] {
   const leaders = new Map<number, number>();
   const replicas = new Map<number, number>();
   const increment = (counts: Map<number, number>, id: number) => counts.set(id, (counts.get(id) ?? 0) + 1);
@@ -55,12 +71,12 @@ function brokersOf({ cluster, topics, disks }: ClusterSnapshot): Broker[] {
   }
   return [...cluster.brokers]
     .sort((left, right) => left.id - right.id)
-    .map((broker) => brokerOf(broker, { cluster, disks, leaders, replicas }));
+    .map((broker) => brokerOf(broker, { cluster, disks, silent, leaders, replicas }));
 }
 
 function brokerOf(
   { id, host, port, rack, fenced }: ClusterDescription['brokers'][number],
-  state: Pick<ClusterSnapshot, 'cluster' | 'disks'> & {
+  state: Pick<ClusterSnapshot, 'cluster' | 'disks' | 'silent'> & {
     readonly leaders: ReadonlyMap<number, number>;
     readonly replicas: ReadonlyMap<number, number>;
   },
@@ -74,6 +90,7 @@ function brokerOf(
     rack,
     isController: id === state.cluster.controllerId,
     isFenced: fenced,
+    ...(state.silent.has(id) && { isSilent: true }),
     leaders: state.leaders.get(id) ?? 0,
     replicas: state.replicas.get(id) ?? 0,
     bytes: sizes === undefined ? null : (sumOf(sizes) ?? 0),

@@ -3,6 +3,7 @@
 import type { ConfigResource } from '../../../client/admin/configs.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { listOf, mapOf, text } from '../../../client/arguments.ts';
+import { unlessSilent } from '../../../client/silent-brokers.ts';
 import { whyWithoutEffect } from '../../../config/without-effect.ts';
 import { invalidRequest, RequestError } from '../../../http/request-error.ts';
 import { checkedBody } from '../../../http/validation.ts';
@@ -31,9 +32,13 @@ function resourceOf({ params }: ApiRequest): { readonly type: ConfigResourceType
 }
 
 async function describeConfigs(request: ApiRequest): Promise<ConfigEntry[]> {
-  const settings = { synonyms: true, documentation: true };
   const resource = resourceOf(request);
-  const [described] = allOrThrow(await request.admin.describeConfigs([resource], settings));
+  const describe = (signal?: AbortSignal) =>
+    request.admin.describeConfigs([resource], { synonyms: true, documentation: true, signal });
+  const isOfOneBroker = resource.type === 'broker' && resource.name !== '';
+  const [described] = allOrThrow(
+    await (isOfOneBroker ? unlessSilent(request.cluster, Number(resource.name), describe) : describe()),
+  );
   const isSluice = await isServedBySluice(request, resource);
   return described!.entries
     .map((entry) => ({

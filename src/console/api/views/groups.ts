@@ -2,11 +2,15 @@
 
 import { partitionName, type TopicPartition } from '../../../base/units.ts';
 import { allGroups, listedGroups } from '../../../client/admin/all-groups.ts';
+import { fromCoordinator } from '../../../client/admin/coordinators.ts';
 import { hasPartitions } from '../../../client/admin/describe-groups.ts';
 import { LagTimes } from '../../../client/admin/lag-times.ts';
+import { commitSkip, planSkip } from '../../../client/admin/next-record.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { checkResettable, type OffsetTarget, planOffsetReset } from '../../../client/admin/reset-offsets.ts';
+import { type StuckPartition, stuckPartitionsOf } from '../../../client/admin/stuck-groups.ts';
 import { fields, flag, listOf as list, text, wholeNumber } from '../../../client/arguments.ts';
+import { explainStuck } from '../../../client/checks/group-checks.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { invalidRequest } from '../../../http/request-error.ts';
 import type { JsonText } from '../../../http/responses.ts';
@@ -18,6 +22,8 @@ import type {
   GroupSummary,
   OffsetReset,
   ResetOffsetsRequest,
+  SkipRecordRequest,
+  StuckGroupPartition,
 } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type GroupState, perSnapshot, sumOf } from '../snapshot/cluster-snapshot.ts';
@@ -27,10 +33,15 @@ export const groupRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/groups', handle: listGroups },
   { method: 'GET', path: '/api/groups/:id', handle: describeGroup },
   { method: 'POST', path: '/api/groups/:id/offsets', handle: resetOffsets },
+  { method: 'POST', path: '/api/groups/:id/skip', handle: skipRecord },
   { method: 'DELETE', path: '/api/groups/:id', handle: deleteGroup },
 ];
 
-const listOf = perSnapshot(({ groups }): readonly GroupSummary[] => Array.from(groups?.values() ?? [], summaryOf));
+const listOf = perSnapshot(({ groups, stuckGroups }): readonly GroupSummary[] =>
+  Array.from(groups?.values() ?? [], (group) =>
+    stuckGroups.has(group.id) ? { ...summaryOf(group), isStuck: true } : summaryOf(group),
+  ),
+);
 
 /** The members and offsets of so many groups would delay the first list, so they follow with its next refresh. */
 const MANY_GROUPS = 1000;
@@ -73,12 +84,19 @@ function longest(seconds: readonly (number | null | undefined)[]): number | null
 const MAX_READ_TIMES = 100;
 
 async function describeGroup({ params, admin, cluster }: ApiRequest): Promise<GroupDetails> {
-  const group = await admin.describeGroup(params['id']!);
+  const key = params['id']!;
+  const group = await fromCoordinator(cluster, { kind: 'group', key }, (signal) =>
+    admin.describeGroup(key, { signal }),
+  );
   const { id, type, state, coordinator, assignor, members, lastRebalance } = group;
-  const lags = (await admin.groupLag(group)).map((each) => ({ ...each, committed: Number(each.current ?? -1) }));
+  const lags = (await admin.groupLag(group, { partial: true })).map((each) => ({
+    ...each,
+    committed: Number(each.current ?? -1),
+  }));
   const seconds = lags.map(await new LagTimes(cluster, MAX_READ_TIMES).read(lags));
+  const stuck = await stuckPartitionsOf(cluster, group, lags);
   const partitionList = lags.map((each, index): GroupPartition => {
-    const { topic, partition, current, end, lag, member } = each;
+    const { topic, partition, current, end, lag, member, error } = each;
     return {
       topic,
       partition,
@@ -87,6 +105,7 @@ async function describeGroup({ params, admin, cluster }: ApiRequest): Promise<Gr
       lag: lag ?? null,
       lagSeconds: seconds[index] ?? null,
       member: member?.id ?? null,
+      ...(error && { unavailable: error.message }),
     };
   });
   return {
@@ -103,7 +122,33 @@ async function describeGroup({ params, admin, cluster }: ApiRequest): Promise<Gr
     memberList: members.map(({ assignment: partitions, ...member }) => ({ ...member, partitions })),
     partitionList,
     lastRebalance,
+    ...(stuck.length > 0 && { isStuck: true, stuckList: stuck.map(stuckOf) }),
   };
+}
+
+function stuckOf(stuck: StuckPartition): StuckGroupPartition {
+  const { topic, partition, seconds, at } = stuck;
+  const transactionalId = (at.cause === 'transaction' ? at.transactionalId : undefined) ?? null;
+  return {
+    topic,
+    partition,
+    seconds,
+    offset: String(at.offset),
+    cause: at.cause,
+    transactionalId,
+    message: explainStuck(stuck).message,
+  };
+}
+
+async function skipRecord({ params, body, cluster }: ApiRequest): Promise<Done> {
+  const checks = { topic: text, partition: wholeNumber(0), offset: text };
+  const { topic, partition, offset } = checkedBody<SkipRecordRequest>(body, checks, {});
+  if (!/^\d{1,15}$/.test(offset)) throw invalidRequest('offset must be an offset');
+  const group = params['id']!;
+  // Before the plan, so that no member can move the offset after it was read.
+  await checkResettable(cluster, group);
+  await commitSkip(cluster, await planSkip(cluster, { group, topic, partition, offset: Number(offset) }));
+  return {};
 }
 
 const SELECTION = fields<ResetOffsetsRequest['topics'][number]>({ topic: text }, { partitions: list(wholeNumber(0)) });

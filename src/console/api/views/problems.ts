@@ -1,6 +1,7 @@
 /** Problems of the cluster and their remedies: the findings of the checks that `sluice doctor` runs. */
+import { formatEndpoint } from '../../../client/bootstrap.ts';
 import { checkCluster, checkConnections } from '../../../client/checks/check-cluster.ts';
-import { Findings, type Severity } from '../../../client/checks/findings.ts';
+import { Findings } from '../../../client/checks/findings.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { Problem } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
@@ -16,8 +17,6 @@ interface CachedProblems {
 const MAX_AGE_MS = 20_000;
 const checked = new WeakMap<Cluster, CachedProblems>();
 
-const ORDER: readonly Severity[] = ['error', 'warning', 'note'];
-
 function readProblems({ cluster, clock }: ApiRequest): Promise<readonly Problem[]> {
   const atMs = clock.monotonicMs();
   const known = checked.get(cluster);
@@ -29,10 +28,15 @@ function readProblems({ cluster, clock }: ApiRequest): Promise<readonly Problem[
 }
 
 async function findProblems(cluster: Cluster): Promise<readonly Problem[]> {
-  const findings = new Findings();
+  const findings = new Findings(['--brokers', cluster.options.bootstrap.map(formatEndpoint).join(',')]);
   const reachable = await checkConnections(cluster, findings);
   if (reachable !== undefined) await checkCluster(cluster, findings, { reachable });
-  return findings.all
+  return findings.causesFirst
     .flatMap(({ severity, ...finding }) => (severity === 'ok' ? [] : [{ severity, ...finding }]))
-    .sort((left, right) => ORDER.indexOf(left.severity) - ORDER.indexOf(right.severity));
+    .sort((left, right) => rankOf(left) - rankOf(right));
+}
+
+/** A fenced broker is only a warning, but the cause of the errors after it. */
+function rankOf({ check, severity }: Problem): number {
+  return check === 'broker' ? 0 : ['error', 'warning', 'note'].indexOf(severity);
 }

@@ -4,11 +4,13 @@ import { messageOf, SluiceError } from '../../../base/errors.ts';
 import { partitionName } from '../../../base/units.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { balancerReport } from '../../../client/admin/balancer.ts';
-import type { LogDirectory } from '../../../client/admin/brokers.ts';
+import { availableLogDirectories, type LogDirectory } from '../../../client/admin/brokers.ts';
+import { fromController } from '../../../client/admin/coordinators.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { planRebalance } from '../../../client/admin/rebalance-plan.ts';
 import { newReplicas, removeThrottle } from '../../../client/admin/replica-moves.ts';
 import { either, fields, listOf, oneOf, text, wholeNumber } from '../../../client/arguments.ts';
+import type { Cluster } from '../../../client/cluster.ts';
 import { invalidRequest } from '../../../http/request-error.ts';
 import { checkedBody } from '../../../http/validation.ts';
 import type { Balancer, Done, PlannedMove, Reassignment, ReassignRequest } from '../api-types.ts';
@@ -25,11 +27,11 @@ async function describeBalancer({ cluster, query, signal }: ApiRequest): Promise
   return (await balancerReport(cluster, { wantsPreview: query.get('preview') === 'true', signal })) ?? null;
 }
 
-async function listReassignments({ admin }: ApiRequest): Promise<Reassignment[]> {
-  const ongoing = await admin.ongoingReassignments();
+async function listReassignments({ admin, cluster }: ApiRequest): Promise<Reassignment[]> {
+  const ongoing = await fromController(cluster, (signal) => admin.ongoingReassignments(undefined, { signal }));
   if (ongoing.length === 0) return [];
   const topics = [...new Set(ongoing.map(({ topic }) => topic))];
-  const directories = await admin.describeLogDirectories({ topics }).catch(() => []);
+  const directories = await logDirectoriesOf(cluster, topics);
   const sizes = replicaSizes(directories);
   return ongoing.map(({ topic, partition, replicas, adding, removing }) => {
     const size = Math.max(0, ...sizes(topic, partition, replicas));
@@ -80,12 +82,12 @@ async function removeUnusedThrottle(admin: Admin): Promise<void> {
   }
 }
 
-async function planReplicas({ params, query, admin }: ApiRequest): Promise<PlannedMove[]> {
+async function planReplicas({ params, query, admin, cluster }: ApiRequest): Promise<PlannedMove[]> {
   const topic = params['name']!;
   const [described, { brokers }, directories] = await Promise.all([
     admin.describeTopics([topic]),
     admin.describeCluster(),
-    admin.describeLogDirectories({ topics: [topic] }).catch(() => []),
+    logDirectoriesOf(cluster, [topic]),
   ]);
   const sizes = replicaSizes(directories);
   const all = allOrThrow(described)[0]!.partitions;
@@ -141,4 +143,12 @@ function replicaSizes(directories: readonly LogDirectory[]) {
   }
   return (topic: string, partition: number, ids: readonly number[]): number[] =>
     ids.map((id) => bytes.get(`${id} ${partitionName(topic, partition)}`) ?? 0);
+}
+
+/** Sizes are optional: a broker may be down, or the user may not describe the cluster. */
+function logDirectoriesOf(cluster: Cluster, topics: readonly string[]) {
+  return availableLogDirectories(cluster, { topics }).then(
+    ({ results }) => results,
+    () => [],
+  );
 }

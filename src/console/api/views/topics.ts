@@ -2,10 +2,13 @@
 
 import type { Admin } from '../../../client/admin/admin.ts';
 import { allOffsets } from '../../../client/admin/all-offsets.ts';
+import { isUnavailable } from '../../../client/admin/availability.ts';
+import { availableLogDirectories } from '../../../client/admin/brokers.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { mapOf, text, wholeNumber } from '../../../client/arguments.ts';
 import { permanentBrokerError } from '../../../client/errors.ts';
 import { type TopicInfo, topicInfo } from '../../../client/metadata-cache.ts';
+import { silentBrokers } from '../../../client/silent-brokers.ts';
 import { checkedBody } from '../../../http/validation.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type {
@@ -24,7 +27,7 @@ import { type ClusterSnapshot, perSnapshot, sumOf, type TopicState } from '../sn
 const listOf = perSnapshot((snapshot): readonly TopicSummary[] => {
   const groups = groupsByTopic(snapshot);
   return Array.from(snapshot.topics.values(), (topic) => {
-    return summaryOf(topic, groups && (groups.get(topic.info.name) ?? 0));
+    return summaryOf(topic, groups && (groups.get(topic.info.name) ?? 0), snapshot.silent);
   });
 });
 
@@ -59,14 +62,16 @@ export function topicsOf({
   return [...topics].sort();
 }
 
-function summaryOf(topic: TopicState, groups: number | undefined): TopicSummary {
+function summaryOf(topic: TopicState, groups: number | undefined, silent: ReadonlySet<number>): TopicSummary {
   const { info, starts, ends, bytes, recordsPerSecond, bytesPerSecond, lastRecordAt } = topic;
+  const unavailable = info.partitions.filter((partition) => isUnavailable(partition, silent)).length;
   return {
     name: info.name,
     isInternal: info.internal,
     partitions: info.partitions.length,
     replicationFactor: info.partitions[0]?.replicas.length ?? 0,
     underReplicated: info.partitions.filter(({ replicas, inSync }) => inSync.length < replicas.length).length,
+    ...(unavailable > 0 && { unavailable }),
     records: sumOf(ends.map((end, index) => difference(end, starts[index]))) ?? null,
     bytes: sumOf(bytes) ?? null,
     recordsPerSecond: recordsPerSecond ?? null,
@@ -83,13 +88,20 @@ function difference(end: number | undefined, start: number | undefined): number 
 /** Reads the topic itself now, and takes only rates and groups from the snapshot. */
 async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest): Promise<TopicDetails> {
   const info = await readTopic({ params, cluster });
-  const [starts, ends, newest, directories, snapshot, retention] = await Promise.all([
+  const [starts, ends, newest, directories, snapshot, retention, silent] = await Promise.all([
     allOffsets(cluster, [info], 'earliest'),
     allOffsets(cluster, [info], 'latest'),
     allOffsets(cluster, [info], 'newest'),
-    admin.describeLogDirectories({ topics: [info.name] }).catch(() => []),
+    availableLogDirectories(cluster, { topics: [info.name] }).then(
+      ({ results }) => results,
+      () => [],
+    ),
     snapshots.read(),
     readRetention(admin, info.name),
+    silentBrokers(
+      cluster,
+      info.partitions.map(({ leader }) => leader),
+    ),
   ]);
   const bytes = info.partitions.map(({ partition, leader }) => {
     const replicas = directories.filter(({ broker }) => broker === leader).flatMap((each) => each.replicas);
@@ -109,7 +121,7 @@ async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest):
   };
   const consumers = consumersOf(info.name, snapshot);
   return {
-    ...summaryOf(state, consumers?.length),
+    ...summaryOf(state, consumers?.length, silent),
     id: info.id,
     partitionList: partitionsOf(state),
     consumers: consumers ?? [],
@@ -152,7 +164,7 @@ function partitionsOf({ info, starts, ends, bytes }: TopicState): PartitionDetai
   }));
 }
 
-function consumersOf(name: string, { groups }: ClusterSnapshot): TopicConsumer[] | undefined {
+function consumersOf(name: string, { groups, stuckGroups }: ClusterSnapshot): TopicConsumer[] | undefined {
   if (groups === undefined) return undefined;
   return [...groups.values()].flatMap((group) => {
     if (!topicsOf(group).includes(name)) return [];
@@ -161,6 +173,7 @@ function consumersOf(name: string, { groups }: ClusterSnapshot): TopicConsumer[]
     return {
       group: group.id,
       state: group.state,
+      ...(stuckGroups.has(group.id) && { isStuck: true }),
       lag: sumOf(partitions.map(({ lag }) => lag)) ?? null,
       lagSeconds: seconds.length === 0 ? null : Math.max(...seconds),
     };

@@ -1,6 +1,9 @@
 /** Transactions: list, details, abort. */
+import { isUnavailable } from '../../../client/admin/availability.ts';
+import { fromCoordinator } from '../../../client/admin/coordinators.ts';
 import * as transactions from '../../../client/admin/transactions.ts';
 import { text, wholeNumber } from '../../../client/arguments.ts';
+import { silentBrokers } from '../../../client/silent-brokers.ts';
 import { invalidRequest } from '../../../http/request-error.ts';
 import { checkedBody } from '../../../http/validation.ts';
 import type {
@@ -21,11 +24,14 @@ export const transactionRoutes: readonly Route[] = [
 ];
 
 async function listTransactions({ cluster }: ApiRequest): Promise<TransactionSummary[]> {
-  return transactions.listTransactions(cluster);
+  return (await transactions.listAvailableTransactions(cluster)).results;
 }
 
 async function describeTransaction({ cluster, params }: ApiRequest): Promise<TransactionDetails> {
-  const { startedAt, ...transaction } = await transactions.describeTransaction(cluster, params['id']!);
+  const key = params['id']!;
+  const { startedAt, ...transaction } = await fromCoordinator(cluster, { kind: 'transactional id', key }, (signal) =>
+    transactions.describeTransaction(cluster, key, { signal }),
+  );
   return { ...transaction, startedAt: startedAt < 0 ? null : startedAt };
 }
 
@@ -41,8 +47,12 @@ const MAX_PARTITIONS_PER_REQUEST = 1000;
 
 async function findHanging({ admin, cluster, clock, signal }: ApiRequest): Promise<HangingTransaction[]> {
   const topics = await admin.listTopics({ signal });
+  const silent = await silentBrokers(
+    cluster,
+    cluster.brokers.map(({ id }) => id),
+  );
   const partitions = topics.flatMap(({ name: topic, partitions: list }) =>
-    list.filter(({ leader }) => leader >= 0).map(({ partition }) => ({ topic, partition })),
+    list.filter((each) => !isUnavailable(each, silent)).map(({ partition }) => ({ topic, partition })),
   );
   const since = clock.wallMs() - MIN_AGE_MS;
   const found: HangingTransaction[] = [];

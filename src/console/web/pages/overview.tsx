@@ -1,5 +1,6 @@
 import type { Broker, Overview, Problem, Quorum, Voter } from '../../api/api-types.ts';
 import { useResource } from '../browser/resource.ts';
+import { CopyBox } from '../components/dialog.tsx';
 import { HistoryChart, HistoryCharts } from '../components/history-chart.tsx';
 import { Loaded, Message, Progress } from '../components/messages.tsx';
 import { Figures, Page, Section } from '../components/page.tsx';
@@ -45,7 +46,7 @@ function formatShortRate(value: number | null): string {
 }
 
 function ClusterFigures({ cluster }: { cluster: Overview }) {
-  const { offlinePartitions: offline, underReplicatedPartitions: behind } = cluster;
+  const { unavailablePartitions: offline, underReplicatedPartitions: behind } = cluster;
   return (
     <Figures
       figures={[
@@ -64,7 +65,7 @@ function ClusterFigures({ cluster }: { cluster: Overview }) {
         {
           label: 'Unavailable',
           value: formatCount(offline),
-          note: offline === 0 ? 'Every partition has a leader' : 'Partitions without a leader',
+          note: offline === 0 ? 'Every partition has a leader' : 'Partitions without a working leader',
           tone: offline === 0 ? undefined : 'bad',
         },
         {
@@ -83,11 +84,14 @@ function Problems({ problems }: { problems: readonly Problem[] }) {
   return (
     <Section title={plural(problems.length, 'finding')}>
       <ul class="messages">
-        {problems.map(({ severity, check, message, remedy, broker }) => (
+        {problems.map(({ severity, check, message, remedy, broker, commands = [] }) => (
           <li key={`${check} ${broker} ${message}`}>
             <Message tone={TONES[severity]}>
               <p>{visibleText(message)}</p>
               {remedy !== null && <p class="quiet">{visibleText(remedy)}</p>}
+              {commands.map((command) => (
+                <CopyBox key={command} label="Command" text={command} />
+              ))}
             </Message>
           </li>
         ))}
@@ -180,10 +184,11 @@ const BROKER_COLUMNS: readonly Column<Broker>[] = [
     id: 'id',
     title: 'Broker',
     width: '10rem',
-    render: ({ id, isController, isFenced }) => (
+    render: ({ id, isController, isFenced, isSilent }) => (
       <>
         <Link href={buildUrl(['brokers', String(id)])}>{id}</Link> {isController && <span class="tag">Controller</span>}
         {isFenced && <Badge tone="bad">Not serving</Badge>}
+        {isSilent && <Badge tone="bad">No response</Badge>}
       </>
     ),
   },

@@ -19,6 +19,8 @@ export interface CommittedOffset {
   readonly leaderEpoch: LeaderEpoch;
   readonly metadata: string;
   readonly commitTimestamp: Timestamp;
+  /** The first of the commits of this same offset. Later than that after a load, if compaction has removed some. */
+  readonly unchangedSince: Timestamp;
   /** -1 unless an old client set a retention time. */
   readonly expireTimestamp: Timestamp;
   /** ZERO_UUID if the record has no topic id. */
@@ -87,11 +89,13 @@ export class CommittedOffsets {
       this.#remove(group, topic, partition);
       return;
     }
+    const before = this.#offsets.get(group, topic, partition);
     const committed: CommittedOffset = {
       offset: value.offset,
       leaderEpoch: value.leaderEpoch,
       metadata: value.metadata,
       commitTimestamp: value.commitTimestamp,
+      unchangedSince: before?.offset === value.offset ? before.unchangedSince : value.commitTimestamp,
       expireTimestamp: value.expireTimestamp,
       topicId: value.topicId,
       recordOffset: position.offset,

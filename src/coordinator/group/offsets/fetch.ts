@@ -6,7 +6,9 @@ import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes
 import type { GroupContext } from '../group-type.ts';
 import type { CommittedOffset } from './committed-offsets.ts';
 
-export type FetchGroup = OffsetFetchRequest['groups'][number];
+export type FetchGroup = Omit<OffsetFetchRequest['groups'][number], 'includeTimes'> & {
+  readonly includeTimes?: boolean;
+};
 export type FetchedGroup = NonNullable<OffsetFetchResponse['groups']>[number];
 type FetchedPartition = FetchedGroup['topics'][number]['partitions'][number];
 
@@ -36,7 +38,9 @@ export function fetchOffsets(
     if (requireStable && offsets.hasPendingTransactions(groupId, topic, partition)) {
       return noOffset(partition, ErrorCode.UNSTABLE_OFFSET_COMMIT);
     }
-    return committed === undefined ? noOffset(partition) : committedPartition(partition, committed);
+    if (committed === undefined) return noOffset(partition);
+    const described = committedPartition(partition, committed);
+    return request.includeTimes ? { ...described, unchangedSince: committed.unchangedSince } : described;
   };
   if (topics === null) {
     const all = [...(committedTopics ?? [])].map(([name, partitions]) => ({

@@ -80,9 +80,16 @@ function BrokerOverview({ broker }: { broker: BrokerDetails }) {
   );
 }
 
-function factsOf({ host, port, rack, isController, isFenced }: BrokerDetails): Fact[] {
+function factsOf({ host, port, rack, isController, isFenced, isSilent }: BrokerDetails): Fact[] {
   return [
-    ['State', isFenced ? <Badge tone="bad">Not serving</Badge> : <Badge tone="good">Running</Badge>],
+    [
+      'State',
+      isFenced || isSilent ? (
+        <Badge tone="bad">{isFenced ? 'Not serving' : 'No response'}</Badge>
+      ) : (
+        <Badge tone="good">Running</Badge>
+      ),
+    ],
     ['Advertised address', <Name>{`${host}:${port}`}</Name>],
     ['Rack', rack === null ? <span class="quiet">Not set</span> : <Name>{rack}</Name>],
     ['Controller', isController ? 'Yes' : 'No'],

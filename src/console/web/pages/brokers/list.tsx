@@ -21,10 +21,11 @@ const COLUMNS: readonly Column<Broker>[] = [
     title: 'Broker',
     width: '10rem',
     sortBy: ({ id }) => id,
-    render: ({ id, isController, isFenced }) => (
+    render: ({ id, isController, isFenced, isSilent }) => (
       <>
         <Link href={buildUrl(['brokers', String(id)])}>{id}</Link> {isController && <Tag>Controller</Tag>}
         {isFenced && <Badge tone="bad">Not serving</Badge>}
+        {isSilent && <Badge tone="bad">No response</Badge>}
       </>
     ),
   },

@@ -3,19 +3,27 @@ import type { Column } from '../../components/table.tsx';
 import { Badge, type Tone } from '../../components/text.tsx';
 import { formatCount, formatDuration } from '../../model/format.ts';
 
-/** Colour of a group's state. */
-export function stateTone(state: string): Tone {
+interface GroupState {
+  readonly state: string;
+  readonly isStuck?: boolean;
+}
+
+export function StateBadge({ state, isStuck }: GroupState) {
+  return isStuck ? <Badge tone="bad">Stuck</Badge> : <Badge tone={stateTone(state)}>{state}</Badge>;
+}
+
+function stateTone(state: string): Tone {
   if (state === 'Stable') return 'good';
   return state === 'Empty' || state === 'Dead' ? 'quiet' : 'warning';
 }
 
-export const STATE_COLUMN: Column<{ readonly state: string }> = {
+export const STATE_COLUMN: Column<GroupState> = {
   id: 'state',
   title: 'State',
   width: '12rem',
   from: 'tablet',
-  sortBy: ({ state }) => state,
-  render: ({ state }) => <Badge tone={stateTone(state)}>{state}</Badge>,
+  sortBy: ({ state, isStuck }) => (isStuck ? 'Stuck' : state),
+  render: ({ state, isStuck }) => <StateBadge state={state} isStuck={isStuck} />,
 };
 
 export const LAG_COLUMN: Column<{ readonly lag: number | null }> = {

@@ -2,15 +2,17 @@ import type { GroupDetails } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
+import { UnavailablePartitions } from '../../components/outage.tsx';
 import { type Fact, Facts, Figures, Page, Section, Tabs } from '../../components/page.tsx';
-import { Age, Badge, Link, Name } from '../../components/text.tsx';
+import { Age, Link, Name } from '../../components/text.tsx';
 import { formatCount, formatDuration, formatShort, plural } from '../../model/format.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 import { ConfigView } from '../config-view.tsx';
 import { GroupActions } from './actions.tsx';
-import { stateTone } from './columns.tsx';
+import { StateBadge } from './columns.tsx';
 import { Members } from './members.tsx';
 import { GroupPartitions } from './partitions.tsx';
+import { StuckPartitions } from './stuck.tsx';
 
 const TABS = [
   ['', 'Overview'],
@@ -68,6 +70,8 @@ function GroupOverview({ group }: { group: GroupDetails }) {
   const behind = partitionList.filter((partition) => (partition.lag ?? 0) > 0).length;
   return (
     <>
+      <UnavailablePartitions count={partitionList.filter(({ unavailable }) => unavailable !== undefined).length} />
+      <StuckPartitions group={group} />
       <Figures
         figures={[
           {
@@ -96,9 +100,9 @@ function GroupOverview({ group }: { group: GroupDetails }) {
   );
 }
 
-function factsOf({ state, type, otherProtocol, assignor, coordinator, lastRebalance }: GroupDetails): Fact[] {
+function factsOf({ state, isStuck, type, otherProtocol, assignor, coordinator, lastRebalance }: GroupDetails): Fact[] {
   const facts: Fact[] = [
-    ['State', <Badge tone={stateTone(state)}>{state}</Badge>],
+    ['State', <StateBadge state={state} isStuck={isStuck} />],
     ['Protocol', otherProtocol === null ? type : `${otherProtocol} (not a group of consumers)`],
   ];
   if (assignor !== null) facts.push(['Assignor', <Name>{assignor}</Name>]);

@@ -3,6 +3,7 @@ import { location, setQuery } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { Check, SearchInput } from '../../components/controls.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
+import { IncompleteList } from '../../components/outage.tsx';
 import { Page, Toolbar } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Link, Name } from '../../components/text.tsx';
@@ -60,6 +61,7 @@ export function GroupsPage() {
   const groups = useResource<GroupSummary[]>('/api/groups');
   return (
     <Page title="Groups">
+      <IncompleteList of="groups" />
       <Loaded resource={groups}>{(rows) => <GroupList groups={rows} />}</Loaded>
     </Page>
   );

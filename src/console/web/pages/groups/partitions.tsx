@@ -5,8 +5,8 @@ import { Empty } from '../../components/messages.tsx';
 import { Toolbar } from '../../components/page.tsx';
 import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
-import { Link, Name } from '../../components/text.tsx';
-import { plural, UNKNOWN } from '../../model/format.ts';
+import { Badge, Link, Name } from '../../components/text.tsx';
+import { formatCount, plural, UNKNOWN } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { buildUrl } from '../../model/url.ts';
 import { LAG_COLUMN, LAG_TIME_COLUMN } from './columns.tsx';
@@ -44,7 +44,17 @@ const COLUMNS: readonly Column<GroupPartition>[] = [
     from: 'desktop',
     render: ({ endOffset }) => formatOffset(endOffset),
   },
-  LAG_COLUMN,
+  {
+    ...LAG_COLUMN,
+    render: ({ lag, unavailable }) =>
+      unavailable === undefined ? (
+        formatCount(lag)
+      ) : (
+        <span title={unavailable}>
+          <Badge tone="bad">Offline</Badge>
+        </span>
+      ),
+  },
   LAG_TIME_COLUMN,
 ];
 

@@ -2,6 +2,7 @@ import type { PartitionDetails, TopicConsumer, TopicDetails } from '../../../api
 import { useResource } from '../../browser/resource.ts';
 import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
+import { UnavailablePartitions } from '../../components/outage.tsx';
 import { Facts, Figures, Page, Tabs } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Age, Badge, Link, Name } from '../../components/text.tsx';
@@ -38,6 +39,7 @@ export function TopicPage({ params }: { params: Query }) {
           isCurrent: id === tab,
         }))}
       />
+      {tab !== 'records' && <UnavailablePartitions count={topic.data?.unavailable} />}
       <Loaded resource={topic}>{(details) => <TabContent topic={details} tab={tab} />}</Loaded>
     </Page>
   );

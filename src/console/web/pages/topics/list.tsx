@@ -18,10 +18,17 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
     id: 'name',
     title: 'Topic',
     sortBy: ({ name }) => name,
-    render: ({ name }) => (
-      <Link href={buildUrl(['topics', name])}>
-        <Name>{name}</Name>
-      </Link>
+    render: ({ name, partitions, unavailable }) => (
+      <>
+        {unavailable !== undefined && (
+          <>
+            <Badge tone="bad">{unavailable === partitions ? 'Offline' : `${unavailable} offline`}</Badge>{' '}
+          </>
+        )}
+        <Link href={buildUrl(['topics', name])}>
+          <Name>{name}</Name>
+        </Link>
+      </>
     ),
   },
   {

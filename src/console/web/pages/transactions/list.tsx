@@ -4,6 +4,7 @@ import { useResource } from '../../browser/resource.ts';
 import { Check, SearchInput } from '../../components/controls.tsx';
 import { Feature } from '../../components/feature.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
+import { IncompleteList } from '../../components/outage.tsx';
 import { Page, Toolbar } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Link, Name } from '../../components/text.tsx';
@@ -55,6 +56,7 @@ export function TransactionsPage() {
   return (
     <Page title="Transactions">
       <Feature name="transactions">
+        <IncompleteList of="transactions" />
         <Transactions />
       </Feature>
     </Page>

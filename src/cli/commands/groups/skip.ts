@@ -1,0 +1,71 @@
+/** `sluice groups skip`: shows the record that a group reads next and, with --execute, commits the offset after it. */
+import { SluiceError } from '../../../base/errors.ts';
+import type { TopicPartition } from '../../../base/units.ts';
+import { visibleText } from '../../../base/visible-text.ts';
+import { sleep } from '../../../base/waiting.ts';
+import { fromCoordinator } from '../../../client/admin/coordinators.ts';
+import { commitSkip, planSkip } from '../../../client/admin/next-record.ts';
+import { checkResettable } from '../../../client/admin/reset-offsets.ts';
+import { formatRecord } from '../../../client/checks/group-checks.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
+import { duration } from '../../input/times.ts';
+import { parseTopicSelection } from '../../input/topic-selection.ts';
+import { PLAN_MESSAGE, printMessage, printRows } from '../../output/output.ts';
+
+export interface SkipOptions extends ClientOptions {
+  readonly topic: string;
+  readonly offset?: string;
+  readonly wait: string;
+  readonly execute: boolean;
+}
+
+/** Short enough to use the gap while a consumer restarts. */
+const POLL_MS = 100;
+const COLUMNS = ['group', 'topic', 'partition', 'currentOffset', 'newOffset'];
+
+export async function skipRecord(group: string, options: SkipOptions): Promise<void> {
+  const offset = options.offset === undefined ? undefined : wholeNumber('--offset', options.offset);
+  const wanted = { ...onePartition(options.topic), group, offset };
+  const waitMs = duration('--wait', options.wait);
+  await using cluster = await openCluster(options, 'sluice-groups');
+  let plan = await fromCoordinator(cluster, { kind: 'group', key: group }, () => planSkip(cluster, wanted));
+  const { skipped } = plan;
+  const shown = skipped.cause === 'record' ? formatRecord(skipped.record) : 'a damaged batch';
+  printMessage(visibleText(`offset ${skipped.offset}: ${shown}`));
+  if (options.execute) {
+    await untilEmpty(cluster, group, waitMs);
+    // A member may have passed the record before it stopped.
+    plan = await planSkip(cluster, { ...wanted, offset: skipped.offset });
+    await commitSkip(cluster, plan);
+  }
+  const { topic, partition, committed: currentOffset } = plan;
+  printRows([{ group, topic, partition, currentOffset, newOffset: skipped.next }], {
+    json: options.json,
+    columns: COLUMNS,
+  });
+  printMessage(options.execute ? 'Skipped. Start the consumers again.' : PLAN_MESSAGE);
+}
+
+function onePartition(text: string): TopicPartition {
+  const { topic, partitions } = parseTopicSelection(text);
+  if (partitions?.length !== 1) throw invalidArgument('--topic', text, 'give one partition, such as orders:2');
+  return { topic, partition: partitions[0]! };
+}
+
+async function untilEmpty(cluster: Cluster, group: string, waitMs: number): Promise<void> {
+  const { clock } = cluster.dependencies;
+  const deadlineMs = clock.monotonicMs() + waitMs;
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return await checkResettable(cluster, group);
+    } catch (error) {
+      if (!(error instanceof SluiceError) || error.code !== 'NON_EMPTY_GROUP' || clock.monotonicMs() >= deadlineMs)
+        throw error;
+      if (isFirst) printMessage(`${error.message}. Stop its consumers now; waiting for that.`);
+    }
+    await sleep(clock, POLL_MS);
+  }
+}

@@ -1,0 +1,142 @@
+/** Reads from many brokers or partitions, and returns what is available now instead of waiting for the rest. */
+
+import { SluiceError } from '../../base/errors.ts';
+import { formatCounted } from '../../base/quantities.ts';
+import { type BrokerId, partitionName, type TopicPartition } from '../../base/units.ts';
+import { sleep } from '../../base/waiting.ts';
+import { ping } from '../broker-connection.ts';
+import type { Cluster } from '../cluster.ts';
+import { isOutage, OUTAGE_REMEDY, unlessSilent } from '../silent-brokers.ts';
+
+export interface BrokerResults<T> {
+  readonly results: T[];
+  /** One for each broker whose results are missing. */
+  readonly errors: SluiceError[];
+}
+
+export interface UnavailablePartition extends TopicPartition {
+  /** LEADER_NOT_AVAILABLE, or why the leader gave no result. Its message does not name the partition. */
+  readonly error: SluiceError;
+}
+
+export interface PartitionResults<T> {
+  readonly results: T[];
+  readonly unavailable: UnavailablePartition[];
+}
+
+/** Long enough for the successor of a broker whose process has just ended. */
+const SECOND_ATTEMPT_MS = 300;
+const MAX_NAMED_PARTITIONS = 3;
+
+/** Rejects only with errors that a retry cannot solve, such as a missing right. */
+export async function fromBrokers<T>(
+  cluster: Cluster,
+  brokers: readonly BrokerId[],
+  read: (broker: BrokerId, signal: AbortSignal) => Promise<readonly T[]>,
+): Promise<BrokerResults<T>> {
+  const all = await Promise.all(brokers.map((id) => resultOrOutage(cluster, id, (signal) => read(id, signal))));
+  return {
+    results: all.flatMap((each) => (each instanceof SluiceError ? [] : each)),
+    errors: all.filter((each) => each instanceof SluiceError),
+  };
+}
+
+/** Calls `read` with the partitions of each leader. The results are in the order of the partitions. Rejects like `fromBrokers`. */
+export async function fromLeaders<P extends TopicPartition, T extends TopicPartition>(
+  cluster: Cluster,
+  partitions: readonly P[],
+  read: (partitions: readonly P[], signal: AbortSignal, leader: BrokerId) => Promise<readonly T[]>,
+): Promise<PartitionResults<T>> {
+  const results: T[] = [];
+  const attempt = async (wanted: readonly P[]) => {
+    const failures = [...(await groupByLeader(cluster, wanted))].map(async ([leader, own]) => {
+      const found = leader < 0 ? noLeader() : await resultOrOutage(cluster, leader, (stop) => read(own, stop, leader));
+      if (found instanceof SluiceError) return own.map((each) => ({ each, error: found }));
+      for (const result of found) results.push(result);
+      return [];
+    });
+    return (await Promise.all(failures)).flat();
+  };
+  let failed = await attempt(partitions);
+  if (failed.length > 0) {
+    await sleep(cluster.dependencies.clock, SECOND_ATTEMPT_MS, { signals: [cluster.closing] });
+    failed = await attempt(failed.map(({ each }) => each));
+  }
+  const unavailable = failed.map(({ each: { topic, partition }, error }) => ({ topic, partition, error }));
+  return { results: inOrderOf(partitions, results), unavailable: inOrderOf(partitions, unavailable) };
+}
+
+/** The results are the partitions whose leader responds. */
+export function availablePartitions<P extends TopicPartition>(
+  cluster: Cluster,
+  partitions: readonly P[],
+): Promise<PartitionResults<P>> {
+  return fromLeaders(cluster, partitions, async (own, _signal, leader) => {
+    await ping(await cluster.connection(leader));
+    return own;
+  });
+}
+
+/** Whether a partition has no leader, or one of the `silent` brokers. */
+export function isUnavailable({ leader }: { readonly leader: BrokerId }, silent: ReadonlySet<BrokerId>): boolean {
+  return leader < 0 || silent.has(leader);
+}
+
+/** One error that says which partitions a result lacks, and why. */
+export function incompleteResult(unavailable: readonly UnavailablePartition[]): SluiceError {
+  const reasons = [...new Set(unavailable.map(({ error }) => error.message))].join(', ');
+  const verb = unavailable.length === 1 ? 'is' : 'are';
+  const message = `${formatPartitions(unavailable)} ${verb} unavailable: ${reasons}`;
+  return new SluiceError('LEADER_NOT_AVAILABLE', message, { retriable: true, remedy: OUTAGE_REMEDY });
+}
+
+/** `5 partitions (orders-0, orders-1, orders-2, ...)` */
+export function formatPartitions(partitions: readonly TopicPartition[]): string {
+  const names = partitions
+    .slice(0, MAX_NAMED_PARTITIONS)
+    .map(({ topic, partition }) => partitionName(topic, partition));
+  const more = partitions.length > names.length ? ', ...' : '';
+  return `${formatCounted(partitions.length, 'partition')} (${names.join(', ')}${more})`;
+}
+
+export function inOrderOf<T extends TopicPartition>(partitions: readonly TopicPartition[], items: readonly T[]): T[] {
+  const indexes = new Map(partitions.map(({ topic, partition }, index) => [partitionName(topic, partition), index]));
+  return items
+    .map((item) => ({ item, index: indexes.get(partitionName(item.topic, item.partition)) ?? 0 }))
+    .sort((left, right) => left.index - right.index)
+    .map(({ item }) => item);
+}
+
+function resultOrOutage<T>(
+  cluster: Cluster,
+  broker: BrokerId,
+  read: (signal: AbortSignal) => Promise<T>,
+): Promise<T | SluiceError> {
+  return unlessSilent(cluster, broker, read).catch((error: unknown) => {
+    if (isOutage(error)) return error as SluiceError;
+    throw error;
+  });
+}
+
+/** Reads the metadata again, because a cached leader may have lost the partition without a successor. */
+async function groupByLeader<P extends TopicPartition>(
+  cluster: Cluster,
+  partitions: readonly P[],
+): Promise<Map<BrokerId, P[]>> {
+  const groups = new Map<BrokerId, P[]>();
+  if (partitions.length === 0) return groups;
+  await cluster.retrying(undefined, () => cluster.fetchMetadata([...new Set(partitions.map(({ topic }) => topic))]));
+  for (const each of partitions) {
+    const topic = cluster.lastKnownTopic(each.topic) ?? (await cluster.topic(each.topic));
+    // For a partition that does not exist, `leader` rejects with the right error.
+    const { leader } = topic.partitions[each.partition] ?? (await cluster.leader(each.topic, each.partition));
+    const group = groups.get(leader) ?? [];
+    groups.set(leader, group);
+    group.push(each);
+  }
+  return groups;
+}
+
+function noLeader(): SluiceError {
+  return new SluiceError('LEADER_NOT_AVAILABLE', 'no leader', { retriable: true, remedy: OUTAGE_REMEDY });
+}

@@ -1,0 +1,113 @@
+/** Reads from coordinators and from the controller, and fails within seconds, with the reason, if there is none. */
+import { SluiceError } from '../../base/errors.ts';
+import type { BrokerId } from '../../base/units.ts';
+import { sleep } from '../../base/waiting.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { Cluster } from '../cluster.ts';
+import { permanent } from '../errors.ts';
+import { type CoordinatedKind, findCoordinator } from '../find-coordinator.ts';
+import { isOutage, OUTAGE_REMEDY, unlessSilent } from '../silent-brokers.ts';
+import { type BrokerResults, formatPartitions, fromBrokers } from './availability.ts';
+import { describeQuorum, quorumProblem } from './quorum.ts';
+
+/** The leaders of these topics are the coordinators. */
+export const COORDINATOR_TOPICS = { group: '__consumer_offsets', 'transactional id': '__transaction_state' } as const;
+
+/** How long a coordinator may be missing, because its successor may be about to take over. */
+const FAILOVER_MS = 1000;
+/** A controller responds sooner, so that the quorum needs no check. */
+const SLOW_CONTROLLER_MS = 500;
+
+/** Rejects with COORDINATOR_NOT_AVAILABLE if the coordinator is down or hangs, and has no successor. */
+export async function fromCoordinator<T>(
+  cluster: Cluster,
+  { kind, key }: { readonly kind: CoordinatedKind; readonly key: string },
+  read: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const { clock } = cluster.dependencies;
+  const deadlineMs = clock.monotonicMs() + FAILOVER_MS;
+  const result = await cluster.retrying(undefined, async (): Promise<{ value: T } | { reason: string }> => {
+    try {
+      return { value: await unlessSilent(cluster, await findCoordinator(cluster, key, kind), read) };
+    } catch (error) {
+      const reason = isOutage(error) && clock.monotonicMs() >= deadlineMs && (await outageOf(cluster, kind, error));
+      if (!reason) throw error;
+      return { reason };
+    }
+  });
+  if ('value' in result) return result.value;
+  const message = `the coordinator of ${kind} ${key} is unavailable: ${result.reason}`;
+  throw new SluiceError('COORDINATOR_NOT_AVAILABLE', message, { retriable: true, remedy: OUTAGE_REMEDY });
+}
+
+/** Undefined if waiting helps: the topic of the coordinators is being created, or a coordinator loads its state. */
+async function outageOf(cluster: Cluster, kind: CoordinatedKind, error: unknown): Promise<string | undefined> {
+  const { code, message } = error as SluiceError;
+  if (code === 'BROKER_NOT_AVAILABLE') return message;
+  if (code !== 'COORDINATOR_NOT_AVAILABLE') return undefined;
+  const leaderless = await leaderlessPartitions(cluster, kind);
+  return leaderless?.length === 0 ? undefined : `its partition of ${COORDINATOR_TOPICS[kind]} has no leader`;
+}
+
+export interface CoordinatorResults<T> extends BrokerResults<T> {
+  /** Says that some groups or transactional ids have no coordinator, so that no broker lists them. */
+  readonly uncoordinated: string | undefined;
+}
+
+/** Lists what the brokers that respond coordinate. */
+export async function fromCoordinators<T>(
+  cluster: Cluster,
+  kind: CoordinatedKind,
+  read: (broker: BrokerId, signal: AbortSignal) => Promise<readonly T[]>,
+): Promise<CoordinatorResults<T>> {
+  const leaderless = (await leaderlessPartitions(cluster, kind)) ?? [];
+  const { results, errors } = await fromBrokers(cluster, brokerIds(cluster), read);
+  const missing = `${kind}s may be missing`;
+  return {
+    results,
+    errors: errors.map(
+      ({ code, message }) =>
+        new SluiceError(code, `${missing}: ${message}`, { retriable: true, remedy: OUTAGE_REMEDY }),
+    ),
+    uncoordinated: leaderless.length === 0 ? undefined : `${missing}: no leader for ${formatPartitions(leaderless)}`,
+  };
+}
+
+/** Undefined if the user may not describe the topic. */
+async function leaderlessPartitions(cluster: Cluster, kind: CoordinatedKind) {
+  const topic = COORDINATOR_TOPICS[kind];
+  const [found] = (await cluster.retrying(undefined, () => cluster.fetchMetadata([topic]))).topics;
+  if (found?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return undefined;
+  const leaderless = found?.partitions.filter(({ leaderId }) => leaderId < 0) ?? [];
+  return leaderless.map(({ partitionIndex: partition }) => ({ topic, partition }));
+}
+
+/** Rejects with NOT_CONTROLLER if the controllers have no majority. */
+export async function fromController<T>(cluster: Cluster, read: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const done = new AbortController();
+  const reading = cluster.retrying(done.signal, async () => {
+    const { controllerId } = await cluster.fetchMetadata([]);
+    // `read` has retried already. Only a controller that does not respond is a reason to look for another one.
+    const once = (signal: AbortSignal) =>
+      read(AbortSignal.any([signal, done.signal])).catch((error: unknown) => {
+        throw error instanceof SluiceError ? permanent(error) : error;
+      });
+    return controllerId < 0 ? once(done.signal) : unlessSilent(cluster, controllerId, once);
+  });
+  const checkQuorum = async (): Promise<T> => {
+    await sleep(cluster.dependencies.clock, SLOW_CONTROLLER_MS, { signals: [done.signal] });
+    if (done.signal.aborted) return reading;
+    const problem = quorumProblem(await describeQuorum(cluster, brokerIds(cluster)));
+    if (problem === undefined) return reading;
+    throw new SluiceError('NOT_CONTROLLER', problem, { retriable: true, remedy: OUTAGE_REMEDY });
+  };
+  try {
+    return await Promise.race([reading, checkQuorum()]);
+  } finally {
+    done.abort();
+  }
+}
+
+function brokerIds(cluster: Cluster): BrokerId[] {
+  return cluster.brokers.map(({ id }) => id);
+}

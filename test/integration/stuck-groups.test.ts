@@ -1,0 +1,140 @@
+/** A group whose member does not move on: what `doctor`, `groups describe` and the console show, and how it is skipped. */
+import assert from 'node:assert/strict';
+import { after, before, it } from 'node:test';
+import { systemClock } from '../../src/base/clock.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
+import { timedOffsets } from '../../src/client/admin/all-groups.ts';
+import { stuckPartitions } from '../../src/client/admin/stuck-groups.ts';
+import { Cluster } from '../../src/client/cluster.ts';
+import { Client } from '../../src/client/public/client.ts';
+import type { GroupDetails, GroupSummary } from '../../src/console/api/api-types.ts';
+import { openConsole } from '../harness/console/console-client.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { argumentsOf, problemsOf } from '../harness/sluice/suggestions.ts';
+import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
+
+const HOUR_MS = 3_600_000;
+const sluice = new SluiceCommand();
+let broker: TestBroker;
+let brokers: string;
+let client: Client;
+
+before(async () => {
+  const config = {
+    'group.initial.rebalance.delay.ms': '0',
+    'offsets.topic.num.partitions': '1',
+    'transaction.state.log.num.partitions': '1',
+  };
+  broker = await startTestBroker({ config });
+  brokers = `127.0.0.1:${broker.port}`;
+  client = new Client({ brokers });
+});
+
+after(async () => {
+  await client.close();
+  await broker.close();
+});
+
+async function stuckFindings(stuckAfter = '0s') {
+  const found = await problemsOf(sluice, ['--brokers', brokers, '--stuck-after', stuckAfter]);
+  return found.filter(({ check }) => check === 'stuck-group');
+}
+
+/** A member that holds partition 0 and commits nothing. */
+async function idleMember(groupId: string, topic: string, offset: bigint) {
+  await client.admin().commitGroupOffsets(groupId, [{ topic, partition: 0, offset, metadata: 'kept' }]);
+  const consumer = client.consumer({ groupId, topics: [topic], autoCommit: false });
+  for await (const _ of consumer) break;
+  return consumer;
+}
+
+async function fill(topic: string, input: string): Promise<void> {
+  await client.admin().createTopic({ name: topic, partitions: 1 });
+  await sluice.output(['produce', topic, '--brokers', brokers], { input });
+}
+
+it('shows the record, and the suggested command skips it once the member has stopped', async () => {
+  const group = "-the shop's billing";
+  await fill('orders', 'lamp\n{broken\u001b\ndesk\n');
+  await using member = await idleMember(group, 'orders', 1n);
+  assert.deepEqual(await stuckFindings('1h'), []);
+  const [finding] = await stuckFindings();
+  assert.match(finding!.message, /stuck for \d+ s at offset 1 of orders-0: key null, value "\{broken\\u001b"$/);
+  const describe = ['groups', 'describe', '--all', '--stuck-after', '0s', '--brokers', brokers];
+  const [row] = await sluice.json<Record<string, unknown>[]>('groups describe', describe);
+  assert.deepEqual([row!['stuckCause'], row!['stuckOffset'], row!['stuckValue']], ['record', 1, '{broken\u001b']);
+  assert.ok((await sluice.run(describe)).stderr.includes(finding!.commands![0]!));
+
+  const skip = argumentsOf(finding!.commands![0]!);
+  assert.match((await sluice.run(skip.toSpliced(2, 0, '--wait', '0s'))).stderr, /error: .* has 1 active member/);
+  let stop = (): void => undefined;
+  const stopped = new Promise<void>((resolve) => (stop = resolve)).then(() => member.close());
+  const { code, stderr } = await sluice.run(skip, { onError: (text) => text.includes('waiting') && stop() });
+  assert.equal(code, 0, stderr);
+  await stopped;
+  const [committed] = await client.admin().groupOffsets(group);
+  assert.deepEqual([committed!.offset, committed!.metadata], [2n, 'kept']);
+  assert.match((await sluice.run(skip)).stderr, /reads offset 2 of orders-0 next, not 1/, 'a second run skips nothing');
+  assert.deepEqual(await stuckFindings(), [], 'a group without members is not stuck');
+});
+
+it('names the open transaction, offers no skip, and does not count markers and aborted records', async () => {
+  await fill('payments', 'first\n');
+  await using producer = client.producer({ transactionalId: 'checkout' });
+  let end = (): void => undefined;
+  const open = producer.transaction(async (transaction) => {
+    await transaction.send({ topic: 'payments', value: Buffer.from('open') });
+    await new Promise<void>((resolve) => (end = resolve));
+  });
+  await using _ = await idleMember('ledger', 'payments', 1n);
+  const finding = await eventually(async () => (await stuckFindings())[0] ?? assert.fail('not stuck'));
+  assert.match(finding.message, /offset 1 of payments-0, where an open transaction of checkout begins/);
+  const refused = await sluice.run(['groups', 'skip', 'ledger', '--topic', 'payments:0', '--brokers', brokers]);
+  assert.match(refused.stderr, /is at an open transaction/);
+  await sluice.output(argumentsOf(finding.commands![0]!));
+  await eventually(async () => assert.deepEqual(await stuckFindings(), []));
+  end();
+  await assert.rejects(open);
+});
+
+it('marks the group in the console, which skips the record only without members', async () => {
+  await fill('mails', 'poison\n');
+  await using member = await idleMember('mailer', 'mails', 0n);
+  const clock = Object.assign(Object.create(systemClock), { wallMs: () => systemClock.wallMs() + HOUR_MS });
+  await using page = await openConsole({ bootstrapServers: brokers }, undefined, { clock });
+  const listed = await page.call<GroupSummary[]>('GET', '/api/groups');
+  assert.deepEqual(
+    listed.filter(({ isStuck }) => isStuck).map(({ id }) => id),
+    ['mailer'],
+  );
+  const { stuckList } = await page.call<GroupDetails>('GET', '/api/groups/mailer');
+  assert.match(stuckList![0]!.message, /stuck for 6\d min at offset 0 of mails-0: key null, value "poison"/);
+  const request = ['POST', '/api/groups/mailer/skip', { topic: 'mails', partition: 0, offset: '0' }] as const;
+  assert.equal(await page.failure(...request), 'NON_EMPTY_GROUP');
+  await member.close();
+  await page.call(...request);
+  assert.equal(await page.failure(...request), 'NOTHING_TO_SKIP');
+});
+
+it('counts from the first commit of an offset, so a group that works through old records is not stuck', async () => {
+  await client.admin().createTopic({ name: 'backlog', partitions: 1 });
+  await using producer = client.producer();
+  for (const value of ['a', 'b', 'c'])
+    await producer.send({ topic: 'backlog', value: Buffer.from(value), timestamp: 1000 });
+  await using cluster = new Cluster({ bootstrapServers: brokers });
+  const commit = async (offset: bigint) => {
+    await client.admin().commitGroupOffsets('replay', [{ topic: 'backlog', partition: 0, offset }]);
+    return (await timedOffsets(cluster, 'replay', 1))[0]!;
+  };
+  const first = await commit(1n);
+  await eventually(async () => assert.ok(systemClock.wallMs() > first.unchangedSince!));
+  assert.deepEqual(await commit(1n), first);
+  const moved = await commit(2n);
+  assert.ok(moved.unchangedSince! > first.unchangedSince!);
+  const members = [{ id: 'm', instanceId: null, clientId: 'c', host: 'h', assignment: [moved] }];
+  const count = async (unchangedSince: number | undefined) => {
+    const group = { id: 'replay', type: 'classic', members, offsets: [{ ...moved, unchangedSince }] };
+    return (await stuckPartitions(cluster, [group], { endOf: () => 3, stuckAfterMs: HOUR_MS })).length;
+  };
+  assert.deepEqual([await count(moved.unchangedSince), await count(undefined), await count(1000)], [0, 0, 1]);
+});
