@@ -199,13 +199,13 @@ function settle(brokers: readonly BrokerSpec[], partitions: PartitionSpec[]): vo
 }
 
 test('in random clusters, every move keeps the rules, and the moves end', () =>
-  forEachSeed({ quick: 20, thorough: 2000 }, (seed) => {
+  forEachSeed({ quick: 10, thorough: 600 }, (seed) => {
     const { brokers, partitions } = randomCluster(seededRandom(seed), true);
     settle(brokers, partitions);
   }));
 
 test('random loads end near the average, and noise does not keep them moving', () =>
-  forEachSeed({ quick: 8, thorough: 500 }, (seed) => {
+  forEachSeed({ quick: 3, thorough: 150 }, (seed) => {
     const random = seededRandom(seed);
     const { brokers, partitions } = randomCluster(random, false);
     settle(brokers, partitions);

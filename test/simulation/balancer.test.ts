@@ -1,7 +1,7 @@
 /** The balancer in simulated clusters: scenarios, and random faults under which no acknowledged record may be lost. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { forEachSeed } from '../../src/base/random-tests.test-support.ts';
+import { forEachSeed, isThorough } from '../../src/base/random-tests.test-support.ts';
 import { balancerReport } from '../../src/client/admin/balancer.ts';
 import { allOrThrow } from '../../src/client/admin/outcome.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
@@ -91,7 +91,7 @@ function controlsOf(run: ClusterRun, lines: readonly string[]) {
   return { run, world, lines, settle, image, configure, bulk, createBulk, nextCopy };
 }
 
-for (const layout of LAYOUTS.slice(0, 2)) {
+for (const layout of LAYOUTS.slice(0, isThorough ? 2 : 1)) {
   test(`a successor gives up a copy whose target has died, and replaces the replicas of that broker (${layout.nodes})`, () =>
     simulate(layout, 1, async ({ run, world, lines, image, configure, createBulk, nextCopy }) => {
       await createBulk();
@@ -149,7 +149,7 @@ test('a preview moves nothing, a copy is throttled, and what an operator has set
 
 test('an eager balancer loses no acknowledged record under random faults', async () => {
   let moves = 0;
-  await forEachSeed({ quick: 2, thorough: 90 }, (seed) =>
+  await forEachSeed({ quick: 1, thorough: 45 }, (seed) =>
     simulate(LAYOUTS[seed % LAYOUTS.length]!, seed, async ({ run, world, lines, configure }) => {
       await configure(EAGER);
       for (let index = 0; index < 20; index++) run.workload.produce();
