@@ -11,12 +11,14 @@ import {
 import { type Health, healthRoutes } from '../../http/health.ts';
 import type { HttpRoute } from '../../http/routes.ts';
 import type { BrokerStatus } from './broker-status.ts';
+import { caughtUpCheck } from './caught-up.ts';
 
 type Services = Pick<BrokerServices, 'quorum'>;
 
 export function nodeHealthRoutes({ status }: { readonly status: BrokerStatus }): HttpRoute[] {
   return healthRoutes({
     ready: () => ({ isHealthy: status.phase === 'ready', text: status.reason }),
+    'caught-up': caughtUpCheck(status),
     quorum: () =>
       status.services === undefined ? { isHealthy: false, text: status.reason } : quorumHealth(status.services),
   });

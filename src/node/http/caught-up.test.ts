@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { BrokerStatus } from './broker-status.ts';
+import { caughtUpCheck } from './caught-up.ts';
+
+const IN_SYNC = { replicas: [1, 2], isr: [1, 2], addingReplicas: [], leader: 2 };
+const BEHIND = { ...IN_SYNC, isr: [2] };
+
+/** Broker 1 with one topic. */
+function brokerWith(partitions: object[]) {
+  const image = () => ({ topics: { byName: new Map([['orders', { partitions }]]) } });
+  const status = { phase: 'ready', reason: 'the reason', services: { brokerId: 1, quorum: { image } } };
+  return { status, check: caughtUpCheck(status as unknown as BrokerStatus) };
+}
+
+test('a broker has caught up when it is in all its ISRs, and then stays so while it is ready', () => {
+  const partitions = [IN_SYNC, BEHIND];
+  const { status, check } = brokerWith(partitions);
+  assert.deepEqual(check(), { isHealthy: false, text: 'Replicas that are not in sync yet: 1.' });
+  partitions[1] = IN_SYNC;
+  assert.ok(check().isHealthy);
+  partitions[0] = BEHIND;
+  assert.ok(check().isHealthy);
+  status.phase = 'stopping';
+  assert.deepEqual(check(), { isHealthy: false, text: 'the reason' });
+});
+
+test('partitions without a leader, replicas that are being added, and those of other brokers do not count', () => {
+  const others = [{ leader: -1 }, { addingReplicas: [1] }, { replicas: [2, 3] }];
+  assert.ok(brokerWith(others.map((change) => ({ ...BEHIND, ...change }))).check().isHealthy);
+});
