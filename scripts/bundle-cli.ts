@@ -6,7 +6,7 @@
 import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plugin } from 'rolldown';
-import { IMPORT_FUNCTION, writeCodeCache } from '../src/base/code-cache.ts';
+import { writeCodeCache } from '../src/base/code-cache.ts';
 import { Bundle, isPackageImport } from './bundler.ts';
 
 const source = join(import.meta.dirname, '..', 'src');
@@ -19,7 +19,6 @@ const withBroker: Plugin = {
     filter: { id: /[\\/]cli[\\/]main\.js$/ },
     handler: (code) => `export * from './commands/start/start-brokers.js';\n${code}`,
   },
-  renderChunk: (code, { isEntry }) => (isEntry ? code.replaceAll('import("', `${IMPORT_FUNCTION}("`) : null),
 };
 
 /** With a single other character, V8 would decode the source slowly and keep it in twice the memory. */
@@ -39,7 +38,8 @@ function writeEntry(name: string, entry: string, plugins: Plugin[] = []): Promis
       checks: { ineffectiveDynamicImport: false },
       plugins,
     },
-    { dir: directory, format: 'cjs', strict: true, comments: false },
+    // Code from a cache cannot use `import()`, and base/installation.ts redirects only `require`.
+    { dir: directory, format: 'cjs', strict: true, comments: false, dynamicImportInCjs: false },
   );
 }
 

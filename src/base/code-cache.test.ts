@@ -3,12 +3,11 @@ import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { IMPORT_FUNCTION } from './code-cache.ts';
 import { makeTemporaryDirectory } from './temporary-directory.ts';
 
 const MODULE = import.meta.url.replace('.test.', '.');
 const PROGRAM = `exports.name = 'grün';
-  ${IMPORT_FUNCTION}('node:path').then(({ basename }) => console.log(require(__filename).name, basename(__filename)));`;
+  Promise.resolve(require('node:path')).then(({ basename }) => console.log(require(__filename).name, basename(__filename)));`;
 
 test('a file runs the same without a code cache, with one, and with one that V8 rejects', (context) => {
   const directory = makeTemporaryDirectory('sluice-code-cache');

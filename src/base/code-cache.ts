@@ -7,16 +7,13 @@ import { createRequire, Module } from 'node:module';
 import { dirname } from 'node:path';
 import { Script } from 'node:vm';
 
-/** A file that runs with a code cache calls this function instead of `import()`, which code from a cache cannot use. */
-export const IMPORT_FUNCTION = 'importModule';
-
-/** Returns whether the stored bytecode was used. Other files can `require` the file afterwards. */
+/** Returns whether the stored bytecode was used. Other files can `require` the file afterwards. It cannot use `import()`. */
 export function runWithCodeCache(path: string): boolean {
   const script = compile(path, readCodeCache(path));
   const module = new Module(path);
   const require = createRequire(path);
   require.cache[path] = module;
-  script.runInThisContext()(module.exports, require, module, path, dirname(path), (name: string) => import(name));
+  script.runInThisContext()(module.exports, require, module, path, dirname(path));
   module.loaded = true;
   return script.cachedDataRejected === false;
 }
@@ -32,7 +29,7 @@ export async function writeCodeCache(path: string): Promise<void> {
 }
 
 function compile(path: string, cachedData: Buffer | undefined): Script {
-  const parameters = `exports, require, module, __filename, __dirname, ${IMPORT_FUNCTION}`;
+  const parameters = 'exports, require, module, __filename, __dirname';
   const source = `(function (${parameters}) {${readFileSync(path).toString()}\n})`;
   return new Script(source, { filename: path, cachedData });
 }

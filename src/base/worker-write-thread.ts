@@ -1,5 +1,8 @@
 /** A write thread on real disks. If its worker cannot start or ends, the event loop does the jobs. */
+
+import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
+import { installedPath } from './installation.ts';
 import { alignedLength, Counter, WriteRound } from './write-round.ts';
 import type { FileJob, JobResult, StartWriteThread, WriteThread } from './write-thread.ts';
 
@@ -25,7 +28,9 @@ class WorkerWriteThread implements WriteThread {
     const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'));
     const workerData = { directory, table: this.#round.table };
     try {
-      this.#worker = new Worker(new URL(`./write-worker${extension}`, import.meta.url), { workerData });
+      this.#worker = new Worker(installedPath(fileURLToPath(new URL(`./write-worker${extension}`, import.meta.url))), {
+        workerData,
+      });
     } catch {
       // The process may not start threads, or has too many.
       return;

@@ -1,7 +1,8 @@
 import { fileURLToPath } from 'node:url';
+import { installedPath } from '../base/installation.ts';
 
 /** Returns the absolute path of a file in this package. The bundled program is as deep in dist/ as this file. */
 export function packageFile(path: string): string {
   const root = import.meta.url.endsWith('.ts') ? '../..' : '../../..';
-  return fileURLToPath(new URL(`${root}/${path}`, import.meta.url));
+  return installedPath(fileURLToPath(new URL(`${root}/${path}`, import.meta.url)));
 }

@@ -1,8 +1,10 @@
 /** Entry point of the compaction thread, which worker-engine.ts starts. */
+
 import { setPriority } from 'node:os';
 import { parentPort } from 'node:worker_threads';
 import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
+import { keepInstallationInThread } from '../../base/installation.ts';
 import type { Offset } from '../../base/units.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';
@@ -42,6 +44,9 @@ export interface CleaningResult {
 const INITIAL_OUTPUT_BYTES = 1024 * 1024;
 const noDeadline = (): boolean => false;
 let pass: CleaningPass | undefined;
+
+// The first batch that needs a codec loads it.
+keepInstallationInThread();
 
 function run(call: CleaningCall): CleaningResult {
   if (call.step === 'begin') {

@@ -2,8 +2,11 @@
  * Runs compaction in a worker thread, so that it does not block produce and fetch requests. Buffers are transferred,
  * not copied. The first compaction starts the thread; `close` ends it.
  */
+
+import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { installedPath, openInstallation } from '../../base/installation.ts';
 import type { Offset } from '../../base/units.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';
@@ -91,7 +94,8 @@ export class WorkerEngine implements CleaningEngine {
   #start(): Worker {
     // The worker's file has the same extension as this one: `.ts` when run from source, `.js` when built.
     const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'));
-    const worker = new Worker(new URL(`./cleaning-worker${extension}`, import.meta.url));
+    openInstallation();
+    const worker = new Worker(installedPath(fileURLToPath(new URL(`./cleaning-worker${extension}`, import.meta.url))));
     worker.on('message', (result: CleaningResult) => {
       const pending = this.#pending;
       this.#pending = undefined;

@@ -20,6 +20,7 @@ import { checkHttpStores, consoleSettings, httpSettings } from '../../../http/se
 import { type ClientOptions, clusterOptionsOf } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { portNumber } from '../../input/arguments.ts';
+import { keepPackage } from '../../keep-package.ts';
 import { printJsonLine, printLine } from '../../output/output.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import { type ConsoleConfigOptions, loadConsoleConfig } from './console-config.ts';
@@ -52,6 +53,7 @@ export async function runConsole(options: ConsoleOptions): Promise<void> {
           fileSystem: disk,
           logger,
         });
+  keepPackage(logger);
   const settings = consoleSettings(config, disk);
   const console = createConsole(() => Promise.resolve({ ...access, hostAcls }), { logger }, { ...settings, history });
   const handle = console.handle.bind(console);

@@ -1,8 +1,10 @@
 /** Runs a broker in a child process. The parent is responsible for stopping it. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { SluiceError } from '../../../base/errors.ts';
 import type { LogLevel } from '../../../base/logger.ts';
 import type { BrokerId } from '../../../base/units.ts';
+import { ownProgram } from '../../keep-package.ts';
 
 /** A child process sends this to its parent when its broker is ready. */
 export interface ReadyMessage {
@@ -31,7 +33,7 @@ export function startBrokerProcess(
   set: readonly string[],
   options: { readonly config?: string; readonly container?: boolean; readonly logLevel: LogLevel },
 ): BrokerProcess {
-  const script = process.argv[1];
+  const { node, script } = ownProgram();
   if (script === undefined) throw new SluiceError('START_FAILED', 'cannot find the script of this program');
   const args = [
     ...(options.config === undefined ? [] : ['--config', options.config]),
@@ -42,7 +44,7 @@ export function startBrokerProcess(
   ];
   // In a process group of its own, the child does not get the Ctrl-C of the terminal: the parent stops it cleanly. If the
   // parent is gone, the channel to it closes and the child stops itself.
-  const child = spawn(process.execPath, [...process.execArgv, script, 'start', ...args], {
+  const child = spawn(node, [...process.execArgv, script, 'start', ...args], {
     detached: true,
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });

@@ -10,6 +10,7 @@ import { controllerChoice, usesZooKeeper } from '../../../config/controller-quor
 import { NodeHttp } from '../../../node/http/node-http.ts';
 import { type RunningNode, startNode } from '../../../node/node.ts';
 import { ExitCode } from '../../exit-codes.ts';
+import { keepPackage } from '../../keep-package.ts';
 import { colours } from '../../output/colours.ts';
 import { printMessage, reportError } from '../../output/output.ts';
 import { onStopSignal } from '../../stop-signals.ts';
@@ -52,6 +53,7 @@ export async function runBroker(
   };
   const logger = loggerOf(config, options);
   exitOnUncaughtException();
+  keepPackage(logger);
   const start = new AbortController();
   const http = new NodeHttp(config, logger, (status) => new BrokerConsole(status, config, logger));
   const starting = startNode(

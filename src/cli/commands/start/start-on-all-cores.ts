@@ -2,9 +2,11 @@
  * Runs one broker per core for `sluice start --brokers auto`, each in a process of its own. This process runs no broker: it
  * starts a broker again if its process ends.
  */
+
 import { availableCores } from '../../../base/cores.ts';
 import { createLogger } from '../../../base/logger.ts';
 import { ExitCode } from '../../exit-codes.ts';
+import { keepPackage } from '../../keep-package.ts';
 import { reportError } from '../../output/output.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import { startBrokerProcess } from './broker-process.ts';
@@ -18,6 +20,7 @@ export async function startBrokers(options: StartOptions): Promise<void> {
   const config = loadConfiguration(options);
   const brokers = brokersOfHost(config, availableCores());
   const logger = createLogger(options.logLevel);
+  keepPackage(logger);
   // `set` has config overrides in the form of `--set`: first those of the user, then those for this broker.
   const [first, ...others] = brokers.map(
     ({ brokerId, set }) =>

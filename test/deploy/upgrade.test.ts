@@ -1,0 +1,170 @@
+/** Replaces and removes the package under running brokers, which then use for the first time what they load late. */
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { it, type TestContext } from 'node:test';
+import { Client } from 'sluice';
+import { dependenciesOf, filesIn } from '../../src/base/installed-files.ts';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually, until } from '../../src/base/until.test-support.ts';
+import { IdentityProvider } from '../harness/security/identity-provider.ts';
+import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
+import { builtPath, projectRoot } from '../harness/system/paths.ts';
+import { unusedConsecutivePorts } from '../harness/system/ports.ts';
+import { endChild } from '../harness/system/program.ts';
+
+const CODECS = ['snappy', 'lz4', 'zstd'] as const;
+
+function install(root: string): void {
+  const dependencies = dependenciesOf(projectRoot).map(({ path }) => relative(projectRoot, path));
+  for (const path of ['package.json', 'dist/bundle', ...dependencies])
+    cpSync(join(projectRoot, path), join(root, path), { recursive: true, dereference: true });
+  // Some package managers link to a store.
+  mkdirSync(join(root, 'store'));
+  renameSync(join(root, 'node_modules', 'jose'), join(root, 'store', 'jose'));
+  symlinkSync('../store/jose', join(root, 'node_modules', 'jose'));
+}
+
+const CHANGES = {
+  removed: (root: string) => rmSync(root, { recursive: true }),
+  /** By a version with the same names, each file of which fails. */
+  replaced: (root: string) => {
+    const paths = [root, ...dependenciesOf(root).map(({ realPath }) => realPath)].flatMap(filesIn);
+    for (const path of paths) {
+      rmSync(path);
+      writeFileSync(path, path.endsWith('.json') ? '{}' : 'throw new Error("a file of the new version");');
+    }
+  },
+};
+
+async function start(t: TestContext, args: readonly string[], settings: (port: number) => Record<string, string>) {
+  const home = makeTemporaryDirectory('sluice-upgrade');
+  const [root, cache] = [join(home, 'package'), join(home, 'cache', 'sluice')];
+  install(root);
+  const port = await unusedConsecutivePorts(30);
+  const sluice = new SluiceProcess(['--data-dir', join(home, 'data'), '--log-level', 'debug', ...args], {
+    main: join(root, 'dist', 'bundle', 'cli', 'main.js'),
+    environment: { XDG_CACHE_HOME: dirname(cache) },
+    settings: { 'sluice.http.listener': `localhost:${port + 2}`, ...settings(port) },
+  });
+  t.after(async () => {
+    await endChild(sluice.child, 30_000);
+    rmSync(home, { recursive: true, force: true });
+  });
+  await sluice.ready;
+  const logs = (pattern: RegExp) =>
+    until(
+      () => pattern.test(sluice.log()),
+      () => `${pattern} in ${sluice.log()}`,
+    );
+  return { sluice, root, cache, port, logs, url: `http://localhost:${port + 2}` };
+}
+
+const plaintext = (port: number) => ({ listeners: `PLAINTEXT://localhost:${port}` });
+
+async function assertConsoleWorks(url: string): Promise<void> {
+  const script = await fetch(`${url}/assets/console.js`);
+  assert.equal(await script.text(), readFileSync(builtPath('bundle/console/console.js'), 'utf8'));
+  const topics = await fetch(`${url}/api/topics`);
+  assert.equal(topics.status, 200, await topics.text());
+}
+
+/** The broker and its compaction thread both have to decompress. */
+async function assertCompacts(client: Client, compression: (typeof CODECS)[number]): Promise<void> {
+  const configs = { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' };
+  await client.admin().createTopics([{ name: compression, partitions: 1, configs }]);
+  await using producer = client.producer({ compression });
+  await eventually(async () => {
+    await producer.sendAll([1, 2, 3].map(() => ({ topic: compression, key: 'same', value: 'text '.repeat(100) })));
+    await using consumer = client.consumer({ groupId: randomUUID(), topics: [compression], until: 'end' });
+    for await (const { offset } of consumer) return assert.ok(offset > 0n, `${compression} is not compacted`);
+    assert.fail('no records');
+  });
+}
+
+for (const [name, change] of Object.entries(CHANGES)) {
+  it(`the console, codecs and threads work after the package is ${name}`, async (t) => {
+    const { sluice, root, cache, port, url, logs } = await start(t, [], (port) => ({
+      ...plaintext(port),
+      'log.cleaner.backoff.ms': '100',
+      'group.initial.rebalance.delay.ms': '0',
+      'sluice.record.validation.enable': 'true',
+    }));
+    await logs(/kept open/);
+    await using client = new Client({ brokers: `localhost:${port}` });
+    // In one case, compaction and a codec are in use already.
+    if (name === 'replaced') await assertCompacts(client, 'snappy');
+    assert.ok(!existsSync(cache), 'nothing is copied without an upgrade');
+    change(root);
+    await assertConsoleWorks(url);
+    for (const codec of name === 'replaced' ? CODECS.slice(1) : CODECS) {
+      await assertCompacts(client, codec);
+      // As a program that cleans caches would.
+      if (codec === 'lz4') rmSync(cache, { recursive: true });
+    }
+    if (process.platform === 'linux')
+      assert.match(readFileSync(`/proc/${sluice.child.pid}/maps`, 'utf8'), /running-.*lz4.*\.node/);
+    await sluice.end('SIGTERM');
+    assert.equal(sluice.child.exitCode, 0);
+    // A thread that starts at the moment of the change fails, and the next one does its work.
+    assert.deepEqual(sluice.log().match(/"level":"(warn|error)"(?!.*compaction thread ended).*/g), null);
+    assert.deepEqual(existsSync(cache) ? readdirSync(cache) : [], []);
+  });
+
+  it(`a library in ES modules verifies the first token after the package is ${name}`, async (t) => {
+    await using provider = await IdentityProvider.start();
+    const { root, port, logs } = await start(t, [], (port) => ({
+      listeners: `PLAINTEXT://localhost:${port},SASL_PLAINTEXT://localhost:${port + 1}`,
+      'sasl.enabled.mechanisms': 'OAUTHBEARER',
+      ...provider.brokerOptions(),
+    }));
+    await logs(/kept open/);
+    change(root);
+    const sasl = { mechanism: 'OAUTHBEARER', token: () => provider.token('alice') } as const;
+    await using client = new Client({ brokers: `localhost:${port + 1}`, sasl });
+    assert.equal((await client.producer().send({ topic: 'orders', value: 'lamp' })).offset, 0n);
+  });
+
+  it(`--brokers auto starts a broker of its own version again after the package is ${name}`, async (t) => {
+    const { sluice, root, url, logs } = await start(t, ['--brokers', 'auto'], plaintext);
+    // The message of the supervisor has no node id.
+    await logs(/^(?!.*"node":).*kept open/m);
+    change(root);
+    const [first] = readFileSync(`/proc/${sluice.child.pid}/task/${sluice.child.pid}/children`, 'utf8').split(' ');
+    process.kill(Number(first), 'SIGKILL');
+    await logs(/is started again/);
+    await eventually(() => assertConsoleWorks(url));
+  });
+}
+
+it('a broker that cannot write its copy says so, serves clients, and recovers when it can', async (t) => {
+  const { root, cache, port, url, logs } = await start(t, [], plaintext);
+  await logs(/kept open/);
+  writeFileSync(dirname(cache), '');
+  CHANGES.removed(root);
+  await (await fetch(`${url}/api/topics`)).text();
+  await logs(/cannot copy its own version/);
+  await using client = new Client({ brokers: `localhost:${port}` });
+  assert.equal((await client.producer().send({ topic: 'orders', value: 'lamp' })).offset, 0n);
+  rmSync(dirname(cache));
+  await assertConsoleWorks(url);
+});
+
+it('the bundle has no import(), which would load from the new version', () => {
+  const scripts = filesIn(builtPath('bundle/cli')).filter((path) => path.endsWith('.js'));
+  assert.deepEqual(
+    scripts.filter((path) => /\bimport\(["'`]/.test(readFileSync(path, 'utf8'))),
+    [],
+  );
+});
