@@ -1,0 +1,37 @@
+{{- define "sluice.name" -}}
+{{ contains "sluice" .Release.Name | ternary .Release.Name (printf "%s-sluice" .Release.Name) }}
+{{- end }}
+
+{{/* The name of a pod in DNS is its own name, a dot, and this. */}}
+{{- define "sluice.podDomain" -}}
+{{ include "sluice.name" . }}-pods.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "sluice.selector" -}}
+app.kubernetes.io/name: sluice
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "sluice.labels" -}}
+{{ include "sluice.selector" . }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+{{- end }}
+
+{{- define "sluice.clientProtocol" -}}
+{{ if .Values.auth.enabled }}SASL_SSL{{ else if .Values.tls.enabled }}SSL{{ else }}PLAINTEXT{{ end }}
+{{- end }}
+
+{{/* What the nodes of a cluster must agree on. They could not talk to each other while a change of it rolls out. */}}
+{{- define "sluice.fixedValues" -}}
+controllers={{ .Values.controllers }},tls.enabled={{ .Values.tls.enabled }},auth.enabled={{ .Values.auth.enabled }}
+{{- end }}
+
+{{/* The names in external.host, as a list in YAML. */}}
+{{- define "sluice.externalHosts" -}}
+{{- $hosts := list }}
+{{- range until (int .Values.replicas) }}
+{{- $hosts = append $hosts (replace "{id}" (toString .) $.Values.external.host) }}
+{{- end }}
+{{- toYaml (uniq $hosts) }}
+{{- end }}

@@ -1,0 +1,81 @@
+# docs/kubernetes.md shows how to use these values. values.schema.json checks them.
+
+image:
+  # Required: where you have pushed the image of deploy/Dockerfile.
+  repository: ""
+  # Default: the version of the chart's application.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The number of brokers. A pod's number is its node id.
+replicas: 3
+# The first 1, 3 or 5 brokers are also controllers. This cannot change after the installation.
+controllers: 3
+
+# Options of all brokers, such as `log.retention.hours: 24`. A change restarts the pods.
+config: {}
+# Further variables of the containers, in the form of Kubernetes. `config` can refer to them as ${env:NAME}.
+env: []
+
+# One volume for each broker. Kubernetes does not let these values change after the installation.
+storage:
+  size: 20Gi
+  # Default: the default class of the cluster.
+  className: ""
+
+# Encrypts all listeners with certificates from cert-manager, and lets nodes log in to each other with theirs.
+tls:
+  enabled: false
+
+# Clients log in with SCRAM and need ACLs. Needs tls.enabled.
+auth:
+  enabled: false
+  # A secret with the keys admin-password and metrics-token.
+  secretName: ""
+
+# One service for each broker, for clients outside of Kubernetes. {id} stands for the number of the broker.
+external:
+  enabled: false
+  # LoadBalancer or NodePort.
+  type: LoadBalancer
+  # The name under which clients reach a broker, such as kafka-{id}.example.com.
+  host: ""
+  # With LoadBalancer, the port of each broker.
+  port: 9092
+  # With NodePort, the port of broker 0. The others follow it.
+  firstNodePort: 30092
+  annotations: {}
+  # With LoadBalancer, the subnets that may connect. Default: all.
+  sourceRanges: []
+  # An issuer of cert-manager for these names, as {name, kind}. Default: the authority of this release.
+  issuerRef: {}
+  # Permits external access without auth.enabled. Everybody who reaches a broker can then do everything.
+  allowAnonymous: false
+
+# A broker uses about one core. A memory limit also counts the page cache, so there is none.
+resources:
+  requests:
+    cpu: 500m
+    memory: 1Gi
+
+# How long a broker may take to hand over its partitions and write everything to disk.
+terminationGracePeriodSeconds: 120
+clusterDomain: cluster.local
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+# Default: brokers prefer different machines.
+affinity: {}
+topologySpreadConstraints: []
+
+# The user of the image. Set runAsUser and fsGroup to null on a platform that chooses them.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { it } from 'node:test';
+import { projectRoot } from '../harness/system/paths.ts';
+import { runSuccessfully } from '../harness/system/program.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
+import { findTool } from './tools.ts';
+
+const OPEN = { enabled: true, allowAnonymous: true, host: 'kafka-{id}.example.com' };
+const MISTAKES: readonly (readonly [object, RegExp])[] = [
+  [{ image: { repository: '' } }, /Set image\.repository/],
+  [{ replica: 3 }, /'replica' not allowed/],
+  [{ controllers: 2 }, /controllers/],
+  [{ replicas: 1 }, /controllers=1/],
+  [{ auth: { enabled: true, secretName: 'logins' } }, /needs tls\.enabled/],
+  [{ external: { ...OPEN, allowAnonymous: false } }, /everybody who reaches/],
+  [{ external: { ...OPEN, host: 'kafka.example.com' } }, /its own name/],
+  [{ external: { ...OPEN, type: 'NodePort', sourceRanges: ['10.0.0.0/8'] } }, /only with the type LoadBalancer/],
+  [{ config: { 'log.dirs': '/data' } }, /sets log\.dirs itself/],
+  [{ config: { log: { retention: { hours: 1 } } } }, /config/],
+];
+
+it('the chart passes the linter, writes options as they are meant, and refuses mistakes', async (t) => {
+  const helm = requireToolchain(t, await findTool('helm'));
+  if (helm === undefined) return;
+  const run = async (command: readonly string[], values: object) => {
+    const input = JSON.stringify({ image: { repository: 'sluice' }, ...values });
+    const args = [...command, join(projectRoot, 'deploy', 'helm'), '--values', '-'];
+    return (await runSuccessfully(helm, args, { input })).stdout.toString();
+  };
+  await run(['lint', '--strict'], { tls: { enabled: true }, external: OPEN });
+  const config = { 'log.retention.bytes': 107374182400, 'auto.create.topics.enable': false, 'min.insync.replicas': 1 };
+  const rendered = await run(['template'], { config });
+  for (const pair of Object.entries(config)) assert.ok(rendered.includes(` ${pair.join('=')}\n`), rendered);
+  const { version } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
+  assert.ok(rendered.includes(`image: "sluice:${version}"`), 'appVersion in Chart.yaml is that of the package');
+  for (const [values, message] of MISTAKES) await assert.rejects(run(['template'], values), message);
+});

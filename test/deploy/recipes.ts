@@ -1,0 +1,12 @@
+/** Reads the code blocks of a page of the manual. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { projectRoot } from '../harness/system/paths.ts';
+
+/** The blocks in one language between this heading and the next. */
+export function blocksOf(page: string, heading: string, language = 'sh'): string[] {
+  const sections = readFileSync(join(projectRoot, 'docs', page), 'utf8').split(/^##+ /m);
+  const section = sections.find((each) => each.startsWith(`${heading}\n`));
+  if (section === undefined) throw new Error(`${page} has no heading ${heading}`);
+  return Array.from(section.matchAll(new RegExp(`\`\`\`${language}\n(.*?)\n *\`\`\``, 'gs')), ([, block]) => block!);
+}
