@@ -22,7 +22,7 @@ export const TOOLS = [...Object.keys(PACKAGES), 'promtool'] as Tool[];
 /** Returns the path of the program. A machine without micromamba uses its own. */
 export async function findTool(name: Tool): Promise<Available<string>> {
   // The package of conda-forge lacks it.
-  if (name === 'promtool') return onPath(name, 'install the system package promtool');
+  if (name === 'promtool') return onPath(name, 'install the system package prometheus');
   const directory = join(cacheDirectory(), PACKAGES[name].replace('=', '-'));
   const path = join(directory, 'prefix', 'bin', name);
   if (existsSync(path)) return { value: path };
