@@ -71,7 +71,12 @@ it('the recipes of docs/kubernetes.md work', { skip }, async (t) => {
         await new Promise((resolve) => setTimeout(resolve, 20));
       }
     });
-    const consumer = outside.consumer({ groupId: 'billing', topics: ['orders'], value: string });
+    const consumer = outside.consumer({
+      groupId: 'billing',
+      topics: ['orders'],
+      value: string,
+      offsetReset: 'earliest',
+    });
     const reading = (async () => {
       for await (const { value } of consumer) received.push(value!);
     })();

@@ -54,7 +54,8 @@ export class Pods {
     const names = Array.from({ length: set?.spec.replicas ?? 0 }, (_, id) => `${set.metadata.name}-${id}`);
     for (const name of this.#running.keys()) if (!names.includes(name)) await this.#stop(name);
     if (set === undefined) return;
-    for (const certificate of this.#all('Certificate')) await this.#issue(certificate.spec);
+    const certificates = this.#all('Certificate').map(({ spec }) => spec);
+    for (const spec of [...certificates.filter(({ isCA }) => isCA), ...certificates]) await this.#issue(spec);
     await this.#publishNames(set, names);
     for (const name of names.filter((each) => !this.#running.has(each))) {
       await this.#start(set, name);

@@ -153,7 +153,8 @@ it('a broker that cannot write its copy says so, serves clients, and recovers wh
   await logs(/kept open/);
   writeFileSync(dirname(cache), '');
   CHANGES.removed(root);
-  await (await fetch(`${url}/api/topics`)).text();
+  const failure = await fetch(`${url}/api/topics`, { signal: AbortSignal.timeout(10_000) });
+  assert.equal(failure.status, 500, await failure.text());
   await logs(/cannot copy its own version/);
   await using client = new Client({ brokers: `localhost:${port}` });
   assert.equal((await client.producer().send({ topic: 'orders', value: 'lamp' })).offset, 0n);

@@ -51,7 +51,11 @@ export class BrokerConsole implements NodeConsole {
   }
 
   async #handle(exchange: Exchange): Promise<void> {
-    this.#console ??= this.#load();
+    this.#console ??= this.#load().catch((error: unknown) => {
+      // The next request tries again.
+      this.#console = undefined;
+      throw error;
+    });
     await (await this.#console).handle(exchange);
   }
 
