@@ -13,6 +13,8 @@ const WINDOW_MS = 60_000;
 export class LatencyHistogram {
   /** The number of latencies recorded since the start. */
   count = 0;
+  /** Their sum. */
+  sumMs = 0;
   #current = new Uint32Array(BUCKETS);
   #previous = new Uint32Array(BUCKETS);
   #windowStartMs = 0;
@@ -29,6 +31,7 @@ export class LatencyHistogram {
     }
     this.#current[this.#lastBucket]!++;
     this.count++;
+    this.sumMs += latencyMs;
   }
 
   #startWindow(nowMs: number): void {

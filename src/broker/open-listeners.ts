@@ -30,6 +30,8 @@ export interface OpenListeners {
   configure(config: BrokerConfig): Promise<void>;
   /** The number of open connections by listener name. */
   connections(): ReadonlyMap<string, number>;
+  /** See `ListenerCertificates.expiries`. */
+  certificateExpiries(): ReadonlyMap<string, number>;
   /** Closes all connections without finishing their requests. Clients can connect again. */
   dropConnections(): void;
   /** Closes the listeners and their connections. Requests in flight may take up to `graceMs`. */
@@ -93,6 +95,7 @@ export async function openListeners(
       certificates.configure(changed);
     },
     connections: () => countConnections(opened),
+    certificateExpiries: () => certificates.expiries(),
     dropConnections: () => {
       for (const listener of opened) listener.dropConnections();
     },

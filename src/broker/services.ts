@@ -24,6 +24,7 @@ import type { ClientQuotas } from './quotas/client-quotas.ts';
 import type { FetchSessions } from './requests/fetch-sessions.ts';
 import type { FrameHandler } from './requests/internal-requests.ts';
 import type { ListenerRoles } from './requests/listener-apis.ts';
+import type { RequestErrors } from './requests/request-errors.ts';
 import type { RequestStatistics } from './requests/request-statistics.ts';
 import type { ServingGate } from './requests/serving-gate.ts';
 import type { TopicCreation } from './topic-creation.ts';
@@ -64,6 +65,7 @@ export interface BrokerServices {
   readonly controllerGateway: ControllerGateway;
   readonly nodes: ClusterNodes;
   readonly requestStatistics: RequestStatistics;
+  readonly requestErrors: RequestErrors;
   readonly brokerLiveness: BrokerLiveness;
   /** The last values for the charts of the web console, if this broker measures them. The other brokers copy them. */
   readonly consoleSample: () => Buffer | undefined;

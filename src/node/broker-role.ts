@@ -302,6 +302,10 @@ export class BrokerRole {
     return this.#listeners?.connections() ?? new Map();
   }
 
+  certificateExpiries(): ReadonlyMap<string, number> {
+    return this.#listeners?.certificateExpiries() ?? new Map();
+  }
+
   logMoved(log: Log): void {
     this.#created.replication.replicas.logMoved(log);
     this.#directoryReporter?.schedule();

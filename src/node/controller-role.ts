@@ -120,6 +120,10 @@ export class ControllerRole {
     return this.#listeners?.connections() ?? new Map();
   }
 
+  certificateExpiries(): ReadonlyMap<string, number> {
+    return this.#listeners?.certificateExpiries() ?? new Map();
+  }
+
   /** Call it when the metadata is available. */
   start(created: CreatedServices): void {
     if (this.endpoints.length === 0) return;

@@ -19,6 +19,7 @@ import { createHandlers } from '../broker/requests/handlers.ts';
 import { createInPlaceDispatch } from '../broker/requests/in-place.ts';
 import { type FrameHandler, frameHandlerOf, internalConnection } from '../broker/requests/internal-requests.ts';
 import { listenerRoles } from '../broker/requests/listener-apis.ts';
+import { RequestErrors } from '../broker/requests/request-errors.ts';
 import { RequestStatistics } from '../broker/requests/request-statistics.ts';
 import { ServingGate } from '../broker/requests/serving-gate.ts';
 import type { BrokerServices } from '../broker/services.ts';
@@ -101,6 +102,7 @@ export function createServices(
     controllerGateway: gateway,
     nodes,
     requestStatistics: new RequestStatistics({ clock }),
+    requestErrors: new RequestErrors(),
     servingGate: new ServingGate({ clock }),
     brokerLiveness: role.brokerLiveness,
     handleEnveloped: (frame, connection) => internal.handleEnveloped(frame, connection),
@@ -121,7 +123,8 @@ function createRequestHandlers(
 ): RequestHandler {
   const { controllerGateway, servingGate, quorum, accessControl, saslAuthenticator, clientQuotas: quotas } = services;
   const handlers = createHandlers(services);
-  const dependencies = { logger, failures: new HandlerFailures({ clock, logger }) };
+  const errors = services.requestErrors;
+  const dependencies = { logger, errors, failures: new HandlerFailures({ clock, logger, errors }) };
   const controllerProblem = (): string | undefined => quorum.controllerProblem;
   internal.handleOwn = frameHandlerOf(createDispatch(handlers, dependencies));
   const forController = handlers.filter(({ traits }) => traits.forController);

@@ -178,6 +178,10 @@ class Node implements RunningNode {
     return new Map([...(this.#controller?.connections() ?? []), ...(this.#broker?.connections() ?? [])]);
   }
 
+  certificateExpiries(): ReadonlyMap<string, number> {
+    return new Map([this.#controller, this.#broker].flatMap((role) => [...(role?.certificateExpiries() ?? [])]));
+  }
+
   start(): Promise<void> {
     return this.#context.lifecycle.start(() => this.#start());
   }
@@ -214,7 +218,10 @@ class Node implements RunningNode {
     this.#controller = controller;
     this.#services = created.services;
     this.#dependencies.onServices(created.services);
-    if (http !== undefined) http.status.services = created.services;
+    if (http !== undefined) {
+      http.status.services = created.services;
+      http.status.listeners = this;
+    }
     await quorum.join(controller.prepareListeners(created));
     lifecycle.check();
     this.#configure(quorum.quorum);

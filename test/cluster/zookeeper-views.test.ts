@@ -18,6 +18,7 @@ test('a broker shows its controller, and then that ZooKeeper is gone', { skip },
   const healthy = await sluice.output(['doctor', '--verbose', '--config', 'server.properties']);
   assert.match(healthy, /^✓ broker 1 is the controller$/m);
   assert.equal((await nodes.get(1, '/health/quorum')).status, 200);
+  assert.match((await nodes.get(1, '/metrics')).text, /^kafka_brokers 1$/m);
 
   await ensemble.nodes[0]!.kill();
   await eventually(async () => assert.match((await nodes.get(1, '/health/quorum')).text, /no majority of ZooKeeper/));

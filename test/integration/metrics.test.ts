@@ -1,6 +1,7 @@
 /** Metrics of a live broker, as Prometheus and the stock dashboards of Strimzi and kafka_exporter read them. */
 
 import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
@@ -85,6 +86,9 @@ describe('metrics of a broker', () => {
     await using consumer = client.consumer({ topics: ['orders'], groupId: TOPIC, offsetReset: 'earliest' });
     for await (const record of consumer) if (record.offset === 0n) break;
     await consumer.commit();
+    await assert.rejects(client.admin().createTopic({ name: 'orders' }));
+    await client.admin().createTopic({ name: 'small', configs: { 'max.message.bytes': '100' } });
+    await assert.rejects(producer.send({ topic: 'small', value: 'x'.repeat(200) }));
     samples = parse((await get('/metrics')).text);
   });
 
@@ -101,8 +105,42 @@ describe('metrics of a broker', () => {
     assert.ok(value('kafka_server_brokertopicmetrics_bytesout_total', 'topic="orders"')! > 3 * 61);
     assert.equal(value('kafka_server_brokertopicmetrics_totalproducerequests_total', 'topic="orders"'), 3);
     assert.equal(value('kafka_server_brokertopicmetrics_failedproducerequests_total', 'topic="orders"'), 0);
-    assert.equal(value('kafka_network_requestmetrics_requests_total', 'request="Produce"'), 3);
+    assert.equal(value('kafka_network_requestmetrics_requests_total', 'request="Produce"'), 4);
+    assert.equal(value('kafka_network_requestmetrics_totaltimems_count', 'request="Produce"'), 4);
+    assert.ok(value('kafka_network_requestmetrics_totaltimems_sum', 'request="Produce"')! > 0);
     assert.ok(value('kafka_network_requestmetrics_totaltimems', 'request="Produce",quantile="0.99"')! > 0);
+  });
+
+  it('counts each error of a response once', () => {
+    const errors = (labels: string) => value('kafka_network_requestmetrics_errors_total', labels);
+    assert.equal(errors('request="CreateTopics",error="TOPIC_ALREADY_EXISTS"'), 1);
+    assert.equal(errors('request="Produce",error="MESSAGE_TOO_LARGE"'), 1);
+    assert.equal(errors('request="Produce",error="NONE"'), undefined);
+  });
+
+  it('reports the free space of each log directory', () => {
+    const labels = `logdirectory="${broker.dataDirectories[0]}"`;
+    const free = value('sluice_log_directory_free_bytes', labels)!;
+    assert.ok(free > 0 && free <= value('sluice_log_directory_capacity_bytes', labels)!);
+    assert.equal(value('kafka_log_logmanager_logdirectoryoffline', labels), 0);
+  });
+
+  it('responds with the last values while a disk hangs, and asks it only once', async (context) => {
+    const { logs } = status.services!;
+    const gate = new EventEmitter();
+    const hang = () => once(gate, 'open').then(() => Promise.reject(new Error('the disk has failed')));
+    context.after(() => gate.emit('open'));
+    const volume = context.mock.method(logs, 'volume', hang);
+    const warm = context.mock.method(logs.get({ topic: 'orders', partition: 1 })!, 'warm', hang);
+    await using client = new Client({ brokers: `127.0.0.1:${broker.advertised[0]!.port}` });
+    const consumer = client.consumer({ groupId: 'late', autoCommit: false });
+    await consumer.commit([{ topic: 'orders', partition: 1, offset: 2n }]);
+    for (let scrape = 0; scrape < 3; scrape++) {
+      const scraped = parse((await get('/metrics')).text);
+      assert.equal(scraped.get('sluice_log_directory_free_bytes')!.size, 1);
+      assert.equal(scraped.get('kafka_consumergroup_lag_sum')!.get('consumergroup="late",topic="orders"'), 1);
+    }
+    assert.deepEqual([volume.mock.callCount(), warm.mock.callCount()], [1, 1]);
   });
 
   it('describes partitions', () => {
@@ -172,6 +210,7 @@ function parse(text: string): Map<string, Map<string, number>> {
   for (const line of text.trimEnd().split('\n')) {
     const declared = /^# TYPE (\S+) /.exec(line)?.[1];
     if (declared !== undefined) samples.set(declared, new Map());
+    if (line.endsWith(' summary')) for (const suffix of ['_sum', '_count']) samples.set(declared + suffix, new Map());
     if (line.startsWith('#')) continue;
     const [, name, labels = '', value] = /^([a-z_0-9]+)(?:\{(.*)\})? (\S+)$/.exec(line) ?? [];
     assert.ok(name !== undefined && samples.has(name), `cannot read the line ${line}`);

@@ -51,6 +51,7 @@ export class AuditLog {
   readonly #output: AuditOutput | undefined;
   /** By action and outcome. */
   readonly #allowances = new Map<string, Allowance>();
+  readonly #failedLogins = new Map<string, number>();
   #summaryTimer: Timer | undefined;
 
   /** Without an output, nothing is recorded. */
@@ -76,7 +77,17 @@ export class AuditLog {
 
   /** `name` is what the client has claimed. */
   recordFailedLogin(actor: Actor, { method, reason }: { readonly method: string; readonly reason: string }): void {
+    this.countFailedLogin(actor.listener);
     this.record(actor, { action: 'Login', outcome: 'denied', error: reason, details: () => ({ method }) });
+  }
+
+  countFailedLogin(listener: string): void {
+    this.#failedLogins.set(listener, (this.#failedLogins.get(listener) ?? 0) + 1);
+  }
+
+  /** By listener name. They are counted even without an output. */
+  get failedLogins(): ReadonlyMap<string, number> {
+    return this.#failedLogins;
   }
 
   close(): void {

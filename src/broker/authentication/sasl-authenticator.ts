@@ -129,6 +129,7 @@ export class SaslAuthenticator {
     const previous = connection.state.get(SESSION);
     const changesMechanism = previous !== undefined && connection.authenticated && previous.mechanism !== mechanism;
     if (!mechanisms.includes(mechanism) || changesMechanism) {
+      this.#dependencies.auditLog.countFailedLogin(listener);
       connection.close();
       return { errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms };
     }

@@ -36,6 +36,7 @@ import { errorResponse } from './error-response.ts';
 import { type CheckedRequest, CLOSE, type Handler, NO_REPLY, type Outcome, type RequestContext } from './handler.ts';
 import type { HandlerFailures } from './handler-failures.ts';
 import { type ListenerRoles, serves } from './listener-apis.ts';
+import type { RequestErrors } from './request-errors.ts';
 import type { ServingGate } from './serving-gate.ts';
 
 /** Forwards requests that only the active controller can handle. */
@@ -48,6 +49,8 @@ export interface ControllerForwarder {
 export interface DispatchDependencies {
   readonly logger: Logger;
   readonly failures: HandlerFailures;
+  /** Default: errors are not counted. */
+  readonly errors?: RequestErrors | undefined;
 }
 
 export interface RequestInterceptor {
@@ -203,7 +206,11 @@ class Dispatch {
       const frame = withoutSize(encodeRequestFrame(api, header.apiVersion, header, body as Values));
       const reply = await this.#toController({ ...request, body, frame, usage: undefined });
       if (typeof reply === 'string') return reply;
-      return this.#encode(request, merge(decodeResponseFrame(api, header.apiVersion, withoutSize(reply)).body, denied));
+      this.#countErrors(request, denied);
+      return this.#encodeCounted(
+        request,
+        merge(decodeResponseFrame(api, header.apiVersion, withoutSize(reply)).body, denied),
+      );
     } catch (error) {
       return this.#fail(request, error);
     }
@@ -226,7 +233,7 @@ class Dispatch {
     if (response === 'close') return response;
     if (request.usage === undefined) return withSize(response);
     const { handler, header } = request;
-    return this.#encode(request, decodeResponseFrame(handler.api, header.apiVersion, response).body);
+    return this.#encodeCounted(request, decodeResponseFrame(handler.api, header.apiVersion, response).body);
   }
 
   #handle(request: DecodedRequest): Reply | Promise<Reply> {
@@ -277,10 +284,21 @@ class Dispatch {
     const response = errorResponse(handler.api, header.apiVersion, body, ErrorCode.UNKNOWN_SERVER_ERROR, {
       message: reason,
     });
+    this.#countErrors(request, response);
     return replyOf(handler.api, header, response);
   }
 
   #encode(request: DecodedRequest, outcome: Outcome<unknown>): Reply {
+    this.#countErrors(request, outcome);
+    return this.#encodeCounted(request, outcome);
+  }
+
+  #countErrors({ handler, header }: DecodedRequest, outcome: Outcome<unknown>): void {
+    this.#dependencies.errors?.countIn(handler.api, header.apiVersion, outcome);
+  }
+
+  /** For a response whose errors are counted already. Those of a forwarded request count at the controller. */
+  #encodeCounted(request: DecodedRequest, outcome: Outcome<unknown>): Reply {
     try {
       const { handler, header, frame, connection, usage } = request;
       if (usage === undefined) return replyOf(handler.api, header, outcome);

@@ -8,6 +8,7 @@ import { encodeResponseFrame } from '../../protocol/frames.ts';
 import type { Api } from '../../protocol/schema.ts';
 import { errorResponse } from './error-response.ts';
 import type { RequestHeader } from './handler.ts';
+import type { RequestErrors } from './request-errors.ts';
 
 /** The minimum time between two log messages about the same failure. */
 const LOG_INTERVAL_MS = 60_000;
@@ -25,9 +26,11 @@ interface Failure {
 export class HandlerFailures {
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #errors: RequestErrors | undefined;
   readonly #failures = new Map<string, Failure>();
 
-  constructor(dependencies: { readonly clock: Clock; readonly logger: Logger }) {
+  constructor(dependencies: { readonly clock: Clock; readonly logger: Logger; readonly errors?: RequestErrors }) {
+    this.#errors = dependencies.errors;
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
   }
@@ -38,6 +41,7 @@ export class HandlerFailures {
     if (api.key === produce.key && (request as { readonly acks: number }).acks === 0) return 'close';
     const { apiVersion, correlationId } = header;
     const response = errorResponse(api, apiVersion, request, ErrorCode.UNKNOWN_SERVER_ERROR);
+    this.#errors?.countIn(api, apiVersion, response);
     return encodeResponseFrame(api, apiVersion, correlationId, response);
   }
 

@@ -5,6 +5,7 @@ import type { Api, DecodedFields, EncodableFields, Fields } from '../../protocol
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
 import type { Access } from '../../security/access.ts';
 import type { RequestUsage } from '../quotas/client-quotas.ts';
+import type { RequestErrors } from './request-errors.ts';
 import type { Rights } from './rights.ts';
 
 export interface RequestHeader {
@@ -34,6 +35,7 @@ export interface InPlaceRequest extends RequestHeader {
   readonly access: Access;
   /** For a handler that fails after it has returned. */
   readonly failures: { replyTo(api: Api, header: RequestHeader, request: unknown, error: unknown): Reply };
+  readonly errors: RequestErrors | undefined;
   /** Whether the handler may keep the decoded request while it waits. The memory budget does not count it on this path. */
   readonly mayBeKept: boolean;
   /** Takes the request. The handler must answer the slot once, now or later. */

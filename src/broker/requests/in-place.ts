@@ -39,6 +39,7 @@ class InPlaceDispatch implements InPlaceRequest {
   connection!: InPlaceConnection;
   access: Access = FULL_ACCESS;
   readonly failures: DispatchDependencies['failures'];
+  readonly errors: DispatchDependencies['errors'];
   #slot: ReplySlot | undefined;
   #requestBytes = 0;
   /** Where the next request of the same read begins. Nothing that `#admits` checks can change before that one. */
@@ -59,6 +60,7 @@ class InPlaceDispatch implements InPlaceRequest {
       this.#handlersByKey[handler.api.key] = handler;
     }
     this.failures = dependencies.failures;
+    this.errors = dependencies.errors;
     this.#dependencies = dependencies;
     this.#options = options;
   }

@@ -264,15 +264,12 @@ export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord>
     return { errorCode: ErrorCode.NONE, groups };
   }
 
-  /** The committed offsets of all groups whose coordinator this broker is. Leaves out partitions that are loading. */
-  async progress(): Promise<GroupProgress[]> {
-    const shards = this.shards().map((shard) =>
-      shard.read<GroupProgress[]>(
-        (state) => groupProgress(state.context),
-        () => [],
-      ),
-    );
-    return (await Promise.all(shards)).flat();
+  /**
+   * The offsets of all groups whose coordinator this broker is, for metrics. Leaves out partitions that are loading. It
+   * does not wait for replicas, so it includes commits that may still fail.
+   */
+  progress(): GroupProgress[] {
+    return this.shards().flatMap(({ phase, state }) => (phase === 'active' ? groupProgress(state.context) : []));
   }
 
   describeGroups(groupIds: readonly string[], apiVersion: number): Promise<DescribedGroup[]> {

@@ -8,8 +8,8 @@ export interface Metric {
   readonly help: string;
 }
 
-/** The text of the labels, from `labelText`, and a value. */
-export type Sample = readonly [labels: string, value: number];
+/** The text of the labels, from `labelText`, and a value. The totals of a summary add a suffix to its name. */
+export type Sample = readonly [labels: string, value: number, suffix?: '_count' | '_sum'];
 
 /** All samples of a metric. They are evaluated lazily, while the response is written. */
 export interface Family {
@@ -42,8 +42,8 @@ export function* writeExposition(families: Iterable<Family>, format: Format): Ge
   let text = '';
   for (const { metric, samples } of families) {
     text += headOf(metric, format);
-    for (const [labels, value] of samples) {
-      text += `${metric.name}${labels} ${value}\n`;
+    for (const [labels, value, suffix = ''] of samples) {
+      text += `${metric.name}${suffix}${labels} ${value}\n`;
       if (text.length < CHUNK_CHARACTERS) continue;
       yield text;
       text = '';

@@ -3,12 +3,17 @@
 import type { BrokerServices } from '../../broker/services.ts';
 import type { Endpoint } from '../../config/listeners.ts';
 
-export interface StartedNode {
+export interface NodeListeners {
+  /** The number of open connections by listener name. */
+  connections(): ReadonlyMap<string, number>;
+  /** When the certificate of each listener with TLS expires, in milliseconds since the Unix epoch. */
+  certificateExpiries(): ReadonlyMap<string, number>;
+}
+
+export interface StartedNode extends NodeListeners {
   /** The endpoints that clients connect to, or those of the controller if the node is no broker. */
   readonly advertised: readonly Endpoint[];
   readonly dataDirectories: readonly string[];
-  /** The number of open connections by listener name. */
-  connections(): ReadonlyMap<string, number>;
 }
 
 export type Phase = 'starting' | 'recovering' | 'ready' | 'isolated' | 'stopping';
@@ -33,6 +38,8 @@ const REASONS: Readonly<Record<Phase, string>> = {
 /** The node sets each part as soon as it is known. */
 export class BrokerStatus {
   services: BrokerServices | undefined;
+  /** Known before `broker`, because an expired certificate can keep a node from joining its quorum. */
+  listeners: NodeListeners | undefined;
   broker: StartedNode | undefined;
   isStopping = false;
 
@@ -57,6 +64,10 @@ export class BrokerStatus {
   }
 
   connections(): ReadonlyMap<string, number> {
-    return this.broker?.connections() ?? new Map();
+    return (this.broker ?? this.listeners)?.connections() ?? new Map();
+  }
+
+  certificateExpiries(): ReadonlyMap<string, number> {
+    return (this.broker ?? this.listeners)?.certificateExpiries() ?? new Map();
   }
 }

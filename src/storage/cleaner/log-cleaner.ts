@@ -60,6 +60,9 @@ const MAX_SLOTS = 2 ** 30;
 const MEBIBYTE = 2 ** 20;
 
 export class LogCleaner {
+  /** Since the start. */
+  compactions = 0;
+  failures = 0;
   readonly #options: LogCleanerOptions;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -71,6 +74,7 @@ export class LogCleaner {
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
   #stopped = false;
+  #lastRunMs: number;
   /** Ends the wait of a throttled compaction. */
   #wake: () => void = () => undefined;
 
@@ -80,10 +84,20 @@ export class LogCleaner {
   ) {
     this.#options = options;
     this.#clock = dependencies.clock;
+    this.#lastRunMs = dependencies.clock.monotonicMs();
     this.#logger = dependencies.logger;
     this.#random = dependencies.random;
     this.#throttle = new Throttle(dependencies);
     this.#pacing = new Pacing({ busyShare: options.busyShare ?? (() => 0) }, dependencies);
+  }
+
+  /** The time since the cleaner last looked for a dirty log. */
+  get msSinceLastRun(): number {
+    return Math.round(this.#clock.monotonicMs() - this.#lastRunMs);
+  }
+
+  hasGivenUp(log: Log): boolean {
+    return this.#uncleanable.has(log);
   }
 
   /** Checks for dirty logs periodically. */
@@ -128,6 +142,7 @@ export class LogCleaner {
 
   async #dirtiest(): Promise<Candidate | undefined> {
     const nowMs = this.#clock.wallMs();
+    this.#lastRunMs = this.#clock.monotonicMs();
     let best: Candidate | undefined;
     let visited = 0;
     for (const log of [...this.#options.logs()]) {
@@ -155,6 +170,7 @@ export class LogCleaner {
     try {
       const compaction = await compact(Log.partsOf(log), range, this.#toolsFor(log, this.#engine, settings));
       if (compaction === undefined) return false;
+      this.compactions++;
       this.#report(log, range, compaction, this.#clock.monotonicMs() - startedMs);
       await this.#options.onCleaned(log);
       return true;
@@ -164,6 +180,7 @@ export class LogCleaner {
         this.#giveUpOn(log, error);
         return true;
       }
+      this.failures++;
       this.#logger.error('Compaction failed and will be retried', { error: error.message });
       return false;
     }
@@ -194,6 +211,7 @@ export class LogCleaner {
   }
 
   #giveUpOn(log: Log, error: unknown): void {
+    this.failures++;
     this.#uncleanable.add(log);
     const { topic, partition } = log;
     this.#logger.error('Cannot compact a log; skipping it until the next start', {

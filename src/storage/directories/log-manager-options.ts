@@ -83,6 +83,10 @@ export interface LogDirectoryState {
   readonly formerIds?: readonly Uuid[] | undefined;
   readonly online: boolean;
   readonly failure: Error | undefined;
+  /** It refuses records until the disk has space. */
+  readonly isFull?: boolean;
+  /** A write has made no progress for some seconds. */
+  readonly isStalled?: boolean;
   readonly logs: readonly Log[];
   /** Copies of logs that are being moved to this directory. */
   readonly futures: readonly MovingLog[];

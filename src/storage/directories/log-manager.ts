@@ -575,9 +575,16 @@ export class LogManager {
       formerIds: directory.properties?.formerIds,
       online: directory.online,
       failure: directory.failure,
+      isFull: directory.reserve.isFull,
+      isStalled: directory.writer.isStalled,
       logs: [...directory.logs.values()],
       futures: this.#moves.into(directory),
     }));
+  }
+
+  /** Undefined until the logs are loaded. */
+  get cleaner(): Readonly<Pick<LogCleaner, 'compactions' | 'failures' | 'msSinceLastRun' | 'hasGivenUp'>> | undefined {
+    return this.#cleaner;
   }
 
   /** Size and free space of a log directory's volume. Rejects with the system's error. */

@@ -88,6 +88,7 @@ class SlotResponder implements Responder, RequestHeader {
   readonly clientId: string | null;
   readonly #request: FetchRequest;
   readonly #failures: InPlaceRequest['failures'];
+  readonly #errors: InPlaceRequest['errors'];
   readonly #slot: ReplySlot;
 
   constructor(sender: InPlaceRequest, request: FetchRequest) {
@@ -96,10 +97,12 @@ class SlotResponder implements Responder, RequestHeader {
     this.clientId = sender.clientId;
     this.#request = request;
     this.#failures = sender.failures;
+    this.#errors = sender.errors;
     this.#slot = sender.accept();
   }
 
   respond(response: FetchResponse): void {
+    this.#errors?.countIn(fetch, this.apiVersion, response);
     this.#slot.answer(encodeResponseFrame(fetch, this.apiVersion, this.correlationId, response));
   }
 

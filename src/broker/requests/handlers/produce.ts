@@ -77,7 +77,7 @@ export const handleProduce = (services: BrokerServices) => {
     if (request.transactionalId !== null || !mayWriteAll(services, request, header)) return;
     const slot = header.accept();
     const produced = new Produced(services, request, header, header.connection, undefined);
-    produced.answer(slot, deadlines, request.timeoutMs);
+    produced.answer(slot, deadlines, request.timeoutMs, header.errors);
   };
   const rights = [
     onTransactionalId(Operation.write, {
@@ -148,6 +148,8 @@ class Produced implements SettledListener {
   #slot: ReplySlot | undefined;
   /** The response if nothing fails later. */
   #expected: Reply | ReplyRange = 'none';
+  #errors: InPlaceRequest['errors'];
+  #hasErrors = false;
   readonly #responses: PendingTopicResponse[];
   readonly #services: BrokerServices;
   readonly #connection: Connection;
@@ -212,15 +214,21 @@ class Produced implements SettledListener {
   }
 
   /** Encodes the response at once, so that those of one read lie side by side, in whatever order they are settled. */
-  answer(slot: ReplySlot, deadlines: Deadlines, timeoutMs: number): void {
+  answer(slot: ReplySlot, deadlines: Deadlines, timeoutMs: number, errors: InPlaceRequest['errors']): void {
     this.#slot = slot;
+    this.#errors = errors;
     this.#expected = this.#encode();
-    if (this.pending.isSettled) slot.answer(this.#expected);
+    if (this.pending.isSettled) this.#send(this.#expected);
     else this.pending.whenSettled(this, deadlines, timeoutMs);
   }
 
   onSettled(): void {
-    this.#slot!.answer(this.pending.hasFailed ? this.#encode() : this.#expected);
+    this.#send(this.pending.hasFailed ? this.#encode() : this.#expected);
+  }
+
+  #send(reply: Reply | ReplyRange): void {
+    if (this.#hasErrors) this.#errors?.countIn(produce, this.#version, { responses: this.#responses });
+    this.#slot!.answer(reply);
   }
 
   #encode(): Reply | ReplyRange {
@@ -236,6 +244,7 @@ class Produced implements SettledListener {
       for (const response of partitionResponses) {
         if (response.errorCode === ErrorCode.NONE) continue;
         if (this.#acks === 0) return CLOSE;
+        this.#hasErrors = true;
         response.errorMessage ??= errorMessage(response.errorCode as Code);
         if (response.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) continue;
         hints ??= new LeaderHints(this.#services.quorum.image(), this.#connection.listenerName);

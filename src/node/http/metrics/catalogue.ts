@@ -14,6 +14,7 @@ const summary = ofType('summary');
 
 const TOPIC = ['topic'];
 const PARTITION = ['topic', 'partition'];
+const DIRECTORY = ['logdirectory'];
 const GROUP_TOPIC = ['consumergroup', 'topic'];
 const GROUP_PARTITION = ['consumergroup', 'topic', 'partition'];
 
@@ -48,6 +49,14 @@ export const METRICS = {
     'kafka_server_replicamanager_underreplicatedpartitions',
     'Partitions that this broker leads and that have replicas out of sync.',
   ),
+  underMinIsrCount: gauge(
+    'kafka_server_replicamanager_underminisrpartitioncount',
+    'Partitions that this broker leads with fewer in-sync replicas than min.insync.replicas. They refuse acks=all.',
+  ),
+  atMinIsrCount: gauge(
+    'kafka_server_replicamanager_atminisrpartitioncount',
+    'Partitions that this broker leads with exactly min.insync.replicas in-sync replicas.',
+  ),
   streamedReplicas: gauge(
     'sluice_replication_streamed_replicas',
     'Replicas on other brokers to which this broker pushes records. The others fetch.',
@@ -74,6 +83,33 @@ export const METRICS = {
   replicas: gauge('kafka_cluster_partition_replicascount', 'Replicas of a partition.', PARTITION),
   logSize: gauge('kafka_log_log_size', "Bytes of this broker's replica.", PARTITION),
 
+  offlineDirectories: gauge('kafka_log_logmanager_offlinelogdirectorycount', 'Log directories that are offline.'),
+  directoryOffline: gauge('kafka_log_logmanager_logdirectoryoffline', '1 if the directory is offline.', DIRECTORY),
+  directoryFull: gauge(
+    'sluice_log_directory_full',
+    '1 if the directory refuses records because its disk is full.',
+    DIRECTORY,
+  ),
+  directoryStalled: gauge(
+    'sluice_log_directory_stalled',
+    '1 if a write has made no progress for 3 seconds.',
+    DIRECTORY,
+  ),
+  diskFree: gauge('sluice_log_directory_free_bytes', 'Usable bytes of the disk, also for metadata.log.dir.', DIRECTORY),
+  diskSize: gauge('sluice_log_directory_capacity_bytes', 'The size of the disk.', DIRECTORY),
+  uncleanablePartitions: gauge(
+    'kafka_log_logcleanermanager_uncleanable_partitions_count',
+    'Logs that compaction skips after an error, until the next start.',
+    DIRECTORY,
+  ),
+  uncleanableBytes: gauge('kafka_log_logcleanermanager_uncleanable_bytes', 'The whole size of those logs.', DIRECTORY),
+  cleanerIdleMs: gauge(
+    'kafka_log_logcleanermanager_time_since_last_run_ms',
+    'Milliseconds since the cleaner last looked for a log to compact.',
+  ),
+  compactions: counter('sluice_log_cleaner_compactions_total', 'Compactions that were completed.'),
+  failedCompactions: counter('sluice_log_cleaner_failures_total', 'Compactions that failed.'),
+
   activeController: gauge(
     'kafka_controller_kafkacontroller_activecontrollercount',
     '1 if this broker is the active controller.',
@@ -81,6 +117,14 @@ export const METRICS = {
   offlinePartitions: gauge(
     'kafka_controller_kafkacontroller_offlinepartitionscount',
     'Partitions without a leader. 0 unless this broker is the active controller.',
+  ),
+  activeBrokers: gauge(
+    'kafka_controller_kafkacontroller_activebrokercount',
+    'Brokers that are not fenced. 0 unless this broker is the active controller.',
+  ),
+  fencedBrokers: gauge(
+    'kafka_controller_kafkacontroller_fencedbrokercount',
+    'Registered brokers that are fenced. 0 unless this broker is the active controller.',
   ),
   uncleanElections: counter(
     'kafka_controller_controllerstats_uncleanleaderelections_total',
@@ -116,9 +160,14 @@ export const METRICS = {
   ),
 
   requests: counter('kafka_network_requestmetrics_requests_total', 'Requests by API.', ['request']),
+  requestErrors: counter(
+    'kafka_network_requestmetrics_errors_total',
+    'Error codes in responses, without NONE; each partition counts. A forwarded request counts at the controller.',
+    ['request', 'error'],
+  ),
   requestTime: summary(
     'kafka_network_requestmetrics_totaltimems',
-    'Milliseconds from the arrival of a request until its response is ready, in the last minutes.',
+    'Milliseconds from the arrival of a request until its response is ready. Quantiles cover the last minutes, _sum and _count the time since the start.',
     ['request', 'quantile'],
   ),
   networkIdle: gauge(
@@ -130,7 +179,18 @@ export const METRICS = {
     'Share of the time that the event loop is idle. One thread reads and handles requests.',
   ),
   connections: gauge('kafka_server_socket_server_metrics_connection_count', 'Open connections.', ['listener']),
+  failedLogins: counter(
+    'kafka_server_socket_server_metrics_failed_authentication_total',
+    'Failed SASL logins and TLS handshakes. Logins to the web console have the listener console.',
+    ['listener'],
+  ),
+  certificateExpiry: gauge(
+    'sluice_certificate_expiry_timestamp_seconds',
+    "When the first certificate in a listener's chain expires, in seconds since the Unix epoch.",
+    ['listener'],
+  ),
 
+  ready: gauge('sluice_node_ready', '1 while /health/ready responds with 200.'),
   brokerState: gauge(
     'kafka_server_kafkaserver_brokerstate',
     '1 while the broker starts, 2 during the recovery of logs, 3 when it serves clients, 7 while it stops.',
@@ -145,7 +205,12 @@ export const METRICS = {
   residentMemory: gauge('process_resident_memory_bytes', 'Resident memory in bytes.'),
   startTime: gauge('process_start_time_seconds', 'Start time in seconds since the Unix epoch.'),
 
-  brokers: gauge('kafka_brokers', 'Brokers in the cluster. From the active controller.'),
+  brokers: gauge('kafka_brokers', 'Brokers that are up. From the active controller.'),
+  brokerUp: gauge(
+    'sluice_broker_up',
+    '0 if a broker is fenced, or has replicas and is not registered. From the active controller.',
+    ['broker'],
+  ),
   brokerInfo: gauge('kafka_broker_info', '1 for this broker.', ['id', 'address']),
   topicPartitions: gauge('kafka_topic_partitions', 'Partitions of a topic. From the leader of partition 0.', TOPIC),
   endOffset: gauge('kafka_topic_partition_current_offset', 'The high watermark.', PARTITION),

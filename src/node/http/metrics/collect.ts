@@ -5,7 +5,15 @@ import { formatEndpoint } from '../../../base/endpoint.ts';
 import { eventLoopLoad } from '../../../base/event-loop.ts';
 import { readProcessStatistics } from '../../../base/process-statistics.ts';
 import type { BrokerServices } from '../../../broker/services.ts';
-import { type Family, family, labelText, type Metric, mapped, single } from '../../../http/metrics/exposition.ts';
+import {
+  type Family,
+  family,
+  labelText,
+  type Metric,
+  mapped,
+  type Sample,
+  single,
+} from '../../../http/metrics/exposition.ts';
 import { metricsRoute } from '../../../http/metrics/route.ts';
 import { RequestError } from '../../../http/request-error.ts';
 import type { HttpRoute } from '../../../http/routes.ts';
@@ -16,8 +24,10 @@ import type { Partition } from '../../../replication/partition.ts';
 import type { TopicStatistics } from '../../../replication/statistics.ts';
 import type { BrokerStatus } from '../broker-status.ts';
 import { METRICS } from './catalogue.ts';
+import { clusterFamilies } from './cluster-metrics.ts';
 import { type GroupLag, GroupLags } from './group-lag.ts';
 import { quorumFamilies } from './quorum-metrics.ts';
+import { StorageMetrics } from './storage-metrics.ts';
 
 const QUANTILES = [0.5, 0.95, 0.99, 0.999];
 
@@ -39,6 +49,7 @@ class MetricsCollector {
   readonly #services: BrokerServices;
   readonly #status: BrokerStatus;
   readonly #lags: GroupLags;
+  readonly #storage: StorageMetrics;
   readonly #eventLoopLoad = eventLoopLoad();
   readonly #unsubscribe: () => void;
   #uncleanElections = 0;
@@ -47,6 +58,7 @@ class MetricsCollector {
     this.#services = services;
     this.#status = status;
     this.#lags = new GroupLags(services);
+    this.#storage = new StorageMetrics(services);
     const { quorum } = services;
     this.#unsubscribe = quorum.subscribe(({ changedTopics }) => {
       if (!quorum.isActiveController()) return;
@@ -65,10 +77,14 @@ class MetricsCollector {
 
   /** Most samples are lazy: their values are read while the response is written. */
   async collect(): Promise<Iterable<Family>> {
-    const lags = await this.#lags.read();
+    const [lags, storage] = await Promise.all([this.#lags.read(), this.#storage.read()]);
     return [
       ...processFamilies(),
       ...this.#brokerFamilies(),
+      ...this.#listenerFamilies(),
+      ...this.#requestFamilies(),
+      ...storage,
+      ...clusterFamilies(this.#services),
       ...quorumFamilies(this.#services),
       ...this.#topicFamilies(),
       ...this.#partitionFamilies(),
@@ -78,42 +94,57 @@ class MetricsCollector {
   }
 
   #brokerFamilies(): Family[] {
-    const { brokerId, quorum, replicas, requestStatistics, clock } = this.#services;
-    const image = quorum.image();
-    const isController = quorum.isActiveController();
+    const { brokerId, quorum, replicas } = this.#services;
     const idle = 1 - this.#eventLoopLoad();
-    const apis = requestStatistics.apis();
     const led = [...replicas.partitions()].filter(({ isLeader }) => isLeader);
-    const address = image.brokers.get(brokerId)?.endpoints[0];
+    const address = quorum.image().brokers.get(brokerId)?.endpoints[0];
     return [
       single(METRICS.brokerState, this.#status.kafkaState),
+      single(METRICS.ready, this.#status.phase === 'ready' ? 1 : 0),
       single(METRICS.leaders, led.length),
       single(METRICS.partitions, replicas.count),
       single(METRICS.underReplicated, led.filter(isUnderReplicated).length),
+      single(METRICS.underMinIsrCount, led.filter(isUnderMinIsr).length),
+      single(METRICS.atMinIsrCount, led.filter(isAtMinIsr).length),
       single(METRICS.streamedReplicas, countStreamedReplicas(led)),
       single(METRICS.isrShrinks, replicas.statistics.isrShrinks),
       single(METRICS.isrExpands, replicas.statistics.isrExpands),
-      single(METRICS.activeController, isController ? 1 : 0),
-      single(METRICS.offlinePartitions, isController ? countOffline(image.topics.byName.values()) : 0),
       single(METRICS.uncleanElections, this.#uncleanElections),
       single(METRICS.networkIdle, idle),
       single(METRICS.handlerIdle, idle),
-      family(METRICS.connections, this.#status.connections(), ([listener, count]) => [[listener], count]),
-      family(METRICS.requests, apis, ({ name, latency }) => [[name], latency.count]),
-      family(
-        METRICS.requestTime,
-        apis.flatMap(({ name, latency }) =>
-          latency
-            .quantiles(QUANTILES, clock.monotonicMs())
-            .map((ms, index) => ({ name, ms, share: QUANTILES[index]! })),
-        ),
-        ({ name, ms, share }) => [[name, share], ms],
-      ),
       family(METRICS.brokerInfo, address === undefined ? [] : [address], (each) => [
         [brokerId, formatEndpoint(each)],
         1,
       ]),
-      ...(isController ? [single(METRICS.brokers, image.brokers.size)] : []),
+    ];
+  }
+
+  #listenerFamilies(): Family[] {
+    const connections = this.#status.connections();
+    const { failedLogins } = this.#services.auditLog;
+    // Prometheus misses the first rise of a counter that it has not seen at 0.
+    const listeners = new Set([...connections.keys(), ...failedLogins.keys()]);
+    return [
+      family(METRICS.connections, connections, ([listener, count]) => [[listener], count]),
+      family(METRICS.failedLogins, listeners, (listener) => [[listener], failedLogins.get(listener) ?? 0]),
+      family(METRICS.certificateExpiry, this.#status.certificateExpiries(), ([name, ms]) => [[name], ms / 1000]),
+    ];
+  }
+
+  #requestFamilies(): Family[] {
+    const { requestStatistics, requestErrors, clock } = this.#services;
+    const apis = requestStatistics.apis();
+    const times = apis.flatMap(({ name, latency }): Sample[] => [
+      ...latency
+        .quantiles(QUANTILES, clock.monotonicMs())
+        .map((ms, index): Sample => [labelText(METRICS.requestTime.labels, [name, QUANTILES[index]!]), ms]),
+      [labelText(METRICS.requests.labels, [name]), latency.sumMs, '_sum'],
+      [labelText(METRICS.requests.labels, [name]), latency.count, '_count'],
+    ]);
+    return [
+      family(METRICS.requests, apis, ({ name, latency }) => [[name], latency.count]),
+      family(METRICS.requestErrors, requestErrors.counts(), ({ request, error, count }) => [[request, error], count]),
+      { metric: METRICS.requestTime, samples: times },
     ];
   }
 
@@ -155,8 +186,8 @@ class MetricsCollector {
     const inSync = ({ state }: Partition): number => state.inSyncReplicas.length;
     return [
       of(METRICS.logSize, all, ({ log }) => log.size),
-      flag(METRICS.underMinIsr, (partition) => inSync(partition) < partition.effectiveMinIsr),
-      flag(METRICS.atMinIsr, (partition) => inSync(partition) === partition.effectiveMinIsr),
+      flag(METRICS.underMinIsr, isUnderMinIsr),
+      flag(METRICS.atMinIsr, isAtMinIsr),
       of(METRICS.replicas, led, ({ state }) => state.replicas.length),
       of(METRICS.endOffset, led, ({ highWatermark }) => highWatermark),
       of(METRICS.startOffset, led, ({ log }) => log.startOffset),
@@ -182,17 +213,17 @@ function isUnderReplicated({ state }: Partition): boolean {
   return state.inSyncReplicas.length < state.replicas.length;
 }
 
+function isUnderMinIsr({ state, effectiveMinIsr }: Partition): boolean {
+  return state.inSyncReplicas.length < effectiveMinIsr;
+}
+
+function isAtMinIsr({ state, effectiveMinIsr }: Partition): boolean {
+  return state.inSyncReplicas.length === effectiveMinIsr;
+}
+
 function countStreamedReplicas(led: readonly Partition[]): number {
   const followers = led.flatMap(({ leadership }) => leadership?.followers ?? []);
   return followers.filter(({ endStream }) => endStream !== undefined).length;
-}
-
-function countOffline(topics: Iterable<TopicImage>): number {
-  let count = 0;
-  for (const { partitions } of topics) {
-    for (const { leader } of partitions) if (leader === NO_LEADER) count++;
-  }
-  return count;
 }
 
 function processFamilies(): Family[] {

@@ -10,12 +10,13 @@ import { ageSeconds, firstTimestamp } from '../../../records/max-timestamp.ts';
 import { ListOffsetsTimestamp } from '../../../replication/offset-lookup.ts';
 import { Partition } from '../../../replication/partition.ts';
 import { EndOffsetHistory } from './end-offset-history.ts';
+import { Lookups } from './lookups.ts';
 
 export interface PartitionLag {
   readonly topic: string;
   readonly partition: number;
   readonly committed: Offset;
-  /** Undefined if the leader of the partition does not respond. */
+  /** Undefined if the leader of the partition has never responded. */
   readonly records: number | undefined;
   /** Undefined if it is not known yet how old the records are. */
   readonly seconds: number | undefined;
@@ -31,53 +32,71 @@ type Services = Pick<BrokerServices, 'groups' | 'replicas' | 'nodes' | 'quorum' 
 
 const MAX_RESPONSE_WAIT_MS = 2000;
 
+type CommittedOffset = GroupProgress['partitions'][number];
+
 export class GroupLags {
   readonly #services: Services;
-  /** For partitions without a replica here. */
-  readonly #remote = new EndOffsetHistory();
+  /** Gives the ends of partitions without a replica here, and the age of records whose timestamp is not known. */
+  readonly #ends = new EndOffsetHistory();
+  readonly #lookups: Lookups<BrokerId | 'timestamps'>;
+  /** Of the records at which groups are, by `recordKey`. A group that does not move costs one read. */
+  #timestamps = new Map<string, Timestamp | undefined>();
 
   constructor(services: Services) {
     this.#services = services;
+    this.#lookups = new Lookups(services.clock);
   }
 
   async read(): Promise<GroupLag[]> {
-    const groups = await this.#services.groups.progress();
-    await this.#readRemoteEnds(groups);
-    const lags: GroupLag[] = [];
-    for (const { groupId, members, partitions } of groups) {
-      const measured: PartitionLag[] = [];
-      for (const each of partitions) measured.push(await this.#lagOf(each));
-      lags.push({ groupId, members, partitions: measured });
-    }
-    return lags;
+    const groups = this.#services.groups.progress();
+    const offsets = groups.flatMap(({ partitions }) => partitions);
+    await Promise.all([this.#readEnds(offsets), this.#lookups.run('timestamps', () => this.#readTimestamps(offsets))]);
+    return groups.map((group) => ({ ...group, partitions: group.partitions.map((each) => this.#lagOf(each)) }));
   }
 
-  async #lagOf({ topic, partition, offset }: GroupProgress['partitions'][number]): Promise<PartitionLag> {
+  #lagOf({ topic, partition, offset }: CommittedOffset): PartitionLag {
     const { replicas, clock } = this.#services;
-    const committed = { topic, partition, committed: offset };
     const replica = replicas.find(topic, partition);
-    if (!(replica instanceof Partition)) {
-      const records = this.#remote.recordsAfter(topic, partition, offset);
-      return { ...committed, records, seconds: this.#remote.ageOf(topic, partition, offset, clock.wallMs()) };
+    const timestamp = replica instanceof Partition ? this.#timestamps.get(recordKey(replica, offset)) : undefined;
+    const records = this.#ends.recordsAfter(topic, partition, offset);
+    const seconds =
+      timestamp === undefined || records === 0
+        ? this.#ends.ageOf(topic, partition, offset, clock.wallMs())
+        : ageSeconds(timestamp, clock.wallMs());
+    return { topic, partition, committed: offset, records, seconds };
+  }
+
+  async #readTimestamps(offsets: readonly CommittedOffset[]): Promise<void> {
+    const current = new Map<string, Timestamp | undefined>();
+    for (const { topic, partition, offset } of offsets) {
+      const replica = this.#services.replicas.find(topic, partition);
+      if (!(replica instanceof Partition) || offset >= replica.highWatermark) continue;
+      const key = recordKey(replica, offset);
+      const timestamp = this.#timestamps.get(key) ?? (await timestampAt(replica, offset));
+      this.#timestamps.set(key, timestamp);
+      current.set(key, timestamp);
     }
-    const records = Math.max(0, replica.highWatermark - offset);
-    if (records === 0) return { ...committed, records, seconds: 0 };
-    return { ...committed, records, seconds: ageSeconds(await timestampAt(replica, offset), clock.wallMs()) };
+    this.#timestamps = current;
   }
 
   /** Asks the leaders of partitions without a replica here. */
-  async #readRemoteEnds(groups: readonly GroupProgress[]): Promise<void> {
-    const { replicas, quorum } = this.#services;
+  async #readEnds(offsets: readonly CommittedOffset[]): Promise<void> {
+    const { replicas, quorum, clock } = this.#services;
     const { topics } = quorum.image();
-    this.#remote.forgetDeletedTopics((topic) => topics.byName.has(topic));
+    this.#ends.forgetDeletedTopics((topic) => topics.byName.has(topic));
     const byLeader = new Map<BrokerId, Map<string, Set<number>>>();
-    for (const { topic, partition } of groups.flatMap(({ partitions }) => partitions)) {
+    for (const { topic, partition } of offsets) {
+      const replica = replicas.find(topic, partition);
       const leader = topics.byName.get(topic)?.partitions[partition]?.leader ?? NO_LEADER;
-      if (leader === NO_LEADER || replicas.find(topic, partition) instanceof Partition) continue;
-      const ofLeader = byLeader.get(leader) ?? new Map<string, Set<number>>();
-      byLeader.set(leader, ofLeader.set(topic, (ofLeader.get(topic) ?? new Set()).add(partition)));
+      if (replica instanceof Partition) this.#ends.record(topic, partition, replica.highWatermark, clock.wallMs());
+      else if (leader !== NO_LEADER) {
+        const ofLeader = byLeader.get(leader) ?? new Map<string, Set<number>>();
+        byLeader.set(leader, ofLeader.set(topic, (ofLeader.get(topic) ?? new Set()).add(partition)));
+      }
     }
-    await Promise.all([...byLeader].map(([leader, partitions]) => this.#readEndsFrom(leader, partitions)));
+    await Promise.all(
+      Array.from(byLeader, ([id, partitions]) => this.#lookups.run(id, () => this.#readEndsFrom(id, partitions))),
+    );
   }
 
   async #readEndsFrom(leader: BrokerId, partitions: ReadonlyMap<string, ReadonlySet<number>>): Promise<void> {
@@ -94,15 +113,22 @@ export class GroupLags {
     const response = await nodes.brokers.request(leader, listOffsets, request, options).catch(() => undefined);
     for (const { name, partitions: ends } of response?.topics ?? []) {
       for (const { partitionIndex, errorCode, offset } of ends) {
-        if (errorCode === ErrorCode.NONE) this.#remote.record(name, partitionIndex, offset, clock.wallMs());
+        if (errorCode === ErrorCode.NONE) this.#ends.record(name, partitionIndex, offset, clock.wallMs());
       }
     }
   }
 }
 
+function recordKey({ log }: Partition, offset: Offset): string {
+  return `${log.topicId}-${log.partition}-${Math.max(offset, log.localStartOffset)}`;
+}
+
 /** The time of the batch that contains `offset` or the next one after it. */
 async function timestampAt({ log }: Partition, offset: Offset): Promise<Timestamp | undefined> {
+  if (log.isStalled) return undefined;
   const from = Math.max(offset, log.localStartOffset);
+  // `read` searches on the event loop, which must not wait for the disk.
+  await log.warm(from);
   const limits = { maxBytes: BATCH_HEADER_BYTES, minOneBatch: true, upTo: log.highWatermark };
   const outcome = log.read(from, limits);
   if (!outcome.ok || outcome.region === undefined) return undefined;

@@ -1,0 +1,57 @@
+/** The metrics of log directories and of compaction. */
+import type { BrokerServices } from '../../../broker/services.ts';
+import { type Family, family, type Metric, single } from '../../../http/metrics/exposition.ts';
+import type { LogDirectoryState } from '../../../storage/directories/log-manager.ts';
+import { METRICS } from './catalogue.ts';
+import { Lookups } from './lookups.ts';
+
+type Services = Pick<BrokerServices, 'logs' | 'clock' | 'config'>;
+
+export class StorageMetrics {
+  readonly #services: Services;
+  readonly #lookups: Lookups<string>;
+  /** The last known values, by path. */
+  readonly #volumes = new Map<string, { readonly totalBytes: number; readonly usableBytes: number }>();
+
+  constructor(services: Services) {
+    this.#services = services;
+    this.#lookups = new Lookups(services.clock);
+  }
+
+  async read(): Promise<Family[]> {
+    const { logs } = this.#services;
+    await this.#readVolumes();
+    const directories = logs.directories();
+    const ofDirectory = (metric: Metric, read: (directory: LogDirectoryState) => number | boolean): Family =>
+      family(metric, directories, (directory) => [[directory.path], Number(read(directory))]);
+    const volumes = [...this.#volumes];
+    const { cleaner } = logs;
+    const uncleanable = (directory: LogDirectoryState) => directory.logs.filter((log) => cleaner?.hasGivenUp(log));
+    return [
+      single(METRICS.offlineDirectories, directories.filter(({ online }) => !online).length),
+      ofDirectory(METRICS.directoryOffline, ({ online }) => !online),
+      ofDirectory(METRICS.directoryFull, ({ isFull }) => isFull === true),
+      ofDirectory(METRICS.directoryStalled, ({ isStalled }) => isStalled === true),
+      family(METRICS.diskFree, volumes, ([path, { usableBytes }]) => [[path], usableBytes]),
+      family(METRICS.diskSize, volumes, ([path, { totalBytes }]) => [[path], totalBytes]),
+      ofDirectory(METRICS.uncleanablePartitions, (directory) => uncleanable(directory).length),
+      ofDirectory(METRICS.uncleanableBytes, (each) => uncleanable(each).reduce((sum, { size }) => sum + size, 0)),
+      single(METRICS.cleanerIdleMs, cleaner?.msSinceLastRun ?? 0),
+      single(METRICS.compactions, cleaner?.compactions ?? 0),
+      single(METRICS.failedCompactions, cleaner?.failures ?? 0),
+    ];
+  }
+
+  async #readVolumes(): Promise<void> {
+    const { logs, config } = this.#services;
+    const metadata = config().get('metadata.log.dir');
+    const paths = new Set(metadata ? [metadata] : []);
+    for (const { path, online, isStalled } of logs.directories()) {
+      if (online && isStalled !== true) paths.add(path);
+      else paths.delete(path);
+      if (!online) this.#volumes.delete(path);
+    }
+    const readVolume = async (path: string): Promise<void> => void this.#volumes.set(path, await logs.volume(path));
+    await Promise.all(Array.from(paths, (path) => this.#lookups.run(path, () => readVolume(path))));
+  }
+}
