@@ -1,6 +1,7 @@
 /** Generates docs/metrics.md from the declared metrics. */
 import type { Metric } from '../src/http/metrics/exposition.ts';
 import { METRICS } from '../src/node/http/metrics/catalogue.ts';
+import { MAX_LOOKUP_WAIT_MS } from '../src/node/http/metrics/lookups.ts';
 import { writeGenerated } from './generated-page.ts';
 
 const HEAD = `# Metrics
@@ -29,6 +30,47 @@ scrape_configs:
 The names are those of Strimzi's rules for Kafka's JMX metrics, and of kafka_exporter, so their Grafana dashboards work. You need no
 exporter. The leader of a partition reports its offsets and replicas, and the coordinator of a group reports its lag, so sums over
 all brokers are right. The panels about the JVM (heap, garbage collection, threads) stay empty.
+
+A scrape never waits for replication, so the offsets of groups include commits that are not replicated yet. Free space, the age of
+records, and the ends of partitions on other brokers must be looked up. A scrape gives these lookups ${MAX_LOOKUP_WAIT_MS} ms, and then uses the last
+known values. Later scrapes do not wait for a lookup that still hangs.
+
+## Alerts and dashboard
+
+| File | Use |
+|---|---|
+| [alerts.yaml](../deploy/monitoring/alerts.yaml) | Add it to \`rule_files\` of Prometheus. |
+| [dashboard.json](../deploy/monitoring/dashboard.json) | Import it in Grafana. |
+
+Both tell clusters apart by the label \`job\`, whose value must contain \`sluice\`. Scrape dedicated controllers too, because only the active
+one reports brokers that are down and offline partitions. [A compose file](containers.md) starts all of it with three nodes.
+
+Trust stores and the certificate of the HTTP listener have no metric for their expiry. A test causes the outage of each alert and runs each
+query of the dashboard, with Prometheus 2.34. **Not tested:** Grafana itself, and newer versions of Prometheus.
+
+One cause can fire several alerts: begin with nodes and disks.
+
+| Alert | Fires when | Remedy |
+|---|---|---|
+| \`SluiceNotScraped\` | no job with \`sluice\` in its name has a target, for 5 minutes | Correct the job. Until then, nobody notices a node that is down. |
+| \`SluiceClusterDown\` | no node gives metrics, for 1 minute | Start the nodes, or check the network of Prometheus. |
+| \`SluiceNodeDown\` | a node gives no metrics, for 2 minutes | Start it. If it runs, check \`sluice.http.listener\` and [the token](#who-can-read-them). |
+| \`SluiceNodeNotReady\` | a node runs but serves no clients, for 5 minutes | Its \`/health/ready\` gives the reason. |
+| \`SluiceBrokerDown\` | the cluster continues without a broker, for 2 minutes | Start or reconnect it, or [remove it](operations.md#adding-removing-and-balancing-brokers). |
+| \`SluiceControllerDown\` | a voter does not fetch, for 2 minutes | Start or reconnect it, and stop no other meanwhile. |
+| \`SluiceNoActiveController\` | no node knows an active controller, for 1 minute | Start a majority of the controllers or ZooKeeper servers. If their data is gone, see [a lost majority](operations.md#a-lost-majority). |
+| \`SluicePartitionsOffline\` | partitions have no leader, for 1 minute | Start the brokers of their replicas. An [unclean election](operations.md#what-happens-when-a-broker-fails) is the last resort, and may lose records. |
+| \`SluicePartitionsUnderMinIsr\` | partitions refuse \`acks=all\`, for 1 minute | Start the brokers that are down. A lower \`min.insync.replicas\` lets writes continue with fewer copies. |
+| \`SluicePartitionsUnderReplicated\` | replicas are out of sync, for 10 minutes | Start the brokers that are down, or check disks and network. A long move of replicas fires it too. |
+| \`SluiceUncleanElection\` | a replica that was not in sync became a leader in the last 15 minutes | When the former leader returns, it logs \`Copied committed records\` with a copy of what was lost. |
+| \`SluiceDiskSpaceLow\` | less than 15% of a disk is free, for 5 minutes | Enlarge it, shorten retention, or move replicas. \`sluice cluster log-dirs\` shows the sizes. |
+| \`SluiceDiskFull\` | a log directory refuses records, for 1 minute | [Free some space](operations.md#a-full-or-failing-disk). Writes resume by themselves. |
+| \`SluiceLogDirectoryOffline\` | a log directory has failed, for 1 minute | [Repair or replace the disk](operations.md#a-full-or-failing-disk), and restart the broker. |
+| \`SluiceCompactionFailed\` | compaction skips a log, for 5 minutes | The line \`Cannot compact a log\` names it and the error. See [damaged files](operations.md#damaged-files). A restart tries again. |
+| \`SluiceRequestsFail\` | responses keep reporting failed disks, corrupt records, too few replicas, timeouts or defects, for 5 minutes | Look up the label \`error\` in [Troubleshooting](troubleshooting.md#requests-fail), and run \`sluice doctor\`. |
+| \`SluiceLoginsFail\` | more than 6 logins a minute fail on a listener, for 5 minutes | The lines \`Authentication failed\` and \`TLS handshake failed\` name the client. Correct it, or block its address. |
+| \`SluiceCertificateExpires\` | a certificate of a listener has less than 14 days left | Replace [the key store](security.md#encryption); no restart is needed. Lower the limit if your certificates are renewed later than that. |
+| \`SluiceConsumerGroupFallsBehind\` | the next record of a group is more than 10 minutes old and the delay grows, for 5 minutes | \`sluice groups describe GROUP\` shows where. Start, repair or add consumers, or delete a group that nobody needs. |
 
 ## Who can read them
 
@@ -70,6 +112,7 @@ function table(metrics: readonly Metric[]): string {
 
 const isAboutGroups = ({ name }: Metric): boolean => name.startsWith('kafka_consumergroup_');
 const isAboutQuorum = ({ name }: Metric): boolean => /^(sluice_quorum|kafka_server_raftmetrics)_/.test(name);
+const isAboutDisks = ({ name }: Metric): boolean => /^(sluice_log_|kafka_log_log(cleaner)?manager_)/.test(name);
 const isAboutTopics = ({ labels }: Metric): boolean => labels[0] === 'topic';
 
 const all: readonly Metric[] = Object.values(METRICS);
@@ -77,7 +120,8 @@ const sections = {
   'Topics and partitions': all.filter(isAboutTopics),
   'Consumer groups': all.filter(isAboutGroups),
   Controllers: all.filter(isAboutQuorum),
-  Broker: all.filter((metric) => !isAboutTopics(metric) && !isAboutGroups(metric) && !isAboutQuorum(metric)),
+  'Disks and compaction': all.filter(isAboutDisks),
+  Broker: all.filter((metric) => ![isAboutTopics, isAboutGroups, isAboutQuorum, isAboutDisks].some((is) => is(metric))),
 };
 const text = [HEAD, ...Object.entries(sections).map(([title, metrics]) => `## ${title}\n\n${table(metrics)}\n`)].join(
   '\n',

@@ -45,12 +45,19 @@ const RIGHTS = [
 export class ClusterSecurity {
   readonly #authority: TestAuthority;
   readonly #brokers: readonly BrokerEnvironment[];
+  readonly #hosts: readonly string[];
 
   /** `brokers` are the `environments` without dedicated controllers. */
   constructor(directory: string, environments: readonly BrokerEnvironment[], brokers: readonly BrokerEnvironment[]) {
     this.#brokers = brokers;
     this.#authority = new TestAuthority(directory);
-    this.#authority.certify(BROKER, { hosts: environments.map(({ host }) => host.address) });
+    this.#hosts = environments.map(({ host }) => host.address);
+    this.#authority.certify(BROKER, { hosts: this.#hosts });
+  }
+
+  /** Replaces the key store of all nodes. */
+  renewCertificate(days: number): void {
+    this.#authority.certify(BROKER, { hosts: this.#hosts, validUntil: days });
   }
 
   /** The addresses of the secured listeners. */

@@ -1,0 +1,167 @@
+# Alert rules for Prometheus. docs/metrics.md#alerts-and-dashboard explains each.
+# Give each cluster a job of its own, with "sluice" in its name.
+groups:
+  - name: sluice-nodes
+    rules:
+      - alert: SluiceNotScraped
+        expr: absent(up{job=~".*sluice.*"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: No job with "sluice" in its name has a target, so nobody notices a node that is down.
+          description: Correct the name of the job, or how it finds its targets.
+
+      - alert: SluiceNodeDown
+        expr: up{job=~".*sluice.*"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Prometheus gets no metrics from {{ $labels.instance }}.
+          description: Start the node. If it runs, read the error on the page Targets of Prometheus, and check sluice.http.listener.
+
+      - alert: SluiceClusterDown
+        expr: max by (job) (up{job=~".*sluice.*"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Prometheus gets no metrics from any node of {{ $labels.job }}.
+          description: Start the nodes. If they run, check the network. No other alert of this cluster can fire meanwhile.
+
+      - alert: SluiceNodeNotReady
+        expr: sluice_node_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} runs, but serves no clients."
+          description: Ask it for /health/ready, which gives the reason. Usually it cannot reach the controllers, or checks its logs.
+
+      - alert: SluiceBrokerDown
+        expr: max by (job, broker) (sluice_broker_up) == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster {{ $labels.job }} continues without broker {{ $labels.broker }}.
+          description: Start the broker, or reconnect it. If it is gone for good, move its replicas with "sluice cluster drain" and remove it with "sluice cluster unregister".
+
+      - alert: SluiceControllerDown
+        expr: max by (job, voter) (sluice_quorum_voter_up) == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Controller {{ $labels.voter }} of {{ $labels.job }} does not fetch the metadata.
+          description: Start it, or reconnect it. Stop no other controller until it is back.
+
+      - alert: SluiceNoActiveController
+        expr: max by (job) (sluice_quorum_available) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The cluster {{ $labels.job }} has no active controller, so leaders, topics and configs cannot change.
+          description: Start a majority of the controllers, or of the ZooKeeper servers. /health/quorum of each node gives the reason.
+
+  - name: sluice-partitions
+    rules:
+      - alert: SluicePartitionsOffline
+        expr: max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} have no leader, and can be neither written nor read."
+          description: Start the brokers with their replicas. "sluice doctor" names them.
+
+      - alert: SluicePartitionsUnderMinIsr
+        expr: sum by (job) (kafka_server_replicamanager_underminisrpartitioncount) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} refuse records with acks=all, because too few replicas are in sync."
+          description: Start the brokers that are down. "sluice cluster describe" shows them.
+
+      - alert: SluicePartitionsUnderReplicated
+        expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} have replicas that are not in sync."
+          description: Start the brokers that are down. If all run, check their disks and network, and "sluice cluster reassignments".
+
+      - alert: SluiceUncleanElection
+        expr: sum by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A replica of {{ $labels.job }} that was not in sync became a leader. Records may be lost.
+          description: When the former leader returns, search its log for "Copied committed records", and send those records again.
+
+  - name: sluice-disks
+    rules:
+      - alert: SluiceDiskSpaceLow
+        expr: sluice_log_directory_free_bytes / sluice_log_directory_capacity_bytes < 0.15
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Only {{ $value | humanizePercentage }} of the disk of {{ $labels.logdirectory }} on {{ $labels.instance }} is free.
+          description: Enlarge the disk, shorten the retention of large topics, or move replicas. "sluice cluster log-dirs" shows the sizes.
+
+      - alert: SluiceDiskFull
+        expr: sluice_log_directory_full == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.logdirectory }} on {{ $labels.instance }} refuses records, because its disk is full."
+          description: Enlarge the disk, or delete topics or other files. Writes resume by themselves. Do not delete segments by hand.
+
+      - alert: SluiceLogDirectoryOffline
+        expr: kafka_log_logmanager_logdirectoryoffline == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.logdirectory }} on {{ $labels.instance }} is offline."
+          description: Read the error in the broker's log. Repair or replace the disk, and restart the broker.
+
+      - alert: SluiceCompactionFailed
+        expr: kafka_log_logcleanermanager_uncleanable_partitions_count > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} logs in {{ $labels.logdirectory }} on {{ $labels.instance }} cannot be compacted, and keep growing."
+          description: Search the broker's log for "Cannot compact a log". Stop the broker and check the directory with "sluice log verify".
+
+  - name: sluice-clients
+    rules:
+      # These errors are the fault of the cluster. Clients cause most others, or get them whenever a leader moves.
+      - alert: SluiceRequestsFail
+        expr: >-
+          sum by (job, request, error) (rate(kafka_network_requestmetrics_errors_total{
+          error=~"UNKNOWN_SERVER_ERROR|KAFKA_STORAGE_ERROR|CORRUPT_MESSAGE|NOT_ENOUGH_REPLICAS.*|REQUEST_TIMED_OUT"}[2m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.request }} requests to {{ $labels.job }} keep failing with {{ $labels.error }}."
+          description: Run "sluice doctor", and read the logs of the brokers. Deal with alerts about brokers and disks first.
+
+      - alert: SluiceLoginsFail
+        expr: sum by (job, listener) (rate(kafka_server_socket_server_metrics_failed_authentication_total[2m])) > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Logins keep failing on the listener {{ $labels.listener }} of {{ $labels.job }}.
+          description: Search the logs of the brokers for "Authentication failed" and "TLS handshake failed". Correct the client, or block its address.
+
+      - alert: SluiceCertificateExpires
+        expr: sluice_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The certificate of the listener {{ $labels.listener }} on {{ $labels.instance }} has {{ $value | humanizeDuration }} left.
+          description: Replace the file of the key store. The node reads it within a minute, without a restart.
+
+      # A group that reads old records and catches up is healthy.
+      - alert: SluiceConsumerGroupFallsBehind
+        expr: >-
+          max by (job, consumergroup, topic)
+          (kafka_consumergroup_lag_seconds > 600 and delta(kafka_consumergroup_lag_seconds[5m]) > 0)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}, and does not catch up.
+          description: Run "sluice groups describe" for it. Start, repair or add consumers. Delete the group if nobody needs it.

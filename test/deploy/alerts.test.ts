@@ -1,0 +1,279 @@
+/**
+ * Causes the outage of each alert on three secured brokers while a client writes, and watches a real Prometheus. Only the
+ * durations of the rules are shortened.
+ */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { Client } from '../../src/index.ts';
+import { METRICS } from '../../src/node/http/metrics/catalogue.ts';
+import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
+import type { Cluster } from '../harness/cluster/cluster.ts';
+import { PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
+import { startCluster } from '../harness/cluster/start-cluster.ts';
+import { projectRoot } from '../harness/system/paths.ts';
+import { insideSandbox } from '../harness/system/sandbox.ts';
+import { absent, requireToolchain } from '../harness/system/toolchain.ts';
+import { dashboardQueries, query, readMonitoring, rules, startPrometheus, untilPasses } from './prometheus.ts';
+import { findTool } from './tools.ts';
+
+const HTTP_PORT = 8092;
+const MEBIBYTE = 2 ** 20;
+const SMALL_SEGMENTS = { 'segment.bytes': String(MEBIBYTE) };
+const HOUR_MS = 3_600_000;
+const CONFIG = `
+global: { scrape_interval: 1s, evaluation_interval: 500ms }
+rule_files: [alerts.yaml]
+scrape_configs:
+  - job_name: sluice
+    file_sd_configs: [{ files: [targets.json], refresh_interval: 1s }]
+`;
+
+interface Scene {
+  readonly cluster: Cluster;
+  readonly admin: ReturnType<Client['admin']>;
+  /** Connects to the secured listeners. */
+  connect(password?: string): Client;
+  /** Resolves when each of these alerts has fired, with these labels if there are any. */
+  fire(alerts: Readonly<Record<string, Readonly<Record<string, string>>>>): Promise<void>;
+}
+
+const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
+  'no targets, and then a certificate for two days': async ({ cluster, admin, fire }) => {
+    await fire({ NotScraped: {} });
+    const targets = cluster.nodes.map(({ id }) => instanceOf(cluster, id));
+    writeFileSync(join(cluster.home, 'targets.json'), JSON.stringify([{ targets }]));
+    await fire({ CertificateExpires: { listener: 'CONTROLLER' } });
+    cluster.security!.renewCertificate(90);
+    // Any change makes the nodes read their key stores at once.
+    await admin.alterConfigs([{ type: 'broker', name: '', set: { 'max.connections': '10000' } }]);
+  },
+
+  'a wrong password, a group that stands still, and a corrupt log': async ({ cluster, admin, connect, fire }) => {
+    await using client = connect();
+    await using stranger = connect('wrong');
+    await using _logins = repeat(() => stranger.admin().listTopics());
+    await admin.createTopics([{ name: 'invoices' }, { name: 'prices', assignments: [[1]], configs: SMALL_SEGMENTS }]);
+    const producer = client.producer();
+    await producer.send({ topic: 'invoices', value: 'old', timestamp: Date.now() - HOUR_MS });
+    const consumer = client.consumer({ groupId: 'billing', autoCommit: false });
+    await consumer.commit([{ topic: 'invoices', partition: 0, offset: 0n }]);
+    for (const key of ['a', 'b', 'c']) await producer.send({ topic: 'prices', key, value: randomBytes(600_000) });
+    corrupt(cluster, 1, 'prices-0');
+    await admin.alterConfigs([{ type: 'topic', name: 'prices', set: { 'cleanup.policy': 'compact' } }]);
+    await fire({
+      LoginsFail: { listener: 'SASL_SSL' },
+      ConsumerGroupFallsBehind: { consumergroup: 'billing', topic: 'invoices' },
+      CompactionFailed: { instance: instanceOf(cluster, 1) },
+    });
+    await assert.rejects(admin.createTopic({ name: 'invoices' }));
+    await untilPasses(expectDashboardData);
+    await consumer.commit([{ topic: 'invoices', partition: 0, offset: 1n }]);
+    await admin.deleteTopic('prices');
+  },
+
+  'a full disk': async ({ cluster, fire }) => {
+    const disk = cluster.broker(2).environment.disk!;
+    const instance = instanceOf(cluster, 2);
+    disk.fill();
+    await fire({ DiskSpaceLow: { instance }, DiskFull: { instance } });
+    disk.free();
+  },
+
+  'a log directory that fails': async ({ cluster, fire }) => {
+    const broker = cluster.broker(3);
+    const logdirectory = join(broker.environment.dataDirectory, 'second');
+    renameSync(logdirectory, `${logdirectory}-away`);
+    writeFileSync(logdirectory, '');
+    await fire({ LogDirectoryOffline: { logdirectory }, PartitionsUnderReplicated: {} });
+    await broker.stop();
+    rmSync(logdirectory);
+    renameSync(`${logdirectory}-away`, logdirectory);
+    broker.start();
+  },
+
+  'one broker after the other dies': async ({ cluster, admin, connect, fire }) => {
+    await admin.createTopics([
+      { name: 'strict', assignments: [[1, 2, 3]], configs: { 'min.insync.replicas': '3' } },
+      { name: 'fragile', assignments: [[2, 3]], configs: { 'min.insync.replicas': '1' } },
+    ]);
+    await cluster.waitUntilInSync('fragile', 60_000);
+    await cluster.broker(3).kill();
+    {
+      await using client = connect();
+      const producer = client.producer({ deliveryTimeoutMs: 3000 });
+      await using _writes = repeat(() => producer.send({ topic: 'strict', value: 'refused' }));
+      await fire({
+        NodeDown: { instance: instanceOf(cluster, 3) },
+        BrokerDown: { broker: '3' },
+        ControllerDown: { voter: '3' },
+        PartitionsUnderMinIsr: {},
+        RequestsFail: { request: 'Produce', error: 'NOT_ENOUGH_REPLICAS' },
+      });
+    }
+    assert.equal((await query('kafka_brokers'))[0]?.value[1], '2');
+    await cluster.broker(2).kill();
+    await fire({ NoActiveController: {} });
+    await cluster.broker(1).kill();
+    await fire({ ClusterDown: {} });
+    cluster.broker(1).start();
+    await fire({ NodeNotReady: { instance: instanceOf(cluster, 1) } });
+    cluster.broker(3).start();
+    await fire({ PartitionsOffline: {} });
+    await untilPasses(async () => {
+      await admin.electLeaders('unclean', [{ topic: 'fragile', partition: 0 }]);
+      assert.equal((await cluster.view('fragile'))?.partitions[0]?.leader, 3);
+    });
+    await fire({ UncleanElection: {} });
+    cluster.broker(2).start();
+  },
+};
+
+test('each outage fires its alerts, which end with it', async (context) => {
+  const program = requireToolchain(context, insideSandbox() ? await findTool('prometheus') : absent('no namespaces'));
+  if (program === undefined) return;
+  const cluster = await startCluster({
+    layout: { ...PLAIN_LAYOUT, directories: 'several', security: 'secured' },
+    diskBytes: 64 * MEBIBYTE,
+    settings: {
+      'sluice.http.listener': `0.0.0.0:${HTTP_PORT}`,
+      'log.cleaner.backoff.ms': '500',
+      'replica.high.watermark.checkpoint.interval.ms': '500',
+    },
+  });
+  try {
+    const shortened = readMonitoring('alerts.yaml')
+      .replace(/\bfor: \w+/g, 'for: 1s')
+      .replace(/\[\d+m\]/g, '[6s]');
+    writeFileSync(join(cluster.home, 'alerts.yaml'), shortened);
+    writeFileSync(join(cluster.home, 'prometheus.yaml'), CONFIG);
+    await startPrometheus(context, program, join(cluster.home, 'prometheus.yaml'));
+    await context.test('rules and dashboard use only metrics and labels that exist', expectKnownNames);
+    await context.test('the manual has a remedy for each alert', expectRemedies);
+    await causeOutages(context, cluster);
+  } finally {
+    await cluster.close();
+  }
+});
+
+async function causeOutages(context: TestContext, cluster: Cluster): Promise<void> {
+  const { ca, username, password } = cluster.security!.clientSecurity('sluice');
+  const connect = (given = password): Client =>
+    new Client({
+      brokers: cluster.security!.bootstrap,
+      tls: { ca: readFileSync(ca, 'utf8') },
+      sasl: { mechanism: 'SCRAM-SHA-256', username, password: given },
+    });
+  await cluster.createTopic({ name: 'orders', partitions: 6, replicationFactor: 3 });
+  await using operator = new Client({ brokers: cluster.bootstrap });
+  await using writer = connect();
+  const producer = writer.producer({ deliveryTimeoutMs: 3000 });
+  const write = (partition: number) => producer.send({ topic: 'orders', partition, value: 'lamp' });
+  await using _writes = repeat(() => Promise.all([0, 1, 2, 3, 4, 5].map(write)));
+  const fired = new Set<string>();
+  const fire: Scene['fire'] = async (alerts) => {
+    await Promise.all(Object.entries(alerts).map(([name, labels]) => expectFiring(`Sluice${name}`, labels)));
+    for (const name of Object.keys(alerts)) fired.add(`Sluice${name}`);
+  };
+  for (const [title, cause] of Object.entries(OUTAGES)) {
+    let hasEnded = false;
+    await context.test(title, async () => {
+      await cause({ cluster, admin: operator.admin(), connect, fire });
+      await untilPasses(expectNoAlerts);
+      hasEnded = true;
+    });
+    assert.ok(hasEnded, 'the next outage needs a healthy cluster');
+  }
+  assert.deepEqual([...fired].sort(), (await rules()).map(({ name }) => name).sort());
+}
+
+function expectFiring(name: string, labels: Readonly<Record<string, string>>): Promise<void> {
+  return untilPasses(async () => {
+    const rule = (await rules()).find((each) => each.name === name)!;
+    const alert = rule.alerts.find(
+      (each) => each.state === 'firing' && Object.entries(labels).every(([key, value]) => each.labels[key] === value),
+    );
+    assert.ok(alert !== undefined, `${name} does not fire: ${JSON.stringify(rule.alerts)}`);
+    for (const label of JSON.stringify(rule.annotations).match(/(?<=\$labels\.)\w+/g) ?? [])
+      assert.ok(alert.annotations['summary']!.includes(alert.labels[label]!), `the summary of ${name} lacks ${label}`);
+  });
+}
+
+async function expectNoAlerts(): Promise<void> {
+  const active = (await rules()).filter(({ alerts, health }) => alerts.length > 0 || health !== 'ok');
+  assert.deepEqual(
+    active.map(({ name }) => name),
+    [],
+  );
+  assert.equal((await query('sluice_node_ready == 1')).length, 3);
+}
+
+async function expectDashboardData(): Promise<void> {
+  for (const { expression, labels } of dashboardQueries()) {
+    const series = (await query(expression)).filter(({ value }) => Number.isFinite(Number(value[1])));
+    assert.ok(series.length > 0, `no data: ${expression}`);
+    for (const label of labels)
+      assert.ok(
+        series.every(({ metric }) => label in metric),
+        `no ${label}: ${expression}`,
+      );
+  }
+}
+
+async function expectKnownNames(): Promise<void> {
+  const ofPrometheus = ['job', 'instance', 'alertname', 'alertstate'];
+  const expressions = [
+    ...(await rules()).map((rule) => rule.query),
+    ...dashboardQueries().map((each) => each.expression),
+  ];
+  for (const expression of expressions) {
+    const grouped = expression.match(/(?<=\bby ?\()[^)]*/g)?.flatMap((list) => list.split(/, */)) ?? [];
+    for (const [, name, selector = ''] of expression.matchAll(/\b((?:kafka|sluice|process)_\w+)(\{[^}]*\})?/g)) {
+      const metric = Object.values(METRICS).find(
+        (each) => each.name === (each.type === 'summary' ? name!.replace(/_(sum|count)$/, '') : name),
+      );
+      assert.ok(metric !== undefined, `there is no ${name}`);
+      for (const label of [...grouped, ...(selector.match(/\w+(?==|!=|!~)/g) ?? [])])
+        assert.ok([...metric.labels, ...ofPrometheus].includes(label), `${name} has no label ${label}`);
+    }
+  }
+}
+
+async function expectRemedies(): Promise<void> {
+  const page = readFileSync(join(projectRoot, 'docs', 'metrics.md'), 'utf8');
+  const all = await rules();
+  assert.deepEqual(page.match(/(?<=^\| `)Sluice\w+/gm)?.sort(), all.map(({ name }) => name).sort());
+  for (const { name, annotations } of all) assert.ok(annotations['description'], `${name} does not say what to do`);
+}
+
+function instanceOf(cluster: Cluster, id: number): string {
+  return `${cluster.broker(id).environment.host.address}:${HTTP_PORT}`;
+}
+
+/** Makes the first record of a log unreadable. */
+function corrupt(cluster: Cluster, id: number, log: string): void {
+  const { dataDirectory } = cluster.broker(id).environment;
+  const paths = ['first', 'second'].map((name) => join(dataDirectory, name, log, `${'0'.repeat(20)}.log`));
+  const path = paths.find((each) => existsSync(each))!;
+  const bytes = readFileSync(path);
+  bytes.fill(0xff, BATCH_HEADER_BYTES, BATCH_HEADER_BYTES + 16);
+  writeFileSync(path, bytes, { flag: 'r+' });
+}
+
+/** Repeats `work` until it is disposed, whether it fails or not. */
+function repeat(work: () => Promise<unknown>): AsyncDisposable {
+  let isStopped = false;
+  const run = async (): Promise<void> => {
+    while (!isStopped) await Promise.all([work().catch(() => undefined), setTimeout(200)]);
+  };
+  const running = run();
+  return {
+    [Symbol.asyncDispose]: () => {
+      isStopped = true;
+      return running;
+    },
+  };
+}
