@@ -18,7 +18,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['records', 'security'],
   ['storage', 'network'],
   ['client', 'zookeeper'],
-  ['metadata', 'http'],
+  ['metadata', 'http', 'backup'],
   ['controller', 'replication'],
   ['coordinator', 'balancer'],
   ['broker'],

@@ -227,6 +227,9 @@ export type BrokerErrorCode =
 
 /** Codes of errors that only the command line reports. */
 export type CommandErrorCode =
+  | 'BACKUP_DAMAGED'
+  | 'BACKUP_FAILED'
+  | 'BACKUP_NOT_FOUND'
   | 'BAD_ENCODING'
   | 'BAD_INPUT'
   | 'BAD_RECORD'
@@ -234,6 +237,7 @@ export type CommandErrorCode =
   | 'BROKER_IS_UP'
   | 'BROKER_NOT_DRAINED'
   | 'CANNOT_REPAIR'
+  | 'CANNOT_RESTORE'
   | 'DEMO_FAILED'
   | 'FILE_NOT_FOUND'
   | 'FILE_UNREADABLE'

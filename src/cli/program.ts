@@ -1,6 +1,7 @@
 /** Declares all commands and their options. The code that runs a command is only loaded when it runs, which keeps --help fast. */
 import { Command, Help } from 'commander';
 import { addAclsCommand } from './commands/acls/acls.ts';
+import { addBackupCommand } from './commands/backup/backup.ts';
 import { addCertificatesCommand } from './commands/certificates/certificates.ts';
 import { addClusterCommand } from './commands/cluster/cluster.ts';
 import { addCompletionCommand } from './commands/completion/completion.ts';
@@ -25,7 +26,10 @@ import { addWaitCommand } from './commands/wait/wait.ts';
 
 const GROUPS: readonly (readonly [string, readonly ((program: Command) => void)[]])[] = [
   ['Records:', [addProduceCommand, addConsumeCommand]],
-  ['Cluster:', [addTopicsCommand, addGroupsCommand, addTransactionsCommand, addClusterCommand, addConfigCommand]],
+  [
+    'Cluster:',
+    [addTopicsCommand, addGroupsCommand, addTransactionsCommand, addClusterCommand, addConfigCommand, addBackupCommand],
+  ],
   ['Security:', [addUsersCommand, addTokensCommand, addAclsCommand, addQuotasCommand, addCertificatesCommand]],
   ['Broker:', [addStartCommand, addWaitCommand, addStopCommand, addDemoCommand, addLogCommand]],
   ['Tools:', [addConsoleCommand, addDoctorCommand, addPerfCommand, addProfileCommand, addCompletionCommand]],

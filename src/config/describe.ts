@@ -72,7 +72,9 @@ export function describeTopicConfigs(
 ): ConfigEntry[] {
   const config = resolveTopicConfig(broker, overrides);
   const wanted = wantedNames(options);
-  const names = topicOptionNames.filter((name) => !topicOptions[name].internal && wanted(name));
+  const names = topicOptionNames.filter(
+    (name) => (!topicOptions[name].internal || overrides.has(name)) && wanted(name),
+  );
   return names.map((name) => {
     const option: Option = topicOptions[name];
     const value = isSensitive(option) ? null : config.text(name);

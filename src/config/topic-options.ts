@@ -138,6 +138,10 @@ export const topicOptions = {
     { default: false },
     'Whether the broker decompresses each batch and checks every record, as Kafka does. Otherwise it checks the header and the checksum.',
   ),
+  'sluice.restore.id': string(
+    { default: null, internal: true },
+    'The backup from which the topic is being restored. sluice backup restore sets and removes it. Meanwhile producers wait, and retention deletes nothing.',
+  ),
   'unclean.leader.election.enable': bool(
     { default: false },
     'Whether a replica that is not in sync can become the leader if no other is left. Records can be lost.',

@@ -58,6 +58,7 @@ import type {
 } from '../protocol/apis/list-partition-reassignments.ts';
 import type { RenewDelegationTokenRequest } from '../protocol/apis/renew-delegation-token.ts';
 import type { SluiceMoveRequest, SluiceMoveResponse } from '../protocol/apis/sluice-move.ts';
+import type { SluiceImportUsersRequest, SluiceImportUsersResponse } from '../protocol/apis/sluice-import-users.ts';
 import type { UnregisterBrokerRequest, UnregisterBrokerResponse } from '../protocol/apis/unregister-broker.ts';
 import type {
   UnregisterControllerRequest,
@@ -106,7 +107,11 @@ import {
   unregisterBroker,
   unregisterController,
 } from './registration.ts';
-import { alterScramCredentials, alterScramCredentialsErrorResponse } from './scram-credentials.ts';
+import {
+  alterScramCredentials,
+  alterScramCredentialsErrorResponse,
+  importScramCredentials,
+} from './scram-credentials.ts';
 import { createTopics, createTopicsErrorResponse, deleteTopics, deleteTopicsErrorResponse } from './topics.ts';
 
 export interface ControllerDependencies {
@@ -237,6 +242,13 @@ export class Controller {
     return this.#respond(
       (image) => alterScramCredentials(image, request),
       (error) => alterScramCredentialsErrorResponse(request, error),
+    );
+  }
+
+  importScramCredentials(request: SluiceImportUsersRequest): Promise<SluiceImportUsersResponse> {
+    return this.#respond(
+      (image) => importScramCredentials(image, request),
+      (error) => ({ ...error, keptUsers: [] }),
     );
   }
 

@@ -8,8 +8,9 @@ import type {
   AlterUserScramCredentialsRequest,
   AlterUserScramCredentialsResponse,
 } from '../protocol/apis/alter-user-scram-credentials.ts';
+import type { SluiceImportUsersRequest, SluiceImportUsersResponse } from '../protocol/apis/sluice-import-users.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import { MAX_ITERATIONS, MIN_ITERATIONS, scramKeys, scramMechanismOf } from '../security/sasl/scram-keys.ts';
+import { hash, MAX_ITERATIONS, MIN_ITERATIONS, scramKeys, scramMechanismOf } from '../security/sasl/scram-keys.ts';
 import { type ApiError, levelTooLow } from './api-error.ts';
 import type { Decision } from './pending-image.ts';
 
@@ -63,6 +64,46 @@ export function alterScramCredentialsErrorResponse(
   return { results: [...users].map((user) => ({ user, ...error })) };
 }
 
+/** Adds all credentials of a backup, or none. Existing ones stay, so that a restore changes nobody's password. */
+export function importScramCredentials(
+  image: MetadataImage,
+  { credentials }: SluiceImportUsersRequest,
+): Decision<SluiceImportUsersResponse> {
+  const refuse = (error: ApiError) => ({ records: [], result: { ...error, keptUsers: [] } });
+  if (!supports(image, 'scram')) return refuse(levelTooLow('SCRAM', 'scram'));
+  if (credentials.length > MAX_CHANGES) {
+    const errorMessage = `A request cannot import more than ${MAX_CHANGES} credentials.`;
+    return refuse({ errorCode: ErrorCode.POLICY_VIOLATION, errorMessage });
+  }
+  if (new Set(credentials.map(scramKey)).size < credentials.length) return refuse(DUPLICATE);
+  const records: MetadataRecord[] = [];
+  const keptUsers = new Set<string>();
+  for (const credential of credentials) {
+    const problem = problemOf(credential) ?? iterationsProblem(credential) ?? keysProblem(credential);
+    if (problem !== undefined) return refuse(problem);
+    const existing = image.security.scramCredentials.get(scramKey(credential));
+    if (existing === undefined) records.push(newRecord('userScramCredential', credential));
+    else if (!credential.storedKey.equals(existing.storedKey)) keptUsers.add(credential.name);
+  }
+  return { records, result: { ...SUCCESS, keptUsers: [...keptUsers] } };
+}
+
+function keysProblem({
+  mechanism,
+  storedKey,
+  serverKey,
+}: SluiceImportUsersRequest['credentials'][number]): ApiError | undefined {
+  const { length } = hash(scramMechanismOf(mechanism)!, Buffer.alloc(0));
+  return storedKey.length === length && serverKey.length === length
+    ? undefined
+    : unacceptable('A key has the wrong length');
+}
+
+function iterationsProblem({ iterations }: Pick<Upsertion, 'iterations'>): ApiError | undefined {
+  if (iterations < MIN_ITERATIONS) return unacceptable('Too few iterations');
+  return iterations > MAX_ITERATIONS ? unacceptable('Too many iterations') : undefined;
+}
+
 function deletionOf({ security }: MetadataImage, deletion: Deletion): MetadataRecord | ApiError {
   const problem = problemOf(deletion);
   if (problem !== undefined) return problem;
@@ -75,14 +116,11 @@ function deletionOf({ security }: MetadataImage, deletion: Deletion): MetadataRe
 
 /** Stores SCRAM's StoredKey and ServerKey instead of the salted password. */
 function credentialOf({ saltedPassword, ...credential }: Upsertion): MetadataRecord | ApiError {
-  const problem = problemOf(credential);
+  const problem = problemOf(credential) ?? iterationsProblem(credential);
   if (problem !== undefined) return problem;
-  const { iterations, mechanism } = credential;
-  if (iterations < MIN_ITERATIONS) return unacceptable('Too few iterations');
-  if (iterations > MAX_ITERATIONS) return unacceptable('Too many iterations');
   return newRecord('userScramCredential', {
     ...credential,
-    ...scramKeys(scramMechanismOf(mechanism)!, saltedPassword),
+    ...scramKeys(scramMechanismOf(credential.mechanism)!, saltedPassword),
   });
 }
 

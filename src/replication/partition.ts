@@ -31,11 +31,13 @@ import {
   type ReadResult,
 } from './partition-fetch.ts';
 import type { PartitionState } from './partition-state.ts';
+import { prepareRestored } from './restored-batches.ts';
 import type {
   AppendOptions,
   Deletion,
   LeadershipListener,
   ReadableListener,
+  RestoreOptions,
   ServedPartition,
   Verified,
 } from './served-partition.ts';
@@ -239,6 +241,11 @@ export class Partition implements ServedPartition {
     if (leadership === undefined) {
       return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition');
     }
+    if (this.log.config.restoreId !== undefined) {
+      this.log.expectRetry(batches);
+      // All producers and coordinators retry after this error.
+      return refuseAppend(ErrorCode.NOT_ENOUGH_REPLICAS, 'the topic is being restored from a backup');
+    }
     const inSyncCount = leadership.inSync.committed.length;
     if (requiredAcks === -1 && inSyncCount < leadership.effectiveMinIsr(this.#minInSyncReplicas)) {
       this.log.expectRetry(batches);
@@ -256,6 +263,32 @@ export class Partition implements ServedPartition {
     // A coordinator changes its state with the append, and must load it again if the write fails later.
     const outcome = this.log.appendAsLeader(batches, asLeader, origin === 'client' ? 'wake-up' : 'soon');
     if (!outcome.ok && outcome.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) this.#handOver();
+    return outcome;
+  }
+
+  restore(batches: Buffer, { restoreId, previousEndOffset }: RestoreOptions): AppendOutcome {
+    const { log } = this;
+    const leadership = this.#leadership;
+    if (leadership === undefined) {
+      return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition');
+    }
+    if (log.config.restoreId !== restoreId) {
+      return refuseAppend(ErrorCode.POLICY_VIOLATION, 'the topic is not being restored from this backup');
+    }
+    if (leadership.inSync.committed.length < this.effectiveMinIsr) {
+      return refuseAppend(ErrorCode.NOT_ENOUGH_REPLICAS, 'fewer replicas than min.insync.replicas are in sync');
+    }
+    const { nextOffset } = log;
+    if (nextOffset < previousEndOffset) {
+      const message = `the log ends at offset ${nextOffset}, and has lost restored records up to ${previousEndOffset}`;
+      return refuseAppend(ErrorCode.OFFSET_OUT_OF_RANGE, message);
+    }
+    const { leaderEpoch } = leadership.state;
+    const missing = prepareRestored(batches, { nextOffset, leaderEpoch, allowsGaps: log.config.compactPolicy });
+    if (!Buffer.isBuffer(missing)) return missing;
+    const outcome = log.appendAsFollower(missing, { leaderEpoch }, 'soon');
+    if (outcome.ok) return { ...outcome, lastOffset: Math.max(outcome.lastOffset, nextOffset - 1) };
+    if (outcome.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) this.#handOver();
     return outcome;
   }
 
@@ -544,9 +577,9 @@ export class Partition implements ServedPartition {
   }
 
   #advanceStartOffset(offset: Offset): ErrorCode {
-    const { compactPolicy, deletePolicy } = this.log.config;
+    const { compactPolicy, deletePolicy, restoreId } = this.log.config;
     if (!this.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
-    if (compactPolicy && !deletePolicy) return ErrorCode.POLICY_VIOLATION;
+    if (compactPolicy && !deletePolicy && restoreId === undefined) return ErrorCode.POLICY_VIOLATION;
     return offset < 0 ? ErrorCode.OFFSET_OUT_OF_RANGE : this.log.advanceStartOffset(offset);
   }
 

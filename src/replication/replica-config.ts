@@ -33,6 +33,7 @@ function logConfigOf(config: TopicConfig): LogConfig {
     validatesRecords: config.get('sluice.record.validation.enable'),
     deletePolicy: policies.includes('delete'),
     compactPolicy: policies.includes('compact'),
+    restoreId: config.get('sluice.restore.id') || undefined,
     compression: compressionOf(config),
     timestampType: config.get('message.timestamp.type'),
     timestampBeforeMaxMs: config.get('message.timestamp.before.max.ms'),

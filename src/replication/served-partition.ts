@@ -29,6 +29,11 @@ export interface ServedPartition extends TopicPartition {
    * The write may follow later, from a copy: the caller can use `batches` again at once.
    */
   append(batches: Buffer, options: AppendOptions, requiredAcks: number): AppendOutcome;
+  /**
+   * Appends the batches of a backup at their own offsets, and skips those that the log has. While a topic is being restored,
+   * nothing else appends to it. `lastOffset` of the result is that of the log.
+   */
+  restore(batches: Buffer, options: RestoreOptions): AppendOutcome;
   /** The response to a producer with acks=1 for records below `requiredOffset`; undefined until they are written. */
   writeOutcome(requiredOffset: Offset): ErrorCode | undefined;
   /** Settles `wait` when `writeOutcome`, which must be undefined now, has a result. */
@@ -77,6 +82,7 @@ export interface ServedPartitions {
 }
 
 export type AppendOptions = Omit<LeaderAppendOptions, 'leaderEpoch'>;
+export type RestoreOptions = { readonly restoreId: string; readonly previousEndOffset: Offset };
 export type Verified = NonNullable<AppendOptions['verification']>;
 /** Called with the number of bytes that became readable, or with infinity if it is unknown. */
 export type ReadableListener = (bytes: number) => void;

@@ -26,6 +26,9 @@ import { offsetCommit } from '../../protocol/apis/offset-commit.ts';
 import { offsetDelete } from '../../protocol/apis/offset-delete.ts';
 import { removeRaftVoter } from '../../protocol/apis/remove-raft-voter.ts';
 import { renewDelegationToken } from '../../protocol/apis/renew-delegation-token.ts';
+import { sluiceExportUsers } from '../../protocol/apis/sluice-export-users.ts';
+import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
+import { sluiceRestoreRecords } from '../../protocol/apis/sluice-restore-records.ts';
 import { unregisterBroker } from '../../protocol/apis/unregister-broker.ts';
 import { unregisterController } from '../../protocol/apis/unregister-controller.ts';
 import { updateFeatures } from '../../protocol/apis/update-features.ts';
@@ -121,6 +124,27 @@ export const AUDITED_CHANGES: ReadonlyMap<number, ChangesOf> = new Map([
     return [
       ...deletions.map((each) => userChange('delete', each)),
       ...upsertions.map((each) => userChange('set', each)),
+    ];
+  }),
+  // It changes nothing, but gives out secrets.
+  audited(sluiceExportUsers, (_, { errorCode, credentials }) => [
+    change('cluster', CLUSTER_NAME, errorCode, () => ({ credentials: credentials.length })),
+  ]),
+  audited(sluiceImportUsers, ({ credentials }, { errorCode, keptUsers }) => {
+    const kept = new Set(keptUsers);
+    return credentials.map(({ name, mechanism }) =>
+      change('user', name, errorCode, () => ({
+        [kept.has(name) ? 'keep' : 'set']: SCRAM_MECHANISMS[mechanism] ?? mechanism,
+      })),
+    );
+  }),
+  // A line for each partition and each denial, and not for each MiB.
+  audited(sluiceRestoreRecords, ({ topicId, partition, restoreId, isLast }, { errorCode, endOffset }, topicName) => {
+    const isDenied =
+      errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED || errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+    if (!isLast && !isDenied) return [];
+    return [
+      change('topic', topicName(topicId) ?? topicId, errorCode, () => ({ partition, backup: restoreId, endOffset })),
     ];
   }),
   audited(alterClientQuotas, (request, response) => {

@@ -74,6 +74,8 @@ import { handleSaslAuthenticate, handleSaslHandshake } from './handlers/sasl.ts'
 import { handleSluiceMove } from './handlers/sluice-move.ts';
 import { handleSluiceQuery } from './handlers/sluice-query.ts';
 import { handleSluiceReplicate } from './handlers/sluice-replicate.ts';
+import { handleSluiceRestoreRecords } from './handlers/sluice-restore-records.ts';
+import { handleSluiceExportUsers, handleSluiceImportUsers } from './handlers/sluice-users.ts';
 import { handleSyncGroup } from './handlers/sync-group.ts';
 import { handleGetTelemetrySubscriptions, handlePushTelemetry } from './handlers/telemetry.ts';
 import { handleTxnOffsetCommit } from './handlers/txn-offset-commit.ts';
@@ -162,6 +164,9 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleSluiceQuery,
   handleSluiceReplicate,
   handleSluiceMove,
+  handleSluiceRestoreRecords,
+  handleSluiceExportUsers,
+  handleSluiceImportUsers,
 ];
 
 export function createHandlers(services: BrokerServices): Handler[] {

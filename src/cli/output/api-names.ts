@@ -1,6 +1,9 @@
 import { sluiceMove } from '../../protocol/apis/sluice-move.ts';
+import { sluiceExportUsers } from '../../protocol/apis/sluice-export-users.ts';
+import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
 import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
 import { sluiceReplicate } from '../../protocol/apis/sluice-replicate.ts';
+import { sluiceRestoreRecords } from '../../protocol/apis/sluice-restore-records.ts';
 
 /** The names of Kafka's APIs by API key. */
 export const API_NAMES: readonly string[] = [
@@ -101,9 +104,8 @@ export const API_NAMES: readonly string[] = [
   'UnregisterController',
 ];
 
+const OWN_APIS = [sluiceQuery, sluiceMove, sluiceReplicate, sluiceRestoreRecords, sluiceExportUsers, sluiceImportUsers];
+
 export function apiName(key: number): string {
-  if (key === sluiceQuery.key) return sluiceQuery.name;
-  if (key === sluiceMove.key) return sluiceMove.name;
-  if (key === sluiceReplicate.key) return sluiceReplicate.name;
-  return API_NAMES[key] ?? `Unknown(${key})`;
+  return API_NAMES[key] ?? OWN_APIS.find((api) => api.key === key)?.name ?? `Unknown(${key})`;
 }

@@ -59,6 +59,17 @@ const GROUP_LAG = {
   'stuckValue?': 'string?',
 } as const;
 
+const BACKUP = {
+  id: 'string',
+  clusterId: 'string?',
+  topics: 'number',
+  partitions: 'number',
+  bytes: 'number',
+  groups: 'number',
+  users: 'number',
+  acls: 'number',
+} as const;
+
 const QUOTA = { user: 'string?', clientId: 'string?', ip: 'string?', quota: 'string' } as const;
 
 const LATENCY = {
@@ -524,6 +535,16 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
       },
     ],
   }),
+  'backup create': value({ ...BACKUP, copiedBytes: 'number', notes: ['string'] }),
+  'backup restore': value({ ...BACKUP, copiedBytes: 'number', notes: ['string'] }),
+  'backup list': value([BACKUP]),
+  'backup verify': value({
+    backups: ['string'],
+    files: 'number',
+    bytes: 'number',
+    problems: [{ file: 'string', problem: 'string' }],
+  }),
+  'backup prune': value({ backups: ['string'], files: 'number', bytes: 'number' }),
   'log dump': lines(new Alternatives(DUMPED, { file: 'string' })),
   'log restore-strays': value({
     metadataLog: 'string?',

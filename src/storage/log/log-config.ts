@@ -24,6 +24,8 @@ export interface LogConfig {
   readonly validatesRecords: boolean;
   readonly deletePolicy: boolean;
   readonly compactPolicy: boolean;
+  /** The backup from which the log is being restored. Retention waits meanwhile. */
+  readonly restoreId?: string | undefined;
   /** `producer` keeps the producer's codec. Otherwise batches with another codec are recompressed. */
   readonly compression: 'producer' | { readonly codec: number; readonly level?: number };
   readonly timestampType: 'CreateTime' | 'LogAppendTime';

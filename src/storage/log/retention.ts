@@ -44,7 +44,7 @@ const TIME: RetentionRule = {
 };
 
 export function retentionRules({ config }: LogState): readonly RetentionRule[] {
-  return config.deletePolicy ? [BELOW_START, SIZE, TIME] : [BELOW_START];
+  return config.deletePolicy && config.restoreId === undefined ? [BELOW_START, SIZE, TIME] : [BELOW_START];
 }
 
 /** How many of the oldest segments `rule` deletes. */

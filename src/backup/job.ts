@@ -1,0 +1,51 @@
+/** What all steps of a backup or restore share. */
+import type { Cluster } from '../client/cluster.ts';
+import type { BackupStore } from './store.ts';
+
+export interface Job {
+  readonly cluster: Cluster;
+  readonly store: BackupStore;
+  readonly signal: AbortSignal;
+  /** Tells the user of something that is left out or changed. */
+  note(text: string): void;
+  readonly onProgress: ProgressListener;
+}
+
+/** `done` and `total` have a unit that depends on the step. */
+export type ProgressListener = (progress: {
+  readonly step: 'verifying' | 'saving' | 'restoring';
+  readonly done: number;
+  readonly total: number;
+  readonly bytes: number;
+}) => void;
+
+/** Each holds a file of records in memory. */
+const MAX_PARALLEL = 4;
+
+/** After a failure no more items begin. Rejects when the running ones have ended, so that nothing writes afterwards. */
+export async function inParallel<T>(
+  items: readonly T[],
+  signal: AbortSignal,
+  work: (item: T, signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const failed = new AbortController();
+  const stop = AbortSignal.any([signal, failed.signal]);
+  let next = 0;
+  const run = async (): Promise<void> => {
+    while (next < items.length && !stop.aborted) await work(items[next++]!, stop);
+  };
+  await Promise.all(Array.from({ length: MAX_PARALLEL }, () => run().catch((error: unknown) => failed.abort(error))));
+  stop.throwIfAborted();
+}
+
+export function inChunks<T>(items: readonly T[], size: number): T[][] {
+  return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
+}
+
+const MAX_NAMES = 10;
+
+/** `a, b and 3 more` */
+export function someOf(names: readonly string[]): string {
+  const shown = names.slice(0, MAX_NAMES).join(', ');
+  return names.length > MAX_NAMES ? `${shown} and ${names.length - MAX_NAMES} more` : shown;
+}

@@ -1,0 +1,253 @@
+/** The manifest of a backup: everything but the batches. docs/backup.md describes the format. */
+import { createHash } from 'node:crypto';
+import { messageOf, SluiceError } from '../base/errors.ts';
+import type { LeaderEpoch, Offset, Timestamp, TopicPartition } from '../base/units.ts';
+import type { Uuid } from '../base/uuid.ts';
+import type { Acl } from '../client/admin/acls.ts';
+import * as admin from '../client/admin/admin-arguments.ts';
+import type { ConfigResource } from '../client/admin/configs.ts';
+import type { EntityQuotas } from '../client/admin/quotas.ts';
+import { checked, either, fields, listOf, mapOf, must, oneOf, text, wholeNumber } from '../client/arguments.ts';
+import type { BackupStore } from './store.ts';
+
+export type Configs = Readonly<Record<string, string>>;
+
+export interface Manifest {
+  readonly id: string;
+  readonly clusterId: string | null;
+  readonly topics: readonly SavedTopic[];
+  readonly groups: readonly SavedGroup[];
+  /** Of all brokers, of groups and of client metrics. */
+  readonly configs: readonly SavedConfigs[];
+  readonly quotas: readonly EntityQuotas[];
+  readonly credentials: readonly SavedCredential[];
+  readonly acls: readonly Acl[];
+  /** What the backup lacks, for people. */
+  readonly notes: readonly string[];
+}
+
+export interface SavedTopic {
+  readonly name: string;
+  readonly id: Uuid;
+  readonly replicationFactor: number;
+  readonly configs: Configs;
+  /** The values of `KEEPING_CONFIGS`, also if they are defaults of the brokers. */
+  readonly effectiveConfigs: Configs;
+  readonly partitions: readonly SavedPartition[];
+}
+
+export interface SavedPartition {
+  readonly startOffset: Offset;
+  readonly endOffset: Offset;
+  /** The partition had no committed records after `endOffset` at this time. */
+  readonly completeAt: Timestamp;
+  readonly files: readonly RecordFile[];
+}
+
+export interface RecordFile {
+  readonly baseOffset: Offset;
+  readonly endOffset: Offset;
+  /** Of the last batch. */
+  readonly leaderEpoch: LeaderEpoch;
+  readonly maxTimestamp: Timestamp;
+  readonly bytes: number;
+  readonly sha256: string;
+}
+
+export interface SavedGroup {
+  readonly id: string;
+  readonly offsets: readonly SavedOffset[];
+}
+
+export interface SavedOffset extends TopicPartition {
+  readonly offset: Offset;
+  readonly metadata: string;
+}
+
+export interface SavedConfigs extends ConfigResource {
+  readonly set: Configs;
+}
+
+/** The salt and the keys are in base64. */
+export interface SavedCredential {
+  readonly name: string;
+  readonly mechanism: number;
+  readonly iterations: number;
+  readonly salt: string;
+  readonly storedKey: string;
+  readonly serverKey: string;
+}
+
+/** They decide which records a topic keeps, so other defaults in the new cluster must not replace them. */
+export const KEEPING_CONFIGS = ['cleanup.policy', 'retention.ms', 'retention.bytes', 'delete.retention.ms'];
+export const RESTORE_ID_CONFIG = 'sluice.restore.id';
+export const RECORDS_FOLDER = 'records';
+/** What an interrupted backup has copied, in the format of a manifest. Only the next backup uses it. */
+export const UNFINISHED_NAME = 'unfinished.jsonl';
+
+const FORMAT = 'sluice-backup';
+const VERSION = 1;
+const MANIFESTS_FOLDER = 'backups';
+const MANIFEST_NAME = /^backups\/(\d{8}T\d{6}\.\d{3}Z)\.jsonl$/;
+
+export function backupId(timeMs: Timestamp): string {
+  return new Date(timeMs).toISOString().replaceAll(/[-:]/g, '');
+}
+
+export function timeOfBackup(id: string): Timestamp {
+  return Date.parse(id.replace(/^(....)(..)(..T..)(..)/, '$1-$2-$3:$4:'));
+}
+
+export function manifestName(id: string): string {
+  return `${MANIFESTS_FOLDER}/${id}.jsonl`;
+}
+
+/** The checksum is part of the name, so a file is never replaced by other content. */
+export function recordFileName({ topic, partition }: TopicPartition, { baseOffset, sha256 }: RecordFile): string {
+  return `${RECORDS_FOLDER}/${topic}/${partition}/${String(baseOffset).padStart(20, '0')}-${sha256.slice(0, 16)}.log`;
+}
+
+export function isRecordFileName(name: string): boolean {
+  return /^records\/[^/]+\/\d+\/\d{20}-[0-9a-f]{16}\.log$/.test(name);
+}
+
+export function recordFilesOf(topics: readonly SavedTopic[]): [name: string, file: RecordFile][] {
+  return topics.flatMap(({ name: topic, partitions }) =>
+    partitions.flatMap(({ files }, partition) =>
+      files.map((file): [string, RecordFile] => [recordFileName({ topic, partition }, file), file]),
+    ),
+  );
+}
+
+export function sha256Of(content: Uint8Array): string {
+  return createHash('sha256').update(content).digest('hex');
+}
+
+/** The oldest comes first. */
+export async function listBackupIds(store: BackupStore): Promise<string[]> {
+  const names = [...(await store.list(MANIFESTS_FOLDER)).keys()];
+  return names.flatMap((name) => MANIFEST_NAME.exec(name)?.[1] ?? []).sort();
+}
+
+/** Like `listBackupIds`, but rejects with BACKUP_NOT_FOUND if there is none, or none with the id `wanted`. */
+export async function requireBackupIds(store: BackupStore, wanted?: string): Promise<string[]> {
+  const ids = await listBackupIds(store);
+  if (ids.length === 0) {
+    throw new SluiceError('BACKUP_NOT_FOUND', `${store.location} contains no complete backup`, {
+      remedy: 'Give the directory that sluice backup create has written.',
+    });
+  }
+  if (wanted === undefined) return ids;
+  if (ids.includes(wanted)) return [wanted];
+  throw new SluiceError('BACKUP_NOT_FOUND', `${store.location} contains no backup ${wanted}`, {
+    remedy: `Give an id from sluice backup list. The newest is ${ids.at(-1)}.`,
+  });
+}
+
+export function writeManifest(store: BackupStore, name: string, manifest: Manifest): Promise<void> {
+  const body = Buffer.from(`${JSON.stringify(manifest)}\n`);
+  const header = JSON.stringify({ format: FORMAT, version: VERSION, sha256: sha256Of(body) });
+  return store.put(name, Buffer.concat([Buffer.from(`${header}\n`), body]));
+}
+
+/** Rejects with BACKUP_DAMAGED, or with UNSUPPORTED_VERSION if a later release has written it. */
+export async function readManifest(store: BackupStore, name: string): Promise<Manifest> {
+  const content = await store.get(name);
+  try {
+    if (content === undefined) throw new Error('the file is missing');
+    const bodyAt = content.indexOf('\n') + 1;
+    const { format, version, sha256 } = parse(content.subarray(0, bodyAt));
+    if (format !== FORMAT || typeof version !== 'number') throw new Error('it is no manifest of a backup');
+    if (version !== VERSION) {
+      const message = `${name} has format version ${version}, and this release reads version ${VERSION}`;
+      throw new SluiceError('UNSUPPORTED_VERSION', message, { remedy: 'Use the release that has written the backup.' });
+    }
+    const body = content.subarray(bodyAt);
+    if (sha256Of(body) !== sha256) throw new Error('the checksum is wrong');
+    return checked('manifest', parse(body), MANIFEST) as unknown as Manifest;
+  } catch (error) {
+    if (error instanceof SluiceError && error.code === 'UNSUPPORTED_VERSION') throw error;
+    throw new SluiceError('BACKUP_DAMAGED', `${name} is damaged: ${messageOf(error)}`, {
+      remedy: 'Use another backup with --backup, or put a good copy of the file in its place.',
+      cause: error,
+    });
+  }
+}
+
+export function isDamage(error: unknown): error is SluiceError {
+  return error instanceof SluiceError && error.code === 'BACKUP_DAMAGED';
+}
+
+function parse(line: Buffer): Readonly<Record<string, unknown>> {
+  try {
+    return JSON.parse(line.toString()) ?? {};
+  } catch {
+    // The parser's message would quote the content, which has secrets.
+    throw new Error('it is not JSON');
+  }
+}
+
+const matching = (expected: string, pattern: RegExp) =>
+  must(expected, (value) => typeof value === 'string' && pattern.test(value));
+const count = wholeNumber(0);
+const number = must('a number', (value) => typeof value === 'number');
+const configs = mapOf(text);
+
+const PARTITION = fields<SavedPartition>(
+  {
+    startOffset: count,
+    endOffset: count,
+    completeAt: number,
+    files: listOf(
+      fields<RecordFile>(
+        {
+          baseOffset: count,
+          endOffset: count,
+          leaderEpoch: wholeNumber(),
+          maxTimestamp: number,
+          bytes: count,
+          sha256: matching('a checksum', /^[0-9a-f]{64}$/),
+        },
+        {},
+      ),
+    ),
+  },
+  {},
+);
+
+const TOPIC = fields<SavedTopic>(
+  {
+    // It becomes part of a path.
+    name: matching('the name of a topic', /^(?!\.\.?$)[\w.-]+$/),
+    id: text,
+    replicationFactor: wholeNumber(1),
+    configs,
+    effectiveConfigs: configs,
+    partitions: listOf(PARTITION),
+  },
+  {},
+);
+
+const OFFSET = fields<SavedOffset>({ topic: text, partition: count, offset: count, metadata: text }, {});
+
+const MANIFEST = fields<Manifest>(
+  {
+    id: text,
+    clusterId: either('a string or null', text, oneOf(null)),
+    topics: listOf(TOPIC),
+    groups: listOf(fields<SavedGroup>({ id: text, offsets: listOf(OFFSET) }, {})),
+    configs: listOf(
+      fields<SavedConfigs>({ type: oneOf('broker', 'group', 'client-metrics'), name: text, set: configs }, {}),
+    ),
+    quotas: listOf(fields<EntityQuotas>({ entity: admin.quotaEntity, quotas: mapOf(number) }, {})),
+    credentials: listOf(
+      fields<SavedCredential>(
+        { name: text, mechanism: count, iterations: count, salt: text, storedKey: text, serverKey: text },
+        {},
+      ),
+    ),
+    acls: admin.acls,
+    notes: listOf(text),
+  },
+  {},
+);

@@ -1,0 +1,44 @@
+/** Removes old backups, and the files that no other backup needs. */
+import {
+  isDamage,
+  isRecordFileName,
+  manifestName,
+  RECORDS_FOLDER,
+  readManifest,
+  recordFilesOf,
+  requireBackupIds,
+  UNFINISHED_NAME,
+} from './manifest.ts';
+import { type BackupStore, TEMPORARY_SUFFIX } from './store.ts';
+
+export interface Pruned {
+  readonly backups: readonly string[];
+  readonly files: number;
+  readonly bytes: number;
+}
+
+/** Keeps the newest `keep` backups. Removes nothing if one of their manifests is damaged. */
+export async function pruneBackups(
+  store: BackupStore,
+  { keep, dryRun }: { readonly keep: number; readonly dryRun: boolean },
+): Promise<Pruned> {
+  // The lock would create a directory whose name is mistyped.
+  await requireBackupIds(store);
+  using _lock = await store.lock();
+  const ids = await requireBackupIds(store);
+  const unused = await store.list(RECORDS_FOLDER);
+  for (const name of [...ids.slice(-keep).map(manifestName), UNFINISHED_NAME]) {
+    const manifest = await readManifest(store, name).catch((error: unknown) => {
+      if (name !== UNFINISHED_NAME || !isDamage(error)) throw error;
+    });
+    for (const [used] of recordFilesOf(manifest?.topics ?? [])) unused.delete(used);
+  }
+  const backups = ids.slice(0, -keep);
+  const files = [...unused].filter(([name]) =>
+    isRecordFileName(name.endsWith(TEMPORARY_SUFFIX) ? name.slice(0, -TEMPORARY_SUFFIX.length) : name),
+  );
+  // Manifests go first, so that an interruption leaves no backup without its files.
+  if (!dryRun)
+    for (const name of [...backups.map(manifestName), ...files.map(([file]) => file)]) await store.remove(name);
+  return { backups, files: files.length, bytes: files.reduce((sum, [, bytes]) => sum + bytes, 0) };
+}

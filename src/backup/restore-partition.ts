@@ -1,0 +1,118 @@
+/** Sends the saved batches of one partition to its leader, from where an earlier attempt has stopped. */
+import { SluiceError } from '../base/errors.ts';
+import { type Offset, partitionName, type TopicPartition } from '../base/units.ts';
+import type { Uuid } from '../base/uuid.ts';
+import { brokerError } from '../client/errors.ts';
+import { sluiceRestoreRecords } from '../protocol/apis/sluice-restore-records.ts';
+import { ErrorCode } from '../protocol/error-codes.ts';
+import * as batch from '../records/batch.ts';
+import { wholeBatchBytes } from '../records/bounds.ts';
+import { buildBatch } from '../records/builder.ts';
+import type { Job } from './job.ts';
+import { recordFileName, type SavedPartition } from './manifest.ts';
+import { readRecordFile } from './verify.ts';
+
+/** The smallest `segment.bytes`. A larger batch has a request of its own. */
+const REQUEST_BYTES = 2 ** 20;
+/** The offsets of a request must fit into one segment. */
+const MAX_OFFSETS = 2 ** 31 - 1;
+
+export interface RestorePlan extends TopicPartition {
+  readonly topicId: Uuid;
+  readonly restoreId: string;
+  readonly isCompacted: boolean;
+  readonly saved: SavedPartition;
+}
+
+/** `onFile` gets the size of each file that is done, and how much of it was sent. */
+export async function restorePartition(
+  job: Job,
+  plan: RestorePlan,
+  onFile: (bytes: number, sentBytes: number) => void,
+): Promise<void> {
+  const { startOffset, endOffset, files } = plan.saved;
+  let restoredTo = await send(job, plan, { previousEndOffset: 0 });
+  const sendAll = async (batches: Iterable<Buffer>): Promise<void> => {
+    for (const records of joinBatches(batches))
+      restoredTo = await send(job, plan, { previousEndOffset: restoredTo, records });
+  };
+  for (const file of files) {
+    const isMissing = file.endOffset > restoredTo;
+    if (isMissing) {
+      const name = recordFileName(plan, file);
+      const content = await readRecordFile(job.store, name, file);
+      if (typeof content === 'string') throw new SluiceError('BACKUP_DAMAGED', `${name}: ${content}`);
+      await sendAll(batchesFrom(content, restoredTo, plan));
+    }
+    onFile(file.bytes, isMissing ? file.bytes : 0);
+  }
+  await sendAll(emptyBatches(restoredTo, endOffset));
+  await send(job, plan, { previousEndOffset: restoredTo, isLast: true, startOffset });
+}
+
+function* batchesFrom(content: Buffer, from: Offset, plan: RestorePlan): Generator<Buffer> {
+  let next = from;
+  for (let at = 0, size = 0; at < content.length; at += size) {
+    size = wholeBatchBytes(content, at);
+    if (size <= 0)
+      throw new SluiceError(
+        'BACKUP_DAMAGED',
+        `a file of ${partitionName(plan.topic, plan.partition)} has no batch at byte ${at}`,
+      );
+    if (batch.lastOffset(content, at) < from) continue;
+    if (!plan.isCompacted) yield* emptyBatches(next, batch.baseOffset(content, at));
+    yield content.subarray(at, at + size);
+    next = batch.lastOffset(content, at) + 1;
+  }
+}
+
+/** Batches without records, as compaction leaves them. Only a compacted log may have gaps, and no log can end with one. */
+function* emptyBatches(from: Offset, to: Offset): Generator<Buffer> {
+  for (let baseOffset = from; baseOffset < to; baseOffset += MAX_OFFSETS) {
+    yield buildBatch({ baseOffset, lastOffsetDelta: Math.min(to - baseOffset, MAX_OFFSETS) - 1, records: [] });
+  }
+}
+
+function* joinBatches(batches: Iterable<Buffer>): Generator<Buffer> {
+  const joined: Buffer[] = [];
+  let bytes = 0;
+  for (const each of batches) {
+    const [first] = joined;
+    if (
+      first &&
+      (bytes + each.length > REQUEST_BYTES || batch.lastOffset(each, 0) - batch.baseOffset(first, 0) >= MAX_OFFSETS)
+    ) {
+      yield Buffer.concat(joined.splice(0));
+      bytes = 0;
+    }
+    joined.push(each);
+    bytes += each.length;
+  }
+  if (joined.length > 0) yield Buffer.concat(joined);
+}
+
+/** Resolves with the end of the log. */
+function send(
+  { cluster, signal }: Job,
+  { topic, topicId, partition, restoreId }: RestorePlan,
+  part: { previousEndOffset: Offset; records?: Buffer; isLast?: boolean; startOffset?: Offset },
+): Promise<Offset> {
+  // The broker must respond before the client gives up the connection.
+  const timeoutMs = Math.ceil(cluster.options.connection.requestTimeoutMs / 2);
+  return cluster.retrying({ signal, onFailure: () => cluster.forgetTopic(topic) }, async () => {
+    // A broker may not know the new topic yet.
+    const known = cluster.knownTopic(topic) ?? (await cluster.topicWithId(topicId));
+    const leader = known?.partitions[partition]?.leader ?? -1;
+    if (leader < 0) throw brokerError(ErrorCode.LEADER_NOT_AVAILABLE, partitionName(topic, partition));
+    const connection = await cluster.connection(leader);
+    const response = await connection.request(sluiceRestoreRecords, {
+      topicId,
+      partition,
+      restoreId,
+      timeoutMs,
+      ...part,
+    });
+    if (response.errorCode === ErrorCode.NONE) return response.endOffset;
+    throw brokerError(response.errorCode, partitionName(topic, partition), response.errorMessage);
+  });
+}

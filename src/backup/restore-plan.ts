@@ -1,0 +1,209 @@
+/** Decides what a restore does, and finds what would make it fail. Nothing here changes the cluster. */
+import { SluiceError } from '../base/errors.ts';
+import { ZERO_UUID } from '../base/uuid.ts';
+import { describeAcls } from '../client/admin/acls.ts';
+import { listGroups } from '../client/admin/groups.ts';
+import { allOrThrow } from '../client/admin/outcome.ts';
+import { createTopics, listTopics, type NewTopic } from '../client/admin/topics.ts';
+import { brokerError } from '../client/errors.ts';
+import { isTopicOption } from '../config/topic-options.ts';
+import { sluiceRestoreRecords } from '../protocol/apis/sluice-restore-records.ts';
+import { ErrorCode } from '../protocol/error-codes.ts';
+import { inChunks, type Job, someOf } from './job.ts';
+import { type Configs, type Manifest, RESTORE_ID_CONFIG, type SavedTopic } from './manifest.ts';
+import { describeAll, NO_SETTINGS } from './save-settings.ts';
+
+export interface RestoreOptions {
+  /** Empty for the whole backup. */
+  readonly topics: readonly string[];
+  readonly replicationFactor: number | undefined;
+  /** For all restored topics. */
+  readonly configs: Configs;
+  readonly resetConfigs: readonly string[];
+  readonly skipExisting: boolean;
+  readonly allowExpired: boolean;
+  readonly groups: boolean;
+  readonly acls: boolean;
+  readonly dryRun: boolean;
+}
+
+export interface Plan {
+  /** The part of the backup to restore, with the user's changes. */
+  readonly manifest: Manifest;
+  /** Without those that an interrupted restore has created. */
+  readonly newTopics: readonly NewTopic[];
+}
+
+export const MAX_TOPICS_PER_REQUEST = 20;
+
+export async function planRestore(job: Job, backup: Manifest, options: RestoreOptions): Promise<Plan> {
+  const selected = selectTopics(backup, options.topics);
+  const existing = new Set((await listTopics(job.cluster, { signal: job.signal })).map(({ name }) => name));
+  await checkBrokers(job);
+  const foreign = await foreignTopics(
+    job,
+    selected.filter(({ name }) => existing.has(name)),
+    backup.id,
+  );
+  if (foreign.length > 0 && !options.skipExisting) {
+    throw cannotRestore(
+      `these topics exist already: ${someOf(foreign)}`,
+      'Delete them, or leave them as they are with --skip-existing.',
+    );
+  }
+  if (foreign.length > 0) job.note(`These topics exist and stay as they are: ${someOf(foreign)}`);
+  const topics = selected
+    .filter(({ name }) => !foreign.includes(name))
+    .map((topic) => withChanges(job, topic, options));
+  if (!options.allowExpired) checkRetention(topics, job.cluster.dependencies.clock.wallMs());
+  const names = new Set(topics.map(({ name }) => name));
+  const groups = (options.groups ? backup.groups : [])
+    .map(({ id, offsets }) => ({ id, offsets: offsets.filter(({ topic }) => names.has(topic)) }))
+    .filter(({ offsets }) => offsets.length > 0);
+  const manifest = {
+    ...backup,
+    topics,
+    groups,
+    ...(options.topics.length > 0 && NO_SETTINGS),
+    ...(!options.acls && { acls: [] }),
+  };
+  await checkGroups(job, manifest);
+  await checkAcls(job, manifest);
+  const newTopics = topics
+    .filter(({ name }) => !existing.has(name))
+    .map(({ name, partitions, replicationFactor, configs }) => ({
+      name,
+      partitions: partitions.length,
+      replicationFactor,
+      configs: { ...configs, [RESTORE_ID_CONFIG]: backup.id },
+    }));
+  await checkNewTopics(job, newTopics);
+  return { manifest, newTopics };
+}
+
+function selectTopics({ id, topics }: Manifest, wanted: readonly string[]): readonly SavedTopic[] {
+  const unknown = wanted.filter((name) => !topics.some((topic) => topic.name === name));
+  if (unknown.length > 0) {
+    throw cannotRestore(
+      `backup ${id} lacks these topics: ${someOf(unknown)}`,
+      'Check the names, or choose an older backup with --backup.',
+    );
+  }
+  return wanted.length === 0 ? topics : topics.filter(({ name }) => wanted.includes(name));
+}
+
+/** A request for no topic shows whether the user has the right on the cluster. */
+async function checkBrokers({ cluster, signal }: Job): Promise<void> {
+  const probe = { topicId: ZERO_UUID, partition: 0, restoreId: '', timeoutMs: 0, previousEndOffset: 0 };
+  await cluster.retrying({ signal }, async () => {
+    await cluster.fetchMetadata([]);
+    for (const { id } of cluster.brokers) {
+      const connection = await cluster.connection(id);
+      if (!connection.versions.serves(sluiceRestoreRecords)) {
+        throw cannotRestore(
+          `broker ${id} cannot write records at their offsets`,
+          'Restore into a cluster of this release of Sluice.',
+        );
+      }
+      const { errorCode } = await connection.request(sluiceRestoreRecords, probe);
+      if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+        throw brokerError(errorCode, 'a restore needs Alter on the cluster');
+    }
+  });
+}
+
+/** The topics that do not come from an interrupted restore of this backup. */
+async function foreignTopics(job: Job, topics: readonly SavedTopic[], id: string): Promise<string[]> {
+  const described = await describeAll(
+    job,
+    topics.map(({ name }) => ({ type: 'topic', name })),
+  );
+  return described.flatMap(({ name, entries }) => {
+    const restoreId = entries.find((entry) => entry.name === RESTORE_ID_CONFIG)?.value;
+    if (!restoreId) return [name];
+    if (restoreId === id) return [];
+    throw cannotRestore(
+      `topic ${name} has a part of backup ${restoreId}`,
+      `Continue with --backup ${restoreId}, or delete the topic.`,
+    );
+  });
+}
+
+function withChanges(job: Job, topic: SavedTopic, options: RestoreOptions): SavedTopic {
+  const unknown = Object.keys(topic.configs).filter((name) => !isTopicOption(name));
+  if (unknown.length > 0) job.note(`Sluice does not have these configs of topic ${topic.name}: ${someOf(unknown)}`);
+  const change = (configs: Configs): Configs => ({
+    ...Object.fromEntries(
+      Object.entries(configs).filter(([name]) => isTopicOption(name) && !options.resetConfigs.includes(name)),
+    ),
+    ...options.configs,
+  });
+  return {
+    ...topic,
+    replicationFactor: options.replicationFactor ?? topic.replicationFactor,
+    configs: change(topic.configs),
+    effectiveConfigs: change(topic.effectiveConfigs),
+  };
+}
+
+/** Records keep their timestamps, so they have aged in the backup. */
+function checkRetention(topics: readonly SavedTopic[], nowMs: number): void {
+  const expired = topics.filter(({ effectiveConfigs: configs, partitions }) => {
+    const retentionMs = Number(configs['retention.ms'] ?? -1);
+    if (retentionMs < 0 || configs['cleanup.policy']?.includes('delete') === false) return false;
+    return partitions.some(({ files }) =>
+      files.some(({ maxTimestamp }) => maxTimestamp >= 0 && nowMs - maxTimestamp > retentionMs),
+    );
+  });
+  if (expired.length === 0) return;
+  throw cannotRestore(
+    `retention would delete restored records of these topics at once: ${someOf(expired.map(({ name }) => name))}`,
+    'Keep them with --config retention.ms=-1 or a longer time, or let them expire with --allow-expired.',
+  );
+}
+
+async function checkGroups({ cluster, signal }: Job, { groups }: Manifest): Promise<void> {
+  if (groups.length === 0) return;
+  const ids = new Set(groups.map(({ id }) => id));
+  const active = (await listGroups(cluster, { signal })).filter(
+    ({ id, state }) => ids.has(id) && state !== 'Empty' && state !== 'Dead',
+  );
+  if (active.length === 0) return;
+  throw cannotRestore(
+    `these groups have members: ${someOf(active.map(({ id }) => id))}`,
+    'Stop their consumers, or restore no offsets with --no-groups.',
+  );
+}
+
+async function checkAcls({ cluster, signal }: Job, { acls }: Manifest): Promise<void> {
+  if (acls.length === 0) return;
+  await describeAcls(cluster, { resourceType: 'cluster' }, { signal }).catch((error: unknown) => {
+    if (!(error instanceof SluiceError) || error.code !== 'SECURITY_DISABLED') throw error;
+    throw cannotRestore(
+      'the backup has ACLs, but the cluster has no access control',
+      'Set authorizer.class.name on the brokers, or open the topics to everybody with --no-acls.',
+    );
+  });
+}
+
+async function checkNewTopics({ cluster, signal }: Job, topics: readonly NewTopic[]): Promise<void> {
+  const brokers = cluster.brokers.length;
+  const tooWide = topics.filter(({ replicationFactor = 1 }) => replicationFactor > brokers).map(({ name }) => name);
+  if (tooWide.length > 0) {
+    throw cannotRestore(
+      `these topics have more replicas than the cluster has brokers: ${someOf(tooWide)}`,
+      `Start more brokers, or give --replication-factor ${brokers}.`,
+    );
+  }
+  for (const chunk of inChunks(topics, MAX_TOPICS_PER_REQUEST)) {
+    const outcomes = await createTopics(cluster, chunk, { signal, validateOnly: true });
+    const invalid = outcomes.find((each) => !each.ok && each.error.code === 'INVALID_CONFIG');
+    if (invalid?.ok === false)
+      throw cannotRestore(invalid.error.message, 'Change the config with --config, or leave it out with --reset.');
+    allOrThrow(outcomes);
+  }
+}
+
+function cannotRestore(reason: string, remedy: string): SluiceError {
+  return new SluiceError('CANNOT_RESTORE', `${reason}; nothing was changed`, { remedy });
+}

@@ -1,0 +1,181 @@
+/**
+ * Restores a backup. Topics are created with `sluice.restore.id`, which keeps out all other writers and lets a second run
+ * continue. Every step can be repeated.
+ */
+import { SluiceError } from '../base/errors.ts';
+import { createAcls } from '../client/admin/acls.ts';
+import { alterConfigs, type ConfigChange } from '../client/admin/configs.ts';
+import { commitGroupOffsets } from '../client/admin/groups.ts';
+import { allOrThrow } from '../client/admin/outcome.ts';
+import { alterQuotas } from '../client/admin/quotas.ts';
+import { createTopics } from '../client/admin/topics.ts';
+import { brokerError } from '../client/errors.ts';
+import { sluiceImportUsers } from '../protocol/apis/sluice-import-users.ts';
+import { ErrorCode } from '../protocol/error-codes.ts';
+import { inChunks, inParallel, type Job, someOf } from './job.ts';
+import { type Manifest, RESTORE_ID_CONFIG, recordFilesOf } from './manifest.ts';
+import { type RestorePlan, restorePartition } from './restore-partition.ts';
+import { MAX_TOPICS_PER_REQUEST, planRestore, type RestoreOptions } from './restore-plan.ts';
+import { describeAll } from './save-settings.ts';
+import { verifyFiles } from './verify.ts';
+
+const MAX_CHANGES_PER_REQUEST = 1000;
+
+/** Resolves with the part of the backup that it has restored. */
+export async function restoreBackup(
+  job: Job,
+  backup: Manifest,
+  options: RestoreOptions,
+): Promise<{ manifest: Manifest; copiedBytes: number }> {
+  const { cluster, signal } = job;
+  const { manifest, newTopics } = await planRestore(job, backup, options);
+  const { problems, bytes: total } = await verifyFiles(job, recordFilesOf(manifest.topics));
+  if (problems.length > 0) {
+    const files = someOf(problems.map(({ file, problem }) => `${file} (${problem})`));
+    throw new SluiceError('BACKUP_DAMAGED', `backup ${backup.id} is damaged: ${files}; nothing was changed`, {
+      remedy: 'Choose another backup with --backup, or the other topics with --topic.',
+    });
+  }
+  if (options.dryRun) return { manifest, copiedBytes: 0 };
+  try {
+    await restoreConfigs(job, manifest);
+    for (const chunk of inChunks(newTopics, MAX_TOPICS_PER_REQUEST))
+      allOrThrow(await createTopics(cluster, chunk, { signal }));
+    const copiedBytes = await restoreRecords(job, await preparePartitions(job, manifest), total);
+    await restoreGroups(job, manifest);
+    await restoreUsers(job, manifest);
+    await openTopics(job, manifest);
+    // Quotas and ACLs come last, because they can apply to the user of this restore.
+    await restoreQuotas(job, manifest);
+    await restoreAcls(job, manifest);
+    return { manifest, copiedBytes };
+  } catch (error) {
+    if (!(error instanceof SluiceError)) throw error;
+    const again = `Run the command again with --backup ${backup.id} --skip-existing to continue.`;
+    throw new SluiceError(error.code, error.message, { cause: error, remedy: [error.remedy, again].join(' ').trim() });
+  }
+}
+
+async function restoreConfigs({ cluster, signal, note }: Job, { configs }: Manifest): Promise<void> {
+  // One at a time, because a backup of Kafka can have configs that Sluice refuses.
+  for (const { type, name, set } of configs) {
+    if ((await alterConfigs(cluster, [{ type, name, set }], { signal }))[0]!.ok) continue;
+    for (const [key, value] of Object.entries(set)) {
+      const outcome = (await alterConfigs(cluster, [{ type, name, set: { [key]: value } }], { signal }))[0]!;
+      if (outcome.ok) continue;
+      if (outcome.error.code !== 'INVALID_CONFIG' && outcome.error.code !== 'INVALID_REQUEST') throw outcome.error;
+      note(`Config ${key} is not restored: ${outcome.error.message}`);
+    }
+  }
+}
+
+/** Waits until the brokers know the topics, and sets the configs in which their defaults differ from those of the old cluster. */
+async function preparePartitions(job: Job, { id: restoreId, topics }: Manifest): Promise<RestorePlan[]> {
+  const { cluster, signal } = job;
+  const resources = topics.map(({ name }) => ({ type: 'topic', name }) as const);
+  const described = await cluster.retrying(signal, () => describeAll(job, resources));
+  const changes = topics.flatMap(({ name, effectiveConfigs }, at) => {
+    const differing = described[at]!.entries.filter(
+      (entry) => entry.source !== 'topic' && (effectiveConfigs[entry.name] ?? entry.value) !== entry.value,
+    );
+    const set = Object.fromEntries(differing.map((entry) => [entry.name, effectiveConfigs[entry.name]!]));
+    return differing.length === 0 ? [] : [{ type: 'topic' as const, name, set }];
+  });
+  await alterAll(job, changes);
+  if (changes.length > 0) {
+    const names = someOf(changes.map(({ name }) => name));
+    job.note(
+      `The brokers have other defaults for retention or cleanup. These topics get the old ones as configs: ${names}`,
+    );
+  }
+  const plans: RestorePlan[] = [];
+  for (const [at, { name: topic, partitions }] of topics.entries()) {
+    // `cluster.topic` gives up after a few requests, and a broker may need longer to learn of the topic.
+    const topicId = await cluster.retrying(signal, async () => {
+      const found =
+        cluster.knownTopic(topic)?.id ??
+        (await cluster.fetchMetadata([topic]).then(() => cluster.knownTopic(topic)?.id));
+      if (found === undefined) throw brokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${topic}`);
+      return found;
+    });
+    // A policy that was changed just now may not have reached the leaders, so only one that stays counts.
+    const policies = [
+      described[at]!.entries.find(({ name }) => name === 'cleanup.policy')?.value,
+      topics[at]!.effectiveConfigs['cleanup.policy'],
+    ];
+    const isCompacted = policies.every((policy) => policy?.includes('compact'));
+    for (const [partition, saved] of partitions.entries())
+      plans.push({ topic, topicId, partition, restoreId, isCompacted, saved });
+  }
+  return plans;
+}
+
+async function restoreRecords(job: Job, plans: readonly RestorePlan[], total: number): Promise<number> {
+  const progress = { step: 'restoring' as const, done: 0, total, bytes: 0 };
+  await inParallel(plans, job.signal, (plan, signal) =>
+    restorePartition({ ...job, signal }, plan, (bytes, sentBytes) => {
+      progress.done += bytes;
+      progress.bytes += sentBytes;
+      job.onProgress(progress);
+    }),
+  );
+  return progress.bytes;
+}
+
+/** The offsets have no leader epochs: those of the old cluster would look like a truncation to consumers. */
+function restoreGroups({ cluster, signal }: Job, { groups }: Manifest): Promise<void> {
+  return inParallel(groups, signal, ({ id, offsets }, stop) =>
+    cluster.retrying(
+      stop,
+      async () => void allOrThrow(await commitGroupOffsets(cluster, id, offsets, { signal: stop })),
+    ),
+  );
+}
+
+async function restoreUsers({ cluster, signal, note }: Job, manifest: Manifest): Promise<void> {
+  for (const chunk of inChunks(manifest.credentials, MAX_CHANGES_PER_REQUEST)) {
+    const credentials = chunk.map(({ salt, storedKey, serverKey, ...credential }) => ({
+      ...credential,
+      salt: Buffer.from(salt, 'base64'),
+      storedKey: Buffer.from(storedKey, 'base64'),
+      serverKey: Buffer.from(serverKey, 'base64'),
+    }));
+    const kept = await cluster.retrying(signal, async () => {
+      const connection = await cluster.connection('any');
+      const { errorCode, errorMessage, keptUsers } = await connection.request(sluiceImportUsers, { credentials });
+      if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, 'the users', errorMessage);
+      return keptUsers;
+    });
+    if (kept.length > 0) note(`These users exist and keep their passwords: ${someOf(kept)}`);
+  }
+}
+
+function openTopics(job: Job, { topics }: Manifest): Promise<void> {
+  return alterAll(
+    job,
+    topics.map(({ name }) => ({ type: 'topic', name, remove: [RESTORE_ID_CONFIG] })),
+  );
+}
+
+async function alterAll({ cluster, signal }: Job, changes: readonly ConfigChange[]): Promise<void> {
+  for (const chunk of inChunks(changes, MAX_CHANGES_PER_REQUEST)) {
+    await cluster.retrying(signal, async () => allOrThrow(await alterConfigs(cluster, chunk, { signal })));
+  }
+}
+
+async function restoreQuotas({ cluster, signal }: Job, { quotas }: Manifest): Promise<void> {
+  const changes = quotas.map(({ entity, quotas: set }) => ({ entity, set }));
+  for (const chunk of inChunks(changes, MAX_CHANGES_PER_REQUEST))
+    allOrThrow(await alterQuotas(cluster, chunk, { signal }));
+}
+
+/** Only ACLs on the cluster can take away the right to create ACLs, so they share the last request. */
+async function restoreAcls({ cluster, signal }: Job, { acls }: Manifest): Promise<void> {
+  const others = inChunks(
+    acls.filter(({ resourceType }) => resourceType !== 'cluster'),
+    MAX_CHANGES_PER_REQUEST,
+  );
+  for (const chunk of [...others, acls.filter(({ resourceType }) => resourceType === 'cluster')]) {
+    if (chunk.length > 0) allOrThrow(await createAcls(cluster, chunk, { signal }));
+  }
+}

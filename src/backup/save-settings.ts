@@ -1,0 +1,144 @@
+/** Reads all that a backup contains besides records. What the cluster or the user's rights do not offer becomes a note. */
+import { SluiceError } from '../base/errors.ts';
+import { describeAcls } from '../client/admin/acls.ts';
+import {
+  type ConfigDescription,
+  type ConfigResource,
+  type ConfigSource,
+  describeConfigs,
+  listConfigResources,
+} from '../client/admin/configs.ts';
+import { groupOffsets, listGroups } from '../client/admin/groups.ts';
+import { allOrThrow } from '../client/admin/outcome.ts';
+import { describeQuotas } from '../client/admin/quotas.ts';
+import { listUsers } from '../client/admin/scram-users.ts';
+import { brokerError } from '../client/errors.ts';
+import { sluiceExportUsers } from '../protocol/apis/sluice-export-users.ts';
+import { ErrorCode } from '../protocol/error-codes.ts';
+import { inChunks, inParallel, type Job, someOf } from './job.ts';
+import type { Configs, Manifest, SavedConfigs, SavedCredential, SavedGroup } from './manifest.ts';
+
+export type Settings = Pick<Manifest, 'configs' | 'quotas' | 'credentials' | 'acls'>;
+
+export const NO_SETTINGS: Settings = { configs: [], quotas: [], credentials: [], acls: [] };
+const MAX_RESOURCES_PER_REQUEST = 200;
+const SOURCES = { broker: 'all brokers', group: 'group', 'client-metrics': 'client metrics' } as const;
+/** They name the brokers, files and secrets of the old cluster, or belong to a reassignment. */
+const OF_ONE_CLUSTER = /^(listeners?|advertised|ssl|sasl)\b|\.throttled\./;
+
+export async function saveSettings(job: Job): Promise<Settings> {
+  const { cluster, signal } = job;
+  return {
+    configs: [
+      ...(await unlessRefused(job, 'The configs of brokers', () => saveBrokerConfigs(job))),
+      ...(await unlessRefused(job, 'The configs of groups', () => saveListedConfigs(job, 'group'))),
+      ...(await unlessRefused(job, 'The configs of client metrics', () => saveListedConfigs(job, 'client-metrics'))),
+    ],
+    quotas: await unlessRefused(job, 'Quotas', () => describeQuotas(cluster, undefined, { signal })),
+    credentials: await unlessRefused(job, 'Users', () => saveCredentials(job)),
+    acls: await unlessRefused(job, 'ACLs', () => describeAcls(cluster, {}, { signal })),
+  };
+}
+
+async function unlessRefused<T>(job: Job, what: string, read: () => Promise<T[]>): Promise<T[]> {
+  try {
+    return await read();
+  } catch (error) {
+    if (!(error instanceof SluiceError)) throw error;
+    if (error.code === 'SECURITY_DISABLED') return [];
+    if (error.code !== 'UNSUPPORTED_VERSION' && !error.code.endsWith('_AUTHORIZATION_FAILED')) throw error;
+    job.note(`${what} are not saved: ${error.message}`);
+    return [];
+  }
+}
+
+export async function describeAll({ cluster, signal }: Job, resources: readonly ConfigResource[]) {
+  const described: ConfigDescription[] = [];
+  for (const chunk of inChunks(resources, MAX_RESOURCES_PER_REQUEST)) {
+    described.push(...allOrThrow(await describeConfigs(cluster, chunk, { signal })));
+  }
+  return described;
+}
+
+/** The configs that are set at `source` and can apply to another cluster. */
+export function ownConfigs(job: Job, { type, name, entries }: ConfigDescription, source: ConfigSource): Configs {
+  const own = entries.filter((entry) => entry.source === source);
+  const saved = own.filter((entry) => entry.value !== null && !OF_ONE_CLUSTER.test(entry.name));
+  const left = own.filter((entry) => !saved.includes(entry)).map((entry) => entry.name);
+  if (left.length > 0) {
+    const owner = name === '' ? 'all brokers' : `${type} ${name}`;
+    job.note(`These configs of ${owner} are secret or fit only this cluster, and are not saved: ${someOf(left)}`);
+  }
+  return Object.fromEntries(saved.map((entry) => [entry.name, entry.value!]));
+}
+
+async function saveBrokerConfigs(job: Job): Promise<SavedConfigs[]> {
+  const brokers = job.cluster.brokers.map(({ id }) => ({ type: 'broker', name: String(id) }) as const);
+  for (const { name, entries } of await describeAll(job, brokers)) {
+    const own = entries.filter(({ source }) => source === 'broker').map((entry) => entry.name);
+    if (own.length > 0) job.note(`The configs of broker ${name} alone are not saved: ${someOf(own)}`);
+  }
+  return saveConfigs(job, 'broker', ['']);
+}
+
+async function saveListedConfigs(job: Job, type: 'group' | 'client-metrics'): Promise<SavedConfigs[]> {
+  const listed = await listConfigResources(job.cluster, [type], { signal: job.signal });
+  return saveConfigs(
+    job,
+    type,
+    listed.map(({ name }) => name),
+  );
+}
+
+async function saveConfigs(job: Job, type: keyof typeof SOURCES, names: readonly string[]): Promise<SavedConfigs[]> {
+  const described = await describeAll(
+    job,
+    names.map((name) => ({ type, name })),
+  );
+  return described
+    .map((each) => ({ type, name: each.name, set: ownConfigs(job, each, SOURCES[type]) }))
+    .filter(({ set }) => Object.keys(set).length > 0);
+}
+
+async function saveCredentials({ cluster, signal, note }: Job): Promise<SavedCredential[]> {
+  const users = [...new Set((await listUsers(cluster, { signal })).map(({ name }) => name))];
+  if (users.length === 0) return [];
+  const response = await cluster.retrying(signal, async () => {
+    const connection = await cluster.connection('any');
+    return connection.versions.serves(sluiceExportUsers) ? connection.request(sluiceExportUsers, {}) : undefined;
+  });
+  if (response === undefined || response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
+    const reason =
+      response === undefined ? 'the brokers do not give out credentials' : 'only those in super.users get credentials';
+    note(`Users are not saved, because ${reason}: ${someOf(users)}`);
+    return [];
+  }
+  if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, 'the users');
+  return response.credentials.map(({ salt, storedKey, serverKey, ...credential }) => ({
+    ...credential,
+    salt: salt.toString('base64'),
+    storedKey: storedKey.toString('base64'),
+    serverKey: serverKey.toString('base64'),
+  }));
+}
+
+export async function saveGroups(job: Job): Promise<SavedGroup[]> {
+  const groups: SavedGroup[] = [];
+  const listed = await listGroups(job.cluster, { signal: job.signal });
+  const shareGroups = listed.filter(({ type }) => type.toLowerCase() === 'share');
+  if (shareGroups.length > 0) job.note(`Share groups are not saved: ${someOf(shareGroups.map(({ id }) => id))}`);
+  const others = listed.filter((group) => !shareGroups.includes(group));
+  await inParallel(others, job.signal, async ({ id }, signal) => {
+    const found = await unlessRefused(job, `The offsets of group ${id}`, () =>
+      groupOffsets(job.cluster, id, { signal }),
+    );
+    const offsets = found.map(({ topic, partition, offset, metadata }) => ({
+      topic,
+      partition,
+      offset: Number(offset),
+      metadata,
+    }));
+    groups.push({ id, offsets });
+  });
+  return groups.sort((left, right) => (left.id < right.id ? -1 : 1));
+}

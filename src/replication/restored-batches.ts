@@ -1,0 +1,77 @@
+/** What a leader does with the batches of a backup before it appends them at their own offsets. */
+import type { LeaderEpoch, Offset } from '../base/units.ts';
+import { ErrorCode } from '../protocol/error-codes.ts';
+import * as batch from '../records/batch.ts';
+import { matchesChecksum, wholeBatchBytes } from '../records/bounds.ts';
+import { setProducer } from '../records/patch-batch.ts';
+import { buildMarker } from '../records/transaction-marker.ts';
+import { type AppendRefused, refuseAppend } from '../storage/log/prepare-append.ts';
+import type { ActiveProducer } from '../storage/producers/producer-state.ts';
+
+/**
+ * Every cluster counts its producer ids from 0. A new producer with the id of a restored one would be fenced, or lose
+ * batches as duplicates. So restored ids move to a range that no cluster reaches.
+ */
+const FIRST_RESTORED_PRODUCER_ID = 2 ** 52;
+/** One write goes to one segment, whose indexes have 32 bits for an offset. */
+const MAX_OFFSETS = 2 ** 31 - 1;
+
+export interface RestoreTarget {
+  readonly nextOffset: Offset;
+  readonly leaderEpoch: LeaderEpoch;
+  /** In a log that is not compacted, recovery takes a gap for lost records and truncates there. */
+  readonly allowsGaps: boolean;
+}
+
+/** Returns the batches that the log lacks, with this leader's epoch and new producer ids. Changes `sent` in place. */
+export function prepareRestored(sent: Buffer, target: RestoreTarget): Buffer | AppendRefused {
+  let from = 0;
+  let end = target.nextOffset;
+  for (let at = 0; at < sent.length; at += batch.batchBytes(sent, at)) {
+    if (wholeBatchBytes(sent, at) <= 0 || batch.magic(sent, at) !== batch.MAGIC_V2 || !matchesChecksum(sent, at)) {
+      return refuseAppend(ErrorCode.INVALID_RECORD, `the batch at byte ${at} is damaged`);
+    }
+    const base = batch.baseOffset(sent, at);
+    const last = batch.lastOffset(sent, at);
+    if (at === from && last < target.nextOffset) {
+      from += batch.batchBytes(sent, at);
+      continue;
+    }
+    const follows = base === end || (base > end && target.allowsGaps);
+    const fits = Number.isSafeInteger(last + 1) && last >= base && last - batch.baseOffset(sent, from) < MAX_OFFSETS;
+    if (!follows || !fits) {
+      return refuseAppend(
+        ErrorCode.INVALID_RECORD,
+        `a batch with the offsets ${base} to ${last} cannot follow ${end - 1}`,
+      );
+    }
+    end = last + 1;
+    batch.setOffsetAndEpoch(sent, at, base, target.leaderEpoch);
+    moveProducerId(sent, at);
+  }
+  return sent.subarray(from);
+}
+
+/** Ids of an earlier restore stay. If they meet a moved one, their transactions have ended before its first batch. */
+function moveProducerId(bytes: Buffer, at: number): void {
+  const id = batch.producerId(bytes, at);
+  if (id < 0 || id >= FIRST_RESTORED_PRODUCER_ID) return;
+  setProducer(bytes, at, {
+    id: FIRST_RESTORED_PRODUCER_ID + id,
+    epoch: batch.producerEpoch(bytes, at),
+    baseSequence: batch.baseSequence(bytes, at),
+  });
+}
+
+/** No coordinator knows a restored transaction, so an open one would block `read_committed` consumers forever. */
+export function abortMarkers(producers: readonly ActiveProducer[], firstOffset: Offset): Buffer {
+  const open = producers.filter(({ transactionStartOffset }) => transactionStartOffset >= 0);
+  const markers = open.map(({ producerId, producerEpoch, coordinatorEpoch, lastTimestamp }, index) => {
+    const marker = { producerId, producerEpoch, committed: false, coordinatorEpoch: Math.max(coordinatorEpoch, 0) };
+    // With the present time, the marker would keep its segment from expiring.
+    const bytes = buildMarker(marker, lastTimestamp);
+    batch.setOffsetAndEpoch(bytes, 0, firstOffset + index, 0);
+    return bytes;
+  });
+  return Buffer.concat(markers);
+}
