@@ -15,6 +15,7 @@ const SCALARS: Readonly<Record<string, string>> = {
 export const NAMED_TYPES: Readonly<Record<string, Fields>> = {
   Acl: objectAt('acls list'),
   BrokerLoad: objectAt('cluster balancer', 'brokers', 'now'),
+  BackupResult: objectAt('backup create'),
   ConfigValue: objectAt('topics describe', 'configs'),
   Deletion: objectAt('topics delete'),
   Latency: objectAt('perf latency', 'latencyMs'),

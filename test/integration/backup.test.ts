@@ -66,7 +66,7 @@ async function start(context: TestContext, options: TestBrokerOptions = {}) {
       assert.equal((await produceTo(connection, { topic: name }, batchOf(values))).errorCode, 0);
     },
     read: (name: string, isolation = 'read_committed') =>
-      command.output(['consume', name, '--from', 'start', '--until', 'end', '--isolation', isolation, '--json']),
+      command.output(['consume', name, '--offset', 'start:end', '--isolation', isolation, '--json']),
     offsets: async (name: string) =>
       (
         await client
@@ -370,11 +370,14 @@ test('only a super user saves credentials, and restored ACLs do not stop the res
   await open.refuses(['restore', directory], /no access control/);
   await open.backup('restore', directory, '--no-acls');
   assert.deepEqual(await open.admin.describeQuotas(), await source.admin.describeQuotas());
-  assert.match(await open.command.output(['config', 'describe', '--group', 'billing']), /50000/);
-  const [described] = await open.admin.describeConfigs([
+  const described = await open.admin.describeConfigs([
+    { type: 'group', name: 'billing', options: ['consumer.session.timeout.ms'] },
     { type: 'topic', name: topic, options: ['max.message.bytes'] },
   ]);
-  assert.equal(described!.entries[0]!.value, '5000');
+  assert.deepEqual(
+    described.map(({ entries }) => entries[0]!.value),
+    ['50000', '5000'],
+  );
   assert.equal(
     (await open.cluster.call('any', sluiceExportUsers, {})).errorCode,
     ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
