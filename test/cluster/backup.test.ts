@@ -8,7 +8,7 @@ import { Client } from '../../src/index.ts';
 import type { Cluster } from '../harness/cluster/cluster.ts';
 import { type ClusterOptions, startCluster } from '../harness/cluster/start-cluster.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
-import { runProgram } from '../harness/system/program.ts';
+import { runSuccessfully } from '../harness/system/program.ts';
 import { findKcat, requireToolchain } from '../harness/system/toolchain.ts';
 
 const topic = 'orders';
@@ -153,6 +153,8 @@ async function read(kcat: string, { security, bootstrap }: Cluster): Promise<str
     `sasl.username=${user.username}`,
     `sasl.password=${user.password}`,
     `ssl.ca.location=${user.ca}`,
+    // The librdkafka of older kcat builds does not match IP addresses in certificates.
+    'ssl.endpoint.identification.algorithm=none',
   ];
   const settings = ['isolation.level=read_committed', 'check.crcs=true', ...(login ?? [])].flatMap((each) => [
     '-X',
@@ -170,6 +172,6 @@ async function read(kcat: string, { security, bootstrap }: Cluster): Promise<str
     '-f',
     '%p %o %T %k %S\n',
   ];
-  const { stdout } = await runProgram(kcat, args, { timeoutMs: TIMEOUT_MS });
+  const { stdout } = await runSuccessfully(kcat, args, { timeoutMs: TIMEOUT_MS });
   return stdout.toString().split('\n').filter(Boolean);
 }

@@ -7,8 +7,8 @@ import { createBackup } from '../../src/backup/create.ts';
 import type { Job } from '../../src/backup/job.ts';
 import { manifestName, readManifest } from '../../src/backup/manifest.ts';
 import { restoreBackup } from '../../src/backup/restore.ts';
-import { DirectoryStore } from '../../src/backup/store.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { DirectoryStore } from '../../src/cli/commands/backup/directory-store.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { type Acl, Client } from '../../src/index.ts';
 import { sluiceExportUsers } from '../../src/protocol/apis/sluice-export-users.ts';
@@ -55,7 +55,14 @@ async function start(context: TestContext, options: TestBrokerOptions = {}) {
   context.after(close);
   const command = new SluiceCommand({ brokers });
   return {
-    ...{ broker, brokers, client, cluster, connection, command, close, admin: client.admin() },
+    broker,
+    brokers,
+    client,
+    cluster,
+    connection,
+    command,
+    close,
+    admin: client.admin(),
     backup: (verb: string, ...args: string[]) => command.json<Result>(`backup ${verb}`, ['backup', verb, ...args]),
     async refuses(args: readonly string[], message: RegExp): Promise<void> {
       const { code, stderr } = await command.run(['backup', ...args]);
