@@ -1,4 +1,6 @@
 /** Removes old backups, and the files that no other backup needs. */
+
+import { TEMPORARY_SUFFIX } from '../base/directory-store.ts';
 import {
   isDamage,
   isRecordFileName,
@@ -9,7 +11,7 @@ import {
   requireBackupIds,
   UNFINISHED_NAME,
 } from './manifest.ts';
-import { type BackupStore, TEMPORARY_SUFFIX } from './store.ts';
+import type { BackupStore } from './store.ts';
 
 export interface Pruned {
   readonly backups: readonly string[];

@@ -14,6 +14,3 @@ export interface BackupStore {
   /** Excludes other writers until the result is disposed of. Readers need no lock. */
   lock(): Promise<Disposable>;
 }
-
-/** A crash can leave such files behind. */
-export const TEMPORARY_SUFFIX = '.tmp';

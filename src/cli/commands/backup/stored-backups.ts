@@ -2,12 +2,12 @@
 import { isDamage, manifestName, readManifest, requireBackupIds } from '../../../backup/manifest.ts';
 import { pruneBackups } from '../../../backup/prune.ts';
 import { verifyBackups } from '../../../backup/verify.ts';
+import { DirectoryStore } from '../../../base/directory-store.ts';
 import type { JsonOptions } from '../../connection/connection-options.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { DRY_RUN_MESSAGE, printJson, printLine, printMessage, printRows, reportError } from '../../output/output.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';
-import { DirectoryStore } from './directory-store.ts';
 import { BackupDisplay, SUMMARY_COLUMNS, summaryOf } from './display.ts';
 
 export interface VerifyOptions extends JsonOptions {

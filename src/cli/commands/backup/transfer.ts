@@ -10,6 +10,7 @@ import {
 } from '../../../backup/manifest.ts';
 import { restoreBackup } from '../../../backup/restore.ts';
 import type { BackupStore } from '../../../backup/store.ts';
+import { DirectoryStore } from '../../../base/directory-store.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -17,7 +18,6 @@ import { invalidArgument, keyAndValue, wholeNumber } from '../../input/arguments
 import { DRY_RUN_MESSAGE, printJson, printMessage, printRows } from '../../output/output.ts';
 import { formatBytes } from '../../output/progress.ts';
 import { onStopSignal } from '../../stop-signals.ts';
-import { DirectoryStore } from './directory-store.ts';
 import { BackupDisplay, SUMMARY_COLUMNS, summaryOf } from './display.ts';
 
 export interface CreateCommandOptions extends ClientOptions {

@@ -1,15 +1,16 @@
-/** Keeps backups in a directory. */
+/** Keeps the files of backups in a directory. `BackupStore` in src/backup/store.ts describes the methods. */
 import { mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { type BackupStore, TEMPORARY_SUFFIX } from '../../../backup/store.ts';
-import { disk } from '../../../base/disk.ts';
-import { messageOf, SluiceError, systemErrorCode } from '../../../base/errors.ts';
+import { disk } from './disk.ts';
+import { messageOf, SluiceError, systemErrorCode } from './errors.ts';
 
+/** A crash can leave such files behind. */
+export const TEMPORARY_SUFFIX = '.tmp';
 /** Backups contain all records and the keys of users. */
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
 
-export class DirectoryStore implements BackupStore {
+export class DirectoryStore {
   readonly location: string;
 
   constructor(directory: string) {
