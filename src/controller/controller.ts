@@ -57,8 +57,8 @@ import type {
   ListPartitionReassignmentsResponse,
 } from '../protocol/apis/list-partition-reassignments.ts';
 import type { RenewDelegationTokenRequest } from '../protocol/apis/renew-delegation-token.ts';
-import type { SluiceMoveRequest, SluiceMoveResponse } from '../protocol/apis/sluice-move.ts';
 import type { SluiceImportUsersRequest, SluiceImportUsersResponse } from '../protocol/apis/sluice-import-users.ts';
+import type { SluiceMoveRequest, SluiceMoveResponse } from '../protocol/apis/sluice-move.ts';
 import type { UnregisterBrokerRequest, UnregisterBrokerResponse } from '../protocol/apis/unregister-broker.ts';
 import type {
   UnregisterControllerRequest,

@@ -1,6 +1,6 @@
 /** Backups of clusters under load, restored while a broker dies, and read by kcat. */
 import assert from 'node:assert/strict';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
@@ -63,7 +63,7 @@ for (const [title, from, to] of CASES) {
     context.after(() => target.close());
     await using restored = new Client({ brokers: target.bootstrap });
     if (target.security !== undefined) {
-      // kcat can read only if the restore brings back its user and its ACLs.
+      // The new transactions commit only if the restore brings back their user and its ACLs.
       await restored.admin().deleteUsers([{ name: 'java' }]);
       await restored.admin().deleteAcls([{}]);
     }
@@ -86,7 +86,14 @@ for (const [title, from, to] of CASES) {
     const keys = lines.map((line) => line.split(' ')[3]);
     for (const key of second.before) assert.equal(keys.filter((each) => each === key).length, PARTITIONS.length, key);
     assert.equal((await restored.admin().groupOffsets('billing'))[0]!.offset, BigInt(second.count));
-    const after = startLoad(restored);
+    const user = target.security?.clientSecurity('java');
+    const login = user && {
+      brokers: target.security!.bootstrap,
+      sasl: { mechanism: user.mechanism, username: user.username, password: user.password },
+      tls: { ca: readFileSync(user.ca, 'utf8') },
+    };
+    await using application = new Client(login ?? { brokers: target.bootstrap });
+    const after = startLoad(application);
     await target.waitUntil('new transactions commit', TIMEOUT_MS, async () => after.committed.length >= PRODUCERS);
     await after.stop();
     await target.waitUntil('kcat reads them', TIMEOUT_MS, async () => {
@@ -145,33 +152,9 @@ function backup({ security, bootstrap }: Cluster, root: string, args: readonly s
 }
 
 /** The partition, offset, timestamp, key and size of each committed record. */
-async function read(kcat: string, { security, bootstrap }: Cluster): Promise<string[]> {
-  const user = security?.clientSecurity('java');
-  const login = user && [
-    'security.protocol=SASL_SSL',
-    `sasl.mechanism=${user.mechanism}`,
-    `sasl.username=${user.username}`,
-    `sasl.password=${user.password}`,
-    `ssl.ca.location=${user.ca}`,
-    // The librdkafka of older kcat builds does not match IP addresses in certificates.
-    'ssl.endpoint.identification.algorithm=none',
-  ];
-  const settings = ['isolation.level=read_committed', 'check.crcs=true', ...(login ?? [])].flatMap((each) => [
-    '-X',
-    each,
-  ]);
-  const args = [
-    '-b',
-    security?.bootstrap ?? bootstrap,
-    ...settings,
-    '-C',
-    '-t',
-    topic,
-    '-e',
-    '-q',
-    '-f',
-    '%p %o %T %k %S\n',
-  ];
+async function read(kcat: string, { bootstrap }: Cluster): Promise<string[]> {
+  const settings = ['-X', 'isolation.level=read_committed', '-X', 'check.crcs=true'];
+  const args = ['-b', bootstrap, ...settings, '-C', '-t', topic, '-e', '-q', '-f', '%p %o %T %k %S\n'];
   const { stdout } = await runSuccessfully(kcat, args, { timeoutMs: TIMEOUT_MS });
   return stdout.toString().split('\n').filter(Boolean);
 }

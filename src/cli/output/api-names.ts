@@ -1,6 +1,6 @@
-import { sluiceMove } from '../../protocol/apis/sluice-move.ts';
 import { sluiceExportUsers } from '../../protocol/apis/sluice-export-users.ts';
 import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
+import { sluiceMove } from '../../protocol/apis/sluice-move.ts';
 import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
 import { sluiceReplicate } from '../../protocol/apis/sluice-replicate.ts';
 import { sluiceRestoreRecords } from '../../protocol/apis/sluice-restore-records.ts';
