@@ -15,6 +15,7 @@ import {
   mkdtempSync,
   openSync,
   readdirSync,
+  readlinkSync,
   readSync,
   realpathSync,
   rmSync,
@@ -100,6 +101,12 @@ export function installedPath(path: string): string {
     if (!isInPlace(kept)) moveToCopy(kept);
   }
   return kept.copy + originalOf(path);
+}
+
+/** A path that starts the Node of this process. On Linux, that works even if an upgrade has deleted its file. */
+export function runningNode(): string {
+  const link = '/proc/self/exe';
+  return existsSync(link) && readlinkSync(link) !== process.execPath ? link : process.execPath;
 }
 
 function openFiles({ root, folder, maxOpenFiles }: KeepOptions): OpenFiles {

@@ -1,16 +1,13 @@
 /** Keeps the package of a command that runs for long, so that an upgrade does not affect it. */
-import { existsSync, readlinkSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { disk } from '../base/disk.ts';
-import { installedPath, keepInstallation } from '../base/installation.ts';
+import { installedPath, keepInstallation, runningNode } from '../base/installation.ts';
 import type { Logger } from '../base/logger.ts';
 import { openFileLimit } from '../storage/directories/process-limits.ts';
 import { packageFile } from './package-file.ts';
 
 /** The package may have this many descriptors for each one that logs may have. Connections need the rest. */
 const MAX_SHARE_OF_OPEN_FILES = 1 / 4;
-/** On Linux, this starts the program of the process even if its file is deleted. */
-const RUNNING_NODE = '/proc/self/exe';
 
 let mainFile: string | undefined;
 
@@ -29,9 +26,5 @@ export function keepPackage(logger: Logger): void {
 /** The Node and the script that start another process of the same version as this one. */
 export function ownProgram(): { readonly node: string; readonly script: string | undefined } {
   if (mainFile === undefined) return { node: process.execPath, script: process.argv[1] };
-  return { node: isNodeReplaced() ? RUNNING_NODE : process.execPath, script: installedPath(mainFile) };
-}
-
-function isNodeReplaced(): boolean {
-  return existsSync(RUNNING_NODE) && readlinkSync(RUNNING_NODE) !== process.execPath;
+  return { node: runningNode(), script: installedPath(mainFile) };
 }
