@@ -1,0 +1,29 @@
+import { api, array, type Decoded, type Encodable, int16, int32, int64, message, string, uuid } from '../schema.ts';
+
+const request = message('InitializeShareGroupStateRequest', '0', '0+', {
+  groupId: string('0+'),
+  topics: array('0+', {
+    topicId: uuid('0+'),
+    partitions: array('0+', {
+      partition: int32('0+'),
+      stateEpoch: int32('0+'),
+      startOffset: int64('0+'),
+    }),
+  }),
+});
+
+const response = message('InitializeShareGroupStateResponse', '0', '0+', {
+  results: array('0+', {
+    topicId: uuid('0+'),
+    partitions: array('0+', {
+      partition: int32('0+'),
+      errorCode: int16('0+'),
+      errorMessage: string('0+', { nullable: '0+', default: null }),
+    }),
+  }),
+});
+
+export const initializeShareGroupState = api({ key: 83, name: 'InitializeShareGroupState', request, response });
+
+export type InitializeShareGroupStateRequest = Decoded<typeof request>;
+export type InitializeShareGroupStateResponse = Encodable<typeof response>;
