@@ -13,6 +13,7 @@ import {
   struct,
   uuid,
 } from '../schema.ts';
+import { deliveryFailure } from './delivery-failure.ts';
 
 const request = message('ShareAcknowledgeRequest', '1-2', '0+', {
   groupId: string('0+', { nullable: '0+', default: null }),
@@ -27,6 +28,7 @@ const request = message('ShareAcknowledgeRequest', '1-2', '0+', {
         firstOffset: int64('0+'),
         lastOffset: int64('0+'),
         acknowledgeTypes: array('0+', int8('0+')),
+        failure: deliveryFailure,
       }),
     }),
   }),

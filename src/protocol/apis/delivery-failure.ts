@@ -1,0 +1,17 @@
+import { OWN_TAG } from '../own-tag.ts';
+import { int32, string, struct } from '../schema.ts';
+
+/** A longer pause is refused. A paused record stays in the memory of its partition's leader. */
+export const MAX_PAUSE_MS = 24 * 60 * 60 * 1000;
+/** The broker cuts a longer reason. */
+export const MAX_REASON_LENGTH = 1000;
+
+/**
+ * Why the released or rejected records of an acknowledgement have failed, and how long the released ones wait for their next
+ * delivery. A `pauseMs` of -1 leaves that to the group. Apache Kafka ignores the field.
+ */
+export const deliveryFailure = struct(
+  '0+',
+  { pauseMs: int32('0+', { default: -1 }), reason: string('0+', { nullable: '0+', default: null }) },
+  { nullable: '0+', tag: OWN_TAG, default: null },
+);
