@@ -134,6 +134,10 @@ export const topicOptions = {
     'Maximum random time by which segment.ms is reduced, so that not all logs start a new segment at once.',
   ),
   'segment.ms': long({ default: 7 * DAY_MS, min: 1 }, 'Time after which a log starts a new segment.'),
+  'sluice.delayed.delivery.enable': bool(
+    { default: false },
+    'Whether share groups get a record with the header sluice-deliver-at only at that time. It cannot be turned off again, and the topic cannot be compacted.',
+  ),
   'sluice.record.validation.enable': bool(
     { default: false },
     'Whether the broker decompresses each batch and checks every record, as Kafka does. Otherwise it checks the header and the checksum.',

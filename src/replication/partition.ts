@@ -160,6 +160,10 @@ export class Partition implements ServedPartition {
     return this.log.lastStableOffset;
   }
 
+  get delaysDelivery(): boolean {
+    return this.log.config.delaysDelivery === true;
+  }
+
   /** A new leader does not know the true high watermark until its followers have fetched up to the start of its epoch. */
   get #isHighWatermarkStale(): boolean {
     return this.#leadership !== undefined && this.#leadership.epochStartOffset > this.highWatermark;

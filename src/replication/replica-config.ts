@@ -34,6 +34,7 @@ function logConfigOf(config: TopicConfig): LogConfig {
     deletePolicy: policies.includes('delete'),
     compactPolicy: policies.includes('compact'),
     restoreId: config.get('sluice.restore.id') || undefined,
+    delaysDelivery: config.get('sluice.delayed.delivery.enable'),
     compression: compressionOf(config),
     timestampType: config.get('message.timestamp.type'),
     timestampBeforeMaxMs: config.get('message.timestamp.before.max.ms'),

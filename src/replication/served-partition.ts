@@ -22,6 +22,8 @@ export interface ServedPartition extends TopicPartition {
   /** The first offset of an open transaction, or the high watermark. `read_committed` consumers read the records below it. */
   readonly lastStableOffset: Offset;
   readonly traffic: ClientTraffic;
+  /** Whether the topic has `sluice.delayed.delivery.enable`. Share partitions then skip what `passedOverIn` returns. */
+  readonly delaysDelivery: boolean;
 
   /**
    * Checks the batches and assigns their offsets before it returns, so records are in the order of the calls. With

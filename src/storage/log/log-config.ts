@@ -26,6 +26,8 @@ export interface LogConfig {
   readonly compactPolicy: boolean;
   /** The backup from which the log is being restored. Retention waits meanwhile. */
   readonly restoreId?: string | undefined;
+  /** Whether records can have a delivery time. Retention keeps those that wait. */
+  readonly delaysDelivery?: boolean;
   /** `producer` keeps the producer's codec. Otherwise batches with another codec are recompressed. */
   readonly compression: 'producer' | { readonly codec: number; readonly level?: number };
   readonly timestampType: 'CreateTime' | 'LogAppendTime';

@@ -1,0 +1,66 @@
+/**
+ * Which records of a topic with delayed delivery wait for their time. Share partitions pass over them, whatever the time is,
+ * and deliver the copy that the leader appends when it has come. The bytes of a batch alone decide, so a share partition
+ * needs no index and does not wait for one.
+ */
+import type { Offset, Timestamp } from '../../base/units.ts';
+import * as batch from '../../records/batch.ts';
+import { CorruptRecords } from '../../records/corrupt-records.ts';
+import { deliveryTimeOf } from '../../records/delivery-time.ts';
+import { openRecords } from '../../records/reader.ts';
+import type { RecordCursor } from '../../records/record-cursor.ts';
+
+/**
+ * Without a producer id, the sequence number of a batch has no meaning. This one marks the leader's copies, and the leader
+ * refuses it from clients.
+ */
+export const COPIES_SEQUENCE = 0x534c4459;
+
+export interface PassedOver {
+  readonly firstOffset: Offset;
+  lastOffset: Offset;
+}
+
+export function holdsCopies(bytes: Buffer, at: number): boolean {
+  return batch.baseSequence(bytes, at) === COPIES_SEQUENCE && batch.producerId(bytes, at) === batch.NO_PRODUCER_ID;
+}
+
+/** False if the header of the batch shows that none of its records is passed over. */
+export function mayHoldDelayed(bytes: Buffer, at: number): boolean {
+  return !batch.isControl(batch.attributes(bytes, at)) && !holdsCopies(bytes, at);
+}
+
+/** The ascending ranges of the whole batch at `at` that share groups never deliver. Only for topics with delayed delivery. */
+export function passedOverIn(bytes: Buffer, at: number): PassedOver[] {
+  const ranges: PassedOver[] = [];
+  forEachDelayed(bytes, at, ({ offset }) => {
+    const last = ranges.at(-1);
+    if (last?.lastOffset === offset - 1) last.lastOffset = offset;
+    else ranges.push({ firstOffset: offset, lastOffset: offset });
+  });
+  return ranges;
+}
+
+/**
+ * Visits the records with a valid delivery time. Records from before the topic had the option were not checked: those with
+ * a malformed time, and those from the first corrupt one on, count as ordinary records.
+ */
+export function forEachDelayed(
+  bytes: Buffer,
+  at: number,
+  visit: (cursor: RecordCursor, dueMs: Timestamp) => void,
+): void {
+  if (!mayHoldDelayed(bytes, at)) return;
+  try {
+    const cursor = openRecords(bytes, at);
+    const lastOffset = batch.lastOffset(bytes, at);
+    let previous = batch.baseOffset(bytes, at) - 1;
+    while (cursor.next() && cursor.offset > previous && cursor.offset <= lastOffset) {
+      previous = cursor.offset;
+      const dueMs = deliveryTimeOf(cursor);
+      if (dueMs !== undefined && !Number.isNaN(dueMs)) visit(cursor, dueMs);
+    }
+  } catch (error) {
+    if (!(error instanceof CorruptRecords)) throw error;
+  }
+}
