@@ -12,6 +12,7 @@ import { networkOptions } from '../src/config/options/network.ts';
 import { replicationOptions } from '../src/config/options/replication.ts';
 import { saslOptions } from '../src/config/options/sasl.ts';
 import { serverOptions } from '../src/config/options/server.ts';
+import { shareGroupOptions } from '../src/config/options/share-groups.ts';
 import { tlsOptions } from '../src/config/options/tls.ts';
 import { zooKeeperTlsOptions } from '../src/config/options/zookeeper-tls.ts';
 import { topicOptions, topicSynonyms } from '../src/config/topic-options.ts';
@@ -29,6 +30,7 @@ const SECTIONS: readonly (readonly [string, Readonly<Record<string, Option>>])[]
   ['Replication', replicationOptions],
   ['Balancer', balancerOptions],
   ['Groups and transactions', coordinationOptions],
+  ['Share groups', shareGroupOptions],
 ];
 
 /** The options declare Kafka's defaults, but `sluice start` replaces these, so the tables show what it uses. */

@@ -10,6 +10,7 @@ import { oauthBearerOptions } from './options/oauth-bearer.ts';
 import { replicationOptions } from './options/replication.ts';
 import { saslOptions } from './options/sasl.ts';
 import { serverOptions } from './options/server.ts';
+import { shareGroupOptions } from './options/share-groups.ts';
 import { tlsOptions } from './options/tls.ts';
 import { zooKeeperTlsOptions } from './options/zookeeper-tls.ts';
 
@@ -21,6 +22,7 @@ export const brokerOptions = {
   ...replicationOptions,
   ...balancerOptions,
   ...coordinationOptions,
+  ...shareGroupOptions,
   ...saslOptions,
   ...tlsOptions,
   ...delegationTokenOptions,
@@ -121,7 +123,8 @@ export const IGNORED_FAMILIES = [
   { prefix: 'log.remote.', why: TIERED_STORAGE },
   { prefix: 'rlmm.config.', why: TIERED_STORAGE },
   { prefix: 'rsm.config.', why: TIERED_STORAGE },
-  { prefix: 'group.share.', why: SHARE_GROUPS },
+  { prefix: 'group.share.persister.class.name', why: 'Sluice loads no Java classes' },
+  { prefix: 'group.share.dlq.manager.class.name', why: 'Sluice loads no Java classes' },
   { prefix: 'share.', why: SHARE_GROUPS },
   { prefix: 'errors.deadletterqueue.', why: SHARE_GROUPS },
   { prefix: 'group.streams.', why: 'streams groups are not supported yet' },

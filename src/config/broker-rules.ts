@@ -77,6 +77,19 @@ function groupRules(config: BrokerConfig): string[] {
     ['group.consumer.heartbeat.interval.ms', 'group.consumer.max.heartbeat.interval.ms'],
     ['group.consumer.min.assignment.interval.ms', 'group.consumer.assignment.interval.ms'],
     ['group.consumer.assignment.interval.ms', 'group.consumer.max.assignment.interval.ms'],
+    ['group.share.min.session.timeout.ms', 'group.share.session.timeout.ms'],
+    ['group.share.session.timeout.ms', 'group.share.max.session.timeout.ms'],
+    ['group.share.min.heartbeat.interval.ms', 'group.share.heartbeat.interval.ms'],
+    ['group.share.heartbeat.interval.ms', 'group.share.max.heartbeat.interval.ms'],
+    ['group.share.min.assignment.interval.ms', 'group.share.assignment.interval.ms'],
+    ['group.share.assignment.interval.ms', 'group.share.max.assignment.interval.ms'],
+    ['group.share.min.record.lock.duration.ms', 'group.share.record.lock.duration.ms'],
+    ['group.share.record.lock.duration.ms', 'group.share.max.record.lock.duration.ms'],
+    ['group.share.min.delivery.count.limit', 'group.share.delivery.count.limit'],
+    ['group.share.delivery.count.limit', 'group.share.max.delivery.count.limit'],
+    ['group.share.min.partition.max.record.locks', 'group.share.partition.max.record.locks'],
+    ['group.share.partition.max.record.locks', 'group.share.max.partition.max.record.locks'],
+    ['group.share.max.size', 'group.share.max.share.sessions'],
   ] as const;
   for (const [lower, upper] of ordered) {
     if (config.get(lower) > config.get(upper)) lines.push(above(lower, config.get(lower), upper, config.get(upper)));

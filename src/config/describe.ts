@@ -3,6 +3,7 @@ import type { BrokerConfig } from './broker-config.ts';
 import { brokerOptionNames, brokerOptions, brokerSynonyms, findBrokerOption } from './broker-options.ts';
 import { clientMetricsOptions } from './client-metrics-config.ts';
 import {
+  findPlainGroupOption,
   groupConfigValue,
   groupOptionNames,
   groupOptions,
@@ -90,7 +91,7 @@ export function describeGroupConfigs(
   options: DescribeOptions = {},
 ): ConfigEntry[] {
   return groupOptionNames.filter(wantedNames(options)).map((name) => {
-    if (!isGroupOption(name)) return unservedEntry(name, overrides.get(name), options);
+    if (!isGroupOption(name)) return plainEntry(name, overrides.get(name), options);
     const { synonym } = groupOptions[name];
     const value = String(groupConfigValue(broker, overrides, name));
     const list = brokerSynonymList(broker, synonym, false);
@@ -99,9 +100,9 @@ export function describeGroupConfigs(
   });
 }
 
-/** A config for group types that are not supported: its own value or Kafka's default. */
-function unservedEntry(name: string, own: string | undefined, options: DescribeOptions): ConfigEntry {
-  const { option, synonym } = unservedGroupOption(name)!;
+/** A group config that does not depend on the broker: its own value or the default. */
+function plainEntry(name: string, own: string | undefined, options: DescribeOptions): ConfigEntry {
+  const { option, synonym } = unservedGroupOption(name) ?? { option: findPlainGroupOption(name)!, synonym: undefined };
   const standard = { name: synonym ?? name, value: option.default, source: CONFIG_SOURCE.DEFAULT };
   const synonyms =
     own === undefined

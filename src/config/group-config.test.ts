@@ -29,7 +29,7 @@ test('errors in group configs describe what is allowed', () => {
   assert.match(problem({ 'no.such': '1' })!, /unknown group config/);
 });
 
-test("configs of unsupported group types are stored within Kafka's limits", () => {
+test("configs of share and streams groups are stored within Kafka's limits", () => {
   const problem = (name: string, value: string): string | undefined =>
     validateGroupConfigs(broker, new Map([[name, value]]));
   for (const [name, value] of [
@@ -48,7 +48,7 @@ test("configs of unsupported group types are stored within Kafka's limits", () =
     ['share.renew.acknowledge.enable', 'maybe'],
     ['streams.num.standby.replicas', '3'],
   ] as const) {
-    assert.match(problem(name, value)!, /not allowed; allowed: /, name);
+    assert.match(problem(name, value)!, /allowed: /, name);
   }
   const own = new Map([['streams.num.standby.replicas', '2']]);
   const [described] = describeGroupConfigs(broker, own, { includeSynonyms: true, names: [...own.keys()] });

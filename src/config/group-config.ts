@@ -1,16 +1,17 @@
 /** Configs of a group. Its own values override those of the broker, within limits that the broker sets. */
 import type { BrokerConfig } from './broker-config.ts';
-import { type BrokerOptionName, brokerOptions } from './broker-options.ts';
-import { bool, int, list, type Option, parseValue, string } from './option.ts';
+import { type BrokerOptionName, type BrokerOptionValue, brokerOptions } from './broker-options.ts';
+import { parseOffsetReset } from './offset-reset.ts';
+import { bool, int, list, type Option, parseValue, string, type ValueOf } from './option.ts';
 
 interface GroupOption {
   /** The broker option with the default. */
-  readonly synonym: MillisecondOption;
-  readonly min: MillisecondOption;
-  readonly max: MillisecondOption;
+  readonly synonym: NumberOptionName;
+  readonly min: NumberOptionName;
+  readonly max: NumberOptionName;
 }
 
-type MillisecondOption = Extract<BrokerOptionName, `group.consumer.${string}.ms`>;
+type NumberOptionName = { [N in BrokerOptionName]: BrokerOptionValue<N> extends number ? N : never }[BrokerOptionName];
 
 export const groupOptions = {
   'consumer.session.timeout.ms': {
@@ -28,7 +29,69 @@ export const groupOptions = {
     min: 'group.consumer.min.assignment.interval.ms',
     max: 'group.consumer.max.assignment.interval.ms',
   },
+  'share.session.timeout.ms': {
+    synonym: 'group.share.session.timeout.ms',
+    min: 'group.share.min.session.timeout.ms',
+    max: 'group.share.max.session.timeout.ms',
+  },
+  'share.heartbeat.interval.ms': {
+    synonym: 'group.share.heartbeat.interval.ms',
+    min: 'group.share.min.heartbeat.interval.ms',
+    max: 'group.share.max.heartbeat.interval.ms',
+  },
+  'share.assignment.interval.ms': {
+    synonym: 'group.share.assignment.interval.ms',
+    min: 'group.share.min.assignment.interval.ms',
+    max: 'group.share.max.assignment.interval.ms',
+  },
+  'share.record.lock.duration.ms': {
+    synonym: 'group.share.record.lock.duration.ms',
+    min: 'group.share.min.record.lock.duration.ms',
+    max: 'group.share.max.record.lock.duration.ms',
+  },
+  'share.delivery.count.limit': {
+    synonym: 'group.share.delivery.count.limit',
+    min: 'group.share.min.delivery.count.limit',
+    max: 'group.share.max.delivery.count.limit',
+  },
+  'share.partition.max.record.locks': {
+    synonym: 'group.share.partition.max.record.locks',
+    min: 'group.share.min.partition.max.record.locks',
+    max: 'group.share.max.partition.max.record.locks',
+  },
 } as const satisfies Readonly<Record<string, GroupOption>>;
+
+/** Configs whose default and limits do not depend on the broker. */
+export const plainGroupOptions = {
+  'share.auto.offset.reset': string(
+    {
+      default: 'latest',
+      check: {
+        accepts: (text) => parseOffsetReset(text) !== undefined,
+        allowed: 'latest, earliest, by_duration:<ISO 8601>',
+      },
+    },
+    'Where a new group starts to read.',
+  ),
+  'share.isolation.level': string(
+    { default: 'read_uncommitted', allowed: ['read_committed', 'read_uncommitted'] },
+    'Whether records of open and aborted transactions are delivered.',
+  ),
+  'share.renew.acknowledge.enable': bool({ default: true }, 'Whether members can renew the lock of a record.'),
+  'errors.deadletterqueue.topic.name': string(
+    {
+      default: '',
+      check: { accepts: (text) => !text.startsWith('__'), allowed: 'a name that does not begin with __' },
+    },
+    'Topic for records that the group cannot process.',
+  ),
+  'errors.deadletterqueue.copy.record.enable': bool(
+    { default: false },
+    'Whether that topic gets a copy of the record, or only its topic, partition and offset.',
+  ),
+} as const;
+
+type PlainGroupOptionName = keyof typeof plainGroupOptions;
 
 /** A config for group types that are not supported. */
 interface UnservedOption {
@@ -48,52 +111,10 @@ const uniqueTags = {
 const unserved = (option: Option, synonym?: string): UnservedOption => ({ option, synonym });
 
 /**
- * Configs of share and streams groups. They have no effect, but are validated with Kafka's default limits and stored,
+ * Configs of streams groups. They have no effect, but are validated with Kafka's default limits and stored,
  * for brokers that support these groups.
  */
 const unservedOptions: Readonly<Record<string, UnservedOption>> = {
-  'share.session.timeout.ms': unserved(
-    int({ default: 45_000, min: 45_000, max: 60_000 }, 'Time without a heartbeat after which a member is removed.'),
-    'group.share.session.timeout.ms',
-  ),
-  'share.heartbeat.interval.ms': unserved(
-    int({ default: 5000, min: 5000, max: 15_000 }, 'Interval at which members send heartbeats.'),
-    'group.share.heartbeat.interval.ms',
-  ),
-  'share.record.lock.duration.ms': unserved(
-    int(
-      { default: 30_000, min: 15_000, max: 60_000 },
-      'How long a record is locked for the member that has acquired it.',
-    ),
-    'group.share.record.lock.duration.ms',
-  ),
-  'share.delivery.count.limit': unserved(
-    int({ default: 5, min: 2, max: 10 }, 'Maximum number of times that a record is delivered.'),
-    'group.share.delivery.count.limit',
-  ),
-  'share.partition.max.record.locks': unserved(
-    int({ default: 2000, min: 100, max: 4000 }, 'Maximum number of locked records in a partition.'),
-    'group.share.partition.max.record.locks',
-  ),
-  'share.auto.offset.reset': unserved(
-    string(
-      { default: 'latest', check: { accepts: isResetStrategy, allowed: 'latest, earliest, by_duration:<ISO 8601>' } },
-      'Where a new group starts to read.',
-    ),
-  ),
-  'share.isolation.level': unserved(
-    string(
-      { default: 'read_uncommitted', allowed: ['read_committed', 'read_uncommitted'] },
-      'Whether records of open and aborted transactions are delivered.',
-    ),
-  ),
-  'share.renew.acknowledge.enable': unserved(
-    bool({ default: true }, 'Whether members can renew the lock of a record.'),
-  ),
-  'share.assignment.interval.ms': unserved(
-    int({ default: 1000, min: 0, max: 15_000 }, 'Minimum time between two assignments.'),
-    'group.share.assignment.interval.ms',
-  ),
   'streams.session.timeout.ms': unserved(
     int({ default: 45_000, min: 45_000, max: 60_000 }, 'Time without a heartbeat after which a member is removed.'),
     'group.streams.session.timeout.ms',
@@ -125,31 +146,36 @@ const unservedOptions: Readonly<Record<string, UnservedOption>> = {
     ),
     'group.streams.rack.aware.assignment.tags',
   ),
-  'errors.deadletterqueue.topic.name': unserved(
-    string(
-      {
-        default: '',
-        check: { accepts: (text) => !text.startsWith('__'), allowed: 'a name that does not begin with __' },
-      },
-      'Topic for records that the group cannot process.',
-    ),
-  ),
-  'errors.deadletterqueue.copy.record.enable': unserved(
-    bool({ default: false }, 'Whether that topic gets a copy of the record, or only its topic, partition and offset.'),
-  ),
 };
-
-function isResetStrategy(text: string): boolean {
-  return /^(latest|earliest|by_duration:P(?=.)(\d+D)?(T(?=.)(\d+H)?(\d+M)?(\d+(\.\d{1,9})?S)?)?)$/.test(text);
-}
 
 export type GroupOptionName = keyof typeof groupOptions;
 const servedOptionNames = Object.keys(groupOptions) as GroupOptionName[];
-export const groupOptionNames: readonly string[] = [...servedOptionNames, ...Object.keys(unservedOptions)];
+export const groupOptionNames: readonly string[] = [
+  ...servedOptionNames,
+  ...Object.keys(plainGroupOptions),
+  ...Object.keys(unservedOptions),
+];
 
 /** Returns the declaration of a config that is stored without effect. */
 export function unservedGroupOption(name: string): UnservedOption | undefined {
   return Object.hasOwn(unservedOptions, name) ? unservedOptions[name] : undefined;
+}
+
+/** Returns the declaration of a config that does not depend on the broker. */
+export function findPlainGroupOption(name: string): Option | undefined {
+  return Object.hasOwn(plainGroupOptions, name) ? plainGroupOptions[name as PlainGroupOptionName] : undefined;
+}
+
+/** Returns the group's own value, or the default. So does a value that only another kind of broker accepts. */
+export function plainGroupValue<N extends PlainGroupOptionName>(
+  own: ReadonlyMap<string, string>,
+  name: N,
+): ValueOf<(typeof plainGroupOptions)[N]> {
+  const option: Option = plainGroupOptions[name];
+  const text = own.get(name);
+  let parsed = text === undefined ? undefined : parseValue(option, text);
+  if (!parsed?.ok && option.default !== null) parsed = parseValue(option, option.default);
+  return (parsed?.ok ? parsed.value : null) as ValueOf<(typeof plainGroupOptions)[N]>;
 }
 
 export function isGroupOption(name: string): name is GroupOptionName {
@@ -172,27 +198,31 @@ export function groupConfigValue(
 export function validateGroupConfigs(broker: BrokerConfig, values: ReadonlyMap<string, string>): string | undefined {
   for (const [name, value] of values) {
     if (!isGroupOption(name)) {
-      const problem = unservedProblem(name, value);
+      const problem = plainProblem(name, value);
       if (problem !== undefined) return problem;
       continue;
     }
     const { synonym, min, max } = groupOptions[name];
-    const parsed = parseValue(brokerOptions[synonym], value);
+    // The range of the default does not limit a group.
+    const parsed = parseValue({ ...brokerOptions[synonym], min: undefined, max: undefined }, value);
     if (!parsed.ok) return `${name}=${value}: not allowed; allowed: ${parsed.allowed}`;
     const [least, most] = [broker.get(min), broker.get(max)];
     const number = Number(value);
     if (number < least) return `${name}=${value}: allowed: at least ${min}, which is ${least}`;
     if (number > most) return `${name}=${value}: allowed: at most ${max}, which is ${most}`;
   }
-  const sessionMs = groupConfigValue(broker, values, 'consumer.session.timeout.ms');
-  const heartbeatMs = groupConfigValue(broker, values, 'consumer.heartbeat.interval.ms');
-  if (sessionMs > heartbeatMs) return undefined;
-  return `consumer.session.timeout.ms=${sessionMs}: allowed: more than consumer.heartbeat.interval.ms, which is ${heartbeatMs}`;
+  for (const type of ['consumer', 'share'] as const) {
+    const sessionMs = groupConfigValue(broker, values, `${type}.session.timeout.ms`);
+    const heartbeatMs = groupConfigValue(broker, values, `${type}.heartbeat.interval.ms`);
+    if (sessionMs > heartbeatMs) continue;
+    return `${type}.session.timeout.ms=${sessionMs}: allowed: more than ${type}.heartbeat.interval.ms, which is ${heartbeatMs}`;
+  }
+  return undefined;
 }
 
-function unservedProblem(name: string, value: string): string | undefined {
-  const known = unservedGroupOption(name);
+function plainProblem(name: string, value: string): string | undefined {
+  const known = findPlainGroupOption(name) ?? unservedGroupOption(name)?.option;
   if (known === undefined) return `${name}: unknown group config; allowed: ${groupOptionNames.join(', ')}`;
-  const parsed = parseValue(known.option, value);
+  const parsed = parseValue(known, value);
   return parsed.ok ? undefined : `${name}=${value}: not allowed; allowed: ${parsed.allowed}`;
 }

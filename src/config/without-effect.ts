@@ -6,7 +6,7 @@ import { type TopicOptionName, topicOptions } from './topic-options.ts';
 
 /** The reason as a clause after "because". Undefined if the config has an effect or is unknown. */
 export function whyWithoutEffect(type: 'topic' | 'broker' | 'group', name: string): string | undefined {
-  if (type === 'group') return unservedGroupOption(name) && 'share groups and streams groups are not supported yet';
+  if (type === 'group') return unservedGroupOption(name) && 'streams groups are not supported yet';
   const effect = (type === 'broker' ? findBrokerOption(name) : findTopicOption(name))?.effect;
   // The accepted values of a refused option all describe what the broker does anyway.
   return effect === undefined || effect.kind === 'honoured' ? undefined : effect.why;

@@ -87,9 +87,9 @@ test('metadata.version is not downgraded to a level with other records', async (
 
 test('an unsupported feature can be removed but not enabled again', async () => {
   await withCluster(async (cluster) => {
-    const foreign = newRecord('featureLevel', { name: 'share.version', featureLevel: 1 });
+    const foreign = newRecord('featureLevel', { name: 'future.version', featureLevel: 1 });
     await cluster.quorum.append([foreign]);
-    const feature = 'share.version';
+    const feature = 'future.version';
     assert.equal(await updateFeature(cluster, { feature, level: 0, upgradeType: SAFE_DOWNGRADE }), ErrorCode.NONE);
     assert.equal(cluster.quorum.image().features.has(feature), false);
     assert.equal(await updateFeature(cluster, { feature, level: 1 }), ErrorCode.INVALID_UPDATE_VERSION);

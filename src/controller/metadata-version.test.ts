@@ -208,9 +208,9 @@ test('metadata.version is not raised above what a registered controller supports
 });
 
 test('a broker registers with kraft.version, and lets an operator disable a feature that only Kafka has', () => {
-  const before = after(emptyAt(29), [featureLevel('share.version', 1)]);
+  const before = after(emptyAt(29), [featureLevel('future.version', 1)]);
   const image = after(before, registerBroker(before, registrationOf(before, 1), config).records);
   const kraft = image.brokers.get(1)?.features.find(({ name }) => name === 'kraft.version');
   assert.deepEqual([kraft?.minSupportedVersion, kraft?.maxSupportedVersion], [0, 1]);
-  assert.equal(update(image, { 'share.version': 0 }, SAFE_DOWNGRADE), null);
+  assert.equal(update(image, { 'future.version': 0 }, SAFE_DOWNGRADE), null);
 });

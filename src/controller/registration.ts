@@ -16,6 +16,10 @@ import {
   METADATA_VERSION_LEVEL,
   type MetadataRecord,
   newRecord,
+  SHARE_VERSION_FEATURE,
+  SHARE_VERSION_LEVEL,
+  STREAMS_VERSION_FEATURE,
+  STREAMS_VERSION_LEVEL,
   TRANSACTION_VERSION_FEATURE,
   TRANSACTION_VERSION_LEVEL,
 } from '../metadata/records.ts';
@@ -43,6 +47,8 @@ export const OWN_FEATURES = [
     minSupportedVersion: MIN_METADATA_VERSION_LEVEL,
     maxSupportedVersion: METADATA_VERSION_LEVEL,
   },
+  { name: SHARE_VERSION_FEATURE, minSupportedVersion: 0, maxSupportedVersion: SHARE_VERSION_LEVEL },
+  { name: STREAMS_VERSION_FEATURE, minSupportedVersion: 0, maxSupportedVersion: STREAMS_VERSION_LEVEL },
   { name: TRANSACTION_VERSION_FEATURE, minSupportedVersion: 0, maxSupportedVersion: TRANSACTION_VERSION_LEVEL },
 ];
 

@@ -74,6 +74,12 @@ export const METADATA_VERSION_FEATURE = 'metadata.version';
 /** Level 1: the broker-driven protocol of consumer groups (KIP-848). */
 export const GROUP_VERSION_LEVEL = 1;
 export const GROUP_VERSION_FEATURE = 'group.version';
+/** Level 1: share groups (KIP-932). Level 2: their dead letters (KIP-1191). */
+export const SHARE_VERSION_LEVEL = 2;
+export const SHARE_VERSION_FEATURE = 'share.version';
+/** Level 1: streams groups (KIP-1071). */
+export const STREAMS_VERSION_LEVEL = 1;
+export const STREAMS_VERSION_FEATURE = 'streams.version';
 /** Level 2: producers get a new epoch with each transaction (KIP-890). */
 export const TRANSACTION_VERSION_LEVEL = 2;
 export const TRANSACTION_VERSION_FEATURE = 'transaction.version';

@@ -126,7 +126,6 @@ describe('the console of three secured brokers', () => {
     for (const [resource, without, effective] of [
       ['topic/ledger', 'local.retention.ms', 'retention.ms'],
       ['broker/2', 'num.io.threads', 'num.partitions'],
-      ['group/any', 'share.session.timeout.ms', 'consumer.session.timeout.ms'],
     ]) {
       const entries = await page.call<ConfigEntry[]>('GET', `/api/configs/${resource}`);
       assert.equal(typeof entries.find(({ name }) => name === without)?.withoutEffect, 'string', without);

@@ -46,9 +46,11 @@ test('a new log starts with an epoch, a leader and the finalized features', asyn
         ['metadata.version', 33],
         ['group.version', 1],
         ['transaction.version', 2],
+        ['share.version', 2],
+        ['streams.version', 1],
       ],
     );
-    assert.deepEqual([quorum.image().offset, quorum.image().epoch], [3, 1]);
+    assert.deepEqual([quorum.image().offset, quorum.image().epoch], [5, 1]);
     await quorum.close();
     const state = JSON.parse(readFileSync(join(logDirectory(directory), 'quorum-state'), 'utf8'));
     assert.deepEqual([state.leaderId, state.leaderEpoch, state.data_version], [1, 1, 0]);

@@ -1,0 +1,36 @@
+/** The effective settings of a share group: its own configs, or else those of the broker. */
+import type { BrokerConfig } from './broker-config.ts';
+import { groupConfigValue, plainGroupValue } from './group-config.ts';
+import { type OffsetReset, parseOffsetReset } from './offset-reset.ts';
+
+export interface ShareGroupSettings {
+  readonly sessionTimeoutMs: number;
+  readonly heartbeatIntervalMs: number;
+  readonly assignmentIntervalMs: number;
+  readonly recordLockDurationMs: number;
+  readonly deliveryCountLimit: number;
+  readonly maxRecordLocks: number;
+  readonly autoOffsetReset: OffsetReset;
+  readonly isReadCommitted: boolean;
+  readonly allowsRenewal: boolean;
+  /** Undefined if the group has none. */
+  readonly deadLetterTopic: string | undefined;
+  readonly copiesDeadLetters: boolean;
+}
+
+/** `own` are the configs of the group. They are parsed on each call. */
+export function shareGroupSettings(broker: BrokerConfig, own: ReadonlyMap<string, string>): ShareGroupSettings {
+  return {
+    sessionTimeoutMs: groupConfigValue(broker, own, 'share.session.timeout.ms'),
+    heartbeatIntervalMs: groupConfigValue(broker, own, 'share.heartbeat.interval.ms'),
+    assignmentIntervalMs: groupConfigValue(broker, own, 'share.assignment.interval.ms'),
+    recordLockDurationMs: groupConfigValue(broker, own, 'share.record.lock.duration.ms'),
+    deliveryCountLimit: groupConfigValue(broker, own, 'share.delivery.count.limit'),
+    maxRecordLocks: groupConfigValue(broker, own, 'share.partition.max.record.locks'),
+    autoOffsetReset: parseOffsetReset(plainGroupValue(own, 'share.auto.offset.reset')) ?? { kind: 'latest' },
+    isReadCommitted: plainGroupValue(own, 'share.isolation.level') === 'read_committed',
+    allowsRenewal: plainGroupValue(own, 'share.renew.acknowledge.enable'),
+    deadLetterTopic: plainGroupValue(own, 'errors.deadletterqueue.topic.name') || undefined,
+    copiesDeadLetters: plainGroupValue(own, 'errors.deadletterqueue.copy.record.enable'),
+  };
+}
