@@ -130,6 +130,11 @@ export function applyBitnamiTls(settings: ContainerSettings, { values }: Bitnami
   settings.setDefault('ssl.truststore.password', password, origin);
 }
 
+/** Whoever sets such a variable expects encryption or certificates of clients. */
+export function ignoreBitnamiTls(settings: ContainerSettings, { values }: BitnamiVariables, reason: string): void {
+  for (const variable of values.keys()) if (variable.startsWith('KAFKA_TLS_')) settings.ignored.set(variable, reason);
+}
+
 function applySasl(
   settings: ContainerSettings,
   variables: BitnamiVariables,

@@ -162,6 +162,17 @@ test("a stray variable of Bitnami's image does not change the TLS of the other i
   assert.equal(config.get('ssl.client.auth'), 'none');
 });
 
+test("Bitnami's variables for TLS get a warning if they have no effect", () => {
+  const files = { root, fileSystem: disk, isVolumeRoot: () => false };
+  const reason = (environment: Variables) =>
+    containerSources(
+      { environment: { ...environment, KAFKA_TLS_CLIENT_AUTH: 'required' } },
+      files,
+    ).container!.ignored.get('KAFKA_TLS_CLIENT_AUTH');
+  assert.equal(reason({}), 'no listener has TLS');
+  assert.match(reason({ ...TLS, KAFKA_SSL_KEYSTORE_FILENAME: 'a' })!, /only the options ssl/);
+});
+
 test('the initial controllers become the voters', () => {
   const config = load({
     KAFKA_CFG_LISTENERS: 'PLAINTEXT://:1,C://:2',

@@ -7,7 +7,7 @@ import { optionForVariable, spelledName } from '../environment.ts';
 import { listenersAt } from '../listeners.ts';
 import type { BrokerConfigSources } from '../load-broker-config.ts';
 import { parseProperties } from '../properties-file.ts';
-import { applyBitnami, applyBitnamiTls, bitnamiOptionName, takeBitnamiVariables } from './bitnami.ts';
+import { applyBitnami, applyBitnamiTls, bitnamiOptionName, ignoreBitnamiTls, takeBitnamiVariables } from './bitnami.ts';
 import { dropFulfilledOptions, reasonToIgnore } from './ignored-options.ts';
 import { takeInitialTopics } from './initial-topics.ts';
 import { type ContainerFiles, ContainerSettings } from './settings.ts';
@@ -43,7 +43,11 @@ export function containerSources(sources: BrokerConfigSources, files: ContainerF
   applyListeners(settings);
   applyStores(settings, stores);
   // Files for the other images often have a stray variable of Bitnami's, which must not change how they use TLS.
-  if (bitnami !== undefined && stores.length === 0 && settings.hasTls()) applyBitnamiTls(settings, bitnami);
+  if (bitnami !== undefined) {
+    if (!settings.hasTls()) ignoreBitnamiTls(settings, bitnami, 'no listener has TLS');
+    else if (stores.length === 0) applyBitnamiTls(settings, bitnami);
+    else ignoreBitnamiTls(settings, bitnami, `with ${stores[0]!.variable}, only the options ssl.* apply`);
+  }
   const javaOptions = bitnami === undefined ? environment['KAFKA_OPTS'] : applyBitnami(settings, bitnami);
   dropFulfilledOptions(settings);
   // With ZooKeeper, the id is stored there.
