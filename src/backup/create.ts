@@ -10,6 +10,7 @@ import { listTopics } from '../client/admin/topics.ts';
 import { isUnknownTopic } from '../client/errors.ts';
 import { type Isolation, listOffsets } from '../client/list-offsets.ts';
 import type { TopicInfo } from '../client/metadata-cache.ts';
+import { isOutage, OUTAGE_REMEDY } from '../client/silent-brokers.ts';
 import { inChunks, inParallel, type Job, someOf } from './job.ts';
 import {
   backupId,
@@ -24,13 +25,12 @@ import {
   recordFileName,
   recordFilesOf,
   type SavedGroup,
-  type SavedPartition,
   type SavedTopic,
   timeOfBackup,
   UNFINISHED_NAME,
   writeManifest,
 } from './manifest.ts';
-import { PartitionCopy } from './partition-copy.ts';
+import { type CopyPlan, PartitionCopy } from './partition-copy.ts';
 import { describeAll, NO_SETTINGS, ownConfigs, saveGroups, saveSettings } from './save-settings.ts';
 import { verifyFiles } from './verify.ts';
 
@@ -55,9 +55,22 @@ const CHECKPOINT_MS = 30_000;
 const MAX_PLANS = 3;
 
 export async function createBackup(
-  given: Job,
+  job: Job,
   options: CreateOptions,
 ): Promise<{ manifest: Manifest; copiedBytes: number }> {
+  try {
+    return await saveCluster(job, options);
+  } catch (error) {
+    if (!(error instanceof SluiceError) || !isOutage(error)) throw error;
+    throw new SluiceError(error.code, `no backup was made: ${error.message}`, {
+      cause: error,
+      retriable: error.retriable,
+      remedy: `${OUTAGE_REMEDY} The next backup uses what this one has copied.`,
+    });
+  }
+}
+
+async function saveCluster(given: Job, options: CreateOptions) {
   const notes = new Set<string>();
   const note = (text: string): void => {
     if (!notes.has(text)) given.note(text);
@@ -72,11 +85,14 @@ export async function createBackup(
   const id = backupId(
     Math.max(cluster.dependencies.clock.wallMs(), newestId === undefined ? 0 : timeOfBackup(newestId) + 1),
   );
-  const earlier = await earlierTopics(job, newestId, options);
+  const last = newestId === undefined ? undefined : await readEarlier(job, manifestName(newestId));
+  const unfinished = await readEarlier(job, UNFINISHED_NAME);
+  await checkLeftOut(job, last, options.topics);
+  const earlier = await earlierTopics(job, options.full ? [] : [last, unfinished], options);
   if (options.topics.length > 0)
     note(`The backup has only these topics and their group offsets: ${someOf(options.topics)}`);
   const settings = options.topics.length > 0 ? NO_SETTINGS : await saveSettings(job);
-  const groups = await saveGroups(job);
+  const groups = await saveGroups(job, last?.groups ?? []);
   const copies = await planCopies(job, options, earlier);
   const base = { id, clusterId: cluster.clusterId, groups: [], notes: [], ...NO_SETTINGS };
   const { topics, copiedBytes } = await copyAll(job, copies, (some) =>
@@ -89,28 +105,44 @@ export async function createBackup(
   return { manifest, copiedBytes };
 }
 
-/** The topics of the last backup or attempt, up to the first file of each partition that is missing or damaged. */
+/** Undefined if the manifest is missing or damaged. */
+async function readEarlier({ store, cluster, note }: Job, name: string): Promise<Manifest | undefined> {
+  const manifest = await readManifest(store, name).catch((error: unknown) => {
+    if (!isDamage(error)) throw error;
+    if (name !== UNFINISHED_NAME) note(`All records are copied again, because ${error.message}`);
+    return undefined;
+  });
+  if (manifest === undefined || manifest.clusterId === cluster.clusterId) return manifest;
+  const message = `${store.location} has backups of cluster ${manifest.clusterId}, and this is cluster ${cluster.clusterId}`;
+  throw new SluiceError('BACKUP_FAILED', message, {
+    remedy: 'Use one directory for each cluster, also after a restore.',
+  });
+}
+
+/** `restore` and `prune` rely on the newest backup, so it must not lose topics unnoticed. */
+async function checkLeftOut(job: Job, last: Manifest | undefined, wanted: readonly string[]): Promise<void> {
+  if (last === undefined) return;
+  const visible = new Set((await listTopics(job.cluster, { signal: job.signal })).map(({ name }) => name));
+  const saved = last.topics.map(({ name }) => name);
+  const leftOut = wanted.length === 0 ? [] : saved.filter((name) => !wanted.includes(name) && visible.has(name));
+  // `findTopics` reports a mistyped name.
+  if (leftOut.length > 0 && wanted.every((name) => visible.has(name))) {
+    const message = `the last backup in ${job.store.location} has topics that --topic leaves out: ${someOf(leftOut)}`;
+    throw new SluiceError('BACKUP_FAILED', message, { remedy: 'Use one directory for each selection of topics.' });
+  }
+  const gone = saved.filter((name) => !visible.has(name));
+  if (gone.length > 0)
+    job.note(`These topics are in backup ${last.id}, but are now deleted or hidden from this user: ${someOf(gone)}`);
+}
+
+/** The topics of the manifests, up to the first file of each partition that is missing or damaged. Later manifests win. */
 async function earlierTopics(
   job: Job,
-  newestId: string | undefined,
+  manifests: readonly (Manifest | undefined)[],
   options: CreateOptions,
 ): Promise<Map<string, SavedTopic>> {
-  const { store, cluster } = job;
-  const topics = new Map<string, SavedTopic>();
-  for (const name of [...(newestId === undefined ? [] : [manifestName(newestId)]), UNFINISHED_NAME]) {
-    const manifest = await readManifest(store, name).catch((error: unknown) => {
-      if (!isDamage(error)) throw error;
-      if (name !== UNFINISHED_NAME) job.note(`All records are copied again, because ${error.message}`);
-    });
-    if (manifest === undefined) continue;
-    if (manifest.clusterId !== cluster.clusterId) {
-      const message = `${store.location} has backups of cluster ${manifest.clusterId}, and this is cluster ${cluster.clusterId}`;
-      throw new SluiceError('BACKUP_FAILED', message, {
-        remedy: 'Use one directory for each cluster, also after a restore.',
-      });
-    }
-    if (!options.full) for (const topic of manifest.topics) topics.set(topic.name, topic);
-  }
+  const { store } = job;
+  const topics = new Map(manifests.flatMap((each) => each?.topics ?? []).map((topic) => [topic.name, topic]));
   const files = recordFilesOf([...topics.values()]);
   const sizes = await store.list(RECORDS_FOLDER);
   const doubted = options.verify ? files : files.filter(([name, { bytes }]) => sizes.get(name) !== bytes);
@@ -157,7 +189,8 @@ async function planCopies(
             topicId: topic.id,
             partition,
             ...log,
-            earlier: usable[partition],
+            isCompacted: isCompacted(topic),
+            ...usable[partition],
           });
         });
         return { ...topic, partitions };
@@ -201,20 +234,25 @@ function usablePartitions(
   job: Job,
   topic: Topic,
   earlier: SavedTopic | undefined,
-): readonly (SavedPartition | undefined)[] {
+): readonly Pick<CopyPlan, 'earlier' | 'earlierUsableUntil'>[] {
   // Without an id, a topic cannot be told from an earlier one with its name.
   if (earlier === undefined || topic.id === ZERO_UUID) return [];
   if (earlier.id !== topic.id) {
     job.note(`Topic ${topic.name} was deleted and created again. This backup has only the new one.`);
     return [];
   }
-  const compacted = [earlier, topic]
-    .map((each) => each.effectiveConfigs)
-    .filter((each) => each['cleanup.policy']?.includes('compact'));
+  const compacted = [earlier, topic].filter(isCompacted).map((each) => each.effectiveConfigs);
   // After this time compaction removes tombstones and markers. Without them, deleted keys and aborted records would come back.
   const maxAgeMs = Math.min(...compacted.map((each) => Number(each['delete.retention.ms'] ?? 0)));
   const nowMs = job.cluster.dependencies.clock.wallMs();
-  return earlier.partitions.map((each) => (nowMs - each.completeAt < maxAgeMs ? each : undefined));
+  return earlier.partitions.map((each) => {
+    const earlierUsableUntil = each.completeAt + maxAgeMs;
+    return nowMs < earlierUsableUntil ? { earlier: each, earlierUsableUntil } : {};
+  });
+}
+
+function isCompacted({ effectiveConfigs }: Pick<SavedTopic, 'effectiveConfigs'>): boolean {
+  return effectiveConfigs['cleanup.policy']?.includes('compact') === true;
 }
 
 /**
@@ -268,7 +306,7 @@ async function copyAll(job: Job, copies: readonly TopicCopy[], checkpoint: (topi
     checkpointMs = clock.monotonicMs();
   };
   const onFetched = (offsets: number, bytes: number): void => {
-    progress.done += offsets;
+    progress.done = Math.min(progress.done + offsets, total);
     progress.bytes += bytes;
     job.onProgress(progress);
     if (clock.monotonicMs() - checkpointMs >= CHECKPOINT_MS) writeCheckpoint();

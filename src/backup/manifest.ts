@@ -79,7 +79,13 @@ export interface SavedCredential {
 }
 
 /** They decide which records a topic keeps, so other defaults in the new cluster must not replace them. */
-export const KEEPING_CONFIGS = ['cleanup.policy', 'retention.ms', 'retention.bytes', 'delete.retention.ms'];
+export const KEEPING_CONFIGS = [
+  'cleanup.policy',
+  'retention.ms',
+  'retention.bytes',
+  'delete.retention.ms',
+  'min.compaction.lag.ms',
+];
 export const RESTORE_ID_CONFIG = 'sluice.restore.id';
 export const RECORDS_FOLDER = 'records';
 /** What an interrupted backup has copied, in the format of a manifest. Only the next backup uses it. */

@@ -22,6 +22,8 @@ const FETCH_WAIT_MS = 500;
 const DIVERGENCE_VERSION = 12;
 /** How often a partition may lose records while it is copied. */
 const MAX_RESTARTS = 20;
+/** How often the producers of a compacted partition may get further ahead of the copy. */
+const MAX_SETBACKS = 5;
 
 export interface CopyPlan extends TopicPartition {
   readonly topicId: Uuid;
@@ -30,9 +32,14 @@ export interface CopyPlan extends TopicPartition {
   /** The present one. */
   readonly leaderEpoch: LeaderEpoch;
   readonly plannedAt: Timestamp;
+  readonly isCompacted: boolean;
   /** The usable part of an earlier backup. */
-  readonly earlier: SavedPartition | undefined;
+  readonly earlier?: SavedPartition;
+  /** From then on, compaction may have removed the tombstones and markers that follow `earlier`. */
+  readonly earlierUsableUntil?: Timestamp;
 }
+
+type FetchListener = (offsets: number, bytes: number) => void;
 
 export class PartitionCopy {
   copiedBytes = 0;
@@ -46,6 +53,8 @@ export class PartitionCopy {
   #pending: Buffer[] = [];
   #pendingFile: Omit<RecordFile, 'sha256'> | undefined;
   #isComplete = false;
+  /** Of the latest fetch. */
+  #highWatermark: Offset = 0;
 
   constructor(job: Job, plan: CopyPlan) {
     this.#job = job;
@@ -81,7 +90,36 @@ export class PartitionCopy {
   }
 
   /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic is deleted meanwhile. */
-  async run(signal: AbortSignal, onFetched: (offsets: number, bytes: number) => void): Promise<void> {
+  async run(signal: AbortSignal, onFetched: FetchListener): Promise<void> {
+    await this.#copy(signal, onFetched);
+    if (this.#job.cluster.dependencies.clock.wallMs() >= (this.#plan.earlierUsableUntil ?? Infinity)) {
+      this.#dropPending();
+      this.#files = [];
+      await this.#copy(signal, onFetched);
+    }
+    if (this.#plan.isCompacted) await this.#catchUp(signal, onFetched);
+    await this.#writeFile();
+    this.#isComplete = true;
+  }
+
+  /**
+   * Compaction may have removed a record before it was copied, because its key has a newer one after the planned end. Only a
+   * copy that reaches the high watermark of its last fetch has all keys.
+   */
+  async #catchUp(signal: AbortSignal, onFetched: FetchListener): Promise<void> {
+    for (let setbacks = 0, earlierLag = Infinity; this.#position < this.#highWatermark; ) {
+      const lag = this.#highWatermark - this.#position;
+      if (lag >= earlierLag && ++setbacks > MAX_SETBACKS) {
+        this.#job.note(`${this.#name} grows faster than it can be copied. Keys that changed meanwhile may be missing.`);
+        return;
+      }
+      earlierLag = lag;
+      this.#endOffset = this.#highWatermark;
+      await this.#copy(signal, onFetched);
+    }
+  }
+
+  async #copy(signal: AbortSignal, onFetched: FetchListener): Promise<void> {
     const last = this.#last;
     // After an election, the log may have other records at the saved offsets, although it has not grown.
     let isChecked =
@@ -89,6 +127,7 @@ export class PartitionCopy {
     for (let restarts = 0; !isChecked || this.#position < this.#endOffset; ) {
       const { remainingOffsets, copiedBytes } = this;
       const response = await this.#fetch(signal);
+      this.#highWatermark = response.highWatermark;
       isChecked =
         response.errorCode === ErrorCode.NONE && response.divergingEpoch.endOffset < 0 && this.#add(response.records);
       if (!isChecked) {
@@ -99,8 +138,6 @@ export class PartitionCopy {
       if ((this.#pendingFile?.bytes ?? 0) >= FILE_BYTES) await this.#writeFile();
       onFetched(remainingOffsets - this.remainingOffsets, this.copiedBytes - copiedBytes);
     }
-    await this.#writeFile();
-    this.#isComplete = true;
   }
 
   /** Reads like a `read_uncommitted` consumer, which gets the markers too. */
@@ -146,7 +183,7 @@ export class PartitionCopy {
   #add(records: Buffer | null): boolean {
     if (records === null) return true;
     let at = 0;
-    while (this.#position < this.#endOffset) {
+    while (this.#position < this.#endOffset || this.#plan.isCompacted) {
       const size = wholeBatchBytes(records, at);
       if (size === PARTIAL) break;
       if (size !== BROKEN && batch.magic(records, at) !== batch.MAGIC_V2) {
@@ -177,8 +214,7 @@ export class PartitionCopy {
     const position = this.#position;
     const requests = (['earliest', 'latest'] as const).map((at) => ({ topic, partition, at }));
     const [start, end] = await listOffsets(this.#job.cluster, requests, { signal });
-    this.#pending = [];
-    this.#pendingFile = undefined;
+    this.#dropPending();
     this.#startOffset = start!.offset;
     if (start!.offset > position) {
       this.#dropDeleted(position);
@@ -187,6 +223,11 @@ export class PartitionCopy {
     this.#job.note(`${this.#name} has lost records that were saved before. This backup has the log as it is now.`);
     this.#files = this.#files.filter(({ endOffset }) => endOffset <= divergingOffset && endOffset > start!.offset);
     this.#endOffset = end!.offset;
+  }
+
+  #dropPending(): void {
+    this.#pending = [];
+    this.#pendingFile = undefined;
   }
 
   #dropDeleted(savedTo: Offset | undefined): void {

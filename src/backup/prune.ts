@@ -1,6 +1,7 @@
 /** Removes old backups, and the files that no other backup needs. */
 
 import { TEMPORARY_SUFFIX } from '../base/directory-store.ts';
+import { SluiceError } from '../base/errors.ts';
 import {
   isDamage,
   isRecordFileName,
@@ -19,7 +20,7 @@ export interface Pruned {
   readonly bytes: number;
 }
 
-/** Keeps the newest `keep` backups. Removes nothing if one of their manifests is damaged. */
+/** Keeps the newest `keep` backups. Removes nothing if one of their manifests is damaged, or the newest lacks a file. */
 export async function pruneBackups(
   store: BackupStore,
   { keep, dryRun }: { readonly keep: number; readonly dryRun: boolean },
@@ -29,6 +30,7 @@ export async function pruneBackups(
   using _lock = await store.lock();
   const ids = await requireBackupIds(store);
   const unused = await store.list(RECORDS_FOLDER);
+  await requireFiles(store, ids.at(-1)!, unused);
   for (const name of [...ids.slice(-keep).map(manifestName), UNFINISHED_NAME]) {
     const manifest = await readManifest(store, name).catch((error: unknown) => {
       if (name !== UNFINISHED_NAME || !isDamage(error)) throw error;
@@ -43,4 +45,18 @@ export async function pruneBackups(
   if (!dryRun)
     for (const name of [...backups.map(manifestName), ...files.map(([file]) => file)]) await store.remove(name);
   return { backups, files: files.length, bytes: files.reduce((sum, [, bytes]) => sum + bytes, 0) };
+}
+
+/** Otherwise an older backup may be the only one that can be restored. */
+async function requireFiles(store: BackupStore, id: string, sizes: ReadonlyMap<string, number>): Promise<void> {
+  const { topics } = await readManifest(store, manifestName(id));
+  const [damaged] = recordFilesOf(topics).find(([name, { bytes }]) => sizes.get(name) !== bytes) ?? [];
+  if (damaged === undefined) return;
+  throw new SluiceError(
+    'BACKUP_DAMAGED',
+    `backup ${id} is damaged: ${damaged} is missing or has another size; nothing was removed`,
+    {
+      remedy: 'Make a new backup first.',
+    },
+  );
 }

@@ -24,6 +24,8 @@ export interface RestoreOptions {
   readonly allowExpired: boolean;
   readonly groups: boolean;
   readonly acls: boolean;
+  /** Whether to restore users, ACLs, quotas and the configs that belong to no topic. Undefined if the user has not decided. */
+  readonly settings?: boolean;
   readonly dryRun: boolean;
 }
 
@@ -32,13 +34,16 @@ export interface Plan {
   readonly manifest: Manifest;
   /** Without those that an interrupted restore has created. */
   readonly newTopics: readonly NewTopic[];
+  /** The names of those. */
+  readonly continuedTopics: readonly string[];
 }
 
 export const MAX_TOPICS_PER_REQUEST = 20;
 
 export async function planRestore(job: Job, backup: Manifest, options: RestoreOptions): Promise<Plan> {
   const selected = selectTopics(backup, options.topics);
-  const existing = new Set((await listTopics(job.cluster, { signal: job.signal })).map(({ name }) => name));
+  const listed = await listTopics(job.cluster, { signal: job.signal });
+  const existing = new Set(listed.filter(({ internal }) => !internal).map(({ name }) => name));
   await checkBrokers(job);
   const foreign = await foreignTopics(
     job,
@@ -64,11 +69,19 @@ export async function planRestore(job: Job, backup: Manifest, options: RestoreOp
     ...backup,
     topics,
     groups,
-    ...(options.topics.length > 0 && NO_SETTINGS),
+    ...((options.topics.length > 0 || options.settings === false) && NO_SETTINGS),
     ...(!options.acls && { acls: [] }),
   };
+  if (options.settings === undefined)
+    checkUnused(
+      manifest,
+      [...existing].filter((name) => !names.has(name)),
+    );
   await checkGroups(job, manifest);
-  await checkAcls(job, manifest);
+  if (options.acls && backup.acls.length > 0) {
+    await checkAccessControl(job);
+    if (manifest.acls.length === 0) job.note('The ACLs of the backup are not restored. Those of the cluster apply.');
+  }
   const newTopics = topics
     .filter(({ name }) => !existing.has(name))
     .map(({ name, partitions, replicationFactor, configs }) => ({
@@ -78,7 +91,7 @@ export async function planRestore(job: Job, backup: Manifest, options: RestoreOp
       configs: { ...configs, [RESTORE_ID_CONFIG]: backup.id },
     }));
   await checkNewTopics(job, newTopics);
-  return { manifest, newTopics };
+  return { manifest, newTopics, continuedTopics: [...names].filter((name) => existing.has(name)) };
 }
 
 function selectTopics({ id, topics }: Manifest, wanted: readonly string[]): readonly SavedTopic[] {
@@ -162,6 +175,18 @@ function checkRetention(topics: readonly SavedTopic[], nowMs: number): void {
   );
 }
 
+/** In a cluster that is in use, old settings can shorten the retention of other topics, and bring back revoked rights. */
+function checkUnused({ configs, credentials, acls, quotas }: Manifest, otherTopics: readonly string[]): void {
+  const kinds = Object.entries({ configs, users: credentials, ACLs: acls, quotas })
+    .filter(([, saved]) => saved.length > 0)
+    .map(([kind]) => kind);
+  if (kinds.length === 0 || otherTopics.length === 0) return;
+  throw cannotRestore(
+    `the backup has settings for the whole cluster (${kinds.join(', ')}), which is in use: it has ${someOf(otherTopics)}`,
+    'Restore only topics and group offsets with --no-settings, or the settings too with --settings.',
+  );
+}
+
 async function checkGroups({ cluster, signal }: Job, { groups }: Manifest): Promise<void> {
   if (groups.length === 0) return;
   const ids = new Set(groups.map(({ id }) => id));
@@ -175,8 +200,7 @@ async function checkGroups({ cluster, signal }: Job, { groups }: Manifest): Prom
   );
 }
 
-async function checkAcls({ cluster, signal }: Job, { acls }: Manifest): Promise<void> {
-  if (acls.length === 0) return;
+async function checkAccessControl({ cluster, signal }: Job): Promise<void> {
   await describeAcls(cluster, { resourceType: 'cluster' }, { signal }).catch((error: unknown) => {
     if (!(error instanceof SluiceError) || error.code !== 'SECURITY_DISABLED') throw error;
     throw cannotRestore(

@@ -10,6 +10,7 @@ import { allOrThrow } from '../client/admin/outcome.ts';
 import { alterQuotas } from '../client/admin/quotas.ts';
 import { createTopics } from '../client/admin/topics.ts';
 import { brokerError } from '../client/errors.ts';
+import { isTopicOption } from '../config/topic-options.ts';
 import { sluiceImportUsers } from '../protocol/apis/sluice-import-users.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { inChunks, inParallel, type Job, someOf } from './job.ts';
@@ -28,7 +29,7 @@ export async function restoreBackup(
   options: RestoreOptions,
 ): Promise<{ manifest: Manifest; copiedBytes: number }> {
   const { cluster, signal } = job;
-  const { manifest, newTopics } = await planRestore(job, backup, options);
+  const { manifest, newTopics, continuedTopics } = await planRestore(job, backup, options);
   const { problems, bytes: total } = await verifyFiles(job, recordFilesOf(manifest.topics));
   if (problems.length > 0) {
     const files = someOf(problems.map(({ file, problem }) => `${file} (${problem})`));
@@ -41,6 +42,7 @@ export async function restoreBackup(
     await restoreConfigs(job, manifest);
     for (const chunk of inChunks(newTopics, MAX_TOPICS_PER_REQUEST))
       allOrThrow(await createTopics(cluster, chunk, { signal }));
+    await changeContinuedTopics(job, continuedTopics, options);
     const copiedBytes = await restoreRecords(job, await preparePartitions(job, manifest), total);
     await restoreGroups(job, manifest);
     await restoreUsers(job, manifest);
@@ -51,7 +53,8 @@ export async function restoreBackup(
     return { manifest, copiedBytes };
   } catch (error) {
     if (!(error instanceof SluiceError)) throw error;
-    const again = `Run the command again with --backup ${backup.id} --skip-existing to continue.`;
+    const settings = options.topics.length === 0 && options.settings === undefined ? ' --settings' : '';
+    const again = `Run the command again with --backup ${backup.id} --skip-existing${settings} to continue.`;
     throw new SluiceError(error.code, error.message, { cause: error, remedy: [error.remedy, again].join(' ').trim() });
   }
 }
@@ -67,6 +70,19 @@ async function restoreConfigs({ cluster, signal, note }: Job, { configs }: Manif
       note(`Config ${key} is not restored: ${outcome.error.message}`);
     }
   }
+}
+
+/** The interrupted restore may have had other options. */
+async function changeContinuedTopics(job: Job, names: readonly string[], options: RestoreOptions): Promise<void> {
+  const { configs: set } = options;
+  const remove = options.resetConfigs.filter(
+    (name) => isTopicOption(name) && name !== RESTORE_ID_CONFIG && !(name in set),
+  );
+  if (Object.keys(set).length + remove.length === 0) return;
+  await alterAll(
+    job,
+    names.map((name) => ({ type: 'topic', name, set, remove })),
+  );
 }
 
 /** Waits until the brokers know the topics, and sets the configs in which their defaults differ from those of the old cluster. */

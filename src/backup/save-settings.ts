@@ -1,6 +1,7 @@
 /** Reads all that a backup contains besides records. What the cluster or the user's rights do not offer becomes a note. */
 import { SluiceError } from '../base/errors.ts';
 import { describeAcls } from '../client/admin/acls.ts';
+import { fromBrokers } from '../client/admin/availability.ts';
 import {
   type ConfigDescription,
   type ConfigResource,
@@ -8,7 +9,7 @@ import {
   describeConfigs,
   listConfigResources,
 } from '../client/admin/configs.ts';
-import { groupOffsets, listGroups } from '../client/admin/groups.ts';
+import { groupOffsets, type ListedGroup, listAvailableGroups } from '../client/admin/groups.ts';
 import { allOrThrow } from '../client/admin/outcome.ts';
 import { describeQuotas } from '../client/admin/quotas.ts';
 import { listUsers } from '../client/admin/scram-users.ts';
@@ -73,8 +74,12 @@ export function ownConfigs(job: Job, { type, name, entries }: ConfigDescription,
 }
 
 async function saveBrokerConfigs(job: Job): Promise<SavedConfigs[]> {
-  const brokers = job.cluster.brokers.map(({ id }) => ({ type: 'broker', name: String(id) }) as const);
-  for (const { name, entries } of await describeAll(job, brokers)) {
+  const ids = job.cluster.brokers.map(({ id }) => id);
+  // These configs are only for a note, so a broker that hangs is no reason to fail.
+  const { results } = await fromBrokers(job.cluster, ids, (id, signal) =>
+    describeAll({ ...job, signal: AbortSignal.any([signal, job.signal]) }, [{ type: 'broker', name: String(id) }]),
+  );
+  for (const { name, entries } of results) {
     const own = entries.filter(({ source }) => source === 'broker').map((entry) => entry.name);
     if (own.length > 0) job.note(`The configs of broker ${name} alone are not saved: ${someOf(own)}`);
   }
@@ -122,13 +127,29 @@ async function saveCredentials({ cluster, signal, note }: Job): Promise<SavedCre
   }));
 }
 
-export async function saveGroups(job: Job): Promise<SavedGroup[]> {
+/** No broker lists the groups whose coordinator is down, so this waits for all coordinators. */
+function listAllGroups({ cluster, signal }: Job): Promise<ListedGroup[]> {
+  return cluster.retrying(signal, async () => {
+    const { results, errors, uncoordinated } = await listAvailableGroups(cluster);
+    if (uncoordinated !== undefined)
+      throw new SluiceError('COORDINATOR_NOT_AVAILABLE', uncoordinated, { retriable: true });
+    if (errors.length > 0) throw errors[0];
+    return results;
+  });
+}
+
+/**
+ * Also asks for the groups of the last backup. A list lacks a group without any sign if its coordinator changes at that moment,
+ * or if the user has lost the right to see it.
+ */
+export async function saveGroups(job: Job, earlier: readonly SavedGroup[]): Promise<SavedGroup[]> {
   const groups: SavedGroup[] = [];
-  const listed = await listGroups(job.cluster, { signal: job.signal });
+  const listed = await listAllGroups(job);
   const shareGroups = listed.filter(({ type }) => type.toLowerCase() === 'share');
   if (shareGroups.length > 0) job.note(`Share groups are not saved: ${someOf(shareGroups.map(({ id }) => id))}`);
-  const others = listed.filter((group) => !shareGroups.includes(group));
-  await inParallel(others, job.signal, async ({ id }, signal) => {
+  const ids = new Set([...listed, ...earlier].map(({ id }) => id));
+  for (const { id } of shareGroups) ids.delete(id);
+  await inParallel([...ids], job.signal, async (id, signal) => {
     const found = await unlessRefused(job, `The offsets of group ${id}`, () =>
       groupOffsets(job.cluster, id, { signal }),
     );

@@ -102,6 +102,46 @@ for (const [title, from, to] of CASES) {
   });
 }
 
+test('a backup outlasts a broker that hangs, and fails if groups or records are unavailable', async (context) => {
+  const root = makeTemporaryDirectory('sluice-backup');
+  context.after(() => rmSync(root, { recursive: true, force: true }));
+  const settings = { 'offsets.topic.num.partitions': '3' };
+  const source = await startCluster({ system: 'sluice', settings });
+  context.after(() => source.close());
+  await source.createTopic({ name: topic, partitions: PARTITIONS.length, replicationFactor: 3 });
+  await using client = new Client({ brokers: source.bootstrap });
+  const admin = client.admin();
+  for (const group of ['a', 'b', 'c']) await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 0n }]);
+  const command = new SluiceCommand({ brokers: source.bootstrap });
+  const create = ['backup', 'create', root];
+  const victim = source.brokers[2]!;
+  victim.suspend();
+  const { groups } = await command.json<{ groups: number }>('backup create', create).finally(() => victim.resume());
+  assert.equal(groups, 3);
+
+  await source.waitUntilInSync('__consumer_offsets', TIMEOUT_MS);
+  const moveTo = async (name: string, replicas: number[]): Promise<void> => {
+    await admin.reassignPartitions([{ topic: name, partition: 0, replicas }]);
+    await source.waitUntil('the move ends', TIMEOUT_MS, async () => (await admin.ongoingReassignments()).length === 0);
+  };
+  const cases = [
+    ['__consumer_offsets', /no backup was made: groups may be missing/],
+    [topic, /no backup was made: orders-0/],
+  ] as const;
+  for (const [name, message] of cases) {
+    await moveTo(name, [victim.id]);
+    await victim.stop();
+    const { code, stderr } = await command.run([...create, '--timeout', '3s']);
+    assert.match(stderr, message);
+    assert.notEqual(code, 0);
+    await source.startBroker(victim);
+    await moveTo(
+      name,
+      source.brokers.map(({ id }) => id),
+    );
+  }
+});
+
 /** Each transaction writes its key to all partitions, and every third one aborts. */
 function startLoad(client: Client) {
   const committed: string[] = [];

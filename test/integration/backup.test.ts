@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { createBackup } from '../../src/backup/create.ts';
 import type { Job } from '../../src/backup/job.ts';
 import { manifestName, readManifest } from '../../src/backup/manifest.ts';
@@ -234,7 +235,9 @@ test('an interrupted backup and an interrupted restore continue, and nobody else
     (await produceTo(target.connection, { topic }, batchOf(['early']))).errorCode,
     ErrorCode.NOT_ENOUGH_REPLICAS,
   );
-  assert.equal((await target.backup('restore', directory)).copiedBytes, copiedBytes);
+  assert.equal((await target.backup('restore', directory, '--config', 'segment.ms=777777')).copiedBytes, copiedBytes);
+  const [continued] = await target.admin.describeConfigs([{ type: 'topic', name: topic, options: ['segment.ms'] }]);
+  assert.equal(continued!.entries[0]!.value, '777777');
   await target.write(topic, 'late');
   assert.deepEqual(await target.offsets(topic), [0, 37]);
 });
@@ -323,6 +326,7 @@ test('damage and mistakes are named before anything changes', async (context) =>
   assert.match((await source.backup('create', directory, '--verify')).notes.join(), /copied again/);
   rmSync(file);
   await target.refuses(restore, /the file is missing/);
+  await source.refuses(['prune', directory, '--keep', '1'], /is missing or has another size; nothing was removed/);
   await source.backup('create', directory);
   await source.backup('verify', directory);
   truncateSync(manifest, 200);
@@ -375,6 +379,7 @@ test('only a super user saves credentials, and restored ACLs do not stop the res
   await assert.rejects(target.admin.describeAcls(), { code: 'CLUSTER_AUTHORIZATION_FAILED' });
   await target.refuses(['restore', directory], /needs Alter on the cluster/);
   await open.refuses(['restore', directory], /no access control/);
+  await open.refuses(['restore', directory, '--topic', topic], /no access control/);
   await open.backup('restore', directory, '--no-acls');
   assert.deepEqual(await open.admin.describeQuotas(), await source.admin.describeQuotas());
   const described = await open.admin.describeConfigs([
@@ -390,6 +395,91 @@ test('only a super user saves credentials, and restored ACLs do not stop the res
     ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
   );
   assert.match((await open.backup('create', temporary())).notes.join(), /super\.users get credentials: .*alice/);
+});
+
+test('a backup has the keys that compaction replaces while it runs', async (context) => {
+  const source = await start(context, { config: { 'log.cleaner.backoff.ms': '10' } });
+  const [target, directory] = [await start(context), temporary()];
+  const configs = { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' };
+  await makeTopic(source.connection, topic, { configs });
+  const write = (key: string, value: string) => {
+    const record = { key: Buffer.from(key), value: Buffer.from(value), timestamp: Date.now() };
+    return produceTo(source.connection, { topic }, batchOf([], { records: [record] }));
+  };
+  await write('a', 'replaced');
+  await write('b', 'kept');
+  const { cluster } = source;
+  const leader = cluster.leader.bind(cluster);
+  let lookUps = 0;
+  cluster.leader = async (...args) => {
+    // The first fetch follows four requests for offsets.
+    if (++lookUps === 5) {
+      await write('a', 'newer');
+      while ((await readAll(source.connection, { topic })).includes('replaced')) {
+        await write('c', 'rolls');
+        await delay(20);
+      }
+    }
+    return leader(...args);
+  };
+  await createBackup(jobFor(cluster, directory), { topics: [], full: false, verify: false });
+  await target.backup('restore', directory);
+  const values = (await readAll(target.connection, { topic })).filter((value) => value !== 'rolls');
+  assert.deepEqual(values, ['kept', 'newer']);
+
+  // The time for which tombstones stay ends during the next backup.
+  await write('d', 'later');
+  const now = cluster.dependencies.clock.wallMs();
+  const onProgress = () => void context.mock.method(cluster.dependencies.clock, 'wallMs', () => now + 86_400_000);
+  const { manifest, copiedBytes } = await createBackup(jobFor(cluster, directory, { onProgress }), {
+    topics: [],
+    full: false,
+    verify: false,
+  }).finally(() => context.mock.reset());
+  assert.ok(copiedBytes > manifest.topics[0]!.partitions[0]!.files.reduce((sum, { bytes }) => sum + bytes, 0));
+});
+
+test('a backup loses no topic or group of the last one unnoticed', async (context) => {
+  const source = await start(context, { config: { ...AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' } });
+  const directory = temporary();
+  for (const name of [topic, 'prices']) await makeTopic(source.connection, name);
+  await source.admin.commitGroupOffsets('billing', [{ topic, partition: 0, offset: 0n }]);
+  await source.backup('create', directory);
+  await source.refuses(['create', directory, '--topic', topic, '--full'], /--topic leaves out: prices/);
+  const rule = {
+    patternType: 'literal',
+    principal: 'User:*',
+    host: '*',
+    operation: 'all',
+    permission: 'deny',
+  } as const;
+  await source.admin.createAcls([
+    { ...rule, resourceType: 'topic', resourceName: 'prices' },
+    { ...rule, resourceType: 'group', resourceName: 'billing' },
+  ]);
+  const notes = (await source.backup('create', directory)).notes.join();
+  assert.match(notes, /now deleted or hidden from this user: prices/);
+  assert.match(notes, /offsets of group billing are not saved/);
+});
+
+test('a cluster that is in use gets old settings only on request', async (context) => {
+  const [{ admin, connection, backup, refuses }, directory] = [await start(context), temporary()];
+  const setRetention = (ms: string) =>
+    admin.alterConfigs([{ type: 'broker', name: '', set: { 'log.retention.ms': ms } }]);
+  const retention = async () => {
+    const [described] = await admin.describeConfigs([{ type: 'topic', name: 'prices', options: ['retention.ms'] }]);
+    return described!.entries[0]!.value;
+  };
+  for (const name of [topic, 'prices']) await makeTopic(connection, name);
+  await setRetention('1000');
+  await backup('create', directory);
+  await setRetention('-1');
+  await admin.deleteTopic(topic);
+  await refuses(['restore', directory, '--skip-existing'], /\(configs\), which is in use: it has prices/);
+  assert.equal((await backup('restore', directory, '--skip-existing', '--no-settings')).topics, 1);
+  assert.equal(await retention(), '-1');
+  await backup('restore', directory, '--skip-existing', '--settings');
+  assert.equal(await retention(), '1000');
 });
 
 test('the commands of docs/backup.md work', async (context) => {

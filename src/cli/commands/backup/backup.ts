@@ -29,6 +29,8 @@ export function addBackupCommand(program: Command): void {
     .option('--allow-expired', 'also if retention will delete restored records at once', false)
     .option('--no-groups', 'restore no group offsets')
     .option('--no-acls', 'restore no ACLs')
+    .option('--settings', 'restore users, ACLs, quotas and configs also into a cluster that has other topics')
+    .option('--no-settings', 'restore only topics and group offsets')
     .option('--dry-run', 'check the backup and the cluster without changing anything', false)
     .addHelpText(
       'after',

@@ -36,6 +36,7 @@ export interface RestoreCommandOptions extends ClientOptions {
   readonly allowExpired: boolean;
   readonly groups: boolean;
   readonly acls: boolean;
+  readonly settings?: boolean;
   readonly dryRun: boolean;
 }
 
