@@ -17,7 +17,15 @@ export interface CoordinatorEntry {
    * Its number in FindCoordinator, and the right that a client needs for it: on the key, or on the cluster. Undefined if
    * clients do not look for this coordinator.
    */
-  readonly lookup?: { readonly keyType: number; readonly operation: Operation; readonly resourceType: ResourceType };
+  readonly lookup?: {
+    readonly keyType: number;
+    readonly operation: Operation;
+    readonly resourceType: ResourceType;
+    /** The first version of FindCoordinator with this key type. */
+    readonly sinceVersion?: number;
+    /** For keys with a structure: the form that selects the partition, or undefined if the key is invalid. */
+    readonly normalizeKey?: (key: string) => string | undefined;
+  };
 }
 
 /** The coordinator of a class, for the handlers of its requests. */

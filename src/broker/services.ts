@@ -4,6 +4,7 @@ import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig, DynamicValues } from '../config/broker-config.ts';
 import type { Controller } from '../controller/controller.ts';
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
+import type { ShareStateClient } from '../coordinator/share/share-state-client.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { Replicas, TopicLookup } from '../replication/replicas.ts';
@@ -56,6 +57,7 @@ export interface BrokerServices {
   readonly coordinators: readonly CoordinatorEntry[];
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
+  readonly shareStates: ShareStateClient;
   readonly transactionVerifier: TransactionVerifier;
   readonly markerWriter: MarkerWriter;
   readonly logs: LogManager;

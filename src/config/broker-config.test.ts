@@ -144,10 +144,9 @@ test('secrets are never shown', () => {
 });
 
 test('options without effect are listed with the reason', () => {
-  const text = 'num.io.threads=4\nnum.partitions=2\nshare.coordinator.threads=1\nremote.log.reader.threads=3\n';
+  const text = 'num.io.threads=4\nnum.partitions=2\nremote.log.reader.threads=3\n';
   assert.deepEqual(loadBrokerConfig(file(text)).withoutEffect(), [
     { name: 'num.io.threads', why: 'Sluice uses an event loop instead of these threads' },
-    { name: 'share.coordinator.threads', why: 'share groups are not supported yet' },
     { name: 'remote.log.reader.threads', why: 'tiered storage is not supported' },
   ]);
 });

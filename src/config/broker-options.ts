@@ -11,6 +11,7 @@ import { replicationOptions } from './options/replication.ts';
 import { saslOptions } from './options/sasl.ts';
 import { serverOptions } from './options/server.ts';
 import { shareGroupOptions } from './options/share-groups.ts';
+import { shareCoordinatorOptions } from './options/share-coordinator.ts';
 import { tlsOptions } from './options/tls.ts';
 import { zooKeeperTlsOptions } from './options/zookeeper-tls.ts';
 
@@ -23,6 +24,7 @@ export const brokerOptions = {
   ...balancerOptions,
   ...coordinationOptions,
   ...shareGroupOptions,
+  ...shareCoordinatorOptions,
   ...saslOptions,
   ...tlsOptions,
   ...delegationTokenOptions,
@@ -125,7 +127,6 @@ export const IGNORED_FAMILIES = [
   { prefix: 'rsm.config.', why: TIERED_STORAGE },
   { prefix: 'group.share.persister.class.name', why: 'Sluice loads no Java classes' },
   { prefix: 'group.share.dlq.manager.class.name', why: 'Sluice loads no Java classes' },
-  { prefix: 'share.', why: SHARE_GROUPS },
   { prefix: 'errors.deadletterqueue.', why: SHARE_GROUPS },
   { prefix: 'group.streams.', why: 'streams groups are not supported yet' },
   { prefix: 'sasl.kerberos.', why: 'Sluice has no Kerberos' },

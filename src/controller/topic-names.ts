@@ -42,17 +42,16 @@ export const INTERNAL_TOPICS = new Map<string, (config: BrokerConfig) => Interna
       },
     }),
   ],
-  // Kafka's defaults of `share.coordinator.state.topic.*`: there are no such options here yet.
   [
     SHARE_GROUP_STATE_TOPIC,
-    () => ({
-      partitions: 50,
-      replicationFactor: 3,
+    (config) => ({
+      partitions: config.get('share.coordinator.state.topic.num.partitions'),
+      replicationFactor: config.get('share.coordinator.state.topic.replication.factor'),
       configs: {
         'cleanup.policy': 'delete',
         'compression.type': 'producer',
-        'segment.bytes': '104857600',
-        'min.insync.replicas': '2',
+        'segment.bytes': String(config.get('share.coordinator.state.topic.segment.bytes')),
+        'min.insync.replicas': String(config.get('share.coordinator.state.topic.min.isr')),
         'retention.ms': '-1',
       },
     }),

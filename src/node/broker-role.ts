@@ -149,6 +149,7 @@ export class BrokerRole {
     const closed = listeners.close({ graceMs: this.#node.config().get('sluice.shutdown.grace.ms') });
     this.#services.servingGate.shut();
     this.#services.controllerGateway.stopRetries();
+    this.#services.shareStates.stopRetries();
     this.#created.replication.failWaits();
     return closed;
   }

@@ -67,7 +67,8 @@ export function createServices(
   const replication = createReplication(context, nodeQuorum, topics, gateway);
   const { replicas } = replication;
   const producerIds = createProducerIds(context, gateway);
-  const coordinators = createCoordinators(context, { quorum, replicas, producerIds });
+  const internalTopics = new InternalTopics({ config }, { createTopics, quorum });
+  const coordinators = createCoordinators(context, { quorum, replicas, producerIds, internalTopics });
   const services: BrokerServices = {
     brokerId,
     clock,
@@ -89,7 +90,7 @@ export function createServices(
     producerIds,
     logs,
     replicas,
-    internalTopics: new InternalTopics({ config }, { createTopics, quorum }),
+    internalTopics,
     ...coordinators,
     transactionVerifier: new TransactionVerifier(
       { brokerId },

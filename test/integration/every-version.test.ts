@@ -48,6 +48,9 @@ const consumerHeartbeat = (parts: Body): Body => ({
   ...parts,
 });
 
+const shareState = (fields: Body): Body[] =>
+  [0, -1].map((partition) => ({ groupId: 'stored', topics: [{ topicId, partitions: [{ partition, ...fields }] }] }));
+
 /** For each API a simple request that succeeds, and requests that cause an error in each part of the response. */
 const REQUESTS: Readonly<Record<string, () => readonly Body[]>> = {
   DescribeQuorum: () => [
@@ -208,6 +211,12 @@ const REQUESTS: Readonly<Record<string, () => readonly Body[]>> = {
     })),
   AddOffsetsToTxn: () => ['t', ''].map((transactionalId) => ({ ...TRANSACTION, transactionalId, groupId: 'g' })),
   EndTxn: () => ['t', ''].map((transactionalId) => ({ ...TRANSACTION, transactionalId, committed: true })),
+  InitializeShareGroupState: () => shareState({ stateEpoch: 1, startOffset: 0 }),
+  ReadShareGroupState: () => shareState({ leaderEpoch: 0 }),
+  WriteShareGroupState: () =>
+    shareState({ stateEpoch: 1, leaderEpoch: 0, startOffset: 1, deliveryCompleteCount: 0, stateBatches: [] }),
+  ReadShareGroupStateSummary: () => shareState({ leaderEpoch: 0 }),
+  DeleteShareGroupState: () => shareState({}),
   WriteTxnMarkers: () =>
     [TOPIC, 'none'].map((name) => ({
       markers: [{ ...TRANSACTION, transactionResult: true, topics: [{ name, partitionIndexes: [0] }] }],

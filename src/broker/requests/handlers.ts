@@ -71,6 +71,13 @@ import {
 } from './handlers/quorum-peers.ts';
 import { handleAddRaftVoter, handleRemoveRaftVoter } from './handlers/raft-voters.ts';
 import { handleSaslAuthenticate, handleSaslHandshake } from './handlers/sasl.ts';
+import {
+  handleDeleteShareGroupState,
+  handleInitializeShareGroupState,
+  handleReadShareGroupState,
+  handleReadShareGroupStateSummary,
+  handleWriteShareGroupState,
+} from './handlers/share-group-state.ts';
 import { handleSluiceMove } from './handlers/sluice-move.ts';
 import { handleSluiceQuery } from './handlers/sluice-query.ts';
 import { handleSluiceReplicate } from './handlers/sluice-replicate.ts';
@@ -108,6 +115,11 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleEndTxn,
   handleWriteTxnMarkers,
   handleTxnOffsetCommit,
+  handleInitializeShareGroupState,
+  handleReadShareGroupState,
+  handleWriteShareGroupState,
+  handleDeleteShareGroupState,
+  handleReadShareGroupStateSummary,
   handleDescribeTransactions,
   handleOffsetForLeaderEpoch,
   handleDescribeConfigs,

@@ -26,6 +26,8 @@ export const LANES = {
   markers: { maxConnections: 8 },
   /** AddPartitionsToTxn waits for the markers of the producer's previous transaction. */
   verification: { maxConnections: 8 },
+  /** Requests for a share coordinator wait for the followers of its partitions. */
+  shareState: { maxConnections: 8 },
   /** A user of a console waits for them. The peer answers at once. */
   addressTickets: { maxConnections: 1 },
   /** The balancer asks for the load of a broker. The peer waits only for its disks. */

@@ -1,16 +1,5 @@
-import {
-  api,
-  array,
-  type Decoded,
-  type Encodable,
-  int8,
-  int16,
-  int32,
-  int64,
-  message,
-  string,
-  uuid,
-} from '../schema.ts';
+import { api, array, type Decoded, type Encodable, int16, int32, int64, message, string, uuid } from '../schema.ts';
+import { STATE_BATCH } from './state-batch.ts';
 
 const request = message('ReadShareGroupStateRequest', '0', '0+', {
   groupId: string('0+'),
@@ -32,12 +21,7 @@ const response = message('ReadShareGroupStateResponse', '0', '0+', {
       errorMessage: string('0+', { nullable: '0+', default: null }),
       stateEpoch: int32('0+'),
       startOffset: int64('0+'),
-      stateBatches: array('0+', {
-        firstOffset: int64('0+'),
-        lastOffset: int64('0+'),
-        deliveryState: int8('0+'),
-        deliveryCount: int16('0+'),
-      }),
+      stateBatches: array('0+', STATE_BATCH),
     }),
   }),
 });

@@ -1,16 +1,5 @@
-import {
-  api,
-  array,
-  type Decoded,
-  type Encodable,
-  int8,
-  int16,
-  int32,
-  int64,
-  message,
-  string,
-  uuid,
-} from '../schema.ts';
+import { api, array, type Decoded, type Encodable, int16, int32, int64, message, string, uuid } from '../schema.ts';
+import { STATE_BATCH } from './state-batch.ts';
 
 const request = message('WriteShareGroupStateRequest', '0-1', '0+', {
   groupId: string('0+'),
@@ -22,12 +11,7 @@ const request = message('WriteShareGroupStateRequest', '0-1', '0+', {
       leaderEpoch: int32('0+'),
       startOffset: int64('0+'),
       deliveryCompleteCount: int32('1+', { default: -1, ignorable: true }),
-      stateBatches: array('0+', {
-        firstOffset: int64('0+'),
-        lastOffset: int64('0+'),
-        deliveryState: int8('0+'),
-        deliveryCount: int16('0+'),
-      }),
+      stateBatches: array('0+', STATE_BATCH),
     }),
   }),
 });

@@ -37,7 +37,7 @@ export interface ShareStateFailure {
   readonly message: string | null;
 }
 
-/** One partition as one share group reads it. The store is fastest if a caller keeps using the same object. */
+/** One partition as one share group reads it. */
 export interface SharePartitionKey {
   readonly groupId: string;
   readonly topicId: Uuid;

@@ -1,4 +1,4 @@
-/** FindCoordinator (10), versions 0-6: the brokers that coordinate groups and transactions. */
+/** FindCoordinator (10), versions 0-6: the brokers that coordinate groups, transactions and share partitions. */
 import { type FindCoordinatorResponse, findCoordinator } from '../../../protocol/apis/find-coordinator.ts';
 import { type ErrorCode as Code, ErrorCode, errorMessage } from '../../../protocol/error-codes.ts';
 import { CLUSTER_NAME, ResourceType } from '../../../security/acl-types.ts';
@@ -16,14 +16,24 @@ type Coordinator = Pick<BrokerAddress, 'id' | 'host' | 'port'> & {
 export const handleFindCoordinator = (services: BrokerServices) =>
   handler(findCoordinator, 'checked by the handler', async (request, context): Promise<FindCoordinatorResponse> => {
     const version = context.header.apiVersion;
-    const entry = services.coordinators.find(({ lookup }) => lookup?.keyType === request.keyType);
-    if (entry !== undefined) await services.internalTopics.ensure(entry.topic);
-    const find = (key: string): Coordinator => {
-      if (entry?.lookup === undefined) return noCoordinator(ErrorCode.INVALID_REQUEST);
-      const { operation, resourceType } = entry.lookup;
-      return context.access.allows(operation, resourceType, resourceType === ResourceType.cluster ? CLUSTER_NAME : key)
-        ? findLeader(services, entry, key, context.connection.listenerName)
-        : noCoordinator(deniedError(resourceType));
+    const entry = services.coordinators.find(
+      ({ lookup }) => lookup?.keyType === request.keyType && version >= (lookup.sinceVersion ?? 0),
+    );
+    const check = (key: string): string | Code => {
+      if (entry?.lookup === undefined) return ErrorCode.INVALID_REQUEST;
+      const { operation, resourceType, normalizeKey } = entry.lookup;
+      const name = resourceType === ResourceType.cluster ? CLUSTER_NAME : key;
+      if (!context.access.allows(operation, resourceType, name)) return deniedError(resourceType);
+      return normalizeKey === undefined ? key : (normalizeKey(key) ?? ErrorCode.INVALID_REQUEST);
+    };
+    const checked = (version >= findCoordinator.since.keyList ? request.coordinatorKeys : [request.key]).map(check);
+    // Only a client that may use the coordinator makes the broker create its topic.
+    if (checked.some((key) => typeof key === 'string')) await services.internalTopics.ensure(entry!.topic);
+    const find = (index: number): Coordinator => {
+      const key = checked[index]!;
+      return typeof key === 'string'
+        ? findLeader(services, entry!, key, context.connection.listenerName)
+        : noCoordinator(key);
     };
     if (version >= findCoordinator.since.keyList) {
       return {
@@ -32,15 +42,15 @@ export const handleFindCoordinator = (services: BrokerServices) =>
         host: '',
         port: 0,
         errorMessage: null,
-        coordinators: request.coordinatorKeys.map((key) => {
-          const { id: nodeId, ...coordinator } = find(key);
+        coordinators: request.coordinatorKeys.map((key, index) => {
+          const { id: nodeId, ...coordinator } = find(index);
           // Like Kafka, sends no message with this error.
           const hasNoMessage = coordinator.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE;
           return { key, nodeId, ...coordinator, errorMessage: hasNoMessage ? '' : coordinator.errorMessage };
         }),
       };
     }
-    const { id: nodeId, ...coordinator } = find(request.key);
+    const { id: nodeId, ...coordinator } = find(0);
     const message = coordinator.errorCode === ErrorCode.NONE ? 'NONE' : coordinator.errorMessage;
     return { nodeId, ...coordinator, errorMessage: message, coordinators: [] };
   });

@@ -1,0 +1,59 @@
+/** Options of the share coordinator, which stores the progress of share groups. */
+import { ignored } from '../effect.ts';
+import { int, short } from '../option.ts';
+import { JAVA_THREADS } from './reasons.ts';
+
+export const shareCoordinatorOptions = {
+  'share.coordinator.state.topic.num.partitions': int(
+    { default: 50, min: 1 },
+    'Number of partitions of the __share_group_state topic.',
+  ),
+  'share.coordinator.state.topic.replication.factor': short(
+    { default: 3, min: 1 },
+    'Replication factor of __share_group_state. If there are fewer brokers, replicas are added when brokers join.',
+  ),
+  'share.coordinator.state.topic.min.isr': short(
+    { default: 2, min: 1 },
+    'min.insync.replicas of __share_group_state. At most its replication factor.',
+  ),
+  'share.coordinator.state.topic.segment.bytes': int(
+    { default: 104857600, min: 1 },
+    'Segment size of __share_group_state.',
+  ),
+  'share.coordinator.state.topic.compression.codec': int(
+    { default: 0, min: 0, max: 4 },
+    'Codec of __share_group_state: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.',
+  ),
+  'share.coordinator.state.topic.prune.interval.ms': int(
+    { default: 300000, min: 1 },
+    'Interval at which the records of __share_group_state that snapshots have replaced are deleted.',
+  ),
+  'share.coordinator.snapshot.update.records.per.snapshot': int(
+    { default: 500, min: 0, max: 500 },
+    'Number of updates of a share partition after which its whole state is written.',
+  ),
+  'share.coordinator.cold.partition.snapshot.interval.ms': int(
+    { default: 300000, min: 1 },
+    'Age at which the snapshot of a share partition is written again, so that older records can be deleted.',
+  ),
+  'share.coordinator.write.timeout.ms': int(
+    { default: 5000, min: 1 },
+    'How long a write to __share_group_state waits for replication.',
+  ),
+  'share.coordinator.load.buffer.size': int(
+    { default: 5242880, min: 1 },
+    'Read size when a coordinator loads share partitions.',
+  ),
+  'share.coordinator.threads': int(
+    { default: 1, min: 1, effect: JAVA_THREADS },
+    'Number of threads of the share coordinator.',
+  ),
+  'share.coordinator.append.linger.ms': int(
+    { default: -1, min: -1, effect: ignored('writes that arrive together share an append without a wait') },
+    'How long the share coordinator collects writes for one append.',
+  ),
+  'share.coordinator.cached.buffer.max.bytes': int(
+    { default: 1048588, min: 524288, mode: 'cluster-wide', effect: ignored('the coordinator keeps no buffers') },
+    'Maximum size of a buffer that the share coordinator keeps for its next append.',
+  ),
+} as const;
