@@ -10,8 +10,8 @@ import { oauthBearerOptions } from './options/oauth-bearer.ts';
 import { replicationOptions } from './options/replication.ts';
 import { saslOptions } from './options/sasl.ts';
 import { serverOptions } from './options/server.ts';
-import { shareGroupOptions } from './options/share-groups.ts';
 import { shareCoordinatorOptions } from './options/share-coordinator.ts';
+import { shareGroupOptions } from './options/share-groups.ts';
 import { tlsOptions } from './options/tls.ts';
 import { zooKeeperTlsOptions } from './options/zookeeper-tls.ts';
 
