@@ -12,6 +12,7 @@ import { networkOptions } from '../src/config/options/network.ts';
 import { replicationOptions } from '../src/config/options/replication.ts';
 import { saslOptions } from '../src/config/options/sasl.ts';
 import { serverOptions } from '../src/config/options/server.ts';
+import { shareCoordinatorOptions } from '../src/config/options/share-coordinator.ts';
 import { shareGroupOptions } from '../src/config/options/share-groups.ts';
 import { tlsOptions } from '../src/config/options/tls.ts';
 import { zooKeeperTlsOptions } from '../src/config/options/zookeeper-tls.ts';
@@ -31,6 +32,7 @@ const SECTIONS: readonly (readonly [string, Readonly<Record<string, Option>>])[]
   ['Balancer', balancerOptions],
   ['Groups and transactions', coordinationOptions],
   ['Share groups', shareGroupOptions],
+  ['Share coordinator', shareCoordinatorOptions],
 ];
 
 /** The options declare Kafka's defaults, but `sluice start` replaces these, so the tables show what it uses. */
