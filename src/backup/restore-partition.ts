@@ -24,12 +24,12 @@ export interface RestorePlan extends TopicPartition {
   readonly saved: SavedPartition;
 }
 
-/** `onFile` gets the size of each file that is done, and how much of it was sent. */
+/** `onFile` gets the size of each file that is done, and how much of it was sent. Resolves with whether transactions were aborted. */
 export async function restorePartition(
   job: Job,
   plan: RestorePlan,
   onFile: (bytes: number, sentBytes: number) => void,
-): Promise<void> {
+): Promise<boolean> {
   const { startOffset, endOffset, files } = plan.saved;
   let restoredTo = await send(job, plan, { previousEndOffset: 0 });
   const sendAll = async (batches: Iterable<Buffer>): Promise<void> => {
@@ -47,7 +47,7 @@ export async function restorePartition(
     onFile(file.bytes, isMissing ? file.bytes : 0);
   }
   await sendAll(emptyBatches(restoredTo, endOffset));
-  await send(job, plan, { previousEndOffset: restoredTo, isLast: true, startOffset });
+  return (await send(job, plan, { previousEndOffset: restoredTo, isLast: true, startOffset })) > endOffset;
 }
 
 function* batchesFrom(content: Buffer, from: Offset, plan: RestorePlan): Generator<Buffer> {

@@ -3,6 +3,7 @@
  * continue. Every step can be repeated.
  */
 import { SluiceError } from '../base/errors.ts';
+import { partitionName } from '../base/units.ts';
 import { createAcls } from '../client/admin/acls.ts';
 import { alterConfigs, type ConfigChange } from '../client/admin/configs.ts';
 import { commitGroupOffsets } from '../client/admin/groups.ts';
@@ -128,13 +129,20 @@ async function preparePartitions(job: Job, { id: restoreId, topics }: Manifest):
 
 async function restoreRecords(job: Job, plans: readonly RestorePlan[], total: number): Promise<number> {
   const progress = { step: 'restoring' as const, done: 0, total, bytes: 0 };
-  await inParallel(plans, job.signal, (plan, signal) =>
-    restorePartition({ ...job, signal }, plan, (bytes, sentBytes) => {
+  const aborted: string[] = [];
+  await inParallel(plans, job.signal, async (plan, signal) => {
+    const hasAborted = await restorePartition({ ...job, signal }, plan, (bytes, sentBytes) => {
       progress.done += bytes;
       progress.bytes += sentBytes;
       job.onProgress(progress);
-    }),
-  );
+    });
+    if (hasAborted) aborted.push(partitionName(plan.topic, plan.partition));
+  });
+  if (aborted.length > 0) {
+    job.note(
+      `Open transactions are aborted in ${someOf(aborted.sort())}. One that committed during the backup can be committed in other partitions.`,
+    );
+  }
   return progress.bytes;
 }
 

@@ -17,7 +17,7 @@ import { sluiceRestoreRecords } from '../../src/protocol/apis/sluice-restore-rec
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import * as batch from '../../src/records/batch.ts';
 import { leaveTransactionOpen } from '../harness/protocol/hanging-transaction.ts';
-import { batchOf, fetchFrom, produceTo, readAll } from '../harness/protocol/partition-io.ts';
+import { batchOf, fetchFrom, produceTo, readAll, valuesIn } from '../harness/protocol/partition-io.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { makeTopic, startTestBroker, type TestBrokerOptions } from '../harness/sluice/test-broker.ts';
 import { projectRoot } from '../harness/system/paths.ts';
@@ -93,6 +93,16 @@ function jobFor(cluster: Cluster, directory: string, more: Partial<Job> = {}): J
     note: nothing,
     onProgress: nothing,
     ...more,
+  };
+}
+
+/** For a backup of one partition, whose first fetch follows four requests for offsets. */
+function beforeFirstFetch(cluster: Cluster, action: () => Promise<unknown>): void {
+  const leader = cluster.leader.bind(cluster);
+  let lookUps = 0;
+  cluster.leader = async (...args) => {
+    if (++lookUps === 5) await action();
+    return leader(...args);
   };
 }
 
@@ -256,7 +266,7 @@ test('a restore aborts the transactions that were open in the backup', async (co
     return leader(...args);
   };
   await createBackup(jobFor(cluster, directory), { topics: [], full: false, verify: false });
-  await target.backup('restore', directory);
+  assert.match((await target.backup('restore', directory)).notes.join(), /transactions are aborted in orders-0/);
   await target.write(topic, 'after');
   const { records } = await fetchFrom(target.connection, { topic }, 2);
   assert.ok(batch.isControl(batch.attributes(records, 0)));
@@ -409,23 +419,16 @@ test('a backup has the keys that compaction replaces while it runs', async (cont
   await write('a', 'replaced');
   await write('b', 'kept');
   const { cluster } = source;
-  const leader = cluster.leader.bind(cluster);
-  let lookUps = 0;
-  cluster.leader = async (...args) => {
-    // The first fetch follows four requests for offsets.
-    if (++lookUps === 5) {
-      await write('a', 'newer');
-      while ((await readAll(source.connection, { topic })).includes('replaced')) {
-        await write('c', 'rolls');
-        await delay(20);
-      }
+  beforeFirstFetch(cluster, async () => {
+    await write('a', 'newer');
+    while (valuesIn((await fetchFrom(source.connection, { topic }, 0)).records).includes('replaced')) {
+      await write('c', 'rolls');
+      await delay(20);
     }
-    return leader(...args);
-  };
+  });
   await createBackup(jobFor(cluster, directory), { topics: [], full: false, verify: false });
   await target.backup('restore', directory);
-  const values = (await readAll(target.connection, { topic })).filter((value) => value !== 'rolls');
-  assert.deepEqual(values, ['kept', 'newer']);
+  assert.deepEqual((await target.read(topic)).match(/replaced|kept|newer/g), ['kept', 'newer']);
 
   // The time for which tombstones stay ends during the next backup.
   await write('d', 'later');
@@ -437,6 +440,32 @@ test('a backup has the keys that compaction replaces while it runs', async (cont
     verify: false,
   }).finally(() => context.mock.reset());
   assert.ok(copiedBytes > manifest.topics[0]!.partitions[0]!.files.reduce((sum, { bytes }) => sum + bytes, 0));
+});
+
+test('a backup names the records and topics that are deleted while it runs', async (context) => {
+  const { admin, cluster, connection, write } = await start(context);
+  const backUp = async () => {
+    const options = { topics: [], full: false, verify: false };
+    return (await createBackup(jobFor(cluster, temporary()), options)).manifest;
+  };
+  await makeTopic(connection, topic);
+  for (const value of ['a', 'b', 'c']) await write(topic, value);
+  beforeFirstFetch(cluster, () => admin.deleteRecords([{ topic, partition: 0, before: 2n }]));
+  const shortened = await backUp();
+  assert.match(shortened.notes.join(), /offsets 0 to 1 of orders-0 were deleted/);
+  const { startOffset, endOffset } = shortened.topics[0]!.partitions[0]!;
+  assert.deepEqual([startOffset, endOffset], [2, 3]);
+  for (const createsAgain of [true, false]) {
+    beforeFirstFetch(cluster, async () => {
+      await admin.deleteTopic(topic);
+      if (!createsAgain) return;
+      await makeTopic(connection, topic);
+      await write(topic, 'other');
+    });
+    const { notes, topics } = await backUp();
+    assert.match(notes.join(), /orders is not saved, because it was deleted during the backup/);
+    assert.deepEqual(topics, []);
+  }
 });
 
 test('a backup loses no topic or group of the last one unnoticed', async (context) => {
