@@ -25,6 +25,14 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
     'a tagged field, which Kafka skips',
   'WriteShareGroupStateRequest.topics.partitions.stateBatches.notBeforeMs: unknown to Kafka':
     'a tagged field, which Kafka skips',
+  'ShareFetchRequest.topics.partitions.acknowledgementBatches.failure: unknown to Kafka':
+    'a tagged field, which Kafka skips',
+  'ShareFetchRequest.topics.partitions.acknowledgementBatches.unattempted: unknown to Kafka':
+    'a tagged field, which Kafka skips',
+  'ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.failure: unknown to Kafka':
+    'a tagged field, which Kafka skips',
+  'ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.unattempted: unknown to Kafka':
+    'a tagged field, which Kafka skips',
   'ShareSnapshotValue.stateBatches.notBeforeMs: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ShareUpdateValue.stateBatches.notBeforeMs: unknown to Kafka': 'a tagged field, which Kafka skips',
   'SluiceQueryRequest: unknown to Kafka': 'only for brokers that announce it',

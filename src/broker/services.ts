@@ -9,6 +9,7 @@ import type { TransactionCoordinator } from '../coordinator/transaction/transact
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { Replicas, TopicLookup } from '../replication/replicas.ts';
 import type { ServedPartitions } from '../replication/served-partition.ts';
+import type { SharePartitions } from '../replication/share/share-partitions.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { AccessControl } from './access-control.ts';
 import type { AuditLog } from './audit/audit-log.ts';
@@ -28,6 +29,7 @@ import type { ListenerRoles } from './requests/listener-apis.ts';
 import type { RequestErrors } from './requests/request-errors.ts';
 import type { RequestStatistics } from './requests/request-statistics.ts';
 import type { ServingGate } from './requests/serving-gate.ts';
+import type { ShareSessions } from './requests/share-sessions.ts';
 import type { TopicCreation } from './topic-creation.ts';
 import type { MarkerWriter } from './transactions/marker-writer.ts';
 import type { TransactionVerifier } from './transactions/transaction-verifier.ts';
@@ -64,6 +66,8 @@ export interface BrokerServices {
   /** Handlers find partitions behind their interface. The rest is for metrics and checkpoints. */
   readonly replicas: ServedPartitions & Pick<Replicas, 'count' | 'highWatermarkOf' | 'partitions' | 'statistics'>;
   readonly fetchSessions: FetchSessions;
+  readonly shareSessions: ShareSessions;
+  readonly sharePartitions: SharePartitions;
   readonly controllerGateway: ControllerGateway;
   readonly nodes: ClusterNodes;
   readonly requestStatistics: RequestStatistics;

@@ -2,7 +2,7 @@
 import type { BrokerConfig } from './broker-config.ts';
 import { type BrokerOptionName, type BrokerOptionValue, brokerOptions } from './broker-options.ts';
 import { parseOffsetReset } from './offset-reset.ts';
-import { bool, int, list, type Option, parseValue, string, type ValueOf } from './option.ts';
+import { bool, double, int, list, type Option, parseValue, string, type ValueOf } from './option.ts';
 
 interface GroupOption {
   /** The broker option with the default. */
@@ -61,6 +61,8 @@ export const groupOptions = {
   },
 } as const satisfies Readonly<Record<string, GroupOption>>;
 
+const DAY_MS = 86_400_000;
+
 /** Configs whose default and limits do not depend on the broker. */
 export const plainGroupOptions = {
   'share.auto.offset.reset': string(
@@ -78,6 +80,22 @@ export const plainGroupOptions = {
     'Whether records of open and aborted transactions are delivered.',
   ),
   'share.renew.acknowledge.enable': bool({ default: true }, 'Whether members can renew the lock of a record.'),
+  'sluice.share.retry.backoff.ms': int(
+    { default: 0, min: 0, max: DAY_MS },
+    'Pause after the first failed delivery of a record. With 0 it is delivered again at once, as in Kafka.',
+  ),
+  'sluice.share.retry.backoff.multiplier': double(
+    { default: 2, min: 1, max: 100 },
+    'Factor by which the pause grows with each further failure.',
+  ),
+  'sluice.share.retry.backoff.max.ms': int(
+    { default: 3_600_000, min: 0, max: DAY_MS },
+    'Limit of the growth of the pause.',
+  ),
+  'sluice.share.order': string(
+    { default: 'none', allowed: ['none', 'key'] },
+    'With key, a record is delivered only when the earlier ones with its key are finished.',
+  ),
   'errors.deadletterqueue.topic.name': string(
     {
       default: '',

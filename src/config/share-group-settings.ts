@@ -13,6 +13,10 @@ export interface ShareGroupSettings {
   readonly autoOffsetReset: OffsetReset;
   readonly isReadCommitted: boolean;
   readonly allowsRenewal: boolean;
+  readonly retryBackoffMs: number;
+  readonly retryBackoffMultiplier: number;
+  readonly retryBackoffMaxMs: number;
+  readonly hasKeyOrder: boolean;
   /** Undefined if the group has none. */
   readonly deadLetterTopic: string | undefined;
   readonly copiesDeadLetters: boolean;
@@ -30,7 +34,22 @@ export function shareGroupSettings(broker: BrokerConfig, own: ReadonlyMap<string
     autoOffsetReset: parseOffsetReset(plainGroupValue(own, 'share.auto.offset.reset')) ?? { kind: 'latest' },
     isReadCommitted: plainGroupValue(own, 'share.isolation.level') === 'read_committed',
     allowsRenewal: plainGroupValue(own, 'share.renew.acknowledge.enable'),
+    retryBackoffMs: plainGroupValue(own, 'sluice.share.retry.backoff.ms'),
+    retryBackoffMultiplier: plainGroupValue(own, 'sluice.share.retry.backoff.multiplier'),
+    retryBackoffMaxMs: plainGroupValue(own, 'sluice.share.retry.backoff.max.ms'),
+    hasKeyOrder: plainGroupValue(own, 'sluice.share.order') === 'key',
     deadLetterTopic: plainGroupValue(own, 'errors.deadletterqueue.topic.name') || undefined,
     copiesDeadLetters: plainGroupValue(own, 'errors.deadletterqueue.copy.record.enable'),
   };
+}
+
+const remembered = new WeakMap<ReadonlyMap<string, string>, { broker: BrokerConfig; settings: ShareGroupSettings }>();
+
+/** For the path of each request: parses only configs that it has not seen. Neither argument ever changes. */
+export function cachedShareGroupSettings(broker: BrokerConfig, own: ReadonlyMap<string, string>): ShareGroupSettings {
+  const known = remembered.get(own);
+  if (known?.broker === broker) return known.settings;
+  const settings = shareGroupSettings(broker, own);
+  remembered.set(own, { broker, settings });
+  return settings;
 }

@@ -146,6 +146,7 @@ export class BrokerRole {
 
   /** Ends the wait of requests in flight, so that they do not delay the shutdown. */
   #closeListeners(listeners: OpenListeners): Promise<void> {
+    this.#services.sharePartitions.close();
     const closed = listeners.close({ graceMs: this.#node.config().get('sluice.shutdown.grace.ms') });
     this.#services.servingGate.shut();
     this.#services.controllerGateway.stopRetries();

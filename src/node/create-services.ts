@@ -22,17 +22,20 @@ import { listenerRoles } from '../broker/requests/listener-apis.ts';
 import { RequestErrors } from '../broker/requests/request-errors.ts';
 import { RequestStatistics } from '../broker/requests/request-statistics.ts';
 import { ServingGate } from '../broker/requests/serving-gate.ts';
+import { ShareSessions } from '../broker/requests/share-sessions.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import { TopicCreation } from '../broker/topic-creation.ts';
 import { TransactionVerifier } from '../broker/transactions/transaction-verifier.ts';
 import { securityProtocols } from '../config/listeners.ts';
-import type { MetadataImage } from '../metadata/image.ts';
+import { cachedShareGroupSettings } from '../config/share-group-settings.ts';
+import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { RequestHandler } from '../network/connection.ts';
 import { alterPartition } from '../protocol/apis/alter-partition.ts';
 import { sluiceMove } from '../protocol/apis/sluice-move.ts';
 import type { TopicLookup } from '../replication/replicas.ts';
 import { Replication } from '../replication/replication.ts';
+import { SharePartitions } from '../replication/share/share-partitions.ts';
 import { createCoordinators } from './coordinators.ts';
 import type { NodeContext } from './node-context.ts';
 import type { NodeQuorum } from './quorum/node-quorum.ts';
@@ -100,6 +103,14 @@ export function createServices(
       { maxSessions: config().get('max.incremental.fetch.session.cache.slots') },
       { clock, random },
     ),
+    shareSessions: new ShareSessions({ clock, maxSessions: () => config().get('group.share.max.share.sessions') }),
+    sharePartitions: new SharePartitions({
+      clock,
+      replicas,
+      states: coordinators.shareStates,
+      deadLetters: undefined,
+      settingsOf: (groupId) => cachedShareGroupSettings(config(), configsOf(image(), RESOURCE_TYPE.GROUP, groupId)),
+    }),
     controllerGateway: gateway,
     nodes,
     requestStatistics: new RequestStatistics({ clock }),

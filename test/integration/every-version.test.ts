@@ -164,6 +164,9 @@ const REQUESTS: Readonly<Record<string, () => readonly Body[]>> = {
     consumerHeartbeat({ memberId: 'unknown', memberEpoch: 3 }),
     consumerHeartbeat({ memberId: '', memberEpoch: -1, groupId: '' }),
   ],
+  ShareFetch: () =>
+    [shareRequest(0, []), shareRequest(1, [1]), shareRequest(9, [])].map((body) => ({ ...body, maxRecords: 1 })),
+  ShareAcknowledge: () => [shareRequest(0, []), shareRequest(-1, [1])],
   ConsumerGroupDescribe: () => [
     { groupIds: ['driven', 'joined-0', 'none', ''], includeAuthorizedOperations: true },
     { groupIds: [], includeAuthorizedOperations: false },
@@ -344,6 +347,13 @@ function fetchedBody(groupId: string, name: string, id: string): Body {
       { groupId, topics: null },
     ],
   };
+}
+
+function shareRequest(shareSessionEpoch: number, types: readonly number[]): Body {
+  const acknowledgementBatches = types.map((type) => ({ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [type] }));
+  const partitions = [{ partitionIndex: 0, acknowledgementBatches }];
+  const topics = [topicId, unknownId].map((id) => ({ topicId: id, partitions }));
+  return { groupId: 'shared', memberId: 'm', shareSessionEpoch, topics };
 }
 
 const creation = (name: string): Body => ({

@@ -138,6 +138,11 @@ export class RequestUsage {
     return throttleMs;
   }
 
+  /** For records that a member of a share group has locked. It gets them even if it is throttled, or their locks would expire. */
+  countAcquired(bytes: number): number {
+    return this.#count(this.#quotas.fetch, bytes);
+  }
+
   /** A response above this size would always exceed the quota. */
   get maxFetchBytes(): number {
     const found = this.#quotas.fetch.find(this.#client, this.#quotas.clock.monotonicMs());

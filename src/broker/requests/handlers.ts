@@ -71,6 +71,8 @@ import {
 } from './handlers/quorum-peers.ts';
 import { handleAddRaftVoter, handleRemoveRaftVoter } from './handlers/raft-voters.ts';
 import { handleSaslAuthenticate, handleSaslHandshake } from './handlers/sasl.ts';
+import { handleShareAcknowledge } from './handlers/share-acknowledge.ts';
+import { handleShareFetch } from './handlers/share-fetch.ts';
 import {
   handleDeleteShareGroupState,
   handleInitializeShareGroupState,
@@ -95,6 +97,8 @@ import { serves } from './listener-apis.ts';
 const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleProduce,
   handleFetch,
+  handleShareFetch,
+  handleShareAcknowledge,
   handleListOffsets,
   handleMetadata,
   handleCreateTopics,

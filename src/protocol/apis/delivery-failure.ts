@@ -1,5 +1,5 @@
 import { OWN_TAG } from '../own-tag.ts';
-import { int32, string, struct } from '../schema.ts';
+import { bool, int32, string, struct } from '../schema.ts';
 
 /** A longer pause is refused. A paused record stays in the memory of its partition's leader. */
 export const MAX_PAUSE_MS = 24 * 60 * 60 * 1000;
@@ -15,3 +15,6 @@ export const deliveryFailure = struct(
   { pauseMs: int32('0+', { default: -1 }), reason: string('0+', { nullable: '0+', default: null }) },
   { nullable: '0+', tag: OWN_TAG, default: null },
 );
+
+/** The member has not begun to process the released records, so this delivery does not count and no pause follows. */
+export const unattempted = bool('0+', { tag: OWN_TAG + 1, default: false });

@@ -13,7 +13,7 @@ import {
   struct,
   uuid,
 } from '../schema.ts';
-import { deliveryFailure } from './delivery-failure.ts';
+import { deliveryFailure, unattempted } from './delivery-failure.ts';
 
 const request = message('ShareAcknowledgeRequest', '1-2', '0+', {
   groupId: string('0+', { nullable: '0+', default: null }),
@@ -29,6 +29,7 @@ const request = message('ShareAcknowledgeRequest', '1-2', '0+', {
         lastOffset: int64('0+'),
         acknowledgeTypes: array('0+', int8('0+')),
         failure: deliveryFailure,
+        unattempted,
       }),
     }),
   }),

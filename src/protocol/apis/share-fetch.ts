@@ -14,7 +14,7 @@ import {
   struct,
   uuid,
 } from '../schema.ts';
-import { deliveryFailure } from './delivery-failure.ts';
+import { deliveryFailure, unattempted } from './delivery-failure.ts';
 
 const request = message('ShareFetchRequest', '1-2', '0+', {
   groupId: string('0+', { nullable: '0+', default: null }),
@@ -37,6 +37,7 @@ const request = message('ShareFetchRequest', '1-2', '0+', {
         lastOffset: int64('0+'),
         acknowledgeTypes: array('0+', int8('0+')),
         failure: deliveryFailure,
+        unattempted,
       }),
     }),
   }),

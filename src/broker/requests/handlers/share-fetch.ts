@@ -1,0 +1,193 @@
+/**
+ * ShareFetch (78), versions 1-2: opens and changes share sessions, acknowledges records, and acquires others. Version 2 adds
+ * the exact limit (KIP-1206) and renewal (KIP-1222).
+ */
+import { NO_DEADLINE } from '../../../base/deadlines.ts';
+import { type ShareFetchRequest, type ShareFetchResponse, shareFetch } from '../../../protocol/apis/share-fetch.ts';
+import { ErrorCode } from '../../../protocol/error-codes.ts';
+import { type ShareError, shareError } from '../../../replication/share/acknowledgement-batches.ts';
+import { type FetchTarget, ShareFetch } from '../../../replication/share/share-fetch.ts';
+import type { BrokerServices } from '../../services.ts';
+import { handler, type RequestContext } from '../handler.ts';
+import { checkMember, isError, messageFor, refusal, type ShareMember, ShareRequest } from '../share-requests.ts';
+import {
+  CLOSING_EPOCH,
+  MAX_SESSION_PARTITIONS,
+  OPENING_EPOCH,
+  partitionKey,
+  type SessionPartition,
+  type ShareSession,
+} from '../share-sessions.ts';
+
+const AcquireMode = { wholeBatches: 0, exact: 1 } as const;
+const NO_RECORDS = Buffer.alloc(0);
+
+interface Target extends FetchTarget {
+  readonly entry: SessionPartition;
+}
+
+export const handleShareFetch = (services: BrokerServices) =>
+  handler(shareFetch, 'checked by the handler', (request, context) => {
+    const member = checkMember(services, request, context);
+    if (isError(member)) return refusal(member);
+    const session = checkRequest(request) ?? sessionOf(services, member, request, context);
+    if (!isError(session)) return serve(services, session, request, context);
+    // Clients try again at once.
+    const waits = session.errorCode === ErrorCode.SHARE_SESSION_LIMIT_REACHED;
+    return waits ? waitIdly(services, request, context).then(() => refusal(session)) : refusal(session);
+  });
+
+function checkRequest(request: ShareFetchRequest): ShareError | undefined {
+  const { isRenewAck, maxBytes, minBytes, maxRecords, maxWaitMs, shareAcquireMode, shareSessionEpoch } = request;
+  const invalid = (message: string) => shareError(ErrorCode.INVALID_REQUEST, message);
+  if (isRenewAck && (maxBytes !== 0 || minBytes !== 0 || maxRecords !== 0 || maxWaitMs !== 0)) {
+    return invalid('With IsRenewAck, MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0.');
+  }
+  if (shareAcquireMode !== AcquireMode.wholeBatches && shareAcquireMode !== AcquireMode.exact) {
+    return invalid(`ShareAcquireMode is 0 or 1, not ${shareAcquireMode}.`);
+  }
+  if (shareSessionEpoch === OPENING_EPOCH && hasAcknowledgements(request)) {
+    return invalid('A request that opens a share session cannot acknowledge records.');
+  }
+  return undefined;
+}
+
+function hasAcknowledgements({ topics }: ShareFetchRequest): boolean {
+  return topics.some(({ partitions }) => partitions.some((each) => each.acknowledgementBatches.length > 0));
+}
+
+/** Each partition that the request names joins the session, even if it only carries acknowledgements. */
+function sessionOf(
+  { shareSessions }: BrokerServices,
+  { groupId, memberId }: ShareMember,
+  { shareSessionEpoch: epoch, topics, forgottenTopicsData }: ShareFetchRequest,
+  { connection }: RequestContext,
+): ShareSession | ShareError {
+  const session =
+    epoch === OPENING_EPOCH
+      ? shareSessions.open(groupId, memberId, connection)
+      : shareSessions.resume(groupId, memberId, epoch);
+  if (isError(session) || epoch === CLOSING_EPOCH) return session;
+  for (const { topicId, partitions } of topics) {
+    if (partitions.every(({ partitionIndex }) => session.add(topicId, partitionIndex))) continue;
+    shareSessions.close(session, 'closed');
+    return shareError(ErrorCode.INVALID_REQUEST, `A share session has at most ${MAX_SESSION_PARTITIONS} partitions.`);
+  }
+  for (const { topicId, partitions } of epoch === OPENING_EPOCH ? [] : forgottenTopicsData) {
+    for (const partition of partitions) session.partitions.delete(partitionKey(topicId, partition));
+  }
+  return session;
+}
+
+function waitIdly(
+  { shareSessions }: BrokerServices,
+  request: ShareFetchRequest,
+  context: RequestContext,
+): Promise<void> {
+  return new Promise((resolve) => {
+    const expire = (): void => {
+      stopListening();
+      shareSessions.deadlines.remove(wait);
+      resolve();
+    };
+    const wait = { deadlineIndex: NO_DEADLINE, expire };
+    const stopListening = context.cancellation.onCancel(expire);
+    shareSessions.deadlines.addAfter(wait, request.maxWaitMs);
+  });
+}
+
+function serve(
+  services: BrokerServices,
+  session: ShareSession,
+  request: ShareFetchRequest,
+  context: RequestContext,
+): ShareFetchResponse | Promise<ShareFetchResponse> {
+  const served = new ShareRequest(services, session, context);
+  const waits = hasAcknowledgements(request) ? served.acknowledge(request) : [];
+  const isClosing = request.shareSessionEpoch === CLOSING_EPOCH;
+  if (isClosing) services.shareSessions.close(session, 'closed');
+  const targets = isClosing || request.isRenewAck ? [] : targetsOf(served, session);
+  if (targets.length > 0 && request.maxRecords > 0 && request.maxBytes > 0) {
+    const fetch = createFetch(services, targets, { request, context, memberId: session.memberId });
+    const waiting = fetch.start();
+    if (waiting !== undefined) {
+      session.fetches.add(fetch);
+      waits.push(waiting.then(() => void session.fetches.delete(fetch)));
+    }
+  }
+  const respond = () => responseOf(services, served, targets, context);
+  return waits.length === 0 ? respond() : Promise.all(waits).then(respond);
+}
+
+/** Each request begins at another partition, because the first ones can use up its limits. */
+function targetsOf(served: ShareRequest, session: ShareSession): Target[] {
+  const targets: Target[] = [];
+  for (const entry of session.partitions.values()) {
+    const found = served.find(entry.topicId, entry.partition, entry.shared);
+    if (isError(found)) {
+      served.resultOf(entry.topicId, entry.partition).fetchError = found;
+      entry.mustReport = true;
+      continue;
+    }
+    if (found !== entry.shared) found.verify();
+    entry.shared = found;
+    targets.push({ entry, shared: found, acquired: undefined, error: undefined });
+  }
+  const first = (session.epoch - 1) % Math.max(1, targets.length);
+  return first === 0 ? targets : targets.slice(first).concat(targets.slice(0, first));
+}
+
+function createFetch(
+  { config, shareSessions }: BrokerServices,
+  targets: readonly Target[],
+  { request, context, memberId }: { request: ShareFetchRequest; context: RequestContext; memberId: string },
+): ShareFetch {
+  const { maxRecords, batchSize, maxWaitMs } = request;
+  const quotaBytes = context.usage?.maxFetchBytes ?? Number.POSITIVE_INFINITY;
+  const maxBytes = Math.max(1, Math.min(request.maxBytes, config().get('fetch.max.bytes'), quotaBytes));
+  const isExact = request.shareAcquireMode === AcquireMode.exact;
+  return new ShareFetch(
+    targets,
+    { memberId, maxRecords, maxBytes, isEmpty: true, takesSuspect: false, isExact, batchSize },
+    {
+      minBytes: Math.min(request.minBytes, maxBytes),
+      maxWaitMs,
+      cancellation: context.cancellation,
+      deadlines: shareSessions.deadlines,
+    },
+  );
+}
+
+function responseOf(
+  { replicas }: BrokerServices,
+  served: ShareRequest,
+  targets: readonly Target[],
+  { usage }: RequestContext,
+): ShareFetchResponse {
+  let bytes = 0;
+  for (const { entry, shared, acquired, error } of targets) {
+    if (acquired === undefined && error === undefined && !entry.mustReport) continue;
+    const result = served.resultOf(entry.topicId, entry.partition);
+    result.acquired = acquired;
+    result.fetchError = error;
+    entry.mustReport = error !== undefined;
+    if (acquired === undefined) continue;
+    const { topic, traffic } = shared.source;
+    bytes += acquired.records.length;
+    replicas.statistics.topic(topic).bytesOut += acquired.records.length;
+    traffic.bytesOut += acquired.records.length;
+    traffic.requests++;
+  }
+  const response = served.response(({ partitionIndex, fetchError, acknowledgeError, acquired }, currentLeader) => ({
+    partitionIndex,
+    errorCode: fetchError?.errorCode ?? ErrorCode.NONE,
+    errorMessage: messageFor(fetchError),
+    acknowledgeErrorCode: acknowledgeError?.errorCode ?? ErrorCode.NONE,
+    acknowledgeErrorMessage: messageFor(acknowledgeError),
+    currentLeader,
+    records: acquired?.records ?? NO_RECORDS,
+    acquiredRecords: acquired?.ranges ?? [],
+  }));
+  response.throttleTimeMs = usage?.countAcquired(bytes) ?? 0;
+  return response;
+}

@@ -1,0 +1,126 @@
+/**
+ * Share sessions (KIP-932): the partitions that a member fetches from this broker, and a counter that ShareFetch and
+ * ShareAcknowledge both advance. A session ends with the connection that opened it, but any connection can use it.
+ */
+import type { Clock } from '../../base/clock.ts';
+import { Deadlines } from '../../base/deadlines.ts';
+import type { Uuid } from '../../base/uuid.ts';
+import type { Connection } from '../../network/connection.ts';
+import { sessionKey } from '../../network/session-slots.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import { type ShareError, shareError } from '../../replication/share/acknowledgement-batches.ts';
+import type { ShareFetch } from '../../replication/share/share-fetch.ts';
+import type { SharePartition } from '../../replication/share/share-partition.ts';
+
+export const OPENING_EPOCH = 0;
+export const CLOSING_EPOCH = -1;
+export const MAX_SESSION_PARTITIONS = 10_000;
+const MAX_EPOCH = 2 ** 31 - 1;
+
+export interface SessionPartition {
+  readonly topicId: Uuid;
+  readonly partition: number;
+  /** Where the member has last fetched. */
+  shared: SharePartition | undefined;
+  /** The next response names the partition even without records, because it is new or had an error. */
+  mustReport: boolean;
+}
+
+export class ShareSession {
+  readonly groupId: string;
+  readonly memberId: string;
+  /** The epoch of the next request. */
+  epoch = 1;
+  readonly partitions = new Map<string, SessionPartition>();
+  readonly fetches = new Set<ShareFetch>();
+  /** The open sessions of its connection. */
+  readonly siblings: Set<ShareSession>;
+
+  constructor(groupId: string, memberId: string, siblings: Set<ShareSession>) {
+    this.groupId = groupId;
+    this.memberId = memberId;
+    this.siblings = siblings;
+  }
+
+  /** Returns false if the session is full. */
+  add(topicId: Uuid, partition: number): boolean {
+    const key = partitionKey(topicId, partition);
+    if (this.partitions.has(key)) return true;
+    if (this.partitions.size >= MAX_SESSION_PARTITIONS) return false;
+    this.partitions.set(key, { topicId, partition, shared: undefined, mustReport: true });
+    return true;
+  }
+}
+
+export function partitionKey(topicId: Uuid, partition: number): string {
+  return `${topicId}:${partition}`;
+}
+
+const SESSIONS = sessionKey<Set<ShareSession>>('share sessions');
+
+export class ShareSessions {
+  /** For the fetches that wait. */
+  readonly deadlines: Deadlines;
+  readonly #maxSessions: () => number;
+  readonly #sessions = new Map<string, ShareSession>();
+
+  constructor({ maxSessions, clock }: { readonly maxSessions: () => number; readonly clock: Clock }) {
+    this.#maxSessions = maxSessions;
+    this.deadlines = new Deadlines(clock);
+  }
+
+  get size(): number {
+    return this.#sessions.size;
+  }
+
+  /** Replaces the member's session, if it has one. The member keeps its locks. */
+  open(groupId: string, memberId: string, connection: Connection): ShareSession | ShareError {
+    const key = keyOf(groupId, memberId);
+    const previous = this.#sessions.get(key);
+    if (previous === undefined && this.#sessions.size >= this.#maxSessions()) {
+      const message = `The broker has ${this.#sessions.size} share sessions. Raise group.share.max.share.sessions.`;
+      return shareError(ErrorCode.SHARE_SESSION_LIMIT_REACHED, message);
+    }
+    if (previous !== undefined) this.#remove(previous);
+    const known = connection.state.get(SESSIONS);
+    const siblings = known ?? new Set();
+    const session = new ShareSession(groupId, memberId, siblings);
+    siblings.add(session);
+    this.#sessions.set(key, session);
+    if (known === undefined) {
+      connection.state.set(SESSIONS, siblings);
+      connection.onClose(() => {
+        for (const each of siblings) this.close(each, 'disconnected');
+        // A request that waited for the broker to start can open a session on a closed connection.
+        connection.state.delete(SESSIONS);
+      });
+    }
+    return session;
+  }
+
+  /** Finds the session of a request that does not open one, and advances its epoch. */
+  resume(groupId: string, memberId: string, epoch: number): ShareSession | ShareError {
+    const session = this.#sessions.get(keyOf(groupId, memberId));
+    if (session === undefined) return shareError(ErrorCode.SHARE_SESSION_NOT_FOUND);
+    if (epoch === CLOSING_EPOCH) return session;
+    if (epoch !== session.epoch) return shareError(ErrorCode.INVALID_SHARE_SESSION_EPOCH);
+    session.epoch = epoch === MAX_EPOCH ? 1 : epoch + 1;
+    return session;
+  }
+
+  /** Releases what the member holds in the partitions of the session. */
+  close(session: ShareSession, cause: 'closed' | 'disconnected'): void {
+    this.#remove(session);
+    for (const { shared } of session.partitions.values()) shared?.releaseAll(session.memberId, cause);
+  }
+
+  #remove(session: ShareSession): void {
+    this.#sessions.delete(keyOf(session.groupId, session.memberId));
+    session.siblings.delete(session);
+    for (const fetch of session.fetches) fetch.cancel();
+  }
+}
+
+function keyOf(groupId: string, memberId: string): string {
+  return `${memberId.length}:${memberId}${groupId}`;
+}

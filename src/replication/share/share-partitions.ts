@@ -1,0 +1,71 @@
+/** The share partitions of this broker. Each is loaded by its first fetch, and unloaded when it has been idle for a while. */
+import type { Timer } from '../../base/clock.ts';
+import type { Uuid } from '../../base/uuid.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { Replicas } from '../replicas.ts';
+import { type ShareError, shareError } from './acknowledgement-batches.ts';
+import type { QueueCounts } from './queue-counts.ts';
+import { SharePartition, type SharePartitionDependencies } from './share-partition.ts';
+
+export interface SharePartitionsDependencies extends SharePartitionDependencies {
+  readonly replicas: Pick<Replicas, 'findById'>;
+}
+
+const MAX_SHARE_PARTITIONS = 100_000;
+const IDLE_MS = 5 * 60_000;
+
+export class SharePartitions {
+  readonly settingsOf: SharePartitionDependencies['settingsOf'];
+  readonly #dependencies: SharePartitionsDependencies;
+  readonly #loaded = new Map<string, SharePartition>();
+  #idleTimer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(dependencies: SharePartitionsDependencies) {
+    this.#dependencies = dependencies;
+    this.settingsOf = dependencies.settingsOf;
+  }
+
+  /** Returns an error unless this broker leads the partition. */
+  open(groupId: string, topicId: Uuid, partition: number): SharePartition | ShareError {
+    const name = `${topicId}:${partition}:${groupId}`;
+    const known = this.#loaded.get(name);
+    if (known?.isClosed === false) return known;
+    const { replicas, clock } = this.#dependencies;
+    const source = replicas.findById(topicId, partition);
+    if (typeof source === 'number') return shareError(source);
+    if (!source.isLeader || this.#isClosed) return shareError(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    if (known === undefined && this.#loaded.size >= MAX_SHARE_PARTITIONS) {
+      return shareError(
+        ErrorCode.UNKNOWN_SERVER_ERROR,
+        `The broker already has ${MAX_SHARE_PARTITIONS} share partitions.`,
+      );
+    }
+    const opened = new SharePartition({ groupId, topicId, partition }, source, this.#dependencies);
+    this.#loaded.set(name, opened);
+    this.#idleTimer ??= clock.every(IDLE_MS, () => this.#unloadIdle(), { keepsProcessAlive: false });
+    return opened;
+  }
+
+  /** Also works while the group has no members. */
+  describe(groupId: string, topicId: Uuid, partition: number): Promise<QueueCounts | ErrorCode> {
+    const opened = this.open(groupId, topicId, partition);
+    return opened instanceof SharePartition ? opened.describe() : Promise.resolve(opened.errorCode);
+  }
+
+  /** Call it before the listeners close, so that the end of their connections does not count as failed deliveries. */
+  close(): void {
+    this.#isClosed = true;
+    this.#idleTimer?.cancel();
+    for (const each of this.#loaded.values()) each.close();
+    this.#loaded.clear();
+  }
+
+  #unloadIdle(): void {
+    for (const [name, each] of this.#loaded) {
+      if (!each.wasUsed && each.isIdle) each.close();
+      if (each.isClosed) this.#loaded.delete(name);
+      each.wasUsed = false;
+    }
+  }
+}
