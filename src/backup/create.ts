@@ -61,11 +61,15 @@ export async function createBackup(
   try {
     return await saveCluster(job, options);
   } catch (error) {
-    if (!(error instanceof SluiceError) || !isOutage(error)) throw error;
+    if (!(error instanceof SluiceError)) throw error;
+    const lacksRight = error.code === 'TOPIC_AUTHORIZATION_FAILED';
+    if (!lacksRight && !isOutage(error)) throw error;
     throw new SluiceError(error.code, `no backup was made: ${error.message}`, {
       cause: error,
       retriable: error.retriable,
-      remedy: `${OUTAGE_REMEDY} The next backup uses what this one has copied.`,
+      remedy: lacksRight
+        ? 'A backup needs Read and DescribeConfigs on each topic. Ask for them, or choose topics with --topic.'
+        : `${OUTAGE_REMEDY} The next backup uses what this one has copied.`,
     });
   }
 }

@@ -489,6 +489,10 @@ test('a backup loses no topic or group of the last one unnoticed', async (contex
   const notes = (await source.backup('create', directory)).notes.join();
   assert.match(notes, /now deleted or hidden from this user: prices/);
   assert.match(notes, /offsets of group billing are not saved/);
+  await source.admin.createAcls([
+    { ...rule, resourceType: 'topic', resourceName: topic, operation: 'read', permission: 'allow' },
+  ]);
+  await source.refuses(['create', directory], /needs Read and DescribeConfigs on each topic/);
 });
 
 test('a cluster that is in use gets old settings only on request', async (context) => {
