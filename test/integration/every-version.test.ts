@@ -171,6 +171,29 @@ const REQUESTS: Readonly<Record<string, () => readonly Body[]>> = {
     { groupIds: ['driven', 'joined-0', 'none', ''], includeAuthorizedOperations: true },
     { groupIds: [], includeAuthorizedOperations: false },
   ],
+  ShareGroupHeartbeat: () => [
+    { groupId: 'shared', memberId: 'member', memberEpoch: 0, subscribedTopicNames: [TOPIC] },
+    { groupId: 'shared', memberId: 'unknown', memberEpoch: 3 },
+    { groupId: '', memberId: '', memberEpoch: -2 },
+  ],
+  ShareGroupDescribe: () => [{ groupIds: ['shared', 'driven', 'none', ''], includeAuthorizedOperations: true }],
+  DescribeShareGroupOffsets: () => [
+    { groups: [{ groupId: 'shared', topics: null }] },
+    { groups: [{ groupId: '', topics: [TOPIC, 'none'].map((topicName) => ({ topicName, partitions: [0, -1, 9] })) }] },
+  ],
+  AlterShareGroupOffsets: () =>
+    ['rewound', 'shared', ''].map((groupId) => ({
+      groupId,
+      topics: [TOPIC, 'none'].map((topicName) => ({
+        topicName,
+        partitions: [0, -1, 9].map((partitionIndex) => ({ partitionIndex, startOffset: 0 })),
+      })),
+    })),
+  DeleteShareGroupOffsets: () =>
+    ['rewound', 'shared', 'none', ''].map((groupId) => ({
+      groupId,
+      topics: [{ topicName: TOPIC }, { topicName: 'none' }],
+    })),
   ApiVersions: () => [
     { clientSoftwareName: 'a', clientSoftwareVersion: '1' },
     { clientSoftwareName: '', clientSoftwareVersion: '' },

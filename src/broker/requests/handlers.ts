@@ -12,6 +12,7 @@ import { handleAlterConfigs } from './handlers/alter-configs.ts';
 import { handleAlterPartition } from './handlers/alter-partition.ts';
 import { handleAlterPartitionReassignments } from './handlers/alter-partition-reassignments.ts';
 import { handleAlterReplicaLogDirs } from './handlers/alter-replica-log-dirs.ts';
+import { handleAlterShareGroupOffsets } from './handlers/alter-share-group-offsets.ts';
 import { handleAlterUserScramCredentials } from './handlers/alter-user-scram-credentials.ts';
 import { handleApiVersions, type PeerKind } from './handlers/api-versions.ts';
 import { handleAssignReplicasToDirs } from './handlers/assign-replicas-to-dirs.ts';
@@ -30,6 +31,7 @@ import {
 } from './handlers/delegation-tokens.ts';
 import { handleDeleteGroups } from './handlers/delete-groups.ts';
 import { handleDeleteRecords } from './handlers/delete-records.ts';
+import { handleDeleteShareGroupOffsets } from './handlers/delete-share-group-offsets.ts';
 import { handleDeleteTopics } from './handlers/delete-topics.ts';
 import { handleDescribeClientQuotas } from './handlers/describe-client-quotas.ts';
 import { handleDescribeCluster } from './handlers/describe-cluster.ts';
@@ -38,6 +40,7 @@ import { handleDescribeGroups } from './handlers/describe-groups.ts';
 import { handleDescribeLogDirs } from './handlers/describe-log-dirs.ts';
 import { handleDescribeProducers } from './handlers/describe-producers.ts';
 import { handleDescribeQuorum } from './handlers/describe-quorum.ts';
+import { handleDescribeShareGroupOffsets } from './handlers/describe-share-group-offsets.ts';
 import { handleDescribeTopicPartitions } from './handlers/describe-topic-partitions.ts';
 import { handleDescribeTransactions } from './handlers/describe-transactions.ts';
 import { handleDescribeUserScramCredentials } from './handlers/describe-user-scram-credentials.ts';
@@ -73,6 +76,8 @@ import { handleAddRaftVoter, handleRemoveRaftVoter } from './handlers/raft-voter
 import { handleSaslAuthenticate, handleSaslHandshake } from './handlers/sasl.ts';
 import { handleShareAcknowledge } from './handlers/share-acknowledge.ts';
 import { handleShareFetch } from './handlers/share-fetch.ts';
+import { handleShareGroupDescribe } from './handlers/share-group-describe.ts';
+import { handleShareGroupHeartbeat } from './handlers/share-group-heartbeat.ts';
 import {
   handleDeleteShareGroupState,
   handleInitializeShareGroupState,
@@ -142,6 +147,11 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleUpdateFeatures,
   handleConsumerGroupHeartbeat,
   handleConsumerGroupDescribe,
+  handleShareGroupHeartbeat,
+  handleShareGroupDescribe,
+  handleDescribeShareGroupOffsets,
+  handleAlterShareGroupOffsets,
+  handleDeleteShareGroupOffsets,
   handleDescribeTopicPartitions,
   handleEnvelope,
   handleFetchSnapshot,

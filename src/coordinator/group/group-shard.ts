@@ -11,6 +11,7 @@ import { ClassicGroups } from './classic/classic-groups.ts';
 import type { GroupContext, GroupManager, GroupServices, GroupType } from './group-type.ts';
 import { Groups } from './groups.ts';
 import { ConsumerGroups } from './modern/consumer/consumer-groups.ts';
+import { ShareGroups } from './modern/share/share-groups.ts';
 import {
   CommittedOffsets,
   LEGACY_OFFSET_COMMIT,
@@ -22,7 +23,7 @@ import { expireOffsets } from './offsets/expiry.ts';
 import { Rebalances } from './rebalances.ts';
 
 /** The table of group types. */
-export const GROUP_TYPES: GroupType[] = [ClassicGroups, ConsumerGroups];
+export const GROUP_TYPES: GroupType[] = [ClassicGroups, ConsumerGroups, ShareGroups];
 
 /** The format of `__consumer_offsets`. */
 export function groupFormat(): RecordFormat<CoordinatorRecord> {

@@ -30,6 +30,8 @@ export const LANES = {
   shareState: { maxConnections: 8 },
   /** A user of a console waits for them. The peer answers at once. */
   addressTickets: { maxConnections: 1 },
+  /** A client waits for the lag of a share group. The peer answers at once. */
+  endOffsets: { maxConnections: 1 },
   /** The balancer asks for the load of a broker. The peer waits only for its disks. */
   load: { maxConnections: 1 },
   /** Requests for metrics and status, which nothing else depends on. */

@@ -61,14 +61,14 @@ test('appended records exist after a restart, which starts a new epoch', async (
   await withDirectory(async (directory) => {
     let quorum = await open(directory);
     const offset = await quorum.append([topic('a'), config('message.max.bytes', '1')]);
-    assert.equal(offset, 5);
+    assert.equal(offset, 7);
     assert.deepEqual(names(quorum), ['a'], 'the record is applied before append() resolves');
     await quorum.close();
     assert.equal(quorum.isActiveController(), false);
     await assert.rejects(quorum.append([topic('b')]), { code: 'NOT_CONTROLLER' });
     quorum = await open(directory);
     assert.deepEqual(names(quorum), ['a']);
-    assert.deepEqual([quorum.image().offset, quorum.image().epoch], [6, 3]);
+    assert.deepEqual([quorum.image().offset, quorum.image().epoch], [8, 3]);
     await quorum.close();
   });
 });
@@ -110,7 +110,7 @@ test('overlapping appends commit in order, and listeners are called before each 
     assert.deepEqual(created, expected);
     assert.deepEqual(
       offsets,
-      expected.map((_, index) => index + 4),
+      expected.map((_, index) => index + 6),
     );
     unsubscribe();
     await quorum.append([topic('last')]);

@@ -1,0 +1,96 @@
+/** DescribeShareGroupOffsets (90), versions 0-1: the start offsets of share groups, and from version 1 their lag (KIP-1226). */
+
+import { toTopicPartitionList } from '../../../coordinator/group/modern/partitions.ts';
+import { isRequestError } from '../../../coordinator/group/modern/request-error.ts';
+import { ShareGroupService } from '../../../coordinator/group/modern/share/share-group-service.ts';
+import type { TopicImage } from '../../../metadata/image.ts';
+import {
+  type DescribeShareGroupOffsetsRequest,
+  type DescribeShareGroupOffsetsResponse,
+  describeShareGroupOffsets,
+} from '../../../protocol/apis/describe-share-group-offsets.ts';
+import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts';
+import { NO_DELIVERY_COMPLETE_COUNT, NO_START_OFFSET } from '../../../replication/share/share-state-store.ts';
+import type { Access } from '../../../security/access.ts';
+import { ResourceType } from '../../../security/acl-types.ts';
+import { Operation } from '../../../security/operations.ts';
+import type { BrokerServices } from '../../services.ts';
+import { EndOffsets } from '../end-offsets.ts';
+import { whyNoShareGroups } from '../group-protocols.ts';
+import { handler } from '../handler.ts';
+import { RepeatLimit } from '../repeat-limit.ts';
+
+type GroupRequest = DescribeShareGroupOffsetsRequest['groups'][number];
+type GroupResponse = DescribeShareGroupOffsetsResponse['groups'][number];
+type PartitionResponse = GroupResponse['topics'][number]['partitions'][number];
+
+interface Lookup {
+  readonly services: BrokerServices;
+  readonly access: Access;
+  readonly endOffsets: EndOffsets;
+}
+
+export const handleDescribeShareGroupOffsets = (services: BrokerServices) =>
+  handler(describeShareGroupOffsets, 'checked by the handler', async (request, { access }) => {
+    const lookup = { services, access, endOffsets: new EndOffsets(services) };
+    const repeats = new RepeatLimit();
+    const groups = request.groups.filter(({ groupId }) => repeats.admits(groupId));
+    return { groups: await Promise.all(groups.map((group) => describeGroup(lookup, group))) };
+  });
+
+async function describeGroup(lookup: Lookup, { groupId, topics: requested }: GroupRequest): Promise<GroupResponse> {
+  const { services, access } = lookup;
+  const disabled = whyNoShareGroups(services);
+  if (disabled !== undefined)
+    return { groupId, topics: [], errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage: disabled };
+  if (!access.allows(Operation.describe, ResourceType.group, groupId)) {
+    return { groupId, topics: [], errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED };
+  }
+  const mayDescribe = (name: string): boolean => access.allows(Operation.describe, ResourceType.topic, name);
+  let wanted: readonly { readonly topicName: string; readonly partitions: readonly number[] }[] | null = requested;
+  if (wanted === null) {
+    const initialized = await new ShareGroupService(services).initializedPartitions(groupId);
+    if (isRequestError(initialized)) return { groupId, topics: [], ...initialized };
+    const { byId } = services.quorum.image().topics;
+    wanted = toTopicPartitionList(initialized).flatMap(({ topicId, partitions }) => {
+      const topicName = byId.get(topicId)?.name;
+      return topicName !== undefined && mayDescribe(topicName) ? [{ topicName, partitions }] : [];
+    });
+  }
+  const repeats = new RepeatLimit();
+  const topics = wanted.map(async ({ topicName, partitions: all }) => {
+    const partitions = all.filter((partition) => repeats.admits(topicName, partition));
+    const isAllowed = mayDescribe(topicName);
+    const topic = isAllowed ? services.quorum.image().topics.byName.get(topicName) : undefined;
+    if (topic !== undefined) {
+      const described = partitions.map((partition) => describePartition(lookup, groupId, topic, partition));
+      return { topicName, topicId: topic.id, partitions: await Promise.all(described) };
+    }
+    const errorCode = isAllowed ? ErrorCode.NONE : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+    return { topicName, partitions: partitions.map((partition) => withoutOffset(partition, errorCode)) };
+  });
+  return { groupId, topics: await Promise.all(topics) };
+}
+
+async function describePartition(
+  { services, endOffsets }: Lookup,
+  groupId: string,
+  topic: TopicImage,
+  partition: number,
+): Promise<PartitionResponse> {
+  if (topic.partitions[partition] === undefined) return withoutOffset(partition, ErrorCode.NONE);
+  const summary = await services.shareStates.readSummary({ groupId, topicId: topic.id, partition });
+  // Kafka reports no error here, and so an outage looks like a group without offsets.
+  if (!summary.ok) return withoutOffset(partition, summary.errorCode);
+  const { startOffset, leaderEpoch, deliveryCompleteCount } = summary;
+  const described = { partitionIndex: partition, startOffset, leaderEpoch };
+  if (startOffset === NO_START_OFFSET || deliveryCompleteCount === NO_DELIVERY_COMPLETE_COUNT) return described;
+  const end = await endOffsets.of(topic, partition);
+  if (end.errorCode !== ErrorCode.NONE) return withoutOffset(partition, end.errorCode);
+  return { ...described, lag: end.offset - startOffset - deliveryCompleteCount };
+}
+
+function withoutOffset(partitionIndex: number, errorCode: ErrorCode): PartitionResponse {
+  const message = errorCode === ErrorCode.NONE ? null : errorMessage(errorCode);
+  return { partitionIndex, startOffset: NO_START_OFFSET, errorCode, errorMessage: message };
+}
