@@ -14,7 +14,7 @@ import { validateGroupConfigs } from './group-config.ts';
 import { shownValue } from './hidden-values.ts';
 import { explainUnknownOption } from './hints.ts';
 import { type Option, parseValue } from './option.ts';
-import { validateTopicConfigs } from './topic-config.ts';
+import { validateTopicChange, validateTopicConfigs } from './topic-config.ts';
 import { findTopicOption } from './topic-options.ts';
 
 /** IncrementalAlterConfigs' configOperation. */
@@ -160,7 +160,8 @@ function validateChanges(
     if (problem !== undefined) return refused(problem.error, problem.message);
   } else if (target.kind !== 'broker') {
     const validate = target.kind === 'topic' ? validateTopicConfigs : validateGroupConfigs;
-    const problem = validate(target.broker, next);
+    const problem =
+      validate(target.broker, next) ?? (target.kind === 'topic' ? validateTopicChange(current, next) : undefined);
     if (problem !== undefined) return refused('INVALID_CONFIG', problem);
   }
   if (target.kind !== 'broker') {

@@ -117,7 +117,6 @@ interface OptionFamily {
 }
 
 const TIERED_STORAGE = 'tiered storage is not supported';
-const SHARE_GROUPS = 'share groups are not supported yet';
 const TESTS_OF_KAFKA = "it is for Kafka's own tests";
 
 export const IGNORED_FAMILIES = [
@@ -127,7 +126,6 @@ export const IGNORED_FAMILIES = [
   { prefix: 'rsm.config.', why: TIERED_STORAGE },
   { prefix: 'group.share.persister.class.name', why: 'Sluice loads no Java classes' },
   { prefix: 'group.share.dlq.manager.class.name', why: 'Sluice loads no Java classes' },
-  { prefix: 'errors.deadletterqueue.', why: SHARE_GROUPS },
   { prefix: 'group.streams.', why: 'streams groups are not supported yet' },
   { prefix: 'sasl.kerberos.', why: 'Sluice has no Kerberos' },
   { prefix: 'sasl.login.refresh.', why: 'tokens are replaced after 80 % of their lifetime' },

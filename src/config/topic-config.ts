@@ -96,5 +96,20 @@ export function validateTopicConfigs(broker: BrokerConfig, values: ReadonlyMap<s
   if (minLagMs > maxLagMs) {
     return `min.compaction.lag.ms=${minLagMs}: allowed: at most max.compaction.lag.ms, which is ${maxLagMs}`;
   }
+  if (config.get('sluice.delayed.delivery.enable') && config.get('cleanup.policy').includes('compact')) {
+    return 'sluice.delayed.delivery.enable=true: not allowed with cleanup.policy=compact, which would delete waiting records';
+  }
   return undefined;
+}
+
+/** Share groups have passed over the records that wait, and would never get them. */
+export function validateTopicChange(
+  current: ReadonlyMap<string, string>,
+  next: ReadonlyMap<string, string>,
+): string | undefined {
+  const name = 'sluice.delayed.delivery.enable';
+  const isOn = (values: ReadonlyMap<string, string>) =>
+    canonicalText(topicOptions[name], values.get(name) ?? 'false') === 'true';
+  if (!isOn(current) || isOn(next)) return undefined;
+  return `${name}: cannot be turned off, because waiting records would be lost; records without the header are not delayed`;
 }

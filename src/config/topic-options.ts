@@ -3,7 +3,7 @@
  * here apply only if there is no such option.
  */
 import type { BrokerOptionName } from './broker-options.ts';
-import { ignoredYet, refused } from './effect.ts';
+import { refused } from './effect.ts';
 import { bool, double, int, LONG_MAX, list, long, type Option, string, type ValueOf } from './option.ts';
 import { logOptions, MAX_RECORD_BYTES } from './options/log.ts';
 import { FOR_TIERED_STORAGE } from './options/reasons.ts';
@@ -40,7 +40,7 @@ export const topicOptions = {
   ),
   'delete.retention.ms': long({ default: DAY_MS, min: 0 }, 'Time that a compacted log keeps tombstones.'),
   'errors.deadletterqueue.group.enable': bool(
-    { default: false, effect: ignoredYet('share groups are not supported yet') },
+    { default: false },
     'Whether share groups can write records that they cannot process to this topic.',
   ),
   'file.delete.delay.ms': long({ default: 60000, min: 0 }, 'How long the file of a deleted segment stays on disk.'),

@@ -7,6 +7,7 @@ import { RequestAudit } from '../broker/audit/request-audit.ts';
 import { AddressTickets } from '../broker/authentication/address-tickets.ts';
 import { SaslAuthenticator } from '../broker/authentication/sasl-authenticator.ts';
 import { ClientMetrics } from '../broker/client-metrics/client-metrics.ts';
+import { BrokerDeadLetters } from '../broker/dead-letters/broker-dead-letters.ts';
 import { InternalTopics } from '../broker/internal-topics.ts';
 import { ControllerGateway } from '../broker/membership/controller-gateway.ts';
 import { allocateProducerIdsThrough, createTopicsThrough } from '../broker/membership/controller-requests.ts';
@@ -70,6 +71,18 @@ export function createServices(
   const replication = createReplication(context, nodeQuorum, topics, gateway);
   const { replicas } = replication;
   const producerIds = createProducerIds(context, gateway);
+  const deadLetters = new BrokerDeadLetters({
+    brokerId,
+    clock,
+    random,
+    logger,
+    config,
+    image,
+    replicas,
+    brokers: nodes.brokers,
+    createTopics,
+  });
+  context.lifecycle.onStop(() => deadLetters.close());
   const internalTopics = new InternalTopics({ config }, { createTopics, quorum });
   const coordinators = createCoordinators(context, { quorum, replicas, producerIds, internalTopics });
   const services: BrokerServices = {
@@ -95,6 +108,8 @@ export function createServices(
     replicas,
     internalTopics,
     ...coordinators,
+    deadLetters,
+    delayedDelivery: replication.delayedDelivery,
     transactionVerifier: new TransactionVerifier(
       { brokerId },
       { clock, config, image, coordinator: coordinators.transactions, brokers: nodes.brokers },

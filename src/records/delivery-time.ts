@@ -1,6 +1,7 @@
 /** The header with which a producer asks for delivery at a given time. */
 import { parseDate } from '../base/parse-date.ts';
 import type { Timestamp } from '../base/units.ts';
+import * as batch from './batch.ts';
 import type { RecordCursor } from './record-cursor.ts';
 
 export const DELIVER_AT_HEADER = 'sluice-deliver-at';
@@ -9,9 +10,18 @@ export const DELAYED_UNTIL_HEADER = 'sluice-delayed-until';
 export const DELAYED_OFFSET_HEADER = 'sluice-delayed-offset';
 
 const HEADER_KEY = Buffer.from(DELIVER_AT_HEADER);
+const MAX_DELAY_DAYS = 366;
+/** In 1973. A lower number is a time in seconds, or a delay. */
+const MIN_TIME_MS = 1e11;
 const MAX_VALUE_BYTES = 40;
 const MILLISECONDS = /^\d{1,15}$/;
 const TIME_WITH_ZONE = /[T ]\d\d:\d\d.*(?:Z|[+-]\d\d(?::?\d\d)?)$/i;
+
+/**
+ * Without a producer id, the sequence number of a batch has no meaning. This one marks the leader's copies, and the leader
+ * refuses it from clients.
+ */
+export const COPIES_SEQUENCE = 0x534c4459;
 
 /** Parses decimal milliseconds since the epoch, or ISO 8601 with a zone. NaN for anything else. */
 export function parseDeliveryTime(text: string): Timestamp {
@@ -40,4 +50,18 @@ export function deliveryTimeOf(cursor: RecordCursor): Timestamp | undefined {
 function isHeaderKeyAt(bytes: Buffer, at: number): boolean {
   for (let index = 0; index < HEADER_KEY.length; index++) if (bytes[at + index] !== HEADER_KEY[index]) return false;
   return true;
+}
+
+/** Why a leader refuses a record with this delivery time; undefined if it does not. */
+export function deliveryTimeProblem(dueMs: Timestamp | undefined, nowMs: Timestamp): string | undefined {
+  if (dueMs === undefined) return undefined;
+  if (Number.isNaN(dueMs) || dueMs < MIN_TIME_MS) {
+    return `the header ${DELIVER_AT_HEADER} must be text: milliseconds since 1970, or a time with a zone such as 2030-01-31T08:00:00Z`;
+  }
+  if (dueMs - nowMs <= MAX_DELAY_DAYS * 86_400_000) return undefined;
+  return `the header ${DELIVER_AT_HEADER} is more than ${MAX_DELAY_DAYS} days ahead`;
+}
+
+export function holdsCopies(bytes: Buffer, at: number): boolean {
+  return batch.baseSequence(bytes, at) === COPIES_SEQUENCE && batch.producerId(bytes, at) === batch.NO_PRODUCER_ID;
 }

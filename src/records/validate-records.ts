@@ -1,8 +1,8 @@
 /**
  * Validation of the records in a batch. It decompresses the batch and reads every record, so it runs only if the maximum
  * timestamp of the header is in doubt or a topic config needs it: keys for compacted topics, the lowest timestamp for
- * `message.timestamp.before.max.ms`, the record size for `max.decompressed.message.bytes`, and everything for
- * `sluice.record.validation.enable`.
+ * `message.timestamp.before.max.ms`, the record size for `max.decompressed.message.bytes`, the headers for
+ * `sluice.delayed.delivery.enable`, and everything for `sluice.record.validation.enable`.
  */
 import type { Int64 } from '../base/int64.ts';
 import type { Timestamp } from '../base/units.ts';
@@ -10,6 +10,7 @@ import { ErrorCode } from '../protocol/error-codes.ts';
 import { attributes, codecOf, exactMaxTimestamp, NO_TIMESTAMP } from './batch.ts';
 import { CODECS } from './compression/codec-numbers.ts';
 import { CorruptRecords } from './corrupt-records.ts';
+import { deliveryTimeOf, deliveryTimeProblem, holdsCopies } from './delivery-time.ts';
 import { setMaxTimestamp } from './patch-batch.ts';
 import { openRecords } from './reader.ts';
 
@@ -43,6 +44,8 @@ export interface RecordRules {
   readonly nowMs: Timestamp;
   /** Whether every record is read, with its headers. */
   readonly validatesRecords?: boolean;
+  /** Whether the delivery times of records are checked. */
+  readonly delaysDelivery?: boolean | undefined;
   /** Maximum uncompressed size of a record in a compressed batch; unlimited by default. */
   readonly maxRecordBytes?: number;
   /** Maximum size of a batch's decompressed records, if they must be read. */
@@ -54,7 +57,7 @@ const MAX_RECORD_ERRORS = 1000;
 
 /** Whether the topic needs what no header shows: keys, the lowest timestamp, or the size and format of each record. */
 export function topicReadsRecords(rules: RecordRules, codec: number): boolean {
-  if (rules.compacted || rules.validatesRecords === true) return true;
+  if (rules.compacted || rules.validatesRecords === true || rules.delaysDelivery === true) return true;
   if (codec !== CODECS.none && (rules.maxRecordBytes ?? Infinity) < Infinity) return true;
   const isAgeLimited = rules.timestampBeforeMaxMs >= 0 && rules.timestampBeforeMaxMs < rules.nowMs;
   return rules.timestampType === 'CreateTime' && isAgeLimited;
@@ -65,6 +68,9 @@ export function topicReadsRecords(rules: RecordRules, codec: number): boolean {
  * the maximum timestamp of the header in place, like Kafka, and returns undefined.
  */
 export function validateRecords(bytes: Buffer, at: number, rules: RecordRules): BatchError | undefined {
+  if (rules.delaysDelivery === true && holdsCopies(bytes, at)) {
+    return { errorCode: ErrorCode.INVALID_RECORD, message: 'this sequence number is reserved for delayed records' };
+  }
   try {
     return validateEachRecord(bytes, at, rules);
   } catch (error) {
@@ -96,7 +102,7 @@ function validateEachRecord(bytes: Buffer, at: number, rules: RecordRules): Batc
     else if (createTime && isOutOfRange(cursor.timestamp, rules)) {
       message = `timestamp ${cursor.exactTimestamp} is outside the range that the topic accepts`;
       errorCode = ErrorCode.INVALID_TIMESTAMP;
-    }
+    } else if (rules.delaysDelivery === true) message = deliveryTimeProblem(deliveryTimeOf(cursor), rules.nowMs);
     if (message === undefined) continue;
     errors ??= [];
     if (errors.length < MAX_RECORD_ERRORS) errors.push({ index, message });

@@ -32,7 +32,8 @@ function logConfigOf(config: TopicConfig): LogConfig {
     maxRecordBytes: maxRecordBytesOf(config),
     validatesRecords: config.get('sluice.record.validation.enable'),
     deletePolicy: policies.includes('delete'),
-    compactPolicy: policies.includes('compact'),
+    // The topic cannot ask for both, but the broker's log.cleanup.policy can change.
+    compactPolicy: policies.includes('compact') && !config.get('sluice.delayed.delivery.enable'),
     restoreId: config.get('sluice.restore.id') || undefined,
     delaysDelivery: config.get('sluice.delayed.delivery.enable'),
     compression: compressionOf(config),

@@ -8,6 +8,7 @@ import type { NodeConnection } from '../network/nodes/node-connection.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import { applyDelta, applyImage } from './apply-metadata.ts';
 import { balancerThrottle } from './balancer-throttle.ts';
+import { DelayedDelivery } from './delay/delayed-delivery.ts';
 import type { FetcherSettings } from './fetcher/fetcher-dependencies.ts';
 import { FetcherPool } from './fetcher/fetcher-pool.ts';
 import { type AlterPartition, IsrProposalQueue } from './isr-proposals.ts';
@@ -43,6 +44,7 @@ const RETRY_OFFLINE_MS = 10_000;
 export class Replication {
   readonly brokerId: BrokerId;
   readonly replicas: Replicas;
+  readonly delayedDelivery: DelayedDelivery;
   readonly #dependencies: ReplicationDependencies;
   readonly #messages: PartitionLogMessages;
   readonly #proposals: IsrProposalQueue;
@@ -59,6 +61,7 @@ export class Replication {
     const { logger } = this.#messages;
     this.brokerId = brokerId;
     this.#dependencies = dependencies;
+    this.delayedDelivery = new DelayedDelivery(dependencies);
     this.#proposals = new IsrProposalQueue({ brokerId, brokerEpoch }, { alterPartition, clock, logger });
     this.#fetchersPerLeader = config().get('num.replica.fetchers');
     this.#fetchers = new FetcherPool({
@@ -138,7 +141,10 @@ export class Replication {
     const dueMs = clock.monotonicMs() + delayMs;
     this.#checkTimer = clock.after(delayMs, () => {
       const wasStalled = clock.monotonicMs() - dueMs >= STALL_MS;
-      for (const partition of this.replicas.partitions()) partition.checkFollowers({ wasStalled });
+      for (const partition of this.replicas.partitions()) {
+        partition.checkFollowers({ wasStalled });
+        this.delayedDelivery.check(partition);
+      }
       this.#retryOffline();
       this.#scheduleCheck();
     });
@@ -159,6 +165,7 @@ export class Replication {
   /** Stops fetching from leaders and proposing changes. The partitions still serve requests. */
   stop(): void {
     this.#checkTimer?.cancel();
+    this.delayedDelivery.close();
     this.#fetchers.stop();
     this.#proposals.stop();
     this.replicas.stop();

@@ -1,8 +1,16 @@
 /** Options of share groups. Most are the default or a limit of a group config. */
 import { ignored } from '../effect.ts';
-import { bool, int, list } from '../option.ts';
+import { bool, int, list, string } from '../option.ts';
 
 export const shareGroupOptions = {
+  'errors.deadletterqueue.auto.create.topics.enable': bool(
+    { default: false, mode: 'cluster-wide' },
+    'Whether a broker creates the topic for the dead letters of a share group if it does not exist.',
+  ),
+  'errors.deadletterqueue.topic.name.prefix': string(
+    { default: 'dlq.', mode: 'cluster-wide' },
+    'Dead letters are written only to topics whose name begins with this. Empty allows all names.',
+  ),
   'group.share.max.size': int({ default: 200, min: 1, max: 1000 }, 'Maximum number of members of a share group.'),
   'group.share.max.share.sessions': int({ default: 2000, min: 1 }, 'Maximum number of share sessions of a broker.'),
   'group.share.assignors': list(

@@ -28,6 +28,8 @@ export const LANES = {
   verification: { maxConnections: 8 },
   /** Requests for a share coordinator wait for the followers of its partitions. */
   shareState: { maxConnections: 8 },
+  /** Dead letters wait for the followers of their partitions. */
+  deadLetters: { maxConnections: 8 },
   /** A user of a console waits for them. The peer answers at once. */
   addressTickets: { maxConnections: 1 },
   /** A client waits for the lag of a share group. The peer answers at once. */

@@ -6,23 +6,13 @@
 import type { Offset, Timestamp } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
-import { deliveryTimeOf } from '../../records/delivery-time.ts';
+import { deliveryTimeOf, holdsCopies } from '../../records/delivery-time.ts';
 import { openRecords } from '../../records/reader.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
-
-/**
- * Without a producer id, the sequence number of a batch has no meaning. This one marks the leader's copies, and the leader
- * refuses it from clients.
- */
-export const COPIES_SEQUENCE = 0x534c4459;
 
 export interface PassedOver {
   readonly firstOffset: Offset;
   lastOffset: Offset;
-}
-
-export function holdsCopies(bytes: Buffer, at: number): boolean {
-  return batch.baseSequence(bytes, at) === COPIES_SEQUENCE && batch.producerId(bytes, at) === batch.NO_PRODUCER_ID;
 }
 
 /** False if the header of the batch shows that none of its records is passed over. */

@@ -416,7 +416,7 @@ export class LogWrites {
   #mustRoll(bytes: number, lastOffset: Offset, maxTimestamp: Timestamp): boolean {
     const { config, segments, clock } = this.#log;
     const { active } = segments;
-    if (active.size > config.segmentBytes - bytes) return true;
+    if (active.size > 0 && active.size > config.segmentBytes - bytes) return true;
     if (!active.canHold(lastOffset)) return true;
     if (active.offsetIndex.isFull(config.indexMaxBytes) || active.timeIndex.isFull(config.indexMaxBytes)) return true;
     return active.size > 0 && active.ageMs(maxTimestamp, clock) > maxSegmentMs(config) - active.jitterMs;

@@ -33,6 +33,7 @@ import {
   applyTopicFormat,
   assignOffsets,
   checkProducers,
+  configForAppend,
   type LeaderAppendOptions,
   refuseAppend,
 } from './prepare-append.ts';
@@ -183,13 +184,15 @@ export class Log {
     this.#parts.writes.prepare(time);
     if (!this.#parts.health.isUsable)
       return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, this.#parts.health.unusableReason);
-    const { config, writes } = this.#parts;
+    const { writes } = this.#parts;
+    const config = configForAppend(this.#parts.config, options);
     const nowMs = writes.wakeUp.wallMs();
     const valid = validateBatches(sent, {
       origin: options.origin,
       maxMessageBytes: config.maxMessageBytes,
       maxRecordBytes: config.maxRecordBytes,
       validatesRecords: config.validatesRecords,
+      delaysDelivery: config.delaysDelivery,
       segmentBytes: config.segmentBytes,
       timestampType: config.timestampType,
       timestampBeforeMaxMs: config.timestampBeforeMaxMs,
@@ -478,6 +481,11 @@ export class Log {
     if (offset > this.#parts.offsets.highWatermark) return ErrorCode.OFFSET_OUT_OF_RANGE;
     if (offset > this.#parts.offsets.start) this.#advanceStart(offset);
     return ErrorCode.NONE;
+  }
+
+  /** In a topic with delayed delivery, retention deletes only below `offset`, and nothing before the first call. */
+  retainFrom(offset: Offset): void {
+    this.#parts.offsets.retainedFrom = offset;
   }
 
   /** Writes the start offset to its checkpoint. Resolves with whether it is durable. */

@@ -76,6 +76,14 @@ export function refuseAppend(errorCode: ErrorCode, message: string): AppendRefus
   return { ok: false, errorCode, message };
 }
 
+/** The copy of a delayed record must be accepted, although it is larger than its original, or the limits have changed. */
+export function configForAppend(config: LogConfig, { origin }: LeaderAppendOptions): LogConfig {
+  if (config.delaysDelivery !== true || origin === 'client') return config;
+  const sizes = { maxMessageBytes: Infinity, maxRecordBytes: Infinity, segmentBytes: Infinity };
+  const times = { timestampBeforeMaxMs: -1, timestampAfterMaxMs: -1 };
+  return { ...config, ...sizes, ...times, delaysDelivery: false, compactPolicy: false };
+}
+
 /** Returns an outcome if a batch is out of sequence or a duplicate, and undefined if the batches can be appended. */
 export function checkProducers(
   log: CheckedParts,

@@ -1,6 +1,6 @@
 /**
  * Which segments retention deletes. Like Kafka, it never deletes a segment that reaches above the high watermark, and
- * time and size count only if the cleanup policy includes `delete`.
+ * time and size count only if the cleanup policy includes `delete`. They also spare delayed records that wait.
  */
 import type { Timestamp } from '../../base/units.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -51,11 +51,13 @@ export function retentionRules({ config }: LogState): readonly RetentionRule[] {
 export function countExpired(log: LogState, rule: RetentionRule, nowMs: Timestamp): number {
   const segments = log.segments.all;
   const isExpired = rule.isExpired(log, nowMs);
+  const keepsDelayed = log.config.delaysDelivery === true && rule !== BELOW_START;
+  const upTo = Math.min(log.offsets.highWatermark, keepsDelayed ? log.offsets.retainedFrom : Infinity);
   let count = 0;
   for (const segment of segments) {
     const next = segments[count + 1];
     const end = next?.baseOffset ?? log.offsets.end;
-    if (log.offsets.highWatermark < end || !isExpired(segment, next)) break;
+    if (upTo < end || !isExpired(segment, next)) break;
     // An empty active segment stays.
     if (next === undefined && segment.size === 0) break;
     count++;

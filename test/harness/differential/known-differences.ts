@@ -85,8 +85,9 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     area: 'Configs',
-    description: 'Topics have one more config, `sluice.record.validation.enable`.',
-    path: /configs\[sluice\.record\.validation\.enable\]$/,
+    description:
+      'Topics have two more configs, `sluice.record.validation.enable` and `sluice.delayed.delivery.enable`.',
+    path: /configs\[sluice\.(record\.validation|delayed\.delivery)\.enable\]$/,
     kafka: /^absent$/,
   },
   {

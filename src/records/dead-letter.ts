@@ -1,0 +1,75 @@
+/** The headers of a dead letter: those of KIP-1191, and three that Sluice adds. */
+import type { Offset, Timestamp } from '../base/units.ts';
+import type { NewHeader } from './builder.ts';
+import { DELIVER_AT_HEADER } from './delivery-time.ts';
+
+/**
+ * Whether a dead letter has the key, value and headers of its record, or why not: the group does not copy records, the
+ * target does not take a record of that size, or the record was deleted or damaged.
+ */
+export type DeadLetterContent = (typeof CONTENTS)[number];
+const CONTENTS = ['copied', 'omitted', 'too-large', 'unavailable'] as const;
+
+export interface DeadLetter {
+  /** Where the record is that failed. */
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: Offset;
+  readonly group: string;
+  readonly deliveryCount: number | undefined;
+  /** The broker's words for a rejection or for the end of the attempts. */
+  readonly message: string | undefined;
+  /** The worker's words. Apache Kafka writes neither this field nor the next two. */
+  readonly reason: string | undefined;
+  readonly content: DeadLetterContent | undefined;
+  /** Of the record that failed. */
+  readonly timestamp: Timestamp | undefined;
+}
+
+const KAFKA_PREFIX = '__dlq.errors.';
+const OWN_PREFIX = 'sluice-dlq-';
+const HEADERS = {
+  topic: `${KAFKA_PREFIX}topic`,
+  partition: `${KAFKA_PREFIX}partition`,
+  offset: `${KAFKA_PREFIX}offset`,
+  group: `${KAFKA_PREFIX}group`,
+  deliveryCount: `${KAFKA_PREFIX}delivery.count`,
+  message: `${KAFKA_PREFIX}message`,
+  reason: `${OWN_PREFIX}reason`,
+  content: `${OWN_PREFIX}content`,
+  timestamp: `${OWN_PREFIX}timestamp`,
+} as const satisfies Record<keyof DeadLetter, string>;
+const FIELDS = Object.keys(HEADERS) as (keyof DeadLetter)[];
+
+export function deadLetterHeaders(letter: DeadLetter): NewHeader[] {
+  return FIELDS.filter((field) => letter[field] !== undefined).map((field) => ({
+    key: HEADERS[field],
+    value: Buffer.from(String(letter[field])),
+  }));
+}
+
+/** Whether a header travels with its record into a dead letter and back. A producer cannot forge the others this way. */
+export function isKeptHeader({ key }: { readonly key: string }): boolean {
+  return !key.startsWith(KAFKA_PREFIX) && !key.startsWith(OWN_PREFIX) && key !== DELIVER_AT_HEADER;
+}
+
+/** Undefined if the headers are not those of a dead letter. */
+export function parseDeadLetter(
+  headers: readonly { readonly key: string; readonly value: Buffer | string | null }[],
+): DeadLetter | undefined {
+  const text = (field: keyof DeadLetter) => headers.findLast(({ key }) => key === HEADERS[field])?.value?.toString();
+  const number = (field: keyof DeadLetter) => (/^\d{1,15}$/.test(text(field) ?? '') ? Number(text(field)) : undefined);
+  const [topic, partition, offset, group] = [text('topic'), number('partition'), number('offset'), text('group')];
+  if (topic === undefined || partition === undefined || offset === undefined || group === undefined) return undefined;
+  return {
+    topic,
+    partition,
+    offset,
+    group,
+    deliveryCount: number('deliveryCount'),
+    message: text('message'),
+    reason: text('reason'),
+    content: CONTENTS.find((content) => content === text('content')),
+    timestamp: number('timestamp'),
+  };
+}

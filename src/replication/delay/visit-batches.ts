@@ -1,0 +1,41 @@
+import { SluiceError } from '../../base/errors.ts';
+import type { Offset } from '../../base/units.ts';
+import { errorName } from '../../protocol/error-codes.ts';
+import * as batch from '../../records/batch.ts';
+import { matchesChecksum } from '../../records/bounds.ts';
+import type { Log } from '../../storage/log/log.ts';
+import { LOAD_BYTES, loadBatches } from '../load-batches.ts';
+
+export interface BatchRange {
+  readonly from: Offset;
+  /** The end of a batch. */
+  readonly upTo: Offset;
+  readonly skipsAborted: boolean;
+}
+
+/**
+ * Visits the first batches of a range, as many as one read returns or until `visit` returns false. Returns the offset after them. It throws at a damaged
+ * batch, because a record that is skipped here would be lost, although other replicas have it.
+ */
+export function visitBatches(log: Log, range: BatchRange, visit: (bytes: Buffer, at: number) => boolean): Offset {
+  const { upTo, skipsAborted } = range;
+  let next = Math.max(range.from, log.startOffset);
+  if (next >= upTo) return next;
+  const read = log.read(next, { maxBytes: LOAD_BYTES, minOneBatch: true, upTo, collectAborted: skipsAborted });
+  if (!read.ok) throw new SluiceError(errorName(read.errorCode), read.message);
+  // The topic was compacted before it had the option.
+  if (read.region === undefined) return upTo;
+  const bytes = loadBatches(read.region);
+  for (let at = 0; at < bytes.length && matchesChecksum(bytes, at); at += batch.batchBytes(bytes, at)) {
+    const [offset, producer] = [batch.baseOffset(bytes, at), batch.producerId(bytes, at)];
+    const isAborted =
+      batch.isTransactional(batch.attributes(bytes, at)) &&
+      read.aborted?.some(
+        (each) => each.producerId === producer && each.firstOffset <= offset && offset < each.lastOffset,
+      );
+    next = batch.lastOffset(bytes, at) + 1;
+    if (!isAborted && !visit(bytes, at)) break;
+  }
+  if (next > Math.max(range.from, log.startOffset)) return next;
+  throw new SluiceError('CORRUPT_MESSAGE', `the batch at offset ${next} is damaged; let another replica lead`);
+}
