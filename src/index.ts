@@ -57,6 +57,7 @@ export type {
   OngoingReassignment,
   Reassignment,
 } from './client/admin/reassignments.ts';
+export type { DeadLetterPosition, RedriveRequest, RedriveResult } from './client/admin/redrive.ts';
 export type { NewUser, User, UserCredential } from './client/admin/scram-users.ts';
 export type {
   CallSettings,

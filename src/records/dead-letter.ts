@@ -22,7 +22,7 @@ export interface DeadLetter {
   /** The worker's words. Apache Kafka writes neither this field nor the next two. */
   readonly reason: string | undefined;
   readonly content: DeadLetterContent | undefined;
-  /** Of the record that failed. */
+  /** Of the record that failed. A topic that was created again has other records at the same offsets. */
   readonly timestamp: Timestamp | undefined;
 }
 

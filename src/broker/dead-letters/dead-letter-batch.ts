@@ -28,7 +28,7 @@ export interface DeadLetterBatch {
   readonly bytes: Buffer;
   /** The batch has a dead letter for this many offsets of the ranges, in their order. */
   readonly count: number;
-  /** Dead letters that should have a copy of their record, but are only a reference. */
+  /** Dead letters whose record is too large to copy, or gone. */
   readonly incomplete: readonly { readonly offset: Offset; readonly content: DeadLetterContent }[];
 }
 
@@ -52,15 +52,15 @@ export function buildDeadLetters(ranges: Iterable<DeadRange>, rules: BatchRules)
   for (const range of ranges) {
     for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
       if (records.readBytes > MAX_READ_BYTES) return finish();
-      const record = rules.copiesRecords ? records.find(offset) : undefined;
-      const content = record !== undefined ? 'copied' : rules.copiesRecords ? 'unavailable' : 'omitted';
+      const record = records.find(offset);
+      const content = record === undefined ? 'unavailable' : rules.copiesRecords ? 'copied' : 'omitted';
       const letterWith = (kind: DeadLetterContent) => letterOf({ range, offset, record, content: kind }, rules);
       let letter = letterWith(content);
       if (writer.bytes + maxRecordBytesOf(letter) > limitBytes) {
         if (writer.count > 0) return finish();
-        const alone = record === undefined ? undefined : buildAlone(letter, rules);
+        const alone = content === 'copied' ? buildAlone(letter, rules) : undefined;
         if (alone !== undefined) return { bytes: alone, count: 1, incomplete };
-        if (record !== undefined) {
+        if (content === 'copied') {
           letter = letterWith('too-large');
           incomplete.push({ offset, content: 'too-large' });
         }

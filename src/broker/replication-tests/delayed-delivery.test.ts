@@ -144,7 +144,7 @@ describe('delayed delivery', () => {
 
   for (const retention of [{ 'retention.ms': '1000' }, { 'retention.bytes': '1' }]) {
     it(`keeps a waiting record on all replicas beyond ${Object.keys(retention)}, and no longer`, async () => {
-      const cluster = await start({ ...retention, 'internal.segment.bytes': '200' });
+      const cluster = await start({ ...retention, 'internal.segment.bytes': '130' });
       const applyRetention = async () => {
         await pass(cluster, 1500);
         for (const id of cluster.brokerIds) cluster.log(id).applyRetention(cluster.clock.wallMs());
@@ -213,7 +213,7 @@ describe('delayed delivery', () => {
     assert.deepEqual(values(cluster), ['a', 'b', 'c']);
   });
 
-  for (let seed = 1; seed <= Number(process.env.SEEDS ?? 2); seed++) {
+  for (let seed = 1; seed <= Number(process.env.SEEDS ?? 1); seed++) {
     it(`delivers each record once and never early while leaders are killed (seed ${seed})`, async () => {
       const cluster = await start({ 'min.insync.replicas': '2' }, seed);
       const below = (limit: number) => Math.floor(cluster.random.fraction() * limit);

@@ -8,6 +8,7 @@ import {
   anything,
   atLeast,
   type Check,
+  callback,
   checked,
   either,
   fields,
@@ -33,6 +34,7 @@ import type { DeleteRecordsRequest, LeaderEpochRequest } from './partitions.ts';
 import type { QuotaSettings } from './quota-retries.ts';
 import type { QuotaChange, QuotaEntity } from './quotas.ts';
 import type { Reassignment } from './reassignments.ts';
+import type { DeadLetterPosition, RedriveRequest } from './redrive.ts';
 import type { NewUser, UserCredential } from './scram-users.ts';
 import type { CallSettings, ChangeSettings, NewPartitions, NewTopic } from './topics.ts';
 
@@ -155,4 +157,20 @@ export const group = either(
   'the id or the description of a group',
   text,
   fields<DescribedGroup>({ id: text, members: listOf(anything) }, { type: text }),
+);
+
+const deadLetterPosition = fields<DeadLetterPosition>(
+  {
+    partition: wholeNumber(0),
+    offset: either(
+      'a whole number from 0',
+      wholeNumber(0),
+      must('a bigint', (value) => typeof value === 'bigint' && value >= 0n),
+    ),
+  },
+  {},
+);
+export const redriveRequest = fields<RedriveRequest>(
+  { group: text },
+  { topic: text, records: listOf(deadLetterPosition), signal: abortSignal, onProgress: callback },
 );

@@ -78,6 +78,7 @@ import {
   reassignPartitions,
   unregisterBroker,
 } from './reassignments.ts';
+import { type RedriveRequest, type RedriveResult, redriveDeadLetters } from './redrive.ts';
 import { createUsers, deleteUsers, listUsers, type NewUser, type User, type UserCredential } from './scram-users.ts';
 import {
   type CallSettings,
@@ -380,6 +381,11 @@ export class Admin {
     settings?: CallSettings,
   ): Promise<Outcome<Required<UserCredential>>[]> {
     return deleteUsers(this.#cluster, checked('users', users, check.users), check.callSettings(settings));
+  }
+
+  /** Sends the dead letters of a share group to their topics again. A later call continues where this one has stopped. */
+  async redriveDeadLetters(request: RedriveRequest): Promise<RedriveResult> {
+    return redriveDeadLetters(this.#cluster, checked('request', request, check.redriveRequest));
   }
 
   /** How far a group is behind in each partition. Accepts the id of the group or its description. */

@@ -1,0 +1,291 @@
+/** Sends the dead letters of a share group again, to the partitions that their records came from. */
+import { SluiceError } from '../../base/errors.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
+import { type DeadLetter, isKeptHeader, parseDeadLetter } from '../../records/dead-letter.ts';
+import type { RecordView } from '../../records/reader.ts';
+import type { Cluster } from '../cluster.ts';
+import { PartitionReader } from '../consumer/reader.ts';
+import { aborted } from '../errors.ts';
+import { listOffsets } from '../list-offsets.ts';
+import { Producer } from '../producer/producer.ts';
+import { describeConfigs } from './configs.ts';
+import { groupOffsets, shareGroupOffsets } from './groups.ts';
+import { allOrThrow } from './outcome.ts';
+import { RedriveProgress, redriveGroupOf } from './redrive-progress.ts';
+
+/** A place in the topic of the dead letters. */
+export interface DeadLetterPosition {
+  readonly partition: number;
+  readonly offset: Offset | bigint;
+}
+
+export interface RedriveRequest {
+  /** The share group. Dead letters of other groups in the same topic stay. */
+  readonly group: string;
+  /** The topic of the dead letters. Default: the one that the group names. */
+  readonly topic?: string;
+  /** Only these, even if they were sent before. Default: all that exist now and were not sent before. */
+  readonly records?: readonly DeadLetterPosition[];
+  readonly signal?: AbortSignal;
+  /** Called whenever the progress has been stored. */
+  readonly onProgress?: (result: RedriveResult) => void;
+}
+
+export interface RedriveResult {
+  readonly sent: number;
+  readonly skippedCount: number;
+  /** The first 1000 that could not be sent. They stay in their topic, and can be chosen later. */
+  readonly skipped: readonly { readonly partition: number; readonly offset: Offset; readonly reason: string }[];
+}
+
+interface FoundLetter {
+  readonly record: RecordView;
+  readonly letter: DeadLetter;
+}
+
+/** After a failure, the next call sends at most one page twice. */
+const MAX_PAGE_RECORDS = 200;
+const MAX_PAGE_BYTES = 4 * 2 ** 20;
+const MAX_SKIPPED_DETAILS = 1000;
+/** A broker can write a dead letter twice. The second follows within the window of its share partition. */
+const MAX_REMEMBERED = 100_000;
+/** Offsets that are further apart get a read of their own. */
+const MAX_GAP = 1000;
+/** Kafka's default of message.timestamp.after.max.ms. */
+const MAX_CLOCK_SKEW_MS = 3_600_000;
+/** A record may have fitted into its topic only because it was compressed. */
+const PRODUCER_OPTIONS = { compression: 'gzip', maxRequestBytes: 32 * 2 ** 20, createTopics: false } as const;
+const REFUSED_RECORD: ReadonlySet<string> = new Set([
+  'MESSAGE_TOO_LARGE',
+  'RECORD_TOO_LARGE',
+  'RECORD_LIST_TOO_LARGE',
+  'INVALID_RECORD',
+]);
+
+export async function redriveDeadLetters(cluster: Cluster, request: RedriveRequest): Promise<RedriveResult> {
+  const { group, records, signal } = request;
+  const topic = request.topic ?? (await deadLetterTopicOf(cluster, group, signal));
+  const sources = await shareGroupOffsets(cluster, group, { signal });
+  if (sources.length === 0) {
+    throw new SluiceError('GROUP_ID_NOT_FOUND', `share group ${group} reads no topic that this user may describe`, {
+      remedy: 'Check the name of the group. If it was deleted, start a worker first.',
+    });
+  }
+  const { partitions } = await cluster.topic(topic, { signal });
+  const allBounds = await boundsOf(
+    cluster,
+    partitions.map(({ partition }) => ({ topic, partition })),
+    signal,
+  );
+  const committed = await groupOffsets(cluster, redriveGroupOf(group), { signal });
+  await using producer = new Producer(cluster, PRODUCER_OPTIONS);
+  const redrive = new Redrive(cluster, producer, request, sources);
+  for (const bounds of allBounds) {
+    const stored = committed.find((each) => each.topic === topic && each.partition === bounds.partition);
+    // An offset beyond the end belongs to an earlier topic of this name.
+    const progress = new RedriveProgress(stored !== undefined && stored.offset <= bounds.end ? stored : undefined);
+    const chosen = records
+      ?.filter(({ partition }) => partition === bounds.partition)
+      .map(({ offset }) => Number(offset));
+    await (chosen === undefined ? redrive.sendAll(bounds, progress) : redrive.sendChosen(bounds, progress, chosen));
+  }
+  for (const { partition, offset } of records ?? []) {
+    if (partition >= partitions.length) redrive.skip(partition, Number(offset), 'there is no such partition');
+  }
+  return redrive.result;
+}
+
+async function deadLetterTopicOf(cluster: Cluster, name: string, signal: AbortSignal | undefined): Promise<string> {
+  const option = 'errors.deadletterqueue.topic.name';
+  const [described] = allOrThrow(
+    await describeConfigs(cluster, [{ type: 'group', name, options: [option] }], { signal }),
+  );
+  const topic = described!.entries[0]?.value;
+  if (topic) return topic;
+  throw new SluiceError('INVALID_CONFIG', `group ${name} has no topic for dead letters`, {
+    remedy: `Check the name of the group, or name the topic. The group config ${option} turns dead letters on.`,
+  });
+}
+
+interface Bounds extends TopicPartition {
+  readonly start: Offset;
+  readonly end: Offset;
+}
+
+/** The ends are fixed first, so that a record that fails again during the call is not sent again. */
+async function boundsOf(cluster: Cluster, partitions: TopicPartition[], signal?: AbortSignal): Promise<Bounds[]> {
+  const at = (place: 'earliest' | 'latest') =>
+    listOffsets(
+      cluster,
+      partitions.map((each) => ({ ...each, at: place })),
+      { signal },
+    );
+  const [starts, ends] = await Promise.all([at('earliest'), at('latest')]);
+  return partitions.map((each, index) => ({ ...each, start: starts[index]!.offset, end: ends[index]!.offset }));
+}
+
+class Redrive {
+  readonly #cluster: Cluster;
+  readonly #producer: Producer;
+  readonly #request: RedriveRequest;
+  /** Whoever may write dead letters could name any topic in them. Only the partitions of the group count. */
+  readonly #sources: ReadonlySet<string>;
+  readonly #sentRecords = new Set<string>();
+  readonly #skipped: RedriveResult['skipped'][number][] = [];
+  #sent = 0;
+  #skippedCount = 0;
+
+  constructor(cluster: Cluster, producer: Producer, request: RedriveRequest, sources: readonly TopicPartition[]) {
+    this.#cluster = cluster;
+    this.#producer = producer;
+    this.#request = request;
+    this.#sources = new Set(sources.map(({ topic, partition }) => partitionName(topic, partition)));
+  }
+
+  get result(): RedriveResult {
+    return { sent: this.#sent, skippedCount: this.#skippedCount, skipped: [...this.#skipped] };
+  }
+
+  skip(partition: number, offset: Offset, reason: string): void {
+    if (this.#skippedCount++ < MAX_SKIPPED_DETAILS) this.#skipped.push({ partition, offset, reason });
+  }
+
+  async sendAll(bounds: Bounds, progress: RedriveProgress): Promise<void> {
+    const from = Math.max(bounds.start, progress.nextOffset);
+    if (from >= bounds.end) return;
+    // If the user may not store the progress, nothing is sent.
+    await progress.save(this.#cluster, this.#request.group, bounds);
+    for await (const page of pagesOf(this.#read(bounds, from, bounds.end))) {
+      const letters = page.flatMap((record) => (progress.has(record.offset) ? [] : this.#ownLetter(record)));
+      await this.#send(bounds, letters);
+      progress.nextOffset = Math.max(progress.nextOffset, page.at(-1)!.offset + 1);
+      await this.#save(bounds, progress);
+    }
+  }
+
+  async sendChosen(bounds: Bounds, progress: RedriveProgress, offsets: readonly Offset[]): Promise<void> {
+    if (offsets.length === 0) return;
+    await progress.save(this.#cluster, this.#request.group, bounds);
+    const missing = new Set(offsets);
+    for await (const page of pagesOf(this.#readAt(bounds, offsets))) {
+      const letters = page.flatMap((record) => this.#ownLetter(record));
+      for (const { record } of letters) missing.delete(record.offset);
+      for (const offset of await this.#send(bounds, letters)) progress.addSentAlone(offset);
+      await this.#save(bounds, progress);
+    }
+    for (const offset of missing) this.skip(bounds.partition, offset, 'the group has no dead letter there');
+  }
+
+  #ownLetter(record: RecordView): FoundLetter[] {
+    const letter = parseDeadLetter(record.headers);
+    return letter?.group === this.#request.group ? [{ record, letter }] : [];
+  }
+
+  async #save(at: TopicPartition, progress: RedriveProgress): Promise<void> {
+    const { group, signal, onProgress } = this.#request;
+    await progress.save(this.#cluster, group, at);
+    onProgress?.(this.result);
+    if (signal?.aborted) throw aborted(signal);
+  }
+
+  /** Returns the offsets of the dead letters whose records are now in their topics. */
+  async #send({ partition }: TopicPartition, letters: readonly FoundLetter[]): Promise<Offset[]> {
+    const bySource = new Map<string, FoundLetter[]>();
+    const problems = new Map<Offset, string>();
+    for (const found of letters) {
+      const source = partitionName(found.letter.topic, found.letter.partition);
+      if (!this.#sources.has(source)) problems.set(found.record.offset, `the group does not read ${source}`);
+      else if (this.#remember(found)) bySource.set(source, [...(bySource.get(source) ?? []), found]);
+    }
+    for (const ofSource of bySource.values()) await this.#sendTo(ofSource[0]!.letter, ofSource, problems);
+    for (const [offset, reason] of problems) this.skip(partition, offset, reason);
+    return letters.map(({ record }) => record.offset).filter((offset) => !problems.has(offset));
+  }
+
+  /** False if this call has seen a dead letter of the same record. */
+  #remember({ letter: { topic, partition, offset, timestamp } }: FoundLetter): boolean {
+    const key = `${partitionName(topic, partition)} ${offset} ${timestamp}`;
+    if (this.#sentRecords.has(key)) return false;
+    if (this.#sentRecords.size >= MAX_REMEMBERED) this.#sentRecords.delete(this.#sentRecords.values().next().value!);
+    this.#sentRecords.add(key);
+    return true;
+  }
+
+  async #sendTo(
+    { topic, partition }: TopicPartition,
+    letters: readonly FoundLetter[],
+    problems: Map<Offset, string>,
+  ): Promise<void> {
+    const sendOne = async ({ key, value, headers }: RecordView, { record }: FoundLetter): Promise<void> => {
+      try {
+        await this.#producer.send({ topic, partition, key, value, headers: headers.filter(isKeptHeader) });
+        this.#sent++;
+      } catch (error) {
+        if (!(error instanceof SluiceError && REFUSED_RECORD.has(error.code))) throw error;
+        problems.set(record.offset, error.message);
+      }
+    };
+    await Promise.all(letters.filter(hasContent).map((found) => sendOne(found.record, found)));
+    const references = new Map(
+      letters.filter((found) => !hasContent(found)).map((found) => [found.letter.offset, found]),
+    );
+    if (references.size === 0) return;
+    const [bounds] = await boundsOf(this.#cluster, [{ topic, partition }]);
+    for await (const page of pagesOf(this.#readAt(bounds!, [...references.keys()]))) {
+      const originals = page.filter((original) => isOriginalOf(original, references.get(original.offset)!));
+      await Promise.all(originals.map((original) => sendOne(original, references.get(original.offset)!)));
+      for (const { offset } of originals) references.delete(offset);
+    }
+    for (const { record, letter } of references.values()) {
+      const place = `offset ${letter.offset} of ${partitionName(topic, partition)}`;
+      problems.set(record.offset, `it has no copy of its record, and the one at ${place} is deleted`);
+    }
+  }
+
+  async *#readAt(bounds: Bounds, offsets: readonly Offset[]): AsyncGenerator<RecordView> {
+    const wanted = new Set(offsets.filter((offset) => offset >= bounds.start && offset < bounds.end));
+    const sorted = [...wanted].sort((left, right) => left - right);
+    for (let first = 0, last = 0; first < sorted.length; first = ++last) {
+      while (last + 1 < sorted.length && sorted[last + 1]! - sorted[last]! <= MAX_GAP) last++;
+      for await (const record of this.#read(bounds, sorted[first]!, sorted[last]! + 1)) {
+        if (wanted.has(record.offset)) yield record;
+      }
+    }
+  }
+
+  async *#read({ topic, partition }: TopicPartition, offset: Offset, before: Offset): AsyncGenerator<RecordView> {
+    await using reader = await PartitionReader.open(this.#cluster, {
+      partitions: [{ topic, partition }],
+      from: { offset },
+      until: () => before,
+      isolation: 'read_uncommitted',
+      whenOutOfRange: 'earliest',
+      maxWaitMs: 0,
+      prefetchBytes: MAX_PAGE_BYTES,
+    });
+    yield* reader;
+  }
+}
+
+/** Apache Kafka does not say whether it has copied the record. */
+function hasContent({ record, letter }: FoundLetter): boolean {
+  return letter.content === undefined ? record.key !== null || record.value !== null : letter.content === 'copied';
+}
+
+/** A topic that was created again has other records at the same offsets. */
+function isOriginalOf({ timestamp }: RecordView, { record, letter }: FoundLetter): boolean {
+  if (letter.timestamp !== undefined) return timestamp === letter.timestamp;
+  return timestamp <= record.timestamp + MAX_CLOCK_SKEW_MS;
+}
+
+async function* pagesOf(records: AsyncIterable<RecordView>): AsyncGenerator<RecordView[]> {
+  let [page, bytes] = [[] as RecordView[], 0];
+  for await (const record of records) {
+    page.push(record);
+    bytes += (record.key?.length ?? 0) + (record.value?.length ?? 0);
+    if (page.length < MAX_PAGE_RECORDS && bytes < MAX_PAGE_BYTES) continue;
+    yield page;
+    [page, bytes] = [[], 0];
+  }
+  if (page.length > 0) yield page;
+}
