@@ -11,7 +11,6 @@ import type { DelayedDelivery } from '../replication/delay/delayed-delivery.ts';
 import type { Replicas, TopicLookup } from '../replication/replicas.ts';
 import type { ServedPartitions } from '../replication/served-partition.ts';
 import type { SharePartitions } from '../replication/share/share-partitions.ts';
-import type { DeadLetters } from '../replication/share/dead-letters.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { AccessControl } from './access-control.ts';
 import type { AuditLog } from './audit/audit-log.ts';
@@ -64,7 +63,6 @@ export interface BrokerServices {
   readonly shareStates: ShareStateClient;
   readonly transactionVerifier: TransactionVerifier;
   readonly markerWriter: MarkerWriter;
-  readonly deadLetters: DeadLetters;
   readonly delayedDelivery: Pick<DelayedDelivery, 'waiting'>;
   readonly logs: LogManager;
   /** Handlers find partitions behind their interface. The rest is for metrics and checkpoints. */

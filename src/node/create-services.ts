@@ -108,7 +108,6 @@ export function createServices(
     replicas,
     internalTopics,
     ...coordinators,
-    deadLetters,
     delayedDelivery: replication.delayedDelivery,
     transactionVerifier: new TransactionVerifier(
       { brokerId },
@@ -123,7 +122,7 @@ export function createServices(
       clock,
       replicas,
       states: coordinators.shareStates,
-      deadLetters: undefined,
+      deadLetters,
       settingsOf: (groupId) => cachedShareGroupSettings(config(), configsOf(image(), RESOURCE_TYPE.GROUP, groupId)),
     }),
     controllerGateway: gateway,

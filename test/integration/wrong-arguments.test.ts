@@ -113,6 +113,7 @@ test('every method of an admin rejects wrong arguments', async () => {
     groupOffsets: ['billing', settings],
     commitGroupOffsets: ['billing', [{ ...topicPartition, offset: 0n }], settings],
     groupLag: ['billing', settings],
+    redriveDeadLetters: [{ group: 'billing' }],
     describeAcls: [{ principal: 'User:alice' }, settings],
     createAcls: [[acl], settings],
     deleteAcls: [[{ principal: 'User:alice' }], settings],

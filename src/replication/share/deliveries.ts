@@ -28,7 +28,7 @@ export interface DeliveriesDependencies extends StateWriterDependencies {
   readonly clock: Clock;
   readonly settings: () => ShareGroupSettings;
   readonly hasDeadLetters: () => boolean;
-  readonly deadLetters: DeadLetterWriter | undefined;
+  readonly deadLetters: DeadLetterWriter;
 }
 
 export type AcknowledgeOutcome = ShareError | undefined | Promise<ShareError | undefined>;
@@ -53,7 +53,7 @@ export class Deliveries {
   readonly writer: StateWriter;
   readonly stateEpoch: number;
   readonly history = new FailureHistory();
-  readonly deadLetters: DeadLetterWriter | undefined;
+  readonly deadLetters: DeadLetterWriter;
   readonly #dependencies: DeliveriesDependencies;
   #keys: KeyOrder | undefined;
   /** One timer for all locks and pauses. */
@@ -161,7 +161,7 @@ export class Deliveries {
     this.#isClosed = true;
     this.#timer?.cancel();
     this.writer.close(error);
-    this.deadLetters?.close();
+    this.deadLetters.close();
   }
 
   #fail(ranges: readonly WindowRange[], failure: Failure): void {
@@ -197,7 +197,7 @@ export class Deliveries {
   }
 
   async #writeDeadLetters(range: DeadRange): Promise<void> {
-    if ((await this.deadLetters?.write(range)) === false || this.#isClosed) return;
+    if (!(await this.deadLetters.write(range)) || this.#isClosed) return;
     this.window.archive(range);
     void this.writer.store();
     this.#dependencies.onProgress();

@@ -30,7 +30,7 @@ export interface SharePartitionDependencies {
   readonly clock: Clock;
   readonly states: Pick<ShareStateStore, 'read' | 'write'>;
   /** Without it, records that fail for good are only archived. */
-  readonly deadLetters: DeadLetters | undefined;
+  readonly deadLetters: DeadLetters;
   readonly settingsOf: (groupId: string) => ShareGroupSettings;
 }
 
@@ -217,7 +217,7 @@ export class SharePartition {
       failedAttempts: deliveries?.history.failedAttempts ?? 0,
       dead: deliveries?.history.dead ?? 0,
       failures: [...(deliveries?.history.latest ?? [])],
-      deadLetterProblem: deliveries?.deadLetters?.problem,
+      deadLetterProblem: deliveries?.deadLetters.problem,
       oldestTimestamp: window === undefined ? -1 : await firstTimestampAt(this.source, window.startOffset, endOffset),
     };
   }
@@ -366,8 +366,8 @@ export class SharePartition {
     return new Deliveries(stored, startOffset, {
       clock,
       settings: () => this.#settings(),
-      hasDeadLetters: () => deadLetters?.isEnabled(key.groupId) === true,
-      deadLetters: deadLetters?.open(key.groupId, source),
+      hasDeadLetters: () => deadLetters.isEnabled(key.groupId),
+      deadLetters: deadLetters.open(key.groupId, source),
       write: ({ startOffset, deliveryCompleteCount, stateBatches }) =>
         states.write(key, {
           stateEpoch,
