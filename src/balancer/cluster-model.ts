@@ -137,10 +137,14 @@ export class ClusterModel {
     return adding.length + removing.length === 0 && !this.#moved.has(partition);
   }
 
-  /** All replicas must be in sync, so that no voluntary move touches a partition that is short of them. */
-  mayImprove(partition: PartitionState): boolean {
+  /**
+   * All replicas must be in sync, so that no voluntary move touches a partition that is short of them. `onFullDisk` need not be:
+   * it cannot catch up where it is.
+   */
+  mayImprove(partition: PartitionState, onFullDisk?: BrokerId): boolean {
     const { moves, isr, replicas } = partition;
-    return moves === 'freely' && isr.length === replicas.length && this.mayRepair(partition);
+    const isInSync = isr.length === replicas.length || replicas.every((id) => id === onFullDisk || isr.includes(id));
+    return moves === 'freely' && isInSync && this.mayRepair(partition);
   }
 
   /** The target must be one of `open`. */

@@ -109,6 +109,14 @@ test('moves no more off a full disk than it must, and then does not fill it agai
   assert.deepEqual(summary(clusterOf([{ totalBytes: 1000 }, {}], partitions)), ['copy 1>2 disk']);
 });
 
+test('moves a replica that has fallen behind on a full disk, but not if another one is behind', () => {
+  const movesWith = (isr: number[]) =>
+    summary(clusterOf([{ totalBytes: 100 }, {}, {}, {}], [{ replicas: [2, 3, 1], isr, bytes: 100 }]));
+  assert.deepEqual(movesWith([2, 3]), ['copy 1>4 disk']);
+  assert.deepEqual(movesWith([2, 1]), []);
+  assert.deepEqual(movesWith([2]), []);
+});
+
 test('separates replicas that share a rack', () => {
   assert.deepEqual(summary(clusterOf([{ rack: 'a' }, { rack: 'a' }, { rack: 'b' }], [{ replicas: [1, 2] }])), [
     'copy 2>3 rack',
@@ -173,7 +181,8 @@ function assertAllowed(before: ClusterState, after: ClusterState, { kind, partit
   assert.ok(moved.replicas.includes(moved.leader));
   if (cause === 'away') assert.ok(before.brokers[from - 1]!.awayMs! >= SETTINGS.maxAwayMs);
   else {
-    assert.ok(isr.length === replicas.length && before.brokers.every(({ awayMs }) => awayMs === undefined));
+    const isInSync = replicas.every((id) => isr.includes(id) || (cause === 'disk' && id === from));
+    assert.ok(isInSync && before.brokers.every(({ awayMs }) => awayMs === undefined));
     for (const place of ['rack', 'host'] as const) assert.ok(places(moved.replicas, place) >= places(replicas, place));
   }
   if (kind === 'leader') return;

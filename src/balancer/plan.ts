@@ -111,7 +111,7 @@ function relieveDisks(model: ClusterModel, { partitions }: ClusterState, { maxDi
       for (const { removing, bytes } of stored) if (removing.includes(id)) excessBytes -= bytes!;
       for (const partition of stored.sort((a, b) => b.bytes! - a.bytes!)) {
         if (excessBytes <= 0 || isFull(model)) break;
-        if (!partition.replicas.includes(id) || !model.mayImprove(partition)) continue;
+        if (!partition.replicas.includes(id) || !model.mayImprove(partition, id)) continue;
         const step = bestCopy(model, partition, id, (each) => model.keepsSpread(each));
         if (step === undefined) continue;
         model.apply({ ...step, cause: 'disk', reason });

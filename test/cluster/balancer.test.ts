@@ -131,7 +131,7 @@ it('four secured brokers even out their load and replace a killed broker, and cl
   const report = await poll(status, isEven, { timeoutMs: 20_000, pauseMs: 1000 });
   assert.ok(isEven(report), JSON.stringify(report));
   assert.match(nodes.log(1), /"reason":"broker 1 (handles|transfers).*The balancer moves a leadership/);
-  assert.match(await follow(1, 'sluice cluster drain 4'), /name broker 4 in sluice.balancer.excluded.brokers/);
+  assert.match(await follow(1, 'sluice cluster drain 4'), /--set sluice.balancer.excluded.brokers=4/);
 
   await nodes.kill(1);
   await until(async () =>

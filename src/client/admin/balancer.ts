@@ -1,9 +1,12 @@
 /** Reads the state and the plan of the balancer. Only brokers of Sluice have one. */
 
+import { SluiceError } from '../../base/errors.ts';
+import type { BrokerId } from '../../base/units.ts';
 import { type BalancerReport, sluiceQuery } from '../../protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
-import { brokerError } from '../errors.ts';
+import { brokerError, permanent } from '../errors.ts';
+import { unlessSilent } from '../silent-brokers.ts';
 import type { CallSettings } from './topics.ts';
 
 /**
@@ -17,10 +20,22 @@ export function balancerReport(
   return cluster.retrying(signal, async () => {
     await cluster.fetchMetadata([]);
     const broker = Math.min(...cluster.brokers.map(({ id }) => id));
-    const connection = await cluster.connection(broker);
-    if (!connection.versions.serves(sluiceQuery) || connection.versions.choose(sluiceQuery) < 1) return undefined;
-    const { errorCode, balancer } = await connection.request(sluiceQuery, { wantsBalancer: true, wantsPreview });
-    if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, `broker ${broker}`);
-    return balancer ?? undefined;
+    return unlessSilent(cluster, broker, () => reportOf(cluster, broker, wantsPreview)).catch((error: unknown) => {
+      // No other broker takes over until the controller has fenced this one.
+      const isSilent = error instanceof SluiceError && error.code === 'BROKER_NOT_AVAILABLE';
+      throw isSilent ? permanent(error) : error;
+    });
   });
+}
+
+async function reportOf(
+  cluster: Cluster,
+  broker: BrokerId,
+  wantsPreview: boolean,
+): Promise<BalancerReport | undefined> {
+  const connection = await cluster.connection(broker);
+  if (!connection.versions.serves(sluiceQuery) || connection.versions.choose(sluiceQuery) < 1) return undefined;
+  const { errorCode, balancer } = await connection.request(sluiceQuery, { wantsBalancer: true, wantsPreview });
+  if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, `broker ${broker}`);
+  return balancer ?? undefined;
 }

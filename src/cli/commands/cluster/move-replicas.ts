@@ -3,9 +3,8 @@
  * reassignment. The controller stores its progress, so the command can be interrupted and run again.
  */
 import { SluiceError } from '../../../base/errors.ts';
-import { type BrokerId, partitionName } from '../../../base/units.ts';
+import { type BrokerId, partitionName, type TopicPartition } from '../../../base/units.ts';
 import { Admin } from '../../../client/admin/admin.ts';
-import { balancerReport } from '../../../client/admin/balancer.ts';
 import { type ClusterState, readClusterState } from '../../../client/admin/cluster-state.ts';
 import type { PlannedMove, RebalancePlan } from '../../../client/admin/rebalance-plan.ts';
 import {
@@ -15,13 +14,13 @@ import {
   removeThrottle,
   startMoves,
 } from '../../../client/admin/replica-moves.ts';
-import type { Cluster } from '../../../client/cluster.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { byteCount } from '../../input/arguments.ts';
 import { printOutcomes, reportFailures } from '../../output/outcomes.ts';
 import { PLAN_MESSAGE, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';
+import { beforeCopies, checkExcluded, enabledBalancer, ongoingBeside } from './beside-balancer.ts';
 import { watchReassignments } from './watch-reassignments.ts';
 
 export interface MoveOptions extends ClientOptions {
@@ -32,8 +31,8 @@ export interface MoveOptions extends ClientOptions {
   readonly throttle?: string;
 }
 
-/** A warning must not hold up the command. */
-const BALANCER_TIMEOUT_MS = 2000;
+const BALANCER_WARNING =
+  'The balancer is on and may move replicas back. To prevent that, name the topics in sluice.balancer.excluded.topics.';
 
 /** `drainedId` is the broker that has no replicas at the end, if the command drains one. */
 export async function moveReplicas(
@@ -45,10 +44,20 @@ export async function moveReplicas(
   await using cluster = await openCluster(options, 'sluice-cluster');
   const admin = new Admin(cluster);
   if (options.cancel) return await cancelReassignments(admin, options);
-  await warnOfBalancer(cluster, drainedId);
-  const ongoing = await admin.ongoingReassignments();
-  if (ongoing.length > 0) return await followOngoing(admin, ongoing.length, options, drainedId);
-  const state = await readClusterState(admin);
+  const balancer = await enabledBalancer(cluster);
+  if (balancer !== undefined) {
+    if (drainedId === undefined) printMessage(BALANCER_WARNING);
+    else await checkExcluded(admin, balancer, { id: drainedId, executes: options.execute });
+  }
+  const { all, ofOperators: ongoing } = await ongoingBeside(cluster, admin, balancer !== undefined);
+  // The balancer starts new moves whenever it can, so a command that watched those might never end.
+  const watch = (own: readonly TopicPartition[]) => watchUntilMoved(admin, drainedId, balancer && own);
+  if (ongoing.length > 0) {
+    checkFollowing(ongoing.length, options);
+    return await watch(ongoing);
+  }
+  let state = await readClusterState(admin);
+  if (balancer !== undefined) state = beforeCopies(state, [...all, ...(await admin.ongoingReassignments())]);
   if (drainedId !== undefined && !isKnownBroker(state, drainedId)) {
     throw new SluiceError('BROKER_NOT_AVAILABLE', `there is no broker ${drainedId}`);
   }
@@ -61,31 +70,13 @@ export async function moveReplicas(
     return;
   }
   await startMoves(admin, plan, { throttle, brokers: state.brokers, onOutcomes: reportFailures });
-  if (options.watch) await watchUntilMoved(admin, drainedId);
+  if (options.watch) await watch(moves);
   else if (moves.length > 0) printMessage('The reassignment has started. Run the command with --watch to follow it.');
   else if (drainedId !== undefined) await checkDrained(admin, drainedId);
 }
 
-async function warnOfBalancer(cluster: Cluster, drainedId: BrokerId | undefined): Promise<void> {
-  const report = await balancerReport(cluster, { signal: AbortSignal.timeout(BALANCER_TIMEOUT_MS) }).catch(
-    () => undefined,
-  );
-  if (report?.enabled !== true) return;
-  if (report.brokers.some(({ broker, state }) => broker === drainedId && state === 'excluded')) return;
-  const exclude =
-    drainedId === undefined
-      ? 'the topics in sluice.balancer.excluded.topics'
-      : `broker ${drainedId} in sluice.balancer.excluded.brokers`;
-  printMessage(`The balancer is on and may move replicas back. To prevent that, name ${exclude}.`);
-}
-
 /** A new plan would conflict with a reassignment in progress, so the command only watches that one, or fails. */
-async function followOngoing(
-  admin: Admin,
-  count: number,
-  options: MoveOptions,
-  drainedId: BrokerId | undefined,
-): Promise<void> {
+function checkFollowing(count: number, options: MoveOptions): void {
   printMessage(`${formatCounted(count, 'partition')} ${count === 1 ? 'is' : 'are'} already being reassigned`);
   if (!options.watch) {
     throw new SluiceError('REASSIGNMENT_IN_PROGRESS', 'another reassignment is in progress', {
@@ -93,7 +84,6 @@ async function followOngoing(
     });
   }
   if (options.json) printJson({ moves: [], bytes: 0 });
-  await watchUntilMoved(admin, drainedId);
 }
 
 function isKnownBroker({ brokers, partitions }: ClusterState, id: BrokerId): boolean {
@@ -143,8 +133,12 @@ function bytesToCopy(move: PlannedMove): number {
 }
 
 /** Waits for the reassignment, then removes the throttle and elects the preferred leaders. */
-async function watchUntilMoved(admin: Admin, drainedId: BrokerId | undefined): Promise<void> {
-  const cancelled = await watchReassignments(admin);
+async function watchUntilMoved(
+  admin: Admin,
+  drainedId: BrokerId | undefined,
+  only: readonly TopicPartition[] | undefined,
+): Promise<void> {
+  const cancelled = await watchReassignments(admin, only);
   await removeThrottle(admin);
   if (cancelled.length > 0) {
     const count = formatCounted(cancelled.length, 'partition');

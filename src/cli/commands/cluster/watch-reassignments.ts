@@ -1,5 +1,5 @@
 import { systemClock } from '../../../base/clock.ts';
-import { type BrokerId, partitionName } from '../../../base/units.ts';
+import { type BrokerId, partitionName, type TopicPartition } from '../../../base/units.ts';
 import { sleep } from '../../../base/waiting.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { printMessage } from '../../output/output.ts';
@@ -11,14 +11,20 @@ const MESSAGE_INTERVAL_MS = 10_000;
 /** A broker learns later than the controller that a reassignment has finished, so a difference is checked again. */
 const MAX_RECHECKS = 3;
 
-/** Waits until no reassignment is in progress. Returns the names of the partitions whose reassignment was cancelled. */
-export async function watchReassignments(admin: Admin): Promise<string[]> {
+/**
+ * Waits until no reassignment is in progress, or none of `only`. Returns the names of the partitions whose reassignment was
+ * cancelled.
+ */
+export async function watchReassignments(admin: Admin, only?: readonly TopicPartition[]): Promise<string[]> {
+  const watched = only && new Set(only.map(({ topic, partition }) => partitionName(topic, partition)));
   const targets = new Map<string, readonly BrokerId[]>();
   const progress = startProgress(1, systemClock);
   let maxCount = 0;
   let messageMs = systemClock.monotonicMs();
   for (;;) {
-    const ongoing = await admin.ongoingReassignments();
+    const ongoing = (await admin.ongoingReassignments()).filter(
+      ({ topic, partition }) => watched?.has(partitionName(topic, partition)) ?? true,
+    );
     for (const { topic, partition, replicas, removing } of ongoing) {
       const target = replicas.filter((id) => !removing.includes(id));
       targets.set(partitionName(topic, partition), target);
