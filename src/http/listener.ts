@@ -19,6 +19,8 @@ export interface Address {
 
 export interface HttpServer {
   readonly url: string;
+  /** In milliseconds since the Unix epoch. Only with TLS. */
+  readonly certificateExpiry?: (() => number | undefined) | undefined;
   close(): Promise<void>;
 }
 
@@ -50,10 +52,8 @@ export async function openHttpServer(
   dependencies: HttpServerDependencies,
 ): Promise<HttpServer> {
   const { tls, trustedProxies = [], remedy } = options;
-  const server: Server =
-    tls === undefined
-      ? createServer(TIMEOUTS)
-      : (await import('./tls.ts')).createTlsServer(TIMEOUTS, tls, dependencies);
+  const secure = tls && (await import('./tls.ts')).createTlsServer(TIMEOUTS, tls, dependencies);
+  const server: Server = secure?.server ?? createServer(TIMEOUTS);
   const connections = new HttpConnections(dependencies.clock);
   const proxies = new TrustedProxies(trustedProxies);
   const isLocalListener = isLoopback(options.host);
@@ -74,6 +74,7 @@ export async function openHttpServer(
   const port = await listen(server, options, remedy);
   return {
     url: `${tls === undefined ? 'http' : 'https'}://${formatEndpoint({ host: options.host, port })}`,
+    certificateExpiry: secure?.certificateExpiry,
     close: async () => {
       const closed = new Promise<void>((resolve) => {
         server.close(() => resolve());

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SluiceError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
+import { chainExpiry } from '../security/tls/stores.ts';
 import { keyMaterial, secureContextOptions, type TlsSettings } from '../security/tls/tls-options.ts';
 
 export const RENEWAL_INTERVAL_MS = 60_000;
@@ -14,7 +15,7 @@ export function createTlsServer(
   options: ServerOptions,
   settings: TlsSettings,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
-): Server {
+): { readonly server: Server; readonly certificateExpiry: () => number | undefined } {
   let current = readCertificate(settings);
   const server = createServer({ ...options, ...current });
   const renew = (): void => {
@@ -32,7 +33,7 @@ export function createTlsServer(
     const timer = clock.every(RENEWAL_INTERVAL_MS, renew, { keepsProcessAlive: false });
     server.once('close', () => timer.cancel());
   });
-  return server;
+  return { server, certificateExpiry: () => chainExpiry(String(current.cert)) };
 }
 
 /** Throws SluiceError KEY_STORE_UNREADABLE or INVALID_CONFIG. */

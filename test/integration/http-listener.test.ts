@@ -24,7 +24,7 @@ const directory = makeTemporaryDirectory('sluice-http');
 after(() => rmSync(directory, { recursive: true, force: true }));
 const authority = new TestAuthority(directory);
 authority.certify('first');
-authority.certify('second');
+authority.certify('second', { validUntil: 30 });
 const ca = readFileSync(authority.path('ca.crt'));
 const tlsWith = (file: string) => ({
   'sluice.http.ssl.keystore.location': authority.path(file),
@@ -35,9 +35,10 @@ const ANY_PORT = { host: 'localhost', port: 0 };
 async function listen(context: TestContext, overrides: Readonly<Record<string, string>> = {}) {
   const clock = new SimulatedClock();
   const options = { ...ANY_PORT, ...httpSettings(loadBrokerConfig({ overrides }), disk) };
-  const { url, close } = await openHttpListener(options, { clock, logger: silentLogger, status: new BrokerStatus() });
+  const status = new BrokerStatus();
+  const { url, close } = await openHttpListener(options, { clock, logger: silentLogger, status });
   context.after(close);
-  return { clock, port: Number(new URL(url).port), client: consoleAt(url, { ca }) };
+  return { clock, status, port: Number(new URL(url).port), client: consoleAt(url, { ca }) };
 }
 
 /** `closed` resolves when the server closes the connection. */
@@ -100,13 +101,14 @@ it('keeps the running request of a user while it makes room, but not that of a s
 it('renews its certificate, and keeps it if the store is damaged', async (context) => {
   const store = authority.path('store.p12');
   copyFileSync(authority.path('first.p12'), store);
-  const { port, clock } = await listen(context, tlsWith('store.p12'));
+  const { port, clock, status } = await listen(context, tlsWith('store.p12'));
   const subject = async () => {
     const socket = connectTls({ port, host: '127.0.0.1', ca });
     await once(socket, 'secureConnect');
-    const { CN: name } = socket.getPeerCertificate().subject;
+    const certificate = socket.getPeerCertificate();
     socket.destroy();
-    return name;
+    assert.deepEqual([...status.certificateExpiries()], [['http', Date.parse(certificate.valid_to)]]);
+    return certificate.subject.CN;
   };
   assert.equal(await subject(), 'first');
   writeFileSync(store, 'half a file');

@@ -1,6 +1,5 @@
 /** Reads the certificates of listeners, and again when their files or settings have changed. */
 
-import { X509Certificate } from 'node:crypto';
 import type { TlsOptions } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timer } from '../../base/clock.ts';
@@ -9,7 +8,7 @@ import type { FileSystem } from '../../base/file-system.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Listener } from '../../network/listener.ts';
-import { splitCertificates } from '../../security/tls/stores.ts';
+import { chainExpiry } from '../../security/tls/stores.ts';
 import { listenerTls, type TlsEndpoint } from './tls-settings.ts';
 
 export interface ListenerCertificatesDependencies {
@@ -53,9 +52,8 @@ export class ListenerCertificates {
   expiries(): ReadonlyMap<string, number> {
     const expiries = new Map<string, number>();
     for (const [name, { options }] of this.#current) {
-      const chain = splitCertificates(String(options.cert));
-      const times = chain.map((pem) => Date.parse(new X509Certificate(pem).validTo));
-      if (times.length > 0) expiries.set(name, Math.min(...times));
+      const expiry = chainExpiry(String(options.cert));
+      if (expiry !== undefined) expiries.set(name, expiry);
     }
     return expiries;
   }

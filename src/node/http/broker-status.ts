@@ -41,6 +41,7 @@ export class BrokerStatus {
   /** Known before `broker`, because an expired certificate can keep a node from joining its quorum. */
   listeners: NodeListeners | undefined;
   broker: StartedNode | undefined;
+  httpCertificateExpiry: (() => number | undefined) | undefined;
   isStopping = false;
 
   get phase(): Phase {
@@ -68,6 +69,9 @@ export class BrokerStatus {
   }
 
   certificateExpiries(): ReadonlyMap<string, number> {
-    return (this.broker ?? this.listeners)?.certificateExpiries() ?? new Map();
+    const expiries = new Map((this.broker ?? this.listeners)?.certificateExpiries());
+    const http = this.httpCertificateExpiry?.();
+    // The names of Kafka's listeners are in upper case, so this one is free.
+    return http === undefined ? expiries : expiries.set('http', http);
   }
 }

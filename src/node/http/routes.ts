@@ -36,6 +36,7 @@ export async function openHttpListener(
     (exchange) => serveRoutes(routes, exchange),
     dependencies,
   );
+  dependencies.status.httpCertificateExpiry = server.certificateExpiry;
   const close = async (): Promise<void> => {
     await server.close();
     for (const route of routes) await route.close?.();

@@ -2,7 +2,7 @@
  * Key stores and trust stores in PEM, PKCS12 and JKS. The format is detected from the content, because Java also accepts
  * any `ssl.keystore.type`. Everything becomes PEM, so that only a trust store decides who is trusted.
  */
-import { createHash } from 'node:crypto';
+import { createHash, X509Certificate } from 'node:crypto';
 import { SluiceError } from '../../base/errors.ts';
 import { JKS_MAGIC, readJks } from './jks.ts';
 import { readPkcs12 } from './pkcs12.ts';
@@ -46,6 +46,12 @@ export function readTrustStore(file: StoreFile): string[] {
 /** Splits a PEM text into its certificates. Text between them is ignored. */
 export function splitCertificates(pem: string): string[] {
   return pem.match(/-----BEGIN (?:TRUSTED )?CERTIFICATE-----[^-]+-----END (?:TRUSTED )?CERTIFICATE-----/g) ?? [];
+}
+
+/** When the first certificate of a chain expires, in milliseconds since the Unix epoch. Undefined if it has none. */
+export function chainExpiry(pem: string): number | undefined {
+  const times = splitCertificates(pem).map((each) => Date.parse(new X509Certificate(each).validTo));
+  return times.length === 0 ? undefined : Math.min(...times);
 }
 
 function isPem({ content }: StoreFile): boolean {

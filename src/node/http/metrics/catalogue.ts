@@ -47,7 +47,7 @@ export const METRICS = {
   partitions: gauge('kafka_server_replicamanager_partitioncount', 'Partitions with a replica on this broker.'),
   underReplicated: gauge(
     'kafka_server_replicamanager_underreplicatedpartitions',
-    'Partitions that this broker leads and that have replicas out of sync.',
+    'Partitions that this broker leads and that have replicas out of sync, not counting those that a reassignment adds.',
   ),
   underMinIsrCount: gauge(
     'kafka_server_replicamanager_underminisrpartitioncount',
@@ -186,7 +186,7 @@ export const METRICS = {
   ),
   certificateExpiry: gauge(
     'sluice_certificate_expiry_timestamp_seconds',
-    "When the first certificate in a listener's chain expires, in seconds since the Unix epoch.",
+    "When the first certificate in a listener's chain expires, in seconds since the Unix epoch. The HTTP listener has the name http.",
     ['listener'],
   ),
 

@@ -103,7 +103,10 @@ class MetricsCollector {
       single(METRICS.ready, this.#status.phase === 'ready' ? 1 : 0),
       single(METRICS.leaders, led.length),
       single(METRICS.partitions, replicas.count),
-      single(METRICS.underReplicated, led.filter(isUnderReplicated).length),
+      single(
+        METRICS.underReplicated,
+        led.filter((each) => each.state.inSyncReplicas.length < this.#replicationFactor(each)).length,
+      ),
       single(METRICS.underMinIsrCount, led.filter(isUnderMinIsr).length),
       single(METRICS.atMinIsrCount, led.filter(isAtMinIsr).length),
       single(METRICS.streamedReplicas, countStreamedReplicas(led)),
@@ -117,6 +120,12 @@ class MetricsCollector {
         1,
       ]),
     ];
+  }
+
+  /** As in Kafka's own metrics (KIP-352), a replica that a reassignment still copies is not missing. */
+  #replicationFactor({ topic, partition, state }: Partition): number {
+    const adding = this.#services.quorum.image().topics.byName.get(topic)?.partitions[partition]?.addingReplicas ?? [];
+    return state.replicas.filter((id) => !adding.includes(id)).length;
   }
 
   #listenerFamilies(): Family[] {
@@ -188,7 +197,7 @@ class MetricsCollector {
       of(METRICS.logSize, all, ({ log }) => log.size),
       flag(METRICS.underMinIsr, isUnderMinIsr),
       flag(METRICS.atMinIsr, isAtMinIsr),
-      of(METRICS.replicas, led, ({ state }) => state.replicas.length),
+      of(METRICS.replicas, led, (partition) => this.#replicationFactor(partition)),
       of(METRICS.endOffset, led, ({ highWatermark }) => highWatermark),
       of(METRICS.startOffset, led, ({ log }) => log.startOffset),
       of(METRICS.leader, led, ({ state }) => state.leader),
