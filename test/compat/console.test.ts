@@ -88,6 +88,7 @@ async function checkCluster(api: string, port: number): Promise<void> {
   const [broker] = await get<Api.Broker[]>(`${api}/brokers`);
   checkFields(broker, { id: 1, port, leaders: 4, isFenced: false });
   assert.ok(broker!.disks[0]!.totalBytes! > 0);
+  assert.equal(await get<Api.Balancer | null>(`${api}/balancer`), null);
   const { partitionList } = await get<Api.BrokerDetails>(`${api}/brokers/1`);
   assert.ok(partitionList.find(({ topic }) => topic === 'orders')!.bytes! > 0);
   checkFields(await configOf(api, 'broker/1', 'offsets.topic.num.partitions'), { value: '1', source: 'file' });

@@ -56,7 +56,7 @@ export class ApiServer {
       }
       const result = await route.handle(exchange, params);
       if (result instanceof Download) await sendDownload(response, result);
-      else sendJson(response, 200, result ?? {});
+      else sendJson(response, 200, result === undefined ? {} : result);
     } catch (error) {
       if (response.headersSent) response.destroy();
       else this.#sendError(exchange, logins.onFailure(exchange, error));
