@@ -42,6 +42,25 @@ describe('the command line', () => {
     await disk.removeTree(home);
   });
 
+  it('does not send clients to a node that is only a controller', async () => {
+    const port = await unusedPort();
+    const options = [
+      'process.roles=controller',
+      `listeners=CONTROLLER://localhost:${port}`,
+      'controller.listener.names=CONTROLLER',
+      `controller.quorum.voters=1@localhost:${port}`,
+      'node.id=1',
+      'sluice.http.listener=none',
+    ];
+    const args = ['--data-dir', join(home, 'controller'), ...options.flatMap((option) => ['--set', option])];
+    const controller = new SluiceProcess(args, { cwd: home });
+    try {
+      assert.match(await controller.ready, new RegExp(`: this controller serves brokers on port ${port} \\(`));
+    } finally {
+      await controller.end('SIGKILL');
+    }
+  });
+
   it('creates, lists, describes, alters and deletes topics', async () => {
     const [created] = (await command.json('topics create', [
       'topics',

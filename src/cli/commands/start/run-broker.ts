@@ -92,15 +92,18 @@ export async function runBroker(
     const createTopics = createTopicsThrough(http.status.services!.controllerGateway);
     await createInitialTopics(topics, { createTopics, logger, signal: start.signal });
   }
-  return { ...describeReady(broker), broker, stop, consoleUrl: () => http.opened() };
+  return { ...describeReady(broker, config), broker, stop, consoleUrl: () => http.opened() };
 }
 
-function describeReady(broker: RunningNode): ReadyBrokers {
+function describeReady(broker: RunningNode, config: BrokerConfig): ReadyBrokers {
   const addresses = broker.advertised.map(formatEndpoint).join(',');
   const { dataDirectories } = broker;
   const readyMs = processAgeMs();
   const data = `data in ${dataDirectories.join(', ')}`;
-  const readyLine = `Sluice is ready after ${readyMs} ms: clients connect to ${addresses} (${data})`;
+  const isOnlyController = config.get('process.roles').join() === 'controller';
+  const ports = [...new Set(broker.advertised.map(({ port }) => port))].join(', ');
+  const role = isOnlyController ? `this controller serves brokers on port ${ports}` : `clients connect to ${addresses}`;
+  const readyLine = `Sluice is ready after ${readyMs} ms: ${role} (${data})`;
   return { addresses, readyLine, readyMs, dataDirectories };
 }
 
