@@ -79,7 +79,7 @@ test('a broker hangs, then it is down, then the majority is lost', async (contex
   await eventually(async () => assert.equal((await nodes.get(last, '/health/quorum')).status, 503));
   const problems = await checkViews(views, [first, leader], /fenced|refuses connections/);
   assert.deepEqual(
-    problems.slice(0, 5).map(({ check }) => check),
+    problems.slice(0, 5).map(({ check, message }) => (/^broker \d/.test(message) ? 'broker' : check)),
     ['broker', 'broker', 'controller', 'leaders', 'coordinators'],
   );
 });
@@ -89,7 +89,7 @@ async function checkViews(views: Views, down: readonly number[], cause: RegExp):
   await checkConsole(views, down);
   const problems = await timed(views, 'doctor', problemsOf(sluice, views.connection));
   for (const { message, remedy } of problems) views.context.diagnostic(`${message} → ${remedy}`);
-  assert.equal(problems[0]!.check, 'broker');
+  assert.match(problems[0]!.check, /^(broker|advertised-listener)$/);
   assert.match(problems[0]!.message, cause);
   assert.match(
     problems.find(({ check }) => check === 'leaders')!.message,
@@ -122,6 +122,10 @@ async function checkCommands(views: Views, down: readonly number[]): Promise<voi
   assert.equal(described.rows.filter(({ lag }) => lag === 1).length, up * up);
   assert.deepEqual(marked(described.rows.slice(0, 3)), sorted);
   assert.equal(described.stderr.match(/the coordinator of group . is unavailable/g)?.length, down.length);
+  const [group] = [...views.coordinators].find(([, id]) => !down.includes(id))!;
+  const preview = await run('groups reset-offsets', [group, '--topic', 'orders', '--to-latest'], 1);
+  assert.equal(preview.rows.length, up);
+  assert.match(preview.stderr, /orders-\d.* unavailable/);
   const listed = await timed(views, 'groups list', sluice.run(['groups', 'list', '--json', ...views.connection]));
   assert.equal(JSON.parse(listed.stdout).length, up);
   assert.match(listed.stderr, /groups may be missing/);
@@ -203,7 +207,7 @@ async function checkConsole(views: Views, down: readonly number[]): Promise<void
     'configs/topic/orders',
   ])
     await get(`/api/${path}`);
-  assert.equal((await get<Problem[]>('/api/problems'))[0]!.check, 'broker');
+  assert.match((await get<Problem[]>('/api/problems'))[0]!.message, /^broker \d (does not respond|is registered)/);
 }
 
 async function timed<T>({ context }: Views, name: string, work: Promise<T>): Promise<T> {
@@ -237,7 +241,7 @@ test('the advice for a broker that is lost with the last in-sync replica brings 
   await follow('broker', /drain 2 .*\n.*unregister 2/);
   const left = await problemsOf(sluice, connection);
   assert.deepEqual(
-    left.filter(({ check }) => ['broker', 'leaders', 'replicas'].includes(check)),
+    left.filter(({ check }) => ['broker', 'advertised-listener', 'leaders', 'replicas'].includes(check)),
     [],
   );
 });

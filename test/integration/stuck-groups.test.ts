@@ -60,6 +60,7 @@ it('shows the record, and the suggested command skips it once the member has sto
   assert.deepEqual(await stuckFindings('1h'), []);
   const [finding] = await stuckFindings();
   assert.match(finding!.message, /stuck for \d+ s at offset 1 of orders-0: key null, value "\{broken\\u001b"$/);
+  assert.ok(finding!.remedy!.includes(finding!.commands![0]!), 'for programs that show only the remedy');
   const describe = ['groups', 'describe', '--all', '--stuck-after', '0s', '--brokers', brokers];
   const [row] = await sluice.json<Record<string, unknown>[]>('groups describe', describe);
   assert.deepEqual([row!['stuckCause'], row!['stuckOffset'], row!['stuckValue']], ['record', 1, '{broken\u001b']);
@@ -95,6 +96,43 @@ it('names the open transaction, offers no skip, and does not count markers and a
   await eventually(async () => assert.deepEqual(await stuckFindings(), []));
   end();
   await assert.rejects(open);
+});
+
+it('skips no committed record for a consumer that may be stuck at an aborted one', async () => {
+  await fill('refunds', 'first\n');
+  await using producer = client.producer({ transactionalId: 'refunder' });
+  const send = (value: string) =>
+    producer.transaction(async (transaction) => {
+      await transaction.send({ topic: 'refunds', value: Buffer.from(value) });
+      if (value === 'poison') throw new Error('abort');
+    });
+  await assert.rejects(send('poison'));
+  await send('good');
+  await using member = await idleMember('refunding', 'refunds', 1n);
+  const { message, commands } = await eventually(async () => {
+    const [finding] = await stuckFindings();
+    assert.match(String(finding?.message), /value "good"/);
+    return finding!;
+  });
+  assert.match(message, /read_uncommitted first get aborted records, from offset 1: key null, value "poison"$/);
+  await member.close();
+  const newOffset = async (args: readonly string[]) =>
+    (await sluice.json<{ newOffset: number }[]>('groups skip', args))[0]!.newOffset;
+  assert.equal(await newOffset(['groups', 'skip', 'refunding', '--topic', 'refunds:0', '--brokers', brokers]), 3);
+  const [aborted, committed] = commands!.map(argumentsOf) as [string[], string[]];
+  assert.equal(await newOffset(committed.filter((word) => word !== '--execute')), 4);
+  assert.equal(await newOffset(aborted), 3);
+});
+
+it('says how much of a lag is deleted, and counts it as Kafka does', async () => {
+  await fill('trimmed', 'a\nb\nc\nd\n');
+  await client.admin().commitGroupOffsets('late', [{ topic: 'trimmed', partition: 0, offset: 1n }]);
+  await sluice.output(['topics', 'delete-records', 'trimmed', '--before', '3', '--brokers', brokers]);
+  const describe = ['groups', 'describe', 'late', '--brokers', brokers];
+  const [row] = await sluice.json<Record<string, unknown>[]>('groups describe', describe);
+  assert.deepEqual([row!['lag'], row!['deleted']], [3, 2]);
+  await using page = await openConsole({ bootstrapServers: brokers });
+  assert.equal((await page.call<GroupDetails>('GET', '/api/groups/late')).partitionList[0]!.deleted, 2);
 });
 
 it('marks the group in the console, which skips the record only without members', async () => {

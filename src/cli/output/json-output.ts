@@ -52,6 +52,7 @@ const GROUP_LAG = {
   host: 'string?',
   clientId: 'string?',
   'unavailable?': 'string',
+  'deleted?': 'number',
   'stuckSeconds?': 'number',
   'stuckCause?': 'string',
   'stuckOffset?': 'number',

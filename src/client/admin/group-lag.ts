@@ -88,3 +88,18 @@ async function logEnds(
   for (const { topic, partition, error } of unavailable) ends.set(partitionName(topic, partition), error);
   return ends;
 }
+
+/**
+ * For each of the lags, how many of its offsets are before the start of the log; 0 if that is unknown. The lag includes them, as in
+ * Kafka's tool.
+ */
+export async function deletedLags(cluster: Cluster, lags: readonly PartitionLag[]): Promise<number[]> {
+  const requests = lags
+    .filter(({ lag = 0 }) => lag > 0)
+    .map(({ topic, partition }) => ({ topic, partition, at: 'earliest' as const }));
+  const { results } = await fromLeaders(cluster, requests, (own, signal) => listOffsets(cluster, own, { signal }));
+  const starts = new Map(results.map(({ topic, partition, offset }) => [partitionName(topic, partition), offset]));
+  return lags.map(({ topic, partition, current = 0n }) =>
+    Math.max(0, (starts.get(partitionName(topic, partition)) ?? 0) - Number(current)),
+  );
+}

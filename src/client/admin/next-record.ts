@@ -4,7 +4,7 @@ import { type Offset, partitionName, type Timestamp, type TopicPartition } from 
 import type { Cluster } from '../cluster.ts';
 import { PartitionReader } from '../consumer/reader.ts';
 import { PartitionError } from '../errors.ts';
-import { listOffsets } from '../list-offsets.ts';
+import { type Isolation, listOffsets } from '../list-offsets.ts';
 import { fromLeaders, incompleteResult } from './availability.ts';
 import { commitGroupOffsets, groupOffsets } from './groups.ts';
 import { allOrThrow } from './outcome.ts';
@@ -32,25 +32,51 @@ export type NextRecord =
       readonly transactionalId: string | undefined;
     };
 
+/** Records of aborted transactions, from `offset` to before `next`. `record` is the first of them. */
+export interface AbortedRecords {
+  readonly cause: 'aborted';
+  readonly offset: Offset;
+  readonly next: Offset;
+  readonly record: RecordPreview;
+}
+
+/** No broker knows the isolation level of a group, so there can be two answers. */
+export interface NextRecords {
+  /** For read_committed. Undefined if only transaction markers and aborted records follow. */
+  readonly next: NextRecord | undefined;
+  /** What a consumer with read_uncommitted gets before that. */
+  readonly aborted: AbortedRecords | undefined;
+}
+
 export const MAX_PREVIEW_BYTES = 200;
 const FETCH_BYTES = 64 * 1024;
 
-/** Undefined if only transaction markers and aborted records follow. Rejects if the partition is unavailable. */
-export async function nextRecord(cluster: Cluster, at: TopicPartition, from: Offset): Promise<NextRecord | undefined> {
-  const { topic, partition } = at;
-  const { results, unavailable } = await fromLeaders(cluster, [{ topic, partition }], async ([own], signal) => {
-    const found = (await stableRecord(cluster, own!, from, signal)) ?? (await openTransaction(cluster, own!, signal));
-    return [{ topic, partition, found }];
+/** Rejects if the partition is unavailable. */
+export async function nextRecords(
+  cluster: Cluster,
+  { topic, partition }: TopicPartition,
+  from: Offset,
+): Promise<NextRecords> {
+  const at = { topic, partition };
+  const { results, unavailable } = await fromLeaders(cluster, [at], async (_, signal) => {
+    // Read first, so that no committed record can lie before it if the reader finds none.
+    const [stable] = await listOffsets(cluster, [{ ...at, at: 'latest' }], { isolation: 'read_committed', signal });
+    const committed = await firstRecord(cluster, at, { from, isolation: 'read_committed', signal });
+    const before = (committed ?? stable!).offset;
+    const first =
+      before > from ? await firstRecord(cluster, at, { from, isolation: 'read_uncommitted', signal }) : undefined;
+    const isAborted = first?.cause === 'record' && first.offset < before;
+    const aborted = isAborted ? { ...first, cause: 'aborted' as const, next: before } : undefined;
+    return [{ ...at, next: committed ?? (await openTransaction(cluster, at, before, signal)), aborted }];
   });
   if (unavailable.length > 0) throw incompleteResult(unavailable);
-  return results[0]!.found;
+  return results[0]!;
 }
 
-async function stableRecord(
+async function firstRecord(
   cluster: Cluster,
   at: TopicPartition,
-  from: Offset,
-  signal: AbortSignal,
+  { from, isolation, signal }: { readonly from: Offset; readonly isolation: Isolation; readonly signal: AbortSignal },
 ): Promise<NextRecord | undefined> {
   const limits = { maxWaitMs: 0, partitionMaxBytes: FETCH_BYTES, prefetchBytes: FETCH_BYTES };
   await using reader = await PartitionReader.open(cluster, {
@@ -58,7 +84,7 @@ async function stableRecord(
     partitions: [at],
     from: { offset: from },
     until: 'end',
-    isolation: 'read_committed',
+    isolation,
     signal,
   });
   try {
@@ -81,10 +107,9 @@ async function stableRecord(
 async function openTransaction(
   cluster: Cluster,
   at: TopicPartition,
+  offset: Offset,
   signal: AbortSignal,
 ): Promise<NextRecord | undefined> {
-  const [stable] = await listOffsets(cluster, [{ ...at, at: 'latest' }], { isolation: 'read_committed', signal });
-  const { offset } = stable!;
   const [described] = allOrThrow(await describeProducers(cluster, [at], { signal }));
   const producer = described!.producers.find(({ transactionStart }) => transactionStart === BigInt(offset));
   if (producer === undefined) return undefined;
@@ -103,10 +128,13 @@ export interface PlannedSkip extends TopicPartition {
   readonly group: string;
   readonly committed: Offset;
   readonly metadata: string;
-  readonly skipped: Exclude<NextRecord, { cause: 'transaction' }>;
+  readonly skipped: Exclude<NextRecord, { cause: 'transaction' }> | AbortedRecords;
 }
 
-/** Rejects with NOTHING_TO_SKIP unless the group reads a record next, and that is the one at `offset`, if it is given. */
+/**
+ * Rejects with NOTHING_TO_SKIP unless the group reads a record next, and that is the one at `offset`, if it is given. If aborted
+ * records come first, the plan skips only those, unless `offset` names the record after them.
+ */
 export async function planSkip(
   cluster: Cluster,
   { group, topic, partition, offset }: TopicPartition & { readonly group: string; readonly offset?: Offset },
@@ -120,7 +148,9 @@ export async function planSkip(
   );
   if (current === undefined) throw refusal(`has no committed offset for ${name}`, look);
   const committed = Number(current.offset);
-  const skipped = await nextRecord(cluster, { topic, partition }, committed);
+  const { next, aborted } = await nextRecords(cluster, { topic, partition }, committed);
+  const isNextWanted = offset !== undefined && offset === next?.offset;
+  const skipped = isNextWanted ? next : (aborted ?? next);
   if (skipped === undefined) throw refusal(`has read all records of ${name}`, look);
   if (skipped.cause === 'transaction') {
     const remedy = 'The transaction must end first. sluice transactions list --state ongoing shows the open ones.';

@@ -10,14 +10,18 @@ import { type GroupOverview, timedOffsets } from './all-groups.ts';
 import { fromBrokers } from './availability.ts';
 import type { GroupDescription } from './describe-groups.ts';
 import type { PartitionLag } from './group-lag.ts';
-import { type NextRecord, nextRecord } from './next-record.ts';
+import { type AbortedRecords, type NextRecord, nextRecords } from './next-record.ts';
 
 export interface StuckPartition extends TopicPartition {
   readonly group: string;
   readonly seconds: number;
   /** `unreadable`: this user may not read the topic. */
   readonly at: NextRecord | { readonly cause: 'unreadable'; readonly offset: Offset };
+  /** Consumers with read_uncommitted get these before `at`. */
+  readonly aborted: AbortedRecords | undefined;
 }
+
+type Obstacle = Pick<StuckPartition, 'at' | 'aborted'>;
 
 export interface StuckOptions {
   /** Undefined if the end of the log is unknown. */
@@ -36,7 +40,7 @@ const MAX_REMEMBERED = 100_000;
 interface Observation {
   readonly offset: Offset;
   readonly firstSeen: Timestamp;
-  read?: { readonly atMs: number; readonly found: Promise<StuckPartition['at'] | undefined> };
+  read?: { readonly atMs: number; readonly found: Promise<Obstacle | undefined> };
 }
 
 const observed = new WeakMap<Cluster, Map<string, Observation>>();
@@ -64,12 +68,13 @@ export async function stuckPartitions(
     if (clock.monotonicMs() - (seen.read?.atMs ?? -Infinity) > MAX_READ_AGE_MS && reads++ < MAX_READS) {
       seen.read = { atMs: clock.monotonicMs(), found: examine(cluster, candidate) };
     }
-    const at = await seen.read?.found;
-    if (at === undefined) continue;
+    const found = await seen.read?.found;
+    if (found === undefined) continue;
+    const { at } = found;
     // A group that had nothing to read until a moment ago is not stuck.
     const writtenAt = at.cause === 'record' ? at.record.timestamp : at.cause === 'transaction' ? at.since : since;
     const stuckMs = nowMs - Math.max(since, writtenAt);
-    if (stuckMs >= stuckAfterMs) stuck.push({ group, topic, partition, seconds: Math.floor(stuckMs / 1000), at });
+    if (stuckMs >= stuckAfterMs) stuck.push({ group, topic, partition, seconds: Math.floor(stuckMs / 1000), ...found });
   }
   return stuck;
 }
@@ -118,13 +123,15 @@ function observe(cluster: Cluster, { group, topic, partition, offset }: Waiting,
   return seen;
 }
 
-async function examine(cluster: Cluster, waiting: Waiting): Promise<StuckPartition['at'] | undefined> {
+async function examine(cluster: Cluster, waiting: Waiting): Promise<Obstacle | undefined> {
   const { offset, lag } = waiting;
   try {
-    return await nextRecord(cluster, waiting, offset);
+    const { next, aborted } = await nextRecords(cluster, waiting, offset);
+    return next && { at: next, aborted };
   } catch (error) {
     if (!(error instanceof SluiceError)) throw error;
     // A lag of 1 can be the marker of a transaction. Other checks report an unavailable partition.
-    return error.code === 'TOPIC_AUTHORIZATION_FAILED' && lag > 1 ? { cause: 'unreadable', offset } : undefined;
+    if (error.code !== 'TOPIC_AUTHORIZATION_FAILED' || lag <= 1) return undefined;
+    return { at: { cause: 'unreadable', offset }, aborted: undefined };
   }
 }

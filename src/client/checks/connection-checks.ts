@@ -159,7 +159,7 @@ function reportSilentBroker(
       : `Check the machine of broker ${id}. If the broker hangs, see its log and restart it.`;
   const remedy = `${action} If it runs and serves other clients, check firewalls and the address that it advertises.`;
   findings.error(
-    'broker',
+    'advertised-listener',
     `broker ${id} does not respond: ${address} ${isTimeout(error) ? 'is silent' : describeFailure(error)}`,
     remedy,
     id,

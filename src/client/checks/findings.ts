@@ -81,6 +81,13 @@ export class Findings {
   }
 }
 
+/** For programs that show only `remedy`, it has the commands too. */
+export function withCommandsInRemedy(finding: Finding): Finding {
+  const { remedy, commands } = finding;
+  if (commands === undefined) return finding;
+  return { ...finding, remedy: `${remedy} ${commands.map((command) => `\`${command}\``).join(', ')}` };
+}
+
 function quote(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -1,5 +1,5 @@
 /** Checks that consumer groups move on, and says how to get a stuck one going. */
-import { type BrokerId, partitionName } from '../../base/units.ts';
+import { type BrokerId, type Offset, partitionName } from '../../base/units.ts';
 import { visibleText } from '../../base/visible-text.ts';
 import { allGroups } from '../admin/all-groups.ts';
 import { allOffsets } from '../admin/all-offsets.ts';
@@ -33,16 +33,38 @@ export function reportStuck(stuck: StuckPartition, findings: Findings): void {
   findings.warning('stuck-group', visibleText(message), advice);
 }
 
-export function explainStuck({ group, topic, partition, seconds, at }: StuckPartition): {
+interface Explanation {
   readonly message: string;
   readonly advice: Advice;
-} {
-  const time = seconds < 120 ? `${seconds} s` : `${Math.floor(seconds / 60)} min`;
-  const where = `group ${group} has been stuck for ${time} at offset ${at.offset} of ${partitionName(topic, partition)}`;
-  const skip = {
-    words: ['groups', 'skip', '--topic', `${topic}:${partition}`, '--offset', `${at.offset}`, '--execute'],
+}
+
+export function explainStuck(stuck: StuckPartition): Explanation {
+  const { message, advice } = explainNext(stuck);
+  const { aborted } = stuck;
+  if (aborted === undefined) return { message, advice };
+  const before = `Consumers with read_uncommitted first get aborted records, from offset ${aborted.offset}`;
+  const remedy = 'If the consumer has read_uncommitted, skip only the aborted records with the first command.';
+  return {
+    message: `${message}. ${before}: ${formatRecord(aborted.record)}`,
+    advice: {
+      remedy: `${remedy} Otherwise the second one applies. ${advice.remedy}`,
+      commands: [skipCommand(stuck, aborted.offset), ...advice.commands],
+    },
+  };
+}
+
+function skipCommand({ group, topic, partition }: StuckPartition, offset: Offset): Advice['commands'][number] {
+  return {
+    words: ['groups', 'skip', '--topic', `${topic}:${partition}`, '--offset', `${offset}`, '--execute'],
     name: group,
   };
+}
+
+function explainNext(stuck: StuckPartition): Explanation {
+  const { group, topic, partition, seconds, at } = stuck;
+  const time = seconds < 120 ? `${seconds} s` : `${Math.floor(seconds / 60)} min`;
+  const where = `group ${group} has been stuck for ${time} at offset ${at.offset} of ${partitionName(topic, partition)}`;
+  const skip = skipCommand(stuck, at.offset);
   const howToSkip = 'run this command and stop all consumers of the group until it has ended.';
   switch (at.cause) {
     case 'record': {

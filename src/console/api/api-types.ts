@@ -415,6 +415,8 @@ export interface GroupPartition extends TopicPartition {
   readonly member: string | null;
   /** Why the end offset and the lag are unknown. */
   readonly unavailable?: string;
+  /** How many offsets of the lag are before the start of the log. */
+  readonly deleted?: number;
 }
 
 export interface StuckGroupPartition extends TopicPartition {
@@ -423,6 +425,8 @@ export interface StuckGroupPartition extends TopicPartition {
   /** What is at the offset. `unreadable`: the user may not read the topic. */
   readonly cause: 'record' | 'damage' | 'transaction' | 'unreadable';
   readonly transactionalId: string | null;
+  /** Where aborted records begin that consumers with read_uncommitted get before `offset`. */
+  readonly abortedOffset?: string;
   /** Includes the key and the start of the value. */
   readonly message: string;
 }

@@ -9,7 +9,7 @@ import {
   checkCluster,
   checkConnections,
 } from '../../../client/checks/check-cluster.ts';
-import type { Findings } from '../../../client/checks/findings.ts';
+import { type Findings, withCommandsInRemedy } from '../../../client/checks/findings.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { configuredDirectories } from '../../../repair/stopped-node.ts';
 import { type ClientOptions, clusterOptionsOf } from '../../connection/connection-options.ts';
@@ -94,7 +94,7 @@ function writeCheck(cluster: Cluster, { admin, brokers }: CheckedCluster, findin
 function printSummary(findings: Findings, { json, verbose }: DoctorOptions): void {
   const [errors, warnings] = [findings.count('error'), findings.count('warning')];
   if (json) {
-    printJson({ errors, warnings, findings: findings.causesFirst });
+    printJson({ errors, warnings, findings: findings.causesFirst.map(withCommandsInRemedy) });
     return;
   }
   for (const finding of findings.causesFirst)

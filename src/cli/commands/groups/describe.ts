@@ -5,7 +5,7 @@ import { SluiceError } from '../../../base/errors.ts';
 import { sleep } from '../../../base/waiting.ts';
 import { fromCoordinator } from '../../../client/admin/coordinators.ts';
 import { describeGroup, type GroupDescription, hasPartitions } from '../../../client/admin/describe-groups.ts';
-import { groupLag } from '../../../client/admin/group-lag.ts';
+import { deletedLags, groupLag } from '../../../client/admin/group-lag.ts';
 import { listAvailableGroups } from '../../../client/admin/groups.ts';
 import { type StuckPartition, stuckPartitionsOf } from '../../../client/admin/stuck-groups.ts';
 import type { Findings } from '../../../client/checks/findings.ts';
@@ -51,7 +51,7 @@ const OFFSET_COLUMNS = [
   'clientId',
 ];
 /** Shown only if a row has them. */
-const MARK_COLUMNS = ['unavailable', 'stuckSeconds'];
+const MARK_COLUMNS = ['unavailable', 'deleted', 'stuckSeconds'];
 /** Groups that wait for the same missing broker wait together. */
 const MAX_CONCURRENT_GROUPS = 32;
 const MEMBER_COLUMNS = ['group', 'consumerId', 'instanceId', 'host', 'clientId', 'partitions', 'assignment'];
@@ -122,7 +122,8 @@ async function groupRows(
   reportUnavailable(partitions.flatMap(({ topic, partition, error }) => (error ? [{ topic, partition, error }] : [])));
   const stuck = await stuckPartitionsOf(cluster, group, partitions, duration('--stuck-after', options.stuckAfter));
   for (const each of stuck) reportStuck(each, findings);
-  const rows = partitions.map(({ topic, partition, current, end, lag, member, error }) => ({
+  const deleted = await deletedLags(cluster, partitions);
+  const rows = partitions.map(({ topic, partition, current, end, lag, member, error }, index) => ({
     group: group.id,
     topic,
     partition,
@@ -133,6 +134,7 @@ async function groupRows(
     host: member?.host ?? null,
     clientId: member?.clientId ?? null,
     ...(error && { unavailable: error.message }),
+    ...(deleted[index]! > 0 && { deleted: deleted[index]! }),
     ...stuckFields(stuck.find((each) => each.topic === topic && each.partition === partition)),
   }));
   // Like Kafka's tool, the table also has a row for each member without partitions. In JSON, every row has a partition.

@@ -3,6 +3,8 @@ import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { partitionName, type TopicPartition } from '../../../base/units.ts';
 import { Admin } from '../../../client/admin/admin.ts';
+import { availablePartitions, incompleteResult } from '../../../client/admin/availability.ts';
+import { fromCoordinator } from '../../../client/admin/coordinators.ts';
 import { compareTopicPartitions } from '../../../client/admin/groups.ts';
 import {
   checkResettable,
@@ -15,7 +17,7 @@ import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { isSelected, parseTopicSelection, selectedPartitions } from '../../input/topic-selection.ts';
 import { reportFailures } from '../../output/outcomes.ts';
-import { PLAN_MESSAGE, printLine, printMessage, printRows } from '../../output/output.ts';
+import { PLAN_MESSAGE, printLine, printMessage, printRows, reportError } from '../../output/output.ts';
 import { parseResetTarget, type ResetTargetOptions } from './reset-target.ts';
 
 export interface ResetOffsetsOptions extends ClientOptions, ResetTargetOptions {
@@ -37,9 +39,11 @@ export async function resetOffsets(group: string, options: ResetOffsetsOptions):
   if (target.to === 'listed' && !options.allTopics) checkListedTopics(target.offsets, options.topic);
   await using cluster = await openCluster(options, 'sluice-groups');
   const admin = new Admin(cluster);
-  await checkResettable(cluster, group);
+  const check = () => checkResettable(cluster, group);
+  await (options.execute ? check() : fromCoordinator(cluster, { kind: 'group', key: group }, check));
   const committed = await admin.groupOffsets(group);
-  const partitions = await partitionsToReset(cluster, committed, target, options);
+  const selected = await partitionsToReset(cluster, committed, target, options);
+  const partitions = await partitionsToPlan(cluster, selected, options);
   const changes = await planOffsetReset(cluster, partitions, { target, committed });
   for (const { topic, partition, wanted, next, start, end } of changes) {
     if (next === wanted) continue;
@@ -75,6 +79,21 @@ async function partitionsToReset(
   const all = [...(options.allTopics ? committed : []), ...selected];
   const byName = new Map(all.map(({ topic, partition }) => [partitionName(topic, partition), { topic, partition }]));
   return [...byName.values()].sort(compareTopicPartitions);
+}
+
+/** Only a preview may lack partitions. A group that is reset in some of them would be at two different times. */
+async function partitionsToPlan(
+  cluster: Cluster,
+  selected: readonly TopicPartition[],
+  options: ResetOffsetsOptions,
+): Promise<readonly TopicPartition[]> {
+  const { results, unavailable } = await availablePartitions(cluster, selected);
+  if (unavailable.length === 0) return selected;
+  const error = incompleteResult(unavailable);
+  if (options.export) throw error;
+  if (options.execute) printMessage(`${error.message}. Waiting; nothing changes until all partitions are available.`);
+  else reportError(error);
+  return options.execute ? selected : results;
 }
 
 const COLUMNS = ['group', 'topic', 'partition', 'currentOffset', 'newOffset'];

@@ -33,8 +33,11 @@ export async function skipRecord(group: string, options: SkipOptions): Promise<v
   await using cluster = await openCluster(options, 'sluice-groups');
   let plan = await fromCoordinator(cluster, { kind: 'group', key: group }, () => planSkip(cluster, wanted));
   const { skipped } = plan;
-  const shown = skipped.cause === 'record' ? formatRecord(skipped.record) : 'a damaged batch';
+  const shown = skipped.cause === 'damage' ? 'a damaged batch' : formatRecord(skipped.record);
   printMessage(visibleText(`offset ${skipped.offset}: ${shown}`));
+  if (skipped.cause === 'aborted') {
+    printMessage('That record is aborted. Only aborted records are skipped, which read_committed never gets.');
+  }
   if (options.execute) {
     await untilEmpty(cluster, group, waitMs);
     // A member may have passed the record before it stopped.
@@ -42,7 +45,7 @@ export async function skipRecord(group: string, options: SkipOptions): Promise<v
     await commitSkip(cluster, plan);
   }
   const { topic, partition, committed: currentOffset } = plan;
-  printRows([{ group, topic, partition, currentOffset, newOffset: skipped.next }], {
+  printRows([{ group, topic, partition, currentOffset, newOffset: plan.skipped.next }], {
     json: options.json,
     columns: COLUMNS,
   });

@@ -2,8 +2,10 @@
 
 import { partitionName, type TopicPartition } from '../../../base/units.ts';
 import { allGroups, listedGroups } from '../../../client/admin/all-groups.ts';
+import { availablePartitions, incompleteResult } from '../../../client/admin/availability.ts';
 import { fromCoordinator } from '../../../client/admin/coordinators.ts';
 import { hasPartitions } from '../../../client/admin/describe-groups.ts';
+import { deletedLags } from '../../../client/admin/group-lag.ts';
 import { LagTimes } from '../../../client/admin/lag-times.ts';
 import { commitSkip, planSkip } from '../../../client/admin/next-record.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
@@ -94,7 +96,7 @@ async function describeGroup({ params, admin, cluster }: ApiRequest): Promise<Gr
     committed: Number(each.current ?? -1),
   }));
   const seconds = lags.map(await new LagTimes(cluster, MAX_READ_TIMES).read(lags));
-  const stuck = await stuckPartitionsOf(cluster, group, lags);
+  const [stuck, deleted] = await Promise.all([stuckPartitionsOf(cluster, group, lags), deletedLags(cluster, lags)]);
   const partitionList = lags.map((each, index): GroupPartition => {
     const { topic, partition, current, end, lag, member, error } = each;
     return {
@@ -106,6 +108,7 @@ async function describeGroup({ params, admin, cluster }: ApiRequest): Promise<Gr
       lagSeconds: seconds[index] ?? null,
       member: member?.id ?? null,
       ...(error && { unavailable: error.message }),
+      ...(deleted[index]! > 0 && { deleted: deleted[index] }),
     };
   });
   return {
@@ -127,7 +130,7 @@ async function describeGroup({ params, admin, cluster }: ApiRequest): Promise<Gr
 }
 
 function stuckOf(stuck: StuckPartition): StuckGroupPartition {
-  const { topic, partition, seconds, at } = stuck;
+  const { topic, partition, seconds, at, aborted } = stuck;
   const transactionalId = (at.cause === 'transaction' ? at.transactionalId : undefined) ?? null;
   return {
     topic,
@@ -136,6 +139,7 @@ function stuckOf(stuck: StuckPartition): StuckGroupPartition {
     offset: String(at.offset),
     cause: at.cause,
     transactionalId,
+    ...(aborted && { abortedOffset: String(aborted.offset) }),
     message: explainStuck(stuck).message,
   };
 }
@@ -158,8 +162,10 @@ async function resetOffsets({ params, body, admin, cluster }: ApiRequest): Promi
   const { to, topics, dryRun: isDryRun } = checkedBody<ResetOffsetsRequest>(body, checks, {});
   const target = parseTarget(to);
   const group = params['id']!;
-  await checkResettable(cluster, group);
+  await fromCoordinator(cluster, { kind: 'group', key: group }, () => checkResettable(cluster, group));
   const partitions = await selectedPartitions(cluster, topics);
+  const { unavailable } = await availablePartitions(cluster, partitions);
+  if (unavailable.length > 0) throw incompleteResult(unavailable);
   const committed = await admin.groupOffsets(group);
   const planned = await planOffsetReset(cluster, partitions, { target, committed });
   if (!isDryRun) {

@@ -1,7 +1,7 @@
 import type { GroupDetails, GroupPartition } from '../../../api/api-types.ts';
 import { location, setQuery } from '../../browser/location.ts';
 import { SearchInput } from '../../components/controls.tsx';
-import { Empty } from '../../components/messages.tsx';
+import { Empty, Message } from '../../components/messages.tsx';
 import { Toolbar } from '../../components/page.tsx';
 import { PARTITION_COLUMN, topicColumn } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
@@ -72,8 +72,17 @@ export function GroupPartitions({ group: { memberList, partitionList } }: { grou
     sortBy: (row) => clients.get(row.member ?? '') ?? null,
     render: (row) => (row.member === null ? UNKNOWN : <Name>{clients.get(row.member) ?? row.member}</Name>),
   };
+  const deleted = partitionList.reduce((sum, each) => sum + (each.deleted ?? 0), 0);
   return (
     <>
+      {deleted > 0 && (
+        <Message tone="warning">
+          <p>
+            The lag includes {plural(deleted, 'offset')} before the start of a log. The group cannot read those any
+            more.
+          </p>
+        </Message>
+      )}
       {partitionList.length >= MIN_ROWS_FOR_FILTER && (
         <Toolbar>
           <SearchInput label="Filter by topic" value={filter} onInput={(value) => setQuery({ filter: value })} />

@@ -25,6 +25,13 @@ export function StuckPartitions({ group }: { group: GroupDetails }) {
         >
           <p>{visibleText(stuck.message)}</p>
           <Advice stuck={stuck} />
+          {allowsChanges() && stuck.abortedOffset !== undefined && (
+            <p>
+              <Button onClick={() => setSkipped({ ...stuck, offset: stuck.abortedOffset! })}>
+                Skip only the aborted records
+              </Button>
+            </p>
+          )}
         </Message>
       ))}
       {skipped !== undefined && <SkipDialog group={group} stuck={skipped} onClose={() => setSkipped(undefined)} />}
@@ -58,6 +65,7 @@ function SkipDialog(props: { group: GroupDetails; stuck: StuckGroupPartition; on
   const { group, stuck, onClose } = props;
   const { topic, partition, offset } = stuck;
   const body = { topic, partition, offset };
+  const records = stuck.cause === 'damage' ? 'the records of this batch' : 'this record';
   return (
     <ChangeDialog
       title={`Skip offset ${offset} of ${topic}-${partition}`}
@@ -69,8 +77,8 @@ function SkipDialog(props: { group: GroupDetails; stuck: StuckGroupPartition; on
       onClose={onClose}
     >
       <p>
-        The group will not process {stuck.cause === 'damage' ? 'the records of this batch' : 'this record'}. The topic
-        does not change.
+        The group will not process {offset === stuck.abortedOffset ? 'the aborted records' : records}. The topic does
+        not change.
       </p>
       {(group.members ?? 0) > 0 && (
         <Message tone="warning">
