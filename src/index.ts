@@ -114,6 +114,20 @@ export {
   type Serializer,
   string,
 } from './client/public/serializers.ts';
+export type { Job } from './client/queue/job.ts';
+export type {
+  AddedJob,
+  AddOptions,
+  Backoff,
+  JobHandler,
+  NewJob,
+  ProcessOptions,
+  Queue,
+  QueueCloseOptions,
+  QueueOptions,
+} from './client/queue/queue.ts';
+export type { ReceiveSettings, ShareConsumer, ShareConsumerOptions } from './client/share/share-consumer.ts';
+export type { RejectOptions, ReleaseOptions, ShareRecord } from './client/share/share-record.ts';
 export type { BrokerOptionName, OtherOptionName } from './config/broker-options.ts';
 export type { TokenSource } from './network/oauth/bearer-login.ts';
 export type { VersionRange } from './protocol/versions.ts';

@@ -4,12 +4,14 @@
  */
 import { withTimeout } from '../../base/waiting.ts';
 import { Admin } from '../admin/admin.ts';
-import { anObject, atLeast, checked, fields, optional } from '../arguments.ts';
+import { anObject, atLeast, checked, fields, optional, text } from '../arguments.ts';
 import { Cluster } from '../cluster.ts';
 import { PROCESSING_TIMEOUT_MS } from '../consumer/consumer.ts';
 import type { ConsumerOptions } from '../consumer/consumer-options.ts';
 import type { ClusterOptions } from '../options.ts';
 import type { ProducerOptions } from '../producer/options.ts';
+import type { Queue, QueueOptions } from '../queue/queue.ts';
+import type { ShareConsumer, ShareConsumerOptions } from '../share/share-consumer.ts';
 import { ClientConsumer, type ClientConsumerOptions } from './client-consumer.ts';
 import { ClientProducer, type ClientProducerOptions } from './client-producer.ts';
 import { buffer, type Content, type Deserializer, type Serializer, unchanged } from './serializers.ts';
@@ -39,6 +41,8 @@ export class Client implements AsyncDisposable {
   readonly #cluster: Cluster;
   /** Producers and consumers that are not closed yet, with the function that closes them. */
   readonly #open = new Map<object, (timeoutMs: number) => Promise<void>>();
+  /** Queues that are not closed yet, with the function that stops their workers. */
+  readonly #working = new Map<object, (timeoutMs: number) => Promise<void>>();
 
   /** Does not connect yet. Throws a SluiceError INVALID_BOOTSTRAP_SERVERS or INVALID_OPTION. */
   constructor(options: ClientOptions) {
@@ -87,12 +91,62 @@ export class Client implements AsyncDisposable {
     return consumer;
   }
 
+  /**
+   * A queue of jobs in the topic with this name. Its code is loaded now, so that other programs do not need it. Because of
+   * that, a wrong option is an error of the first call.
+   */
+  queue<V = unknown>(name: string, options: QueueOptions<V> = {}): Queue<V> {
+    checked('name', name, text);
+    checked('options', options, anObject);
+    const loading = import('../queue/job-queue.ts').then(({ JobQueue }) => new JobQueue(this.#cluster, name, options));
+    const loaded = loading.catch(() => undefined);
+    const queue: Queue<V> = {
+      name,
+      add: (value, settings) => loading.then((inner) => inner.add(value, settings)),
+      addAll: (jobs) => loading.then((inner) => inner.addAll(jobs)),
+      process: (handler, settings) => loading.then((inner) => inner.process(handler, settings)),
+      close: async (settings) => {
+        await (await loaded)?.close(settings);
+        this.#open.delete(queue);
+        this.#working.delete(queue);
+      },
+      [Symbol.asyncDispose]: () => queue.close(),
+    };
+    this.#open.set(queue, (timeoutMs) => queue.close({ timeoutMs }));
+    this.#working.set(queue, async (timeoutMs) => (await loaded)?.stopWorkers(timeoutMs));
+    return queue;
+  }
+
+  /** A member of a share group that acknowledges records itself. It is loaded like a queue. */
+  shareConsumer<K = Buffer, V = Buffer>(options: ShareConsumerOptions<K, V>): ShareConsumer<K, V> {
+    checked('options', options, anObject);
+    const loading = import('../share/share-consumer.ts').then(
+      ({ SharingConsumer }) => new SharingConsumer(this.#cluster, options),
+    );
+    const loaded = loading.catch(() => undefined);
+    const consumer: ShareConsumer<K, V> = {
+      receive: (settings) => loading.then((inner) => inner.receive(settings)),
+      withSpan: async <T>(run: () => T): Promise<Awaited<T>> => await (await loading).withSpan(run),
+      close: async () => {
+        await (await loaded)?.close();
+        this.#open.delete(consumer);
+      },
+      async *[Symbol.asyncIterator]() {
+        yield* await loading;
+      },
+      [Symbol.asyncDispose]: () => consumer.close(),
+    };
+    this.#open.set(consumer, () => consumer.close());
+    return consumer;
+  }
+
   admin(): Admin {
     return new Admin(this.#cluster);
   }
 
   /**
-   * Closes all producers, which send their buffers first, all consumers, which commit first, and all connections. After
+   * Lets the workers of queues finish their jobs. Then it closes all producers, which send their buffers first, all
+   * consumers, which commit first, and all connections. After
    * `timeoutMs` it closes the connections in any case: records that are not acknowledged fail with DELIVERY_TIMED_OUT,
    * and consumers may not have committed the last records.
    */
@@ -100,12 +154,19 @@ export class Client implements AsyncDisposable {
     const timeoutMs = checked('options', options, closeOptions)?.timeoutMs ?? Infinity;
     const { clock } = this.#cluster.dependencies;
     const startedMs = clock.monotonicMs();
+    const leftMs = (): number => Math.max(0, startedMs + timeoutMs - clock.monotonicMs());
+    let closingMs = timeoutMs;
+    if (this.#working.size > 0) {
+      // Running jobs may still use producers and other queues. Half of the time is left for closing those.
+      await withTimeout(clock, timeoutMs, Promise.all([...this.#working.values()].map((stop) => stop(timeoutMs / 2))));
+      closingMs = leftMs();
+    }
     const failures: unknown[] = [];
     const closing = [...this.#open.values()].map((close) =>
-      close(timeoutMs).catch((error: unknown) => failures.push(error)),
+      close(closingMs).catch((error: unknown) => failures.push(error)),
     );
-    await withTimeout(clock, timeoutMs, Promise.all(closing));
-    await this.#cluster.close(Math.max(0, startedMs + timeoutMs - clock.monotonicMs()));
+    await withTimeout(clock, closingMs, Promise.all(closing));
+    await this.#cluster.close(leftMs());
     if (failures.length > 0) throw failures[0];
   }
 

@@ -1,0 +1,52 @@
+import { alterShareGroupOffsets } from '../../protocol/apis/alter-share-group-offsets.ts';
+import { describeShareGroupOffsets } from '../../protocol/apis/describe-share-group-offsets.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { Cluster } from '../cluster.ts';
+import { CoordinatorLink } from '../coordinator-link.ts';
+import { brokerError } from '../errors.ts';
+import { listOffsets } from '../list-offsets.ts';
+
+let calls = 0;
+
+/**
+ * Lets a share group start with the oldest record of each partition in which it has no position yet. Unlike the config
+ * `share.auto.offset.reset`, this needs only the rights that a worker has anyway. A group with members stays as it is.
+ */
+export async function startAtEarliest(
+  cluster: Cluster,
+  groupId: string,
+  topicName: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const link = new CoordinatorLink(cluster, groupId, `queue-setup-${++calls}`);
+  const check = (results: readonly { errorCode: number; errorMessage: string | null }[], harmless: number): void => {
+    for (const { errorCode, errorMessage } of results) {
+      if (errorCode === ErrorCode.NONE || errorCode === harmless) continue;
+      link.forgetAfter(errorCode);
+      throw brokerError(errorCode, `group ${groupId}`, errorMessage);
+    }
+  };
+  try {
+    const all = (await cluster.topic(topicName, { signal })).partitions.map(({ partition }) => partition);
+    const requests = all.map((partition) => ({ topic: topicName, partition, at: 'earliest' as const }));
+    const earliest = await listOffsets(cluster, requests, { signal });
+    await cluster.retrying(signal, async () => {
+      const asked = { groups: [{ groupId, topics: [{ topicName, partitions: all }] }] };
+      const { groups } = await link.request('offsets', describeShareGroupOffsets, asked);
+      const known = groups.flatMap(({ topics }) => topics.flatMap(({ partitions }) => partitions));
+      check([...groups, ...known], ErrorCode.GROUP_ID_NOT_FOUND);
+      const started = new Set(known.filter(({ startOffset }) => startOffset >= 0).map((each) => each.partitionIndex));
+      const partitions = all
+        .filter((partition) => !started.has(partition))
+        .map((partitionIndex) => ({ partitionIndex, startOffset: earliest[partitionIndex]!.offset }));
+      if (partitions.length === 0) return;
+      const altered = await link.request('offsets', alterShareGroupOffsets, {
+        groupId,
+        topics: [{ topicName, partitions }],
+      });
+      check([altered, ...altered.responses.flatMap((topic) => topic.partitions)], ErrorCode.NON_EMPTY_GROUP);
+    });
+  } finally {
+    await link.close();
+  }
+}

@@ -1,0 +1,260 @@
+/** Runs the handler of a queue for the jobs that it acquires, and acknowledges each when the handler ends. */
+import type { Timer } from '../../base/clock.ts';
+import { messageOf, SluiceError } from '../../base/errors.ts';
+import { withTimeout } from '../../base/waiting.ts';
+import type { Cluster } from '../cluster.ts';
+import { warn } from '../consumer/consumer-events.ts';
+import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';
+import { DEFAULT_MAX_BYTES, DEFAULT_MAX_WAIT_MS } from '../share/limits.ts';
+import { findTracing } from '../share/share-consumer.ts';
+import { ShareFetcher } from '../share/share-fetcher.ts';
+import { HeldJob } from './job.ts';
+import { Prefetch } from './prefetch.ts';
+import type { JobHandler, ProcessOptions } from './queue.ts';
+
+export interface WorkerSettings<V> extends ProcessOptions<V> {
+  readonly topic: string;
+  readonly groupId: string;
+  readonly deserializers: Deserializers<string, V>;
+  readonly handler: JobHandler<V>;
+}
+
+interface Entry<V> {
+  readonly job: HeldJob<V>;
+  /** When the job arrived, and later when it started. */
+  sinceMs: number;
+}
+
+const DEFAULT_PREFETCH = 1000;
+const DEFAULT_TIMEOUT_MS = 30 * 60_000;
+const CHECK_MS = 250;
+/** A job that has not started after this time goes back to the queue, where another worker may be idle. */
+const MAX_WAITING_MS = 500;
+/** Longer on Apache Kafka, where that costs the job an attempt. */
+const MAX_WAITING_ON_KAFKA_MS = 10_000;
+
+export class Worker<V> {
+  /** Settles when the worker has stopped. */
+  readonly done: Promise<void>;
+  readonly #cluster: Cluster;
+  readonly #settings: WorkerSettings<V>;
+  readonly #handler: (job: HeldJob<V>) => unknown;
+  readonly #concurrency: number;
+  readonly #prefetch: Prefetch;
+  readonly #fetcher: ShareFetcher;
+  readonly #timer: Timer;
+  readonly #running = new Set<Entry<V>>();
+  /** Jobs before `#nextWaiting` have started. */
+  #waiting: Entry<V>[] = [];
+  #nextWaiting = 0;
+  #arrivedMs: number | undefined;
+  #isStopping = false;
+  #hasWarned = false;
+  #failure: SluiceError | undefined;
+  #onStopping!: () => void;
+  #onIdle: (() => void) | undefined;
+  #onGivenUp!: () => void;
+
+  constructor(cluster: Cluster, settings: WorkerSettings<V>) {
+    const { topic, groupId, deserializers, handler } = settings;
+    const { clock } = cluster.dependencies;
+    this.#cluster = cluster;
+    this.#settings = settings;
+    this.#concurrency = settings.concurrency ?? 1;
+    this.#prefetch = new Prefetch(this.#concurrency, settings.prefetch ?? DEFAULT_PREFETCH);
+    const tracing = findTracing(cluster, groupId);
+    this.#handler = tracing === undefined ? handler : (job) => tracing.handler(() => handler(job))(job.record);
+    const fetching = {
+      groupId,
+      topics: [topic],
+      limitsRecords: true,
+      renewsLocks: true,
+      maxWaitMs: DEFAULT_MAX_WAIT_MS,
+      maxBytes: DEFAULT_MAX_BYTES,
+    };
+    this.#fetcher = new ShareFetcher(cluster, fetching, {
+      wanted: () => this.#concurrency + this.#prefetch.jobs - this.#running.size - this.#waitingCount,
+      onRecord: (batch, cursor, lock) => {
+        this.#arrivedMs ??= clock.monotonicMs();
+        const job = new HeldJob(new ReceivedRecord(batch, cursor, deserializers), lock);
+        this.#waiting.push({ job, sinceMs: this.#arrivedMs });
+      },
+      onRecordsEnd: () => {
+        this.#arrivedMs = undefined;
+        if (this.#isStopping) this.#handBack(Infinity);
+        this.#startJobs();
+      },
+      onFailure: (error) => {
+        this.#failure = error;
+        this.stop(0);
+      },
+    });
+    this.#timer = clock.every(CHECK_MS, () => this.#check());
+    this.done = this.#run();
+  }
+
+  async #run(): Promise<void> {
+    const givenUp = new Promise<void>((resolve) => {
+      this.#onGivenUp = resolve;
+    });
+    await new Promise<void>((resolve) => {
+      this.#onStopping = resolve;
+    });
+    await Promise.race([this.#finishJobs(), givenUp]);
+    this.#timer.cancel();
+    for (const { job } of this.#waiting.splice(0).slice(this.#nextWaiting)) HeldJob.lockOf(job).handBack();
+    this.#nextWaiting = 0;
+    const reason = 'the worker was closed before the job was done';
+    for (const entry of this.#running) this.#giveUp(entry, new SluiceError('CLIENT_CLOSED', reason));
+    await this.#fetcher.close();
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  async #finishJobs(): Promise<void> {
+    await this.#fetcher.stopFetching();
+    await new Promise<void>((resolve) => {
+      this.#onIdle = resolve;
+      this.#startJobs();
+    });
+  }
+
+  /** Takes no more jobs. After `timeoutMs` it gives up those that still run. A later call can shorten the time. */
+  stop(timeoutMs: number): void {
+    this.#isStopping = true;
+    void this.#fetcher.stopFetching(0);
+    this.#handBack(Infinity);
+    this.#onStopping();
+    void withTimeout(this.#cluster.dependencies.clock, timeoutMs, this.done, this.#onGivenUp).catch(() => undefined);
+  }
+
+  get #waitingCount(): number {
+    return this.#waiting.length - this.#nextWaiting;
+  }
+
+  #startJobs(): void {
+    while (this.#running.size < this.#concurrency && this.#nextWaiting < this.#waiting.length) {
+      const entry = this.#waiting[this.#nextWaiting++]!;
+      if (HeldJob.lockOf(entry.job).isHeld && this.#decode(entry.job)) void this.#runJob(entry);
+    }
+    if (this.#nextWaiting > this.#waitingCount) {
+      this.#waiting = this.#waiting.slice(this.#nextWaiting);
+      this.#nextWaiting = 0;
+    }
+    if (this.#running.size === 0) this.#onIdle?.();
+    this.#fetcher.wakeUp();
+  }
+
+  /** Another attempt would fail in the same way, so a job that cannot be decoded is rejected. */
+  #decode(job: HeldJob<V>): boolean {
+    try {
+      const { value } = job.record;
+      if (value === null && job.record.rawValue === null) {
+        throw new SluiceError('DESERIALIZATION_FAILED', `a record of topic ${job.record.topic} has no value`);
+      }
+      job.value = value as V;
+      return true;
+    } catch (error) {
+      HeldJob.lockOf(job).reject(reasonOf(error));
+      this.#report(error, job);
+      return false;
+    }
+  }
+
+  async #runJob(entry: Entry<V>): Promise<void> {
+    const { clock } = this.#cluster.dependencies;
+    const { job } = entry;
+    entry.sinceMs = clock.monotonicMs();
+    this.#running.add(entry);
+    let thrown: { readonly error: unknown } | undefined;
+    try {
+      await this.#handler(job);
+    } catch (error) {
+      // A handler that throws at once must not start the next job on the same stack.
+      thrown = await { error };
+    }
+    if (!this.#running.delete(entry)) return;
+    this.#prefetch.onFinished(clock.monotonicMs() - entry.sinceMs);
+    this.#acknowledge(job, thrown);
+    this.#startJobs();
+  }
+
+  #acknowledge(job: HeldJob<V>, thrown: { readonly error: unknown } | undefined): void {
+    const lock = HeldJob.lockOf(job);
+    if (lock.loss !== undefined) {
+      this.#report(lock.loss, job);
+      return;
+    }
+    const decision = HeldJob.decisionOf(job);
+    const done = this.#settings.onError && ((error: unknown) => error !== undefined && this.#report(error, job));
+    if (decision === undefined && thrown === undefined) {
+      lock.accept(done);
+      return;
+    }
+    const reason = decision?.reason ?? (thrown && reasonOf(thrown.error));
+    if (decision?.isFinal) lock.reject(reason, done);
+    else lock.release(decision?.pauseMs, reason, done);
+    if (thrown !== undefined) this.#report(thrown.error, job);
+    if (!lock.partition.isOnSluice && !this.#hasWarned) {
+      this.#hasWarned = true;
+      warn(
+        `a job of queue ${this.#settings.topic} has failed. Apache Kafka retries without a pause and does not keep ` +
+          'the reason; both need Sluice.',
+      );
+    }
+  }
+
+  #report(error: unknown, job: HeldJob<V>): void {
+    const { onError, topic } = this.#settings;
+    if (onError === undefined) return;
+    const call = async (): Promise<unknown> => onError(error, job);
+    call().catch((own: unknown) => warn(`onError of queue ${topic} has failed: ${reasonOf(own)}`));
+  }
+
+  #check(): void {
+    const nowMs = this.#cluster.dependencies.clock.monotonicMs();
+    const { timeoutMs = DEFAULT_TIMEOUT_MS } = this.#settings;
+    this.#prefetch.nextPeriod();
+    for (const entry of this.#running) {
+      // The set is in the order of the starts.
+      if (nowMs - entry.sinceMs < timeoutMs) break;
+      const remedy = 'Raise timeoutMs of process(), or find out why the handler hangs.';
+      this.#giveUp(
+        entry,
+        new SluiceError('JOB_TIMED_OUT', `the job has run for more than ${timeoutMs} ms`, { remedy }),
+      );
+    }
+    this.#handBack(nowMs);
+    if (this.#waitingCount > 0 || this.#running.size < this.#concurrency) this.#startJobs();
+  }
+
+  /** The handler may continue, but its result is ignored and another job takes its place. */
+  #giveUp(entry: Entry<V>, error: SluiceError): void {
+    const lock = HeldJob.lockOf(entry.job);
+    this.#running.delete(entry);
+    lock.release(undefined, error.message);
+    this.#report(lock.abort(error), entry.job);
+  }
+
+  /** Gives back the jobs that have waited too long at this time. */
+  #handBack(nowMs: number): void {
+    if (this.#waitingCount === 0) return;
+    this.#waiting = this.#waiting.slice(this.#nextWaiting).filter(({ job, sinceMs }) => {
+      const lock = HeldJob.lockOf(job);
+      const limitMs = lock.partition.isOnSluice ? MAX_WAITING_MS : MAX_WAITING_ON_KAFKA_MS;
+      if (nowMs - sinceMs < limitMs || !lock.canHandBack) return true;
+      lock.handBack();
+      this.#prefetch.reset();
+      return false;
+    });
+    this.#nextWaiting = 0;
+  }
+}
+
+/** A handler can throw anything, even a value that cannot be converted to text. */
+function reasonOf(error: unknown): string {
+  try {
+    return String(messageOf(error));
+  } catch {
+    return 'the handler has failed';
+  }
+}

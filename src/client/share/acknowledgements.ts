@@ -1,0 +1,60 @@
+/** Acknowledgements, and their form in requests. */
+import type { SluiceError } from '../../base/errors.ts';
+import type { Offset } from '../../base/units.ts';
+import type { RecordLock } from './record-lock.ts';
+
+export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const;
+export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeType];
+
+/** What only Sluice reads of an acknowledgement. */
+export interface Failure {
+  readonly pauseMs: number;
+  readonly reason: string | null;
+}
+
+/** Marks the release of a record that the program has not seen. Sluice does not count that delivery. */
+export const UNATTEMPTED: Failure = { pauseMs: -1, reason: null };
+
+/** Called once: without an error if the broker has confirmed the acknowledgement. */
+export type OnAcknowledged = (error: SluiceError | undefined) => void;
+
+export interface Acknowledgement {
+  readonly firstOffset: Offset;
+  readonly lastOffset: Offset;
+  readonly type: AcknowledgeType;
+  readonly failure: Failure | null;
+  /** After this time it is not sent any more. */
+  readonly expiresAtMs: number;
+  /** Undefined for offsets without a readable record. */
+  readonly lock: RecordLock | undefined;
+  readonly done: OnAcknowledged | undefined;
+}
+
+export interface AcknowledgementBatch {
+  readonly firstOffset: Offset;
+  lastOffset: Offset;
+  readonly acknowledgeTypes: readonly number[];
+  readonly failure: Failure | null;
+  readonly unattempted: boolean;
+}
+
+/** Sorts the acknowledgements, and joins equal neighbours into ranges. */
+export function toBatches(acknowledgements: Acknowledgement[]): AcknowledgementBatch[] {
+  acknowledgements.sort((left, right) => left.firstOffset - right.firstOffset);
+  const batches: AcknowledgementBatch[] = [];
+  let last: AcknowledgementBatch | undefined;
+  let lastFailure: Failure | null = null;
+  for (const { firstOffset, lastOffset, type, failure } of acknowledgements) {
+    if (last !== undefined && last.acknowledgeTypes[0] === type && lastFailure === failure) {
+      if (firstOffset <= last.lastOffset + 1) {
+        last.lastOffset = Math.max(last.lastOffset, lastOffset);
+        continue;
+      }
+    }
+    const unattempted = failure === UNATTEMPTED;
+    lastFailure = failure;
+    last = { firstOffset, lastOffset, acknowledgeTypes: [type], failure: unattempted ? null : failure, unattempted };
+    batches.push(last);
+  }
+  return batches;
+}

@@ -1,0 +1,27 @@
+/** What a broker can do for share consumers, and the errors for what it cannot. */
+import { SluiceError } from '../../base/errors.ts';
+import { shareFetch } from '../../protocol/apis/share-fetch.ts';
+import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
+import { formatEndpoint } from '../bootstrap.ts';
+import type { BrokerConnection } from '../broker-connection.ts';
+
+/** The version of ShareFetch that added renewals and the strict limit of records. */
+const MIN_FETCH_VERSION = 2;
+
+export function isSluice(connection: BrokerConnection): boolean {
+  return connection.versions.serves(sluiceQuery);
+}
+
+/** Throws a SluiceError UNSUPPORTED_VERSION. */
+export function requireShareGroups({ versions, endpoint }: BrokerConnection): void {
+  if (versions.serves(shareFetch) && versions.choose(shareFetch) >= MIN_FETCH_VERSION) return;
+  throw new SluiceError('UNSUPPORTED_VERSION', `the broker at ${formatEndpoint(endpoint)} is too old for queues`, {
+    remedy: 'Upgrade Sluice, or Apache Kafka to 4.2 or later.',
+  });
+}
+
+export function needsSluice(option: string, feature: string): SluiceError {
+  return new SluiceError('NEEDS_SLUICE', `${option} needs Sluice, because Apache Kafka has no ${feature}`, {
+    remedy: `Leave out ${option}, or use a cluster whose brokers are all Sluice.`,
+  });
+}

@@ -1,0 +1,16 @@
+/** Limits and defaults that share consumers and queues have in common. */
+import { type Check, must } from '../arguments.ts';
+
+export const DEFAULT_MAX_WAIT_MS = 500;
+export const MAX_WAIT_MS = 60_000;
+/** A broker may send this much however few records it acquires, so it is smaller than for a consumer. */
+export const DEFAULT_MAX_BYTES: number = 1024 * 1024;
+/** The most records that a program can ask for at once. */
+export const MAX_RECORDS = 10_000;
+
+export function between(least: number, most: number): Check {
+  return must(
+    `a whole number from ${least} to ${most}`,
+    (value) => Number.isSafeInteger(value) && (value as number) >= least && (value as number) <= most,
+  );
+}

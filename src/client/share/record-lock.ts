@@ -1,0 +1,108 @@
+/** The lock that a broker has given this member on one record. */
+import { SluiceError } from '../../base/errors.ts';
+import { type Offset, partitionName } from '../../base/units.ts';
+import { MAX_REASON_LENGTH } from '../../protocol/apis/delivery-failure.ts';
+import { AcknowledgeType, type Failure, type OnAcknowledged, UNATTEMPTED } from './acknowledgements.ts';
+import type { LockedPartition } from './locked-partition.ts';
+
+export class RecordLock {
+  readonly partition: LockedPartition;
+  readonly offset: Offset;
+  readonly deliveryCount: number;
+  /** Counted from the response, so the lock has surely ended at the broker by then. */
+  expiresAtMs: number;
+  isRenewing = false;
+  #isHeld = true;
+  #loss: SluiceError | undefined;
+  /** Created at the first access, because it costs more than all the rest of a short job. */
+  #controller: AbortController | undefined;
+
+  constructor(partition: LockedPartition, offset: Offset, deliveryCount: number, expiresAtMs: number) {
+    this.partition = partition;
+    this.offset = offset;
+    this.deliveryCount = deliveryCount;
+    this.expiresAtMs = expiresAtMs;
+  }
+
+  /** False after an acknowledgement other than a renewal, and after a loss. */
+  get isHeld(): boolean {
+    return this.#isHeld;
+  }
+
+  get loss(): SluiceError | undefined {
+    return this.#loss;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#loss !== undefined) this.#controller.abort(this.#loss);
+    return this.#controller.signal;
+  }
+
+  /** Apache Kafka counts every delivery. To hand back a later one there could use up a record's last attempt. */
+  get canHandBack(): boolean {
+    return this.partition.isOnSluice || this.deliveryCount === 1;
+  }
+
+  accept(done?: OnAcknowledged): void {
+    this.#finish(AcknowledgeType.ACCEPT, null, done);
+  }
+
+  release(pauseMs: number | undefined, reason: string | undefined, done?: OnAcknowledged): void {
+    this.#finish(AcknowledgeType.RELEASE, failureOf(pauseMs, reason), done);
+  }
+
+  reject(reason: string | undefined, done?: OnAcknowledged): void {
+    this.#finish(AcknowledgeType.REJECT, failureOf(undefined, reason), done);
+  }
+
+  /** Releases a record that the program has not seen. */
+  handBack(): void {
+    this.#finish(AcknowledgeType.RELEASE, UNATTEMPTED, undefined);
+  }
+
+  renew(done?: OnAcknowledged): void {
+    if (!this.#isHeld) {
+      done?.(this.#loss ?? this.#lost('it is acknowledged already'));
+      return;
+    }
+    this.isRenewing = true;
+    this.partition.acknowledge(this, AcknowledgeType.RENEW, null, done);
+  }
+
+  /** Returns the error that the signal has as its reason. */
+  lose(why: string, cause?: unknown): SluiceError {
+    return this.abort(this.#loss ?? this.#lost(why, cause));
+  }
+
+  abort(error: SluiceError): SluiceError {
+    if (this.#isHeld) this.partition.locks.delete(this.offset);
+    this.#isHeld = false;
+    this.#loss ??= error;
+    this.#controller?.abort(this.#loss);
+    return this.#loss;
+  }
+
+  #finish(type: AcknowledgeType, failure: Failure | null, done: OnAcknowledged | undefined): void {
+    if (!this.#isHeld) {
+      done?.(this.#loss ?? this.#lost('it is acknowledged already'));
+      return;
+    }
+    this.#isHeld = false;
+    this.partition.locks.delete(this.offset);
+    this.partition.acknowledge(this, type, failure, done);
+  }
+
+  #lost(why: string, cause?: unknown): SluiceError {
+    const name = partitionName(this.partition.topic, this.partition.partition);
+    return new SluiceError('LOCK_LOST', `the lock on offset ${this.offset} of ${name} is lost: ${why}`, {
+      cause,
+      remedy: 'Stop the work on this record. The group may get it again.',
+    });
+  }
+}
+
+function failureOf(pauseMs: number | undefined, reason: string | undefined): Failure | null {
+  if (pauseMs === undefined && reason === undefined) return null;
+  return { pauseMs: pauseMs ?? -1, reason: reason?.slice(0, MAX_REASON_LENGTH) ?? null };
+}

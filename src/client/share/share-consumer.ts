@@ -1,0 +1,201 @@
+/** A consumer in a share group, whose program acknowledges each record itself. */
+import type { SluiceError } from '../../base/errors.ts';
+import { onAbort } from '../../base/waiting.ts';
+import {
+  abortSignal,
+  callback,
+  checked,
+  checkOptions,
+  fields,
+  flag,
+  listOf,
+  must,
+  oneOf,
+  optional,
+  text,
+} from '../arguments.ts';
+import type { Cluster } from '../cluster.ts';
+import { aborted, invalidOption } from '../errors.ts';
+import type { Deserializers } from '../public/received-record.ts';
+import { buffer, type Deserializer, deserializer } from '../public/serializers.ts';
+import { ConsumerTracing } from '../tracing/consumer-tracing.ts';
+import { OpenTelemetry } from '../tracing/open-telemetry.ts';
+import { between, DEFAULT_MAX_BYTES, DEFAULT_MAX_WAIT_MS, MAX_RECORDS, MAX_WAIT_MS } from './limits.ts';
+import type { RecordLock } from './record-lock.ts';
+import { type FetcherSettings, ShareFetcher } from './share-fetcher.ts';
+import { ShareRecord } from './share-record.ts';
+
+export interface ShareConsumerOptions<K = Buffer, V = Buffer> {
+  readonly groupId: string;
+  readonly topics: readonly string[];
+  /** Default: `Buffer`s. */
+  readonly key?: Deserializer<K>;
+  readonly value?: Deserializer<V>;
+  /** How many records the consumer asks for at once. Default 100. */
+  readonly maxRecords?: number;
+  /** With `'batch_optimized'`, brokers round `maxRecords` up to the end of a batch. Default `'record_limit'`. */
+  readonly acquireMode?: 'record_limit' | 'batch_optimized';
+  /** Renews the lock of every record until it is acknowledged. Default false. */
+  readonly renewLocks?: boolean;
+  /** How long a fetch waits for records, and so `close` for the last fetch. Default 500. */
+  readonly maxWaitMs?: number;
+  /** Maximum size of a response, unless one batch is larger. Default 1 MiB. */
+  readonly maxBytes?: number;
+}
+
+export interface ReceiveSettings {
+  /** When it fires, the call rejects with ABORTED. */
+  readonly signal?: AbortSignal;
+}
+
+export interface ShareConsumer<K, V> extends AsyncIterable<ShareRecord<K, V>>, AsyncDisposable {
+  /** Waits for records. Resolves with an empty list only when the consumer is closed. */
+  receive(settings?: ReceiveSettings): Promise<ShareRecord<K, V>[]>;
+  /** Calls `run` with the span of the record that the loop is processing as the active one. */
+  withSpan<T>(run: () => T): Promise<Awaited<T>>;
+  /** Sends the last acknowledgements, releases all other records, and leaves the group. Ends a running loop. */
+  close(): Promise<void>;
+}
+
+const DEFAULT_MAX_RECORDS = 100;
+const receiveSettings = optional(fields<ReceiveSettings>({}, { signal: abortSignal }));
+
+export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
+  readonly #cluster: Cluster;
+  readonly #settings: FetcherSettings;
+  readonly #deserializers: Deserializers<K, V>;
+  readonly #maxRecords: number;
+  readonly #limitsRecords: boolean;
+  /** Calls that wait for records. */
+  readonly #waiting = new Set<() => void>();
+  #buffered: { readonly record: ShareRecord<K, V>; readonly lock: RecordLock }[] = [];
+  #fetcher: ShareFetcher | undefined;
+  #tracing: ConsumerTracing | undefined;
+  #failure: SluiceError | undefined;
+  #closing: Promise<void> | undefined;
+
+  /** Throws a SluiceError INVALID_OPTION. */
+  constructor(cluster: Cluster, options: ShareConsumerOptions<K, V>) {
+    checkOptions(options, {
+      groupId: must('a name', (value) => typeof value === 'string' && value !== ''),
+      topics: listOf(text),
+      key: deserializer,
+      value: deserializer,
+      maxRecords: between(1, MAX_RECORDS),
+      acquireMode: oneOf('record_limit', 'batch_optimized'),
+      renewLocks: flag,
+      maxWaitMs: between(1, MAX_WAIT_MS),
+      maxBytes: between(1, 2 ** 31 - 1),
+    });
+    const { groupId, topics, maxWaitMs = DEFAULT_MAX_WAIT_MS, maxBytes = DEFAULT_MAX_BYTES } = options;
+    if (groupId === undefined || !topics?.length) throw invalidOption('a share consumer needs groupId and topics');
+    this.#cluster = cluster;
+    this.#maxRecords = options.maxRecords ?? DEFAULT_MAX_RECORDS;
+    this.#limitsRecords = options.acquireMode !== 'batch_optimized';
+    const renewsLocks = options.renewLocks ?? false;
+    this.#settings = {
+      groupId,
+      topics: [...topics],
+      maxWaitMs,
+      maxBytes,
+      renewsLocks,
+      limitsRecords: this.#limitsRecords,
+    };
+    this.#deserializers = {
+      // If a deserializer is missing, its type is `Buffer`.
+      key: options.key ?? (buffer as Deserializer<unknown> as Deserializer<K>),
+      value: options.value ?? (buffer as Deserializer<unknown> as Deserializer<V>),
+    };
+  }
+
+  async receive(settings?: ReceiveSettings): Promise<ShareRecord<K, V>[]> {
+    const signal = checked('settings', settings, receiveSettings)?.signal ?? undefined;
+    return this.#take(this.#limitsRecords ? this.#maxRecords : Infinity, signal);
+  }
+
+  /** Leaves out records whose locks were lost in the buffer. */
+  async #take(limit: number, signal?: AbortSignal): Promise<ShareRecord<K, V>[]> {
+    for (;;) {
+      if (this.#failure !== undefined) throw this.#failure;
+      if (this.#closing !== undefined) return [];
+      if (signal?.aborted) throw aborted(signal);
+      if (this.#buffered.length === 0) await this.#wait(signal);
+      else {
+        const held = this.#buffered.splice(0, limit).filter(({ lock }) => lock.isHeld);
+        if (held.length > 0) return held.map(({ record }) => record);
+      }
+    }
+  }
+
+  #wait(signal: AbortSignal | undefined): Promise<void> {
+    this.#fetcher ??= this.#startFetcher();
+    this.#fetcher.wakeUp();
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        this.#waiting.delete(wake);
+        detach?.();
+        resolve();
+      };
+      const detach = signal && onAbort(signal, wake);
+      this.#waiting.add(wake);
+    });
+  }
+
+  #wakeAll(): void {
+    for (const wake of this.#waiting) wake();
+  }
+
+  #startFetcher(): ShareFetcher {
+    return new ShareFetcher(this.#cluster, this.#settings, {
+      wanted: () => (this.#waiting.size > 0 ? this.#maxRecords : 0),
+      onRecord: (batch, cursor, lock) => {
+        this.#buffered.push({ record: new ShareRecord(batch, cursor, this.#deserializers, lock), lock });
+      },
+      onRecordsEnd: () => this.#wakeAll(),
+      onFailure: (error) => {
+        this.#failure = error;
+        void this.close();
+      },
+    });
+  }
+
+  [Symbol.asyncIterator](): AsyncIterableIterator<ShareRecord<K, V>> {
+    const records: AsyncIterableIterator<ShareRecord<K, V>> = {
+      next: async () => {
+        const [value] = await this.#take(1);
+        return value === undefined ? { done: true, value } : { done: false, value };
+      },
+      [Symbol.asyncIterator]: () => records,
+    };
+    this.#tracing ??= findTracing(this.#cluster, this.#settings.groupId);
+    return this.#tracing?.records(records) ?? records;
+  }
+
+  async withSpan<T>(run: () => T): Promise<Awaited<T>> {
+    checked('run', run, callback);
+    return await (this.#tracing === undefined ? run() : this.#tracing.runInCurrent(run));
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    this.#wakeAll();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    await this.#fetcher?.stopFetching();
+    for (const { lock } of this.#buffered.splice(0)) lock.handBack();
+    await this.#fetcher?.close();
+    this.#tracing?.endCurrent();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+}
+
+/** Undefined if the client does not trace, or the application has no OpenTelemetry. */
+export function findTracing({ options }: Cluster, groupId: string): ConsumerTracing | undefined {
+  const telemetry = options.tracing ? OpenTelemetry.find() : undefined;
+  return telemetry && new ConsumerTracing(telemetry, options.connection.clientId ?? undefined, groupId);
+}

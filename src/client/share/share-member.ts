@@ -1,0 +1,119 @@
+/**
+ * A member of a share group. Its heartbeats carry the subscription, and the responses its partitions. Members share
+ * partitions and locks do not depend on membership, so nothing is revoked or confirmed.
+ */
+import { SluiceError } from '../../base/errors.ts';
+import { backoffMs, sleep, withTimeout } from '../../base/waiting.ts';
+import { shareGroupHeartbeat } from '../../protocol/apis/share-group-heartbeat.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { ResponseBody } from '../api-types.ts';
+import type { BrokerConnection } from '../broker-connection.ts';
+import type { Cluster } from '../cluster.ts';
+import { consumerReaction } from '../consumer/group/reactions.ts';
+import { CoordinatorLink } from '../coordinator-link.ts';
+import { brokerError, mayRetry } from '../errors.ts';
+import { requireShareGroups } from './broker-support.ts';
+
+type Response = ResponseBody<typeof shareGroupHeartbeat>;
+export type Assignment = NonNullable<Response['assignment']>['topicPartitions'];
+
+export interface MemberSettings {
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly connectionName: string;
+  readonly topics: readonly string[];
+}
+
+const JOIN = 0;
+const LEAVE = -1;
+/** The coordinator assigns a partition only after it has stored its state. A member without any asks again soon. */
+const FIRST_UNASSIGNED_INTERVAL_MS = 20;
+const UNASSIGNED_INTERVAL_GROWTH = 1.3;
+
+export class ShareMember {
+  readonly #cluster: Cluster;
+  readonly #settings: MemberSettings;
+  readonly #link: CoordinatorLink;
+  readonly #stop = new AbortController();
+  #epoch = JOIN;
+  #heartbeat: Promise<unknown> | undefined;
+
+  constructor(cluster: Cluster, settings: MemberSettings) {
+    this.#cluster = cluster;
+    this.#settings = settings;
+    this.#link = new CoordinatorLink(cluster, settings.groupId, settings.connectionName);
+  }
+
+  /** Sends heartbeats until `leave` is called. Rejects if a retry cannot help. */
+  async run(onAssignment: (assignment: Assignment) => void): Promise<void> {
+    const { options, dependencies } = this.#cluster;
+    const signals = [this.#stop.signal, this.#cluster.closing];
+    let failures = 0;
+    let intervalLimitMs = FIRST_UNASSIGNED_INTERVAL_MS;
+    while (!signals.some(({ aborted }) => aborted)) {
+      // After a failure it is unknown what the coordinator has received, so the heartbeat contains everything.
+      const heartbeat = this.#sendHeartbeat(failures > 0);
+      this.#heartbeat = heartbeat.catch(() => undefined);
+      const response = await heartbeat;
+      if (response === undefined) {
+        await sleep(dependencies.clock, backoffMs(options.backoff, ++failures, dependencies.random), { signals });
+        continue;
+      }
+      failures = 0;
+      this.#epoch = response.memberEpoch;
+      const assignment = response.assignment?.topicPartitions;
+      if (assignment !== undefined) onAssignment(assignment);
+      if (assignment?.some(({ partitions }) => partitions.length > 0)) intervalLimitMs = Infinity;
+      await sleep(dependencies.clock, Math.min(response.heartbeatIntervalMs, intervalLimitMs), { signals });
+      intervalLimitMs *= UNASSIGNED_INTERVAL_GROWTH;
+    }
+  }
+
+  /** Resolves with undefined if the heartbeat has to be repeated. */
+  async #sendHeartbeat(isFull: boolean): Promise<Response | undefined> {
+    const { groupId, memberId, topics } = this.#settings;
+    const body = (connection: BrokerConnection) => {
+      requireShareGroups(connection);
+      const subscribedTopicNames = isFull || this.#epoch === JOIN ? topics : null;
+      return { groupId, memberId, memberEpoch: this.#epoch, subscribedTopicNames };
+    };
+    let response: Response;
+    try {
+      response = await this.#link.request('heartbeat', shareGroupHeartbeat, body);
+    } catch (error) {
+      if (mayRetry(error) || this.#stop.signal.aborted) return undefined;
+      throw error;
+    }
+    const { errorCode, errorMessage } = response;
+    const reaction = consumerReaction(errorCode, { isMember: this.#epoch !== JOIN });
+    if (reaction === 'none') return response;
+    if (reaction === 'fatal') throw refusal(errorCode, groupId, errorMessage);
+    if (reaction === 'fenced') this.#epoch = JOIN;
+    this.#link.forgetAfter(errorCode);
+    return undefined;
+  }
+
+  /** If the request fails, the member's session times out. */
+  async leave(timeoutMs: number): Promise<void> {
+    this.#stop.abort();
+    const { groupId, memberId } = this.#settings;
+    // A join that is in flight would otherwise add the member again.
+    const left = this.#heartbeat?.then(async () => {
+      if (this.#epoch === JOIN) return;
+      await this.#link.request('heartbeat', shareGroupHeartbeat, { groupId, memberId, memberEpoch: LEAVE });
+    });
+    if (left !== undefined) await withTimeout(this.#cluster.dependencies.clock, timeoutMs, left).catch(() => undefined);
+    await this.#link.close();
+  }
+}
+
+const REMEDIES: ReadonlyMap<number, string> = new Map([
+  [ErrorCode.GROUP_ID_NOT_FOUND, 'Choose another name for the group: a group of another type has this one.'],
+  [ErrorCode.UNSUPPORTED_VERSION, 'Enable the feature share.version of the cluster.'],
+  [ErrorCode.GROUP_MAX_SIZE_REACHED, 'Run fewer workers with more concurrency, or raise group.share.max.size.'],
+]);
+
+function refusal(code: number, groupId: string, brokerMessage: string | null): SluiceError {
+  const error = brokerError(code, `group ${groupId}`, brokerMessage);
+  return new SluiceError(error.code, error.message, { remedy: REMEDIES.get(code) ?? error.remedy });
+}

@@ -1,0 +1,409 @@
+/**
+ * The share session of a member at one broker.
+ *
+ * A broker responds to the requests of a connection in order, so an acknowledgement behind a waiting fetch would wait too.
+ * Acknowledgements therefore have a second connection. Both kinds of request advance one epoch. If one overtakes the other,
+ * the broker refuses it and changes nothing, and it is sent again.
+ */
+import { SluiceError } from '../../base/errors.ts';
+import type { BrokerId } from '../../base/units.ts';
+import type { Uuid } from '../../base/uuid.ts';
+import { backoffMs } from '../../base/waiting.ts';
+import { shareAcknowledge } from '../../protocol/apis/share-acknowledge.ts';
+import { shareFetch } from '../../protocol/apis/share-fetch.ts';
+import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
+import type { ResponseBody } from '../api-types.ts';
+import type { BrokerConnection } from '../broker-connection.ts';
+import type { Cluster } from '../cluster.ts';
+import { brokerError, mayRetry } from '../errors.ts';
+import { type Acknowledgement, AcknowledgeType, toBatches } from './acknowledgements.ts';
+import type { Acquisition } from './acquired-records.ts';
+import { isSluice, requireShareGroups } from './broker-support.ts';
+import { LEADER_ERRORS, LockedPartition, type SharedPartition } from './locked-partition.ts';
+
+export interface SessionSettings {
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly connectionName: string;
+  /** Whether the broker keeps to `maxRecords` even in the middle of a batch (KIP-1206). */
+  readonly limitsRecords: boolean;
+  readonly maxWaitMs: number;
+  readonly maxBytes: number;
+}
+
+type FetchResponse = ResponseBody<typeof shareFetch>;
+export type PartitionResponse = FetchResponse['responses'][number]['partitions'][number];
+
+export interface SessionHost {
+  wakeUp(): void;
+  onAcquired(partition: LockedPartition, acquisition: Acquisition): void;
+  /** The session fetches the partition no more until it is assigned again. */
+  onPartitionError(partition: SharedPartition, response: PartitionResponse, whole: FetchResponse): void;
+  /** The partitions of this broker may have other leaders by now. */
+  onUnreachable(): void;
+  fail(error: unknown): void;
+}
+
+type Lane = 'fetch' | 'acknowledge';
+type Sent = Map<LockedPartition, Acknowledgement[]>;
+interface Request {
+  readonly epoch: number;
+  readonly sent: Sent;
+  /** Whether another request was in flight when this one was sent. */
+  readonly mayOvertake: boolean;
+}
+
+const OPEN = 0;
+const CLOSE = -1;
+const MAX_EPOCH = 2 ** 31 - 1;
+/** After so many refused epochs in a row, the session is opened again, which keeps its locks. */
+const MAX_REFUSED_EPOCHS = 8;
+/** Until a response contains the duration of the group. */
+const DEFAULT_LOCK_MS = 30_000;
+
+export class ShareSession {
+  readonly partitions = new Map<string, LockedPartition>();
+  /** Whether the last fetch got all that it asked for. The next one then does not wait. */
+  hasBacklog = true;
+  /** The number of records that the fetch in flight will probably bring. */
+  expectedRecords = 0;
+  lockMs = DEFAULT_LOCK_MS;
+  readonly #cluster: Cluster;
+  readonly #broker: BrokerId;
+  readonly #settings: SessionSettings;
+  readonly #host: SessionHost;
+  readonly #connections: Record<Lane, BrokerConnection | undefined> = { fetch: undefined, acknowledge: undefined };
+  /** Whether a lane is connecting, waiting for a response, or pausing after a failure. */
+  readonly #isBusy: Record<Lane, boolean> = { fetch: false, acknowledge: false };
+  #requestsInFlight = 0;
+  #isFetching = false;
+  #isOpen = false;
+  #isClosed = false;
+  #nextEpoch = OPEN;
+  #refusedEpochs = 0;
+  #failures = 0;
+
+  constructor(cluster: Cluster, broker: BrokerId, settings: SessionSettings, host: SessionHost) {
+    this.#cluster = cluster;
+    this.#broker = broker;
+    this.#settings = settings;
+    this.#host = host;
+  }
+
+  want(partition: SharedPartition): void {
+    const key = keyOf(partition.topicId, partition.partition);
+    const known = this.partitions.get(key) ?? new LockedPartition(partition, () => this.#host.wakeUp());
+    this.partitions.set(key, known);
+    known.isWanted = true;
+  }
+
+  get wantsRecords(): boolean {
+    return this.#some((each) => each.isWanted);
+  }
+
+  get canFetch(): boolean {
+    return !this.#isBusy.fetch && this.wantsRecords;
+  }
+
+  /** Whether a fetch is in flight that may still bring records. */
+  get isFetching(): boolean {
+    return this.#isFetching;
+  }
+
+  get isAcknowledging(): boolean {
+    return this.#requestsInFlight > 0 || this.#some((each) => each.hasAcknowledgements);
+  }
+
+  /** Sends the requests that are due. With `maxRecords` 0 it only acknowledges. */
+  send(maxRecords: number): void {
+    if (this.#isClosed) return;
+    this.#checkConnection();
+    const hasAcknowledgements = this.#some((each) => each.hasAcknowledgements);
+    if (!this.#isOpen) {
+      const isDue = maxRecords > 0 || hasAcknowledgements;
+      if (isDue && this.#requestsInFlight === 0 && this.#isReady('fetch')) void this.#fetch(maxRecords, false);
+      return;
+    }
+    const fetches = maxRecords > 0 && this.#isReady('fetch');
+    const acknowledges = hasAcknowledgements && !this.#isBusy.acknowledge;
+    const isCombined = fetches && acknowledges && this.hasBacklog && !this.#some((each) => !each.fitsIntoFetch);
+    if (acknowledges && !isCombined && this.#isReady('acknowledge')) void this.#acknowledge();
+    if (fetches) void this.#fetch(maxRecords, isCombined);
+  }
+
+  /** Gives up locks that have ended. With `renews` it renews those that are past a third of their time. */
+  checkLocks(nowMs: number, renews: boolean): void {
+    this.#checkConnection();
+    const renewBeforeMs = renews ? nowMs + (this.lockMs * 2) / 3 : -Infinity;
+    for (const partition of this.partitions.values()) partition.checkLocks(nowMs, renewBeforeMs);
+  }
+
+  /** Ends the session. If the request fails, the broker ends it with the connection. */
+  async close(timeoutMs: number): Promise<void> {
+    const connection = this.#isOpen && !this.#isFetching ? this.#connections.fetch : undefined;
+    this.#isClosed = true;
+    this.#lose('the consumer is closed');
+    const { groupId, memberId } = this.#settings;
+    const body = { groupId, memberId, shareSessionEpoch: CLOSE, topics: [] };
+    await connection?.request(shareAcknowledge, body, { timeoutMs }).catch(() => undefined);
+  }
+
+  #some(test: (partition: LockedPartition) => boolean): boolean {
+    for (const partition of this.partitions.values()) if (test(partition)) return true;
+    return false;
+  }
+
+  /** The broker releases the member's records when the connection that opened the session ends. */
+  #checkConnection(): void {
+    if (this.#connections.fetch?.usable !== false) return;
+    this.#connections.fetch = undefined;
+    this.#lose('the connection to the broker has ended');
+  }
+
+  #lose(why: string): void {
+    this.#isOpen = false;
+    for (const partition of this.partitions.values()) partition.loseAll(why);
+  }
+
+  /** Whether a request can be sent at once. If the lane has no connection, it starts to connect. */
+  #isReady(lane: Lane): boolean {
+    if (this.#isBusy[lane]) return false;
+    if (this.#connections[lane]?.usable === true) return true;
+    void this.#occupy(lane, async () => {
+      const connection = await this.#cluster.connection(this.#broker, `${this.#settings.connectionName}-${lane}`);
+      requireShareGroups(connection);
+      this.#connections[lane] = connection;
+      return false;
+    });
+    return false;
+  }
+
+  /** Keeps a lane busy during `work`, and for a backoff after it if it fails or resolves with true. */
+  async #occupy(lane: Lane, work: () => Promise<boolean>): Promise<void> {
+    this.#isBusy[lane] = true;
+    let pauses = true;
+    try {
+      pauses = await work();
+    } catch (error) {
+      if (this.#isClosed) return;
+      const isMissing = error instanceof SluiceError && error.code === 'BROKER_NOT_AVAILABLE';
+      if (!mayRetry(error) && !isMissing) return this.#host.fail(error);
+      this.#host.onUnreachable();
+    }
+    const free = (): void => {
+      this.#isBusy[lane] = false;
+      this.#host.wakeUp();
+    };
+    if (!pauses) return free();
+    const { options, dependencies } = this.#cluster;
+    const delayMs = backoffMs(options.backoff, ++this.#failures, dependencies.random);
+    dependencies.clock.after(delayMs, free, { keepsProcessAlive: false });
+    this.#host.wakeUp();
+  }
+
+  #begin(withAcknowledgements: boolean): Request {
+    const sent: Sent = new Map();
+    for (const partition of withAcknowledgements ? this.partitions.values() : []) {
+      if (partition.hasAcknowledgements) sent.set(partition, partition.take());
+    }
+    const epoch = this.#isOpen ? this.#nextEpoch : OPEN;
+    this.#nextEpoch = after(epoch);
+    return { epoch, sent, mayOvertake: this.#requestsInFlight++ > 0 };
+  }
+
+  /** If the connection fails, the acknowledgements are repeated while their locks last. */
+  async #response<T>({ sent }: Request, response: Promise<T>): Promise<T> {
+    try {
+      return await response;
+    } catch (error) {
+      this.#repeat(sent);
+      throw error;
+    } finally {
+      this.#requestsInFlight--;
+    }
+  }
+
+  #repeat(sent: Sent): void {
+    for (const [partition, acknowledgements] of sent) partition.repeat(acknowledgements);
+    if (this.#isClosed) this.#lose('the consumer is closed');
+  }
+
+  #fetch(maxRecords: number, withAcknowledgements: boolean): Promise<void> {
+    return this.#occupy('fetch', async () => {
+      const connection = this.#connections.fetch!;
+      const request = this.#begin(withAcknowledgements);
+      // Acknowledgements cannot be sent before the session is open, so the request that opens it does not wait.
+      const maxWaitMs = this.hasBacklog || request.epoch === OPEN ? 0 : this.#settings.maxWaitMs;
+      const timeoutMs = this.#cluster.options.connection.requestTimeoutMs + maxWaitMs;
+      const body = this.#fetchBody(request, maxRecords, maxWaitMs);
+      this.#isFetching = true;
+      this.expectedRecords = this.hasBacklog ? maxRecords : 0;
+      let response: FetchResponse;
+      try {
+        response = await this.#response(request, connection.request(shareFetch, body, { timeoutMs }));
+      } finally {
+        this.#isFetching = false;
+        this.expectedRecords = 0;
+      }
+      if (response.errorCode !== ErrorCode.NONE) return this.#onRefused(request, response);
+      if (request.epoch === OPEN) this.#isOpen = !this.#isClosed;
+      const pauses = this.#onAccepted(request, response.acquisitionLockTimeoutMs, (partition) => {
+        const found = findPartition(response.responses, partition);
+        return found && { errorCode: found.acknowledgeErrorCode, errorMessage: found.acknowledgeErrorMessage };
+      });
+      const named = body.topics.flatMap(({ topicId, partitions }) =>
+        partitions.map(({ partitionIndex }) => keyOf(topicId, partitionIndex)),
+      );
+      for (const key of named) this.partitions.get(key)!.isInSession = true;
+      for (const { topicId, partitions } of body.forgottenTopicsData) {
+        for (const each of partitions) this.partitions.get(keyOf(topicId, each))!.isInSession = false;
+      }
+      const count = this.#isClosed ? 0 : this.#readRecords(response, isSluice(connection));
+      if (maxRecords > 0) this.hasBacklog = count >= maxRecords;
+      return pauses;
+    });
+  }
+
+  #fetchBody({ epoch, sent }: Request, maxRecords: number, maxWaitMs: number) {
+    const { groupId, memberId, maxBytes, limitsRecords } = this.#settings;
+    const all = [...this.partitions.values()];
+    if (epoch === OPEN) for (const each of all) each.isInSession = false;
+    const named = all.filter((each) => sent.has(each) || (maxRecords > 0 && each.isWanted && !each.isInSession));
+    const forgotten = all.filter((each) => each.isInSession && !each.isWanted);
+    return {
+      groupId,
+      memberId,
+      shareSessionEpoch: epoch,
+      maxWaitMs,
+      minBytes: 1,
+      maxBytes,
+      maxRecords,
+      batchSize: maxRecords,
+      shareAcquireMode: limitsRecords ? 1 : 0,
+      topics: byTopic(named, (each) => withBatches(each, sent)),
+      forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
+    };
+  }
+
+  /** Returns the number of acquired offsets. */
+  #readRecords(response: FetchResponse, isOnSluice: boolean): number {
+    const expiresAtMs = this.#cluster.dependencies.clock.monotonicMs() + this.lockMs;
+    let count = 0;
+    for (const { topicId, partitions } of response.responses) {
+      for (const each of partitions) {
+        const partition = this.partitions.get(keyOf(topicId, each.partitionIndex));
+        if (partition === undefined) continue;
+        partition.isOnSluice = isOnSluice;
+        if (each.errorCode !== ErrorCode.NONE) {
+          if (LEADER_ERRORS.has(each.errorCode)) partition.loseAll('the broker does not lead the partition any more');
+          partition.isWanted = false;
+          this.#host.onPartitionError(partition, each, response);
+        } else if (each.acquiredRecords.length > 0) {
+          for (const { firstOffset, lastOffset } of each.acquiredRecords) count += lastOffset - firstOffset + 1;
+          const bytes = each.records ?? Buffer.alloc(0);
+          this.#host.onAcquired(partition, { bytes, ranges: each.acquiredRecords, expiresAtMs });
+        }
+      }
+    }
+    return count;
+  }
+
+  #acknowledge(): Promise<void> {
+    return this.#occupy('acknowledge', async () => {
+      const request = this.#begin(true);
+      const { epoch, sent } = request;
+      const { groupId, memberId } = this.#settings;
+      const body = {
+        groupId,
+        memberId,
+        shareSessionEpoch: epoch,
+        isRenewAck: [...sent.values()].some(([first]) => first?.type === AcknowledgeType.RENEW),
+        topics: byTopic([...sent.keys()], (each) => withBatches(each, sent)),
+      };
+      const response = await this.#response(request, this.#connections.acknowledge!.request(shareAcknowledge, body));
+      if (response.errorCode !== ErrorCode.NONE) return this.#onRefused(request, response);
+      return this.#onAccepted(request, response.acquisitionLockTimeoutMs, (partition) =>
+        findPartition(response.responses, partition),
+      );
+    });
+  }
+
+  /** Returns whether to pause before the next request. */
+  #onAccepted(request: Request, lockMs: number, resultOf: (partition: SharedPartition) => Result | undefined): boolean {
+    this.#refusedEpochs = 0;
+    // A refusal of an earlier request may have set the epoch back.
+    if (this.#nextEpoch === request.epoch) this.#nextEpoch = after(request.epoch);
+    if (lockMs > 0) this.lockMs = lockMs;
+    const renewedUntilMs = this.#cluster.dependencies.clock.monotonicMs() + this.lockMs;
+    let pauses = false;
+    for (const [partition, acknowledgements] of request.sent) {
+      const { errorCode, errorMessage } = resultOf(partition) ?? MISSING_RESULT;
+      if (errorCode === ErrorCode.NONE) partition.confirm(acknowledgements, renewedUntilMs);
+      else if (partition.refuse(acknowledgements, errorCode, errorMessage)) pauses = true;
+    }
+    if (this.#isClosed) this.#lose('the consumer is closed');
+    if (!pauses) this.#failures = 0;
+    return pauses;
+  }
+
+  /** Returns whether to pause before the next request. */
+  #onRefused({ epoch, sent, mayOvertake }: Request, { errorCode, errorMessage }: Result): boolean {
+    this.#repeat(sent);
+    if (errorCode === ErrorCode.INVALID_SHARE_SESSION_EPOCH) {
+      if (mayOvertake && ++this.#refusedEpochs <= MAX_REFUSED_EPOCHS) {
+        this.#nextEpoch = Math.min(this.#nextEpoch, epoch);
+        return false;
+      }
+      this.#isOpen = false;
+      return epoch === OPEN;
+    }
+    if (errorCode === ErrorCode.SHARE_SESSION_NOT_FOUND) this.#lose('the broker has ended the session');
+    else if (!isRetriable(errorCode as ErrorCode) && errorCode !== ErrorCode.UNKNOWN_SERVER_ERROR) {
+      throw brokerError(errorCode, `group ${this.#settings.groupId}`, errorMessage);
+    }
+    this.#isOpen = false;
+    return true;
+  }
+}
+
+interface Result {
+  readonly errorCode: number;
+  readonly errorMessage: string | null;
+}
+
+const MISSING_RESULT: Result = {
+  errorCode: ErrorCode.UNKNOWN_SERVER_ERROR,
+  errorMessage: 'the response leaves out the partition',
+};
+
+function after(epoch: number): number {
+  return epoch === MAX_EPOCH ? 1 : epoch + 1;
+}
+
+function keyOf(topicId: Uuid, partition: number): string {
+  return `${topicId}:${partition}`;
+}
+
+function withBatches(partition: LockedPartition, sent: Sent) {
+  return { partitionIndex: partition.partition, acknowledgementBatches: toBatches(sent.get(partition) ?? []) };
+}
+
+function byTopic<T>(
+  partitions: readonly LockedPartition[],
+  toEntry: (partition: LockedPartition) => T,
+): { topicId: Uuid; partitions: T[] }[] {
+  const topics = new Map<Uuid, { topicId: Uuid; partitions: T[] }>();
+  for (const each of partitions) {
+    const topic = topics.get(each.topicId) ?? { topicId: each.topicId, partitions: [] };
+    topics.set(each.topicId, topic);
+    topic.partitions.push(toEntry(each));
+  }
+  return [...topics.values()];
+}
+
+function findPartition<P extends { readonly partitionIndex: number }>(
+  topics: readonly { readonly topicId: Uuid; readonly partitions: readonly P[] }[],
+  { topicId, partition }: SharedPartition,
+): P | undefined {
+  return topics.find((each) => each.topicId === topicId)?.partitions.find((each) => each.partitionIndex === partition);
+}
