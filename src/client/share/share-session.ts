@@ -4,6 +4,9 @@
  * A broker responds to the requests of a connection in order, so an acknowledgement behind a waiting fetch would wait too.
  * Acknowledgements therefore have a second connection. Both kinds of request advance one epoch. If one overtakes the other,
  * the broker refuses it and changes nothing, and it is sent again.
+ *
+ * Apache Kafka checks the epoch again when it responds to a fetch, and drops the records, still locked, if it has advanced. So
+ * it gets one request at a time, and a fetch waits only briefly while there are locks to acknowledge.
  */
 import { SluiceError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/units.ts';
@@ -58,6 +61,8 @@ const CLOSE = -1;
 const MAX_EPOCH = 2 ** 31 - 1;
 /** After so many refused epochs in a row, the session is opened again, which keeps its locks. */
 const MAX_REFUSED_EPOCHS = 8;
+/** How long an acknowledgement can wait behind a fetch on Apache Kafka. */
+const BRIEF_WAIT_MS = 20;
 /** Until a response contains the duration of the group. */
 const DEFAULT_LOCK_MS = 30_000;
 
@@ -76,6 +81,7 @@ export class ShareSession {
   /** Whether a lane is connecting, waiting for a response, or pausing after a failure. */
   readonly #isBusy: Record<Lane, boolean> = { fetch: false, acknowledge: false };
   #requestsInFlight = 0;
+  #isOnSluice = false;
   #isFetching = false;
   #isOpen = false;
   #isClosed = false;
@@ -124,11 +130,12 @@ export class ShareSession {
       if (isDue && this.#requestsInFlight === 0 && this.#isReady('fetch')) void this.#fetch(maxRecords, false);
       return;
     }
+    if (!this.#isOnSluice && this.#requestsInFlight > 0) return;
     const fetches = maxRecords > 0 && this.#isReady('fetch');
     const acknowledges = hasAcknowledgements && !this.#isBusy.acknowledge;
     const isCombined = fetches && acknowledges && this.hasBacklog && !this.#some((each) => !each.fitsIntoFetch);
     if (acknowledges && !isCombined && this.#isReady('acknowledge')) void this.#acknowledge();
-    if (fetches) void this.#fetch(maxRecords, isCombined);
+    if (fetches && (this.#isOnSluice || isCombined || !hasAcknowledgements)) void this.#fetch(maxRecords, isCombined);
   }
 
   /** Gives up locks that have ended. With `renews` it renews those that are past a third of their time. */
@@ -173,6 +180,7 @@ export class ShareSession {
       const connection = await this.#cluster.connection(this.#broker, `${this.#settings.connectionName}-${lane}`);
       requireShareGroups(connection);
       this.#connections[lane] = connection;
+      this.#isOnSluice = isSluice(connection);
       return false;
     });
     return false;
@@ -232,8 +240,7 @@ export class ShareSession {
     return this.#occupy('fetch', async () => {
       const connection = this.#connections.fetch!;
       const request = this.#begin(withAcknowledgements);
-      // Acknowledgements cannot be sent before the session is open, so the request that opens it does not wait.
-      const maxWaitMs = this.hasBacklog || request.epoch === OPEN ? 0 : this.#settings.maxWaitMs;
+      const maxWaitMs = this.#maxWaitMs();
       const timeoutMs = this.#cluster.options.connection.requestTimeoutMs + maxWaitMs;
       const body = this.#fetchBody(request, maxRecords, maxWaitMs);
       this.#isFetching = true;
@@ -258,10 +265,17 @@ export class ShareSession {
       for (const { topicId, partitions } of body.forgottenTopicsData) {
         for (const each of partitions) this.partitions.get(keyOf(topicId, each))!.isInSession = false;
       }
-      const count = this.#isClosed ? 0 : this.#readRecords(response, isSluice(connection));
+      const count = this.#isClosed ? 0 : this.#readRecords(response);
       if (maxRecords > 0) this.hasBacklog = count >= maxRecords;
       return pauses;
     });
+  }
+
+  #maxWaitMs(): number {
+    // Acknowledgements cannot be sent before the session is open, so the request that opens it does not wait.
+    if (this.hasBacklog || !this.#isOpen) return 0;
+    const mayWait = this.#isOnSluice || !this.#some(({ locks }) => locks.size > 0);
+    return Math.min(this.#settings.maxWaitMs, mayWait ? Infinity : BRIEF_WAIT_MS);
   }
 
   #fetchBody({ epoch, sent }: Request, maxRecords: number, maxWaitMs: number) {
@@ -286,14 +300,14 @@ export class ShareSession {
   }
 
   /** Returns the number of acquired offsets. */
-  #readRecords(response: FetchResponse, isOnSluice: boolean): number {
+  #readRecords(response: FetchResponse): number {
     const expiresAtMs = this.#cluster.dependencies.clock.monotonicMs() + this.lockMs;
     let count = 0;
     for (const { topicId, partitions } of response.responses) {
       for (const each of partitions) {
         const partition = this.partitions.get(keyOf(topicId, each.partitionIndex));
         if (partition === undefined) continue;
-        partition.isOnSluice = isOnSluice;
+        partition.isOnSluice = this.#isOnSluice;
         if (each.errorCode !== ErrorCode.NONE) {
           if (LEADER_ERRORS.has(each.errorCode)) partition.loseAll('the broker does not lead the partition any more');
           partition.isWanted = false;
