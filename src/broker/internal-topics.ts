@@ -1,21 +1,17 @@
 import { SluiceError } from '../base/errors.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { newTopic } from '../controller/internal-topics.ts';
+import { newTopic, withInternalSettings } from '../controller/internal-topics.ts';
+import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { CreateTopics } from './membership/controller-requests.ts';
 
 /** Creates the topics in which coordinators store their state, when a client first looks for a coordinator. */
 export class InternalTopics {
-  readonly #config: () => BrokerConfig;
   readonly #createTopics: CreateTopics;
   readonly #quorum: MetadataQuorum;
   readonly #creating = new Map<string, Promise<void>>();
 
-  constructor(
-    options: { readonly config: () => BrokerConfig },
-    dependencies: { readonly createTopics: CreateTopics; readonly quorum: MetadataQuorum },
-  ) {
-    this.#config = options.config;
+  constructor(dependencies: { readonly createTopics: CreateTopics; readonly quorum: MetadataQuorum }) {
     this.#createTopics = dependencies.createTopics;
     this.#quorum = dependencies.quorum;
   }
@@ -32,8 +28,16 @@ export class InternalTopics {
   }
 
   async #create(topic: string): Promise<void> {
-    await this.#createTopics([newTopic(topic, this.#config())]).catch((error: unknown) => {
+    await this.#createTopics([newTopic(topic)]).catch((error: unknown) => {
       if (!(error instanceof SluiceError)) throw error;
     });
   }
+}
+
+/** A controller of Apache Kafka would give an internal topic the defaults of other topics, such as a single replica. */
+export function namingInternalSettings(
+  createTopics: CreateTopics,
+  { image, config }: { readonly image: () => MetadataImage; readonly config: () => BrokerConfig },
+): CreateTopics {
+  return (topics) => createTopics(topics.map((topic) => withInternalSettings(topic, image(), config())));
 }

@@ -42,7 +42,7 @@ export class TopicCreation {
   }
 
   async #attempt(names: readonly string[]): Promise<ErrorCodes> {
-    const topics = names.map((name) => newTopic(name, this.#config()));
+    const topics = names.map(newTopic);
     try {
       const response = await this.#createTopics(topics);
       return new Map(response.topics.map(({ name, errorCode }) => [name, clientErrorOf(errorCode ?? ErrorCode.NONE)]));

@@ -36,17 +36,9 @@ export function internalTopicSettings(name: string, config: BrokerConfig): Inter
   return INTERNAL_TOPICS.get(name)?.(config);
 }
 
-/**
- * What a broker asks for to create a topic on first use. It names the partitions and configs of an internal topic, so that
- * these are right with a controller of an earlier version, too. It leaves the replication factor to the controller,
- * which knows the number of brokers.
- */
-export function newTopic(name: string, config: BrokerConfig): NewTopic {
-  const topic = { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] };
-  const settings = internalTopicSettings(name, config);
-  return settings === undefined
-    ? topic
-    : { ...topic, numPartitions: settings.partitions, configs: missingFrom(new Set(), settings) };
+/** What a broker asks for to create a topic on first use. */
+export function newTopic(name: string): NewTopic {
+  return { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] };
 }
 
 function missingFrom(

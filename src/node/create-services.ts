@@ -8,7 +8,7 @@ import { AddressTickets } from '../broker/authentication/address-tickets.ts';
 import { SaslAuthenticator } from '../broker/authentication/sasl-authenticator.ts';
 import { ClientMetrics } from '../broker/client-metrics/client-metrics.ts';
 import { BrokerDeadLetters } from '../broker/dead-letters/broker-dead-letters.ts';
-import { InternalTopics } from '../broker/internal-topics.ts';
+import { InternalTopics, namingInternalSettings } from '../broker/internal-topics.ts';
 import { ControllerGateway } from '../broker/membership/controller-gateway.ts';
 import { allocateProducerIdsThrough, createTopicsThrough } from '../broker/membership/controller-requests.ts';
 import { ProducerIds } from '../broker/membership/producer-ids.ts';
@@ -63,7 +63,7 @@ export function createServices(
   const image = () => quorum.image();
   const internal = new InternalRequests();
   const gateway = createGateway(context, nodeQuorum, internal);
-  const createTopics = createTopicsThrough(gateway);
+  const createTopics = namingInternalSettings(createTopicsThrough(gateway), { image, config });
   const topics: TopicLookup = {
     hasPartition: (topic, partition) => quorum.image().topics.byName.get(topic)?.partitions[partition] !== undefined,
     topicName: (id) => quorum.image().topics.byId.get(id)?.name,
@@ -83,7 +83,7 @@ export function createServices(
     createTopics,
   });
   context.lifecycle.onStop(() => deadLetters.close());
-  const internalTopics = new InternalTopics({ config }, { createTopics, quorum });
+  const internalTopics = new InternalTopics({ createTopics, quorum });
   const coordinators = createCoordinators(context, { quorum, replicas, producerIds, internalTopics });
   const services: BrokerServices = {
     brokerId,

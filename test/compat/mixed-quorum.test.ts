@@ -7,15 +7,19 @@ import { test } from 'node:test';
 import { silentLogger } from '../../src/base/logger.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { eventually } from '../../src/base/until.test-support.ts';
 import { newUuid } from '../../src/base/uuid.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../src/controller/topic-names.ts';
 import { Client } from '../../src/index.ts';
 import { emptyImage } from '../../src/metadata/image.ts';
 import { encodeSnapshot } from '../../src/metadata/quorums/snapshot-file.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
+import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
 import { encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts';
 import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { TestConnection } from '../harness/protocol/test-connection.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 import { randomClusterId } from '../harness/system/running-broker.ts';
 
@@ -173,6 +177,14 @@ test('a broker of each kind follows a single controller of the other', {
       created?.partitions.map(({ leader }) => leader),
       [1, 2],
     );
+    // The broker that a client asks first creates an internal topic. Kafka's controller would give it one replica.
+    const connection = new TestConnection(ports[controller === 'sluice' ? 0 : 1]!);
+    await connection.request(findCoordinator, 6, { keyType: 2, coordinatorKeys: [`g:${created!.id}:0`] });
+    connection.close();
+    await eventually(async () => {
+      const state = (await admin.listTopics()).find(({ name }) => name === SHARE_GROUP_STATE_TOPIC);
+      assert.equal(state?.partitions[0]?.replicas.length, 2);
+    });
   };
   await Promise.all([tryCluster('sluice', 'kafka'), tryCluster('kafka', 'sluice')]);
 });
