@@ -23,6 +23,7 @@ import { produceScenarios } from './differential/produce.ts';
 import { quotaScenarios } from './differential/quotas.ts';
 import { reassignmentScenarios } from './differential/reassignments.ts';
 import { securityScenarios } from './differential/security.ts';
+import { shareStateScenarios } from './differential/share-state.ts';
 import { topicScenarios } from './differential/topics.ts';
 import { transactionScenarios } from './differential/transactions.ts';
 
@@ -36,6 +37,7 @@ const SCENARIOS = {
   ...featureScenarios,
   ...reassignmentScenarios,
   ...groupScenarios,
+  ...shareStateScenarios,
   ...securityScenarios,
   ...quotaScenarios,
   ...transactionScenarios,

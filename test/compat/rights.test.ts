@@ -31,6 +31,7 @@ import {
   TRANSACTIONS,
 } from './differential/rights-requests.ts';
 import { NOBODY, USERS } from './differential/rights-users.ts';
+import { loadShareCoordinators } from './differential/share-state.ts';
 
 const PASSWORD = 'secret';
 const ADMIN = 'admin';
@@ -45,6 +46,7 @@ const SETTINGS = {
   'super.users': `User:${ADMIN};User:ANONYMOUS`,
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
 };
 /** Before authentication or for it. The responses do not depend on rights. */
 const WITHOUT_RIGHTS = new Set(['SaslHandshake', 'SaslAuthenticate', 'ApiVersions']);
@@ -76,6 +78,7 @@ const hasSucceeded = ({ errorCode }: Body): boolean => errorCode === 0;
 async function createResources(): Promise<void> {
   await admin.createTopics(...[...TOPICS, ...OLD_TOPICS].map((name) => ({ name })));
   for (const keyType of [0, 1]) await admin.waitUntil(findCoordinator, 3, { key: 'k', keyType }, hasSucceeded);
+  await loadShareCoordinators(admin);
   for (const groupId of [...GROUPS, ...OLD_GROUPS]) {
     const commit = (broker: BrokerClient): Body => offsetsOf(groupId, TOPICS, targetFor(broker, ADMIN));
     await admin.waitUntil(offsetCommit, 9, commit, (body) =>

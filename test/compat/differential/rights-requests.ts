@@ -4,6 +4,7 @@
  */
 import type { Body } from '../../harness/protocol/test-connection.ts';
 import { batchOf } from './requests.ts';
+import { SHARE_STATE_APIS, shareStateBody } from './share-state.ts';
 
 export const TOPICS = ['a-topic', 'b-topic'] as const;
 export const OLD_TOPICS = ['a-old', 'b-old', 'a-older', 'b-older'] as const;
@@ -162,7 +163,7 @@ const READS: readonly RightsRequest[] = [
     about: 'as a broker',
     body: (target) => fetched(target, { replicaId: 9, replicaState: { replicaId: 9, replicaEpoch: -1 } }),
   },
-  ...[0, 1].map((keyType) => ({
+  ...[0, 1, 2].map((keyType) => ({
     api: 'FindCoordinator',
     about: `key type ${keyType}`,
     body: () => ({ key: 'a-key', keyType, coordinatorKeys: ['a-key', 'b-key'] }),
@@ -271,6 +272,12 @@ const CHANGES: readonly RightsRequest[] = [
       ],
     }),
   },
+  ...SHARE_STATE_APIS.map(
+    (api): RightsRequest => ({
+      api: api.name,
+      body: (target) => shareStateBody(api, 'a-stored', target.topicId(TOPICS[0]), {}),
+    }),
+  ),
   { api: 'OffsetCommit', body: (target) => offsetsOf(GROUPS[0], ALL_TOPICS, target) },
   ...GROUPS.flatMap((groupId): RightsRequest[] => {
     const member = { groupId, generationId: 1, memberId: 'unknown' };
