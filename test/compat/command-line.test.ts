@@ -175,10 +175,8 @@ test('commands have the same results with Apache Kafka as with Sluice', async (c
   const { migration: unsupported, ...rest } = sluice;
   assert.deepEqual(rest, kafka);
   assert.deepEqual(unsupported, []);
-  const [option, ignored, groups, ...others] = migration as string[];
+  const [option, ...others] = migration as string[];
   assert.match(option!, /^error transaction\.two\.phase\.commit\.enable=true: refused .*\(broker 1\)$/);
-  assert.match(ignored!, /^note Sluice ignores share\..*because share groups are not supported/);
-  assert.equal(groups, 'error Sluice does not serve share groups: workers');
   assert.deepEqual(others, []);
   assert.deepEqual(kafka['classic lag'], [0, 0]);
   assert.deepEqual(kafka['failureCodes'], [1, 1, 1, 1]);

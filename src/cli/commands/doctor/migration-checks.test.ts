@@ -11,7 +11,7 @@ import { ScriptedBroker } from '../../../client/scripted-broker.test-support.ts'
 import { fetch } from '../../../protocol/apis/fetch.ts';
 import { listOffsets } from '../../../protocol/apis/list-offsets.ts';
 import { checkConfigFile } from './config-checks.ts';
-import { checkFeatureLevels, checkRecordFormats } from './migration-checks.ts';
+import { checkFeatureLevels, checkGroupTypes, checkRecordFormats } from './migration-checks.ts';
 
 const shown = ({ all }: Findings): string[] => all.map(({ severity, message }) => `${severity} ${message}`);
 
@@ -33,6 +33,17 @@ test('feature levels above those of Sluice, and brokers of earlier versions, are
   assert.deepEqual(severities([7, 33], { name: 'share.version', level: 1, supported }), ['ok']);
 });
 
+test('only groups of a type that Kafka 4.4 does not have are a problem', async () => {
+  const check = async (...types: string[]): Promise<string[]> => {
+    const findings = new Findings();
+    const groups = types.map((type, index) => ({ id: `g${index}`, type, state: 'Stable', protocolType: '' }));
+    await checkGroupTypes({ listGroups: () => Promise.resolve(groups) }, findings);
+    return shown(findings);
+  };
+  assert.deepEqual(await check('Classic', 'consumer', 'share', 'streams'), ['ok 4 groups checked']);
+  assert.deepEqual(await check('share', 'Later'), ['error Sluice does not serve later groups: g1']);
+});
+
 test('a configuration is checked in the same way as when a broker starts', async (context) => {
   const directory = makeTemporaryDirectory('sluice-doctor');
   context.after(() => disk.removeTree(directory));
@@ -52,7 +63,7 @@ test('a configuration is checked in the same way as when a broker starts', async
   assert.match(policy!, /^error create\.topic\.policy\.class\.name=org\.example\.Policy: .*cannot run Java classes/);
   assert.match(authorizer!, /^error authorizer\.class\.name=org\.example\.Authorizer: not allowed/);
   assert.deepEqual(others, []);
-  assert.match((await check('group.share.max.size=3\n'))[0]!, /^note Sluice ignores group\.share\.max\.size, because/);
+  assert.match((await check('num.io.threads=3\n'))[0]!, /^note Sluice ignores num\.io\.threads, because/);
 });
 
 test('records in the format of Kafka before 0.11 are found by the first batch of a partition', async () => {

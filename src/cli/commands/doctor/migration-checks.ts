@@ -19,7 +19,7 @@ import { formatCounted } from '../../output/progress.ts';
 
 /** The highest level of metadata.version that brokers of Apache Kafka 3.9 support. */
 const KAFKA_3_9_MAX_LEVEL = 21;
-const UNSUPPORTED_GROUPS: readonly string[] = ['share', 'streams'];
+const GROUP_TYPES: readonly string[] = ['classic', 'consumer', 'share', 'streams'];
 const MAX_LISTED = 3;
 
 export function checkFeatureLevels(features: readonly Feature[], findings: Findings): void {
@@ -47,18 +47,20 @@ export function checkFeatureLevels(features: readonly Feature[], findings: Findi
   if (refused === 0) findings.ok('migration-version', `Sluice supports the features (${level})`);
 }
 
-/** Groups whose members Sluice would refuse. */
-export async function checkGroupTypes(admin: Admin, findings: Findings): Promise<void> {
+/** A later Kafka may have groups whose members Sluice would refuse. */
+export async function checkGroupTypes(admin: Pick<Admin, 'listGroups'>, findings: Findings): Promise<void> {
   const groups = await admin.listGroups();
-  const unsupportedGroups = groups.filter(({ type }) => UNSUPPORTED_GROUPS.includes(type.toLowerCase()));
-  if (unsupportedGroups.length === 0)
-    findings.ok('migration-groups', `${formatCounted(groups.length, 'group')} checked`);
-  for (const unsupported of UNSUPPORTED_GROUPS) {
-    const names = unsupportedGroups.filter(({ type }) => type.toLowerCase() === unsupported).map(({ id }) => id);
-    if (names.length === 0) continue;
-    const message = `Sluice does not serve ${unsupported} groups: ${listed(names)}`;
-    const other = unsupported === 'share' ? 'consumer groups' : 'group.protocol=classic';
-    findings.error('migration-groups', message, `Let their members use ${other}, then delete these groups.`);
+  const types = new Set(groups.map(({ type }) => type.toLowerCase()));
+  const unknownTypes = [...types].filter((type) => !GROUP_TYPES.includes(type));
+  if (unknownTypes.length === 0) findings.ok('migration-groups', `${formatCounted(groups.length, 'group')} checked`);
+  for (const unknown of unknownTypes) {
+    const names = groups.filter(({ type }) => type.toLowerCase() === unknown).map(({ id }) => id);
+    const message = `Sluice does not serve ${unknown} groups: ${listed(names)}`;
+    findings.error(
+      'migration-groups',
+      message,
+      'Delete these groups, or wait for a version of Sluice that serves them.',
+    );
   }
 }
 
