@@ -109,7 +109,7 @@ export class BrokerDeadLetters implements DeadLetters {
     ];
     if (config().get('log.cleanup.policy').includes('compact'))
       configs.push({ name: 'cleanup.policy', value: 'delete' });
-    const [created] = (await createTopics([{ ...newTopic(name, config()), configs }])).topics;
+    const [created] = (await createTopics([{ ...newTopic(name), configs }])).topics;
     const errorCode = created?.errorCode ?? ErrorCode.NONE;
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return;
     const code = errorName(errorCode);
