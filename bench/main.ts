@@ -3,7 +3,7 @@
  * run. Each other name is a program in this folder. Tables are printed, and with --out also written to a directory as NAME.md
  * and NAME.json, with plots and a report.md of all tables.
  *
- * usage: npm run bench -- [--suite broker,zero-copy,disk-access,brokers,cores,scaling|all] [--out DIRECTORY] [--smoke]
+ * usage: npm run bench -- [--suite broker,zero-copy,disk-access,brokers,job-queues,cores,scaling|all] [--out DIRECTORY] [--smoke]
  *
  * For `broker`:
  *   --only NAME,...       these loads
@@ -22,7 +22,7 @@ import { type ComparisonOptions, compare, LOADS } from './broker/comparison.ts';
 import { FULL, QUICK, SMOKE } from './broker/load.ts';
 
 const COMPARISON = 'broker';
-const SUITES = [COMPARISON, 'zero-copy', 'disk-access', 'brokers', 'cores', 'scaling'] as const;
+const SUITES = [COMPARISON, 'zero-copy', 'disk-access', 'brokers', 'job-queues', 'cores', 'scaling'] as const;
 
 interface Options extends ComparisonOptions {
   readonly suites: readonly string[];

@@ -1,5 +1,5 @@
 /**
- * Starts RabbitMQ and ActiveMQ from their Debian packages, on free loopback ports and with all files in a temporary
+ * Starts RabbitMQ, ActiveMQ and Redis from their Debian packages, on free loopback ports and with all files in a temporary
  * directory. README.md explains the settings, which follow the documentation of each system.
  */
 
@@ -48,6 +48,22 @@ export const activeMq: QueueSystem = {
   missing: () => (existsSync(ACTIVEMQ_LAUNCHER) ? undefined : 'ActiveMQ is not installed: apt-get install activemq'),
   start: startActiveMq,
 };
+
+export const redis: QueueSystem = {
+  label: 'Redis',
+  missing: () => (findCommand('redis-server') ? undefined : 'Redis is not installed: apt-get install redis-server'),
+  start: startRedis,
+};
+
+/** With the append-only file, which is synced once a second, and without snapshots. */
+async function startRedis(): Promise<QueueBroker> {
+  const [port] = (await unusedPorts(1)) as [number];
+  const home = makeTemporaryDirectory('sluice-bench-redis');
+  const parameters = ['--bind', '127.0.0.1', '--port', String(port), '--appendonly', 'yes', '--save', ''];
+  const started = launch('redis-server', parameters, { home, port, environment: process.env });
+  await started.serving;
+  return { pid: started.child.pid!, port, remove: () => remove([started.child], home) };
+}
 
 async function startRabbitMq(): Promise<QueueBroker> {
   const [port, distributionPort, nameServerPort] = (await unusedPorts(3)) as [number, number, number];

@@ -177,6 +177,8 @@ function writeProperties(
     'offsets.topic.replication.factor': ports.length,
     'transaction.state.log.replication.factor': ports.length,
     'transaction.state.log.min.isr': Math.min(2, ports.length),
+    'share.coordinator.state.topic.replication.factor': ports.length,
+    'share.coordinator.state.topic.min.isr': Math.min(2, ports.length),
     'group.initial.rebalance.delay.ms': 0,
     // The data of one window must be gone before the next one, or the kernel would write it meanwhile.
     'log.segment.delete.delay.ms': 10,
