@@ -1,45 +1,10 @@
 /** The order service and its workers in examples/orders ship each confirmed order exactly once, whatever fails. */
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
 import { readdirSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/index.ts';
-
-const FOLDER = join(import.meta.dirname, '..', '..', 'examples', 'orders');
-const EXTENSION = import.meta.filename.endsWith('.ts') ? '.ts' : '.js';
-
-class Program {
-  readonly lines: string[] = [];
-  readonly errors: string[] = [];
-  readonly #child: ChildProcess;
-  readonly #exit: Promise<number | null>;
-
-  constructor(name: string, environment: Readonly<Record<string, string>>) {
-    this.#child = spawn(process.execPath, [join(FOLDER, `${name}${EXTENSION}`)], {
-      env: { ...process.env, ...environment },
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    createInterface({ input: this.#child.stdout! }).on('line', (line) => this.lines.push(line));
-    createInterface({ input: this.#child.stderr! }).on('line', (line) => this.errors.push(line));
-    this.#exit = new Promise((resolve) => this.#child.once('exit', resolve));
-  }
-
-  /** Resolves once the condition holds; rejects if the program exits before that. */
-  async waitUntil(condition: () => boolean): Promise<void> {
-    while (!condition()) {
-      assert.equal(this.#child.exitCode, null, 'the program is running');
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
-  }
-
-  async stop(): Promise<void> {
-    this.#child.kill('SIGTERM');
-    assert.equal(await this.#exit, 0);
-  }
-}
+import { ExampleProgram } from '../harness/system/example-program.ts';
 
 /** Repeats the order until the service confirms it, as a client does after an error. */
 async function order(port: string, id: string): Promise<void> {
@@ -57,10 +22,10 @@ async function orderAll(port: string, from: number, count: number): Promise<void
 
 async function run(broker: EmbeddedBroker, shipments: string): Promise<string[]> {
   const environment = { SLUICE_BROKERS: broker.bootstrapServers, SHIPMENTS: shipments, PORT: '0' };
-  const service = new Program('service', environment);
+  const service = new ExampleProgram('orders/service', environment);
   await service.waitUntil(() => service.lines.length > 0);
   const port = service.lines[0]!.split(' ').at(-1)!;
-  const first = new Program('worker', environment);
+  const first = new ExampleProgram('orders/worker', environment);
   await orderAll(port, 0, 50);
   await first.waitUntil(() => first.lines.length > 0);
   // The worker's handler fails while the directory is missing.
@@ -69,7 +34,7 @@ async function run(broker: EmbeddedBroker, shipments: string): Promise<string[]>
   await first.waitUntil(() => first.errors.length > 0);
   renameSync(`${shipments}-away`, shipments);
   await failing;
-  const second = new Program('worker', environment);
+  const second = new ExampleProgram('orders/worker', environment);
   const during = orderAll(port, 50, 50);
   await broker.stop();
   await broker.start();

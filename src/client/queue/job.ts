@@ -1,5 +1,6 @@
 /** A job as its handler sees it. */
 import type { Timestamp } from '../../base/units.ts';
+import { DELAYED_OFFSET_HEADER } from '../../records/delivery-time.ts';
 import type { RecordHeader } from '../../records/reader.ts';
 import { checked, optional, text } from '../arguments.ts';
 import type { ReceivedRecord } from '../public/received-record.ts';
@@ -7,13 +8,13 @@ import type { RecordLock } from '../share/record-lock.ts';
 import { checkedPause, type ReleaseOptions } from '../share/share-record.ts';
 
 export interface Job<V> {
-  /** Partition and offset, such as `0-17`. It is the same in every attempt. */
+  /** Partition and offset, such as `0-17`. It is what `add` has returned, in every attempt. */
   readonly id: string;
   readonly value: V;
   readonly key: string | null;
   /** 1 at the first attempt. */
   readonly attempt: number;
-  /** When the job was added, in milliseconds since the epoch. */
+  /** When the job was added, or became due, in milliseconds since the epoch. */
   readonly timestamp: Timestamp;
   readonly headers: readonly RecordHeader[];
   /** Fires when this attempt does not count any more, because its lock is lost or its time is over. */
@@ -58,7 +59,8 @@ export class HeldJob<V> implements Job<V> {
   }
 
   get id(): string {
-    return `${this.record.partition}-${this.#lock.offset}`;
+    // A job for later is delivered as a copy at another offset.
+    return `${this.record.partition}-${this.record.header(DELAYED_OFFSET_HEADER) ?? this.#lock.offset}`;
   }
 
   get key(): string | null {

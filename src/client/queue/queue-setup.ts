@@ -16,7 +16,7 @@ import { allOrThrow } from '../admin/outcome.ts';
 import { createTopics, type NewTopic } from '../admin/topics.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
-import { brokerError } from '../errors.ts';
+import { brokerError, invalidOption } from '../errors.ts';
 import { isSluice, needsSluice, requireShareGroups } from '../share/broker-support.ts';
 import type { QueueOptions } from './queue.ts';
 import {
@@ -30,6 +30,8 @@ import { startAtEarliest } from './start-at-earliest.ts';
 
 const DELAYED_DELIVERY = 'sluice.delayed.delivery.enable';
 const TAKES_DEAD_LETTERS = 'errors.deadletterqueue.group.enable';
+const TOPIC_PREFIX = 'errors.deadletterqueue.topic.name.prefix';
+const DEFAULT_PREFIX = 'dlq.';
 /** How long the setup waits for a single broker, which may be down. */
 const BROKER_TIMEOUT_MS = 3000;
 const POLL_MS = 20;
@@ -127,9 +129,10 @@ export class QueueSetup {
     );
   }
 
-  /** Returns false if the user may not create the default topic for dead letters. */
+  /** Returns false if the default topic for dead letters cannot be used. */
   async #prepareDeadLetters(name: string): Promise<boolean> {
     try {
+      if (!(await this.#hasPrefix(name))) return false;
       const configs = { [TAKES_DEAD_LETTERS]: 'true' };
       const isNew = !(await this.#exists(name)) && (await this.#create({ name, partitions: 1, configs }));
       if (!isNew) await this.#enable(name, TAKES_DEAD_LETTERS);
@@ -141,6 +144,26 @@ export class QueueSetup {
       warn(`queue ${this.#topic} may not prepare the topic ${name}, so it may drop failed jobs. ${remedy}`);
       return false;
     }
+  }
+
+  /** Brokers accept any name as a config, but write dead letters only to topics with their prefix. */
+  async #hasPrefix(name: string): Promise<boolean> {
+    const entries = await this.#cluster.retrying(this.#signal, async () => {
+      const connection = await this.#cluster.connection('any');
+      const { host, port } = connection.endpoint;
+      const broker = this.#cluster.brokers.find((each) => each.host === host && each.port === port);
+      const resourceName = String((broker ?? this.#cluster.brokers[0])?.id);
+      const resources = [{ resourceType: RESOURCE_TYPES.broker, resourceName, configurationKeys: [TOPIC_PREFIX] }];
+      return (await connection.request(describeApi, { resources })).results[0]?.configs;
+    });
+    const prefix = entries?.[0]?.value ?? undefined;
+    if (name.startsWith(prefix ?? DEFAULT_PREFIX)) return true;
+    const problem = `the topic for dead letters, ${name}, does not begin with ${prefix ?? DEFAULT_PREFIX}`;
+    const remedy = `Choose a deadLetterTopic that begins with the brokers' ${TOPIC_PREFIX}.`;
+    if (prefix !== undefined && this.#options.deadLetterTopic !== undefined) throw invalidOption(problem, remedy);
+    warn(`queue ${this.#topic} may not keep failed jobs: ${problem}. ${remedy}`);
+    // A user who may not read the configs of brokers may know better.
+    return prefix === undefined;
   }
 
   async #exists(name: string): Promise<boolean> {

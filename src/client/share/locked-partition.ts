@@ -22,6 +22,9 @@ export const LEADER_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_ID,
 ]);
 
+/** Only the message, of Apache Kafka or of Sluice, tells this from a lost lock. */
+const RENEWALS_DISABLED = /not enabled|share\.renew\.acknowledge\.enable/;
+
 /** With a reason of the greatest length in each, a request stays below a few megabytes. */
 const MAX_ACKNOWLEDGEMENTS_PER_REQUEST = 2000;
 
@@ -103,8 +106,8 @@ export class LockedPartition implements SharedPartition {
     } else if (isRetriable(code as ErrorCode)) {
       this.repeat(acknowledgements);
       return true;
-    } else if (acknowledgements[0]?.type === AcknowledgeType.RENEW && /not enabled/.test(message ?? '')) {
-      // Only the message tells that the group allows no renewals. The locks last until their time is over.
+    } else if (acknowledgements[0]?.type === AcknowledgeType.RENEW && RENEWALS_DISABLED.test(message ?? '')) {
+      // The locks last until their time is over.
       for (const { done } of acknowledgements) done?.(error);
     } else if (isAboutRecord && acknowledgements.length > 1) {
       // One lost lock fails the whole list. Halving finds it, so that the other records are not delivered again.

@@ -46,7 +46,7 @@ export async function deadLetters(client: Client, topic: string, count: number):
   consumer.assign([{ topic, partition: 0 }]);
   const found = new Map<string | null, string>();
   for await (const record of consumer) {
-    if (found.set(record.value, String(record.header('__dlq.errors.message'))).size === count) break;
+    if (found.set(record.value, String(record.header('sluice-dlq-reason'))).size === count) break;
   }
   return found;
 }
@@ -206,6 +206,14 @@ export const QUEUE_SCENARIOS: Readonly<Record<string, (scenario: QueueScenario) 
     assert.deepEqual(again.map(({ value, deliveryCount }) => `${value} ${deliveryCount}`).sort(), ['b 2', 'd 2']);
   },
 
+  async 'a group without renewals refuses them, and the lock stays'(scenario) {
+    const { client, name } = scenario;
+    await prepareGroup(scenario, { 'share.renew.acknowledge.enable': 'false' });
+    await client.producer().send({ topic: name, value: 'a' });
+    const [record] = await receive(client.shareConsumer({ groupId: name, topics: [name] }), 1);
+    assert.deepEqual([await record!.renew(), record!.signal.aborted, await record!.accept()], [false, false, true]);
+  },
+
   async 'the acquire mode decides whether a batch is split'(scenario) {
     const { client, name } = scenario;
     await prepareGroup(scenario);
@@ -262,6 +270,9 @@ export const QUEUE_SCENARIOS: Readonly<Record<string, (scenario: QueueScenario) 
     assert.deepEqual(group!.entries.map(({ value }) => value).sort(), ['4', 'read_uncommitted']);
     assert.ok(!(await client.admin().listTopics()).some((topic) => topic.name === `dlq.${name}`));
     const refused = client.queue(name, { attempts: 1000 }).process(() => undefined);
+    const misnamed = client.queue(name, { deadLetterTopic: 'failed' }).process(() => undefined);
+    await Promise.allSettled([refused, misnamed]);
+    await assert.rejects(misnamed, { code: 'INVALID_OPTION', message: /does not begin with dlq\./ });
     await assert.rejects(refused, { code: 'INVALID_CONFIG', remedy: /group\.share\.max/ });
   },
 

@@ -6,7 +6,9 @@ declare const readFileSync: typeof import('node:fs').readFileSync;
 declare const client: import('sluice').Client;
 declare const producer: import('sluice').Producer<string | Uint8Array, string | Uint8Array>;
 declare const consumer: import('sluice').Consumer<Buffer, Buffer>;
+declare const queue: import('sluice').Queue<{ to: string }>;
 declare const kafka: import('sluice/kafkajs').Kafka;
 
 declare function invoiceFor(order: unknown): string;
+declare function send(email: unknown, options?: { signal: AbortSignal }): Promise<{ status: number }>;
 declare function ship(order: unknown): Promise<void>;
