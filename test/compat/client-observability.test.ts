@@ -168,6 +168,27 @@ test('a trace follows a record through handlers, loops and batches', async (cont
   assert.equal(named('process c').links.length, 1);
 });
 
+test('a trace follows a job through its attempts, and a record through a share consumer', async (context) => {
+  if (!hasNodeTools(context)) return;
+  const { inSpan, paths } = registerSdk(context);
+  const queue = client.queue<number>('jobs', { backoff: 0 });
+  await inSpan('request', () => queue.add(1));
+  await queue.process(async ({ attempt }) => {
+    if (attempt === 1) throw new Error('first attempt');
+    await inSpan('store', async () => void queue.close());
+  });
+  await client.admin().alterConfigs([{ type: 'group', name: 'audit', set: { 'share.auto.offset.reset': 'earliest' } }]);
+  const shared = client.shareConsumer({ groupId: 'audit', topics: ['jobs'] });
+  for await (const record of shared) {
+    await shared.withSpan(() => inSpan('audit', () => record.accept()));
+    await shared.close();
+  }
+  const processed = ['', '', ' > audit', ' > store', ' failed'].map(
+    (end) => `request > send jobs > process jobs${end}`,
+  );
+  assert.deepEqual(paths(), ['request', 'request > send jobs', ...processed]);
+});
+
 test('a refused record has a failed span, and still fails the flush', async (context) => {
   if (!hasNodeTools(context)) return;
   const { spans, paths } = registerSdk(context);
