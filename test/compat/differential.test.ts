@@ -23,6 +23,8 @@ import { produceScenarios } from './differential/produce.ts';
 import { quotaScenarios } from './differential/quotas.ts';
 import { reassignmentScenarios } from './differential/reassignments.ts';
 import { securityScenarios } from './differential/security.ts';
+import { shareDeliveryScenarios } from './differential/share-deliveries.ts';
+import { shareGroupScenarios } from './differential/share-groups.ts';
 import { shareStateScenarios } from './differential/share-state.ts';
 import { topicScenarios } from './differential/topics.ts';
 import { transactionScenarios } from './differential/transactions.ts';
@@ -37,7 +39,9 @@ const SCENARIOS = {
   ...featureScenarios,
   ...reassignmentScenarios,
   ...groupScenarios,
+  ...shareGroupScenarios,
   ...shareStateScenarios,
+  ...shareDeliveryScenarios,
   ...securityScenarios,
   ...quotaScenarios,
   ...transactionScenarios,

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { addPartitionsToTxn } from '../../src/protocol/apis/add-partitions-to-txn.ts';
+import { alterShareGroupOffsets } from '../../src/protocol/apis/alter-share-group-offsets.ts';
 import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
 import { consumerGroupHeartbeat } from '../../src/protocol/apis/consumer-group-heartbeat.ts';
 import { createAcls } from '../../src/protocol/apis/create-acls.ts';
@@ -27,10 +28,12 @@ import {
   offsetsOf,
   REQUESTS,
   type RightsRequest,
+  SHARE_GROUPS,
   TOPICS,
   TRANSACTIONS,
 } from './differential/rights-requests.ts';
 import { NOBODY, USERS } from './differential/rights-users.ts';
+import { startOffsets, waitForState } from './differential/share-groups.ts';
 import { loadShareCoordinators } from './differential/share-state.ts';
 
 const PASSWORD = 'secret';
@@ -89,6 +92,11 @@ async function createResources(): Promise<void> {
     const member = { groupId, memberId: 'AAAAAAAAAAAAAAAAAAAAAA', memberEpoch: 0, rebalanceTimeoutMs: 60_000 };
     const body = { ...member, subscribedTopicNames: TOPICS, topicPartitions: [] };
     await admin.waitUntil(consumerGroupHeartbeat, 1, body, hasSucceeded);
+  }
+  for (const groupId of SHARE_GROUPS) {
+    const offsets = startOffsets(groupId, Object.fromEntries(TOPICS.map((name) => [name, { 0: -1 }])));
+    await admin.sendToBoth(alterShareGroupOffsets, 0, offsets);
+    await waitForState(admin, groupId, TOPICS.length);
   }
   for (const transactionalId of TRANSACTIONS) {
     const producers = new Map<string, Body>();

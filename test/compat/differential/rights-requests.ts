@@ -4,6 +4,7 @@
  */
 import type { Body } from '../../harness/protocol/test-connection.ts';
 import { batchOf } from './requests.ts';
+import { byTopicName, startOffsets } from './share-groups.ts';
 import { SHARE_STATE_APIS, shareStateBody } from './share-state.ts';
 
 export const TOPICS = ['a-topic', 'b-topic'] as const;
@@ -14,6 +15,8 @@ export const GROUPS = ['a-group', 'b-group'] as const;
 export const OLD_GROUPS = ['a-old', 'b-old'] as const;
 /** Groups of the consumer protocol with a member that reads both topics. */
 export const CONSUMER_GROUPS = ['a-consumers', 'b-consumers'] as const;
+/** Share groups without members that have offsets in both topics. */
+export const SHARE_GROUPS = ['a-shared', 'b-shared'] as const;
 export const TRANSACTIONS = ['a-transaction', 'b-transaction'] as const;
 const NO_TRANSACTION = 'a-none';
 
@@ -56,6 +59,24 @@ const aclFilter = (principalFilter: string): Body => ({
   hostFilter: null,
   operation: 1,
   permissionType: 1,
+});
+
+/** Each user has a session of its own. The groups start at the end of the partitions. */
+const inShareSession = ({ user, topicId }: RequestTarget, groupId: string, shareSessionEpoch: number): Body => ({
+  groupId,
+  memberId: user.slice(-36),
+  shareSessionEpoch,
+  topics: TOPICS.map((name) => {
+    const acknowledgementBatches =
+      shareSessionEpoch === 0 ? [] : [{ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [1] }];
+    return { topicId: topicId(name), partitions: [{ partitionIndex: 0, acknowledgementBatches }] };
+  }),
+});
+
+/** Whether other partitions are listed depends on how fast their state was loaded. */
+const deniedPartitions = ({ errorCode, responses }: Body): Body => ({
+  errorCode,
+  denied: (responses as { partitions: Body[] }[]).filter(({ partitions }) => partitions[0]!['errorCode'] === DENIED),
 });
 
 const fetched = ({ topicId }: RequestTarget, more: Body = {}): Body => ({
@@ -177,6 +198,58 @@ const READS: readonly RightsRequest[] = [
     api: 'ConsumerGroupDescribe',
     body: () => ({ groupIds: [...CONSUMER_GROUPS, 'a-none', 'b-none'], includeAuthorizedOperations: true }),
   },
+  ...SHARE_GROUPS.flatMap((groupId): RightsRequest[] => [
+    {
+      api: 'ShareGroupHeartbeat',
+      about: groupId,
+      body: () => ({
+        groupId: `${groupId}-joined`,
+        memberId: 'member',
+        memberEpoch: 0,
+        subscribedTopicNames: ['a-topic'],
+      }),
+      select: ({ errorCode }) => ({ errorCode }),
+    },
+    {
+      api: 'ShareFetch',
+      about: groupId,
+      body: (target) => ({
+        ...inShareSession(target, groupId, 0),
+        maxRecords: 1,
+        batchSize: 1,
+        forgottenTopicsData: [],
+      }),
+      select: deniedPartitions,
+    },
+    {
+      api: 'ShareAcknowledge',
+      about: groupId,
+      body: (target) => inShareSession(target, groupId, -1),
+      select: deniedPartitions,
+    },
+    {
+      api: 'AlterShareGroupOffsets',
+      about: groupId,
+      body: () => startOffsets(groupId, Object.fromEntries(ALL_TOPICS.map((name) => [name, { 0: -1 }]))),
+      select: byTopicName,
+    },
+    {
+      api: 'DeleteShareGroupOffsets',
+      about: groupId,
+      body: () => ({ groupId, topics: [...OLD_TOPICS, ...UNKNOWN_TOPICS].map((topicName) => ({ topicName })) }),
+      select: byTopicName,
+    },
+  ]),
+  {
+    api: 'ShareGroupDescribe',
+    body: () => ({ groupIds: [...SHARE_GROUPS, 'a-none', 'b-none'], includeAuthorizedOperations: true }),
+    select: ({ groups }) => (groups as Body[]).map((group) => ({ ...group, groupEpoch: 0 })),
+  },
+  ...[null, TOPICS.map((topicName) => ({ topicName, partitions: FIRST_PARTITION }))].map((topics) => ({
+    api: 'DescribeShareGroupOffsets',
+    about: topics === null ? 'all topics' : 'some topics',
+    body: () => ({ groups: SHARE_GROUPS.map((groupId) => ({ groupId, topics })) }),
+  })),
   {
     api: 'OffsetFetch',
     about: 'some topics',

@@ -9,7 +9,14 @@ export interface FoundDifference extends Difference {
   readonly request: string;
 }
 
-export type Area = 'All APIs' | 'Topics' | 'Configs' | 'Produce' | 'Fetch and ListOffsets' | 'Transactions';
+export type Area =
+  | 'All APIs'
+  | 'Topics'
+  | 'Configs'
+  | 'Produce'
+  | 'Fetch and ListOffsets'
+  | 'Share groups'
+  | 'Transactions';
 
 export interface KnownDifference {
   /** The section of docs/internals/responses.md. */
@@ -186,6 +193,27 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     description:
       'OffsetForLeaderEpoch for a negative epoch: Kafka returns an end offset, although no leader had that epoch. Sluice returns none.',
     request: /^epochs(-empty)?: epoch -3/,
+  },
+  {
+    area: 'Share groups',
+    description:
+      'AlterShareGroupOffsets raises the group epoch, so that a leader with the previous state cannot write over the new one. Kafka 4.4 keeps it.',
+    request: /^a group that was created by altering/,
+    path: /groupEpoch$/,
+  },
+  {
+    area: 'Share groups',
+    description: 'AlterShareGroupOffsets does not tell the id of a topic to a client that may not read it. Kafka does.',
+    request: /: AlterShareGroupOffsets/,
+    path: /^responses\.[ab]-topic\.topicId$/,
+    sluice: /no id/,
+  },
+  {
+    area: 'Share groups',
+    description:
+      'ShareAcknowledge lists a partition without acknowledgements in its response, without an error. Kafka leaves it out.',
+    request: /^a partition without ranges/,
+    kafka: /^absent$/,
   },
 ];
 

@@ -21,6 +21,7 @@ export const handleShareGroupDescribe = (services: BrokerServices) =>
       if (errorMessage !== undefined) {
         return shareGroupErrorResponse(groupId, { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage });
       }
+      if (groupId === '') return shareGroupErrorResponse(groupId, { errorCode: ErrorCode.INVALID_GROUP_ID });
       return withoutDeniedTopics(await new ShareGroupService(services).describe(groupId), access);
     };
     const groups = await Promise.all(limitRepeats(request.groupIds).map(describe));

@@ -88,6 +88,10 @@ func main() {
 		member(os.Args[2], os.Args[3], os.Args[4], os.Args[5])
 		return
 	}
+	if len(os.Args) == 3 && os.Args[1] == "share" {
+		shareWorker(os.Args[2])
+		return
+	}
 	if len(os.Args) == 3 && os.Args[1] == "login" {
 		logIn(os.Args[2])
 		return

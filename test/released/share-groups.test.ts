@@ -1,0 +1,36 @@
+/** A cluster of a released version has no share groups after an upgrade, until an operator follows the error's remedy. */
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { startBroker } from 'sluice';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { until } from '../../src/base/until.test-support.ts';
+import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
+import { shareGroupHeartbeat } from '../../src/protocol/apis/share-group-heartbeat.ts';
+import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { TestConnection } from '../harness/protocol/test-connection.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { projectRoot } from '../harness/system/paths.ts';
+import { restoreTree } from './file-tree.ts';
+
+test('the error names the command that enables share groups on a broker of 786f72c', async (context) => {
+  const root = makeTemporaryDirectory('sluice-released');
+  context.after(() => rmSync(root, { recursive: true, force: true }));
+  restoreTree(join(projectRoot, 'test/released/786f72c/single-broker.json.gz'), root);
+  const config = {
+    'log.dirs': `${join(root, 'first')},${join(root, 'second')}`,
+    'share.coordinator.state.topic.num.partitions': 1,
+  };
+  await using broker = await startBroker({ dataDir: join(root, 'first'), config });
+  const connection = new TestConnection(broker.port);
+  context.after(() => connection.close());
+  const member = { groupId: 'workers', memberId: 'member', memberEpoch: 0, subscribedTopicNames: ['orders'] };
+  const beat = () => connection.request(shareGroupHeartbeat, 1, member);
+  const { errorCode, errorMessage } = await beat();
+  assert.equal(errorCode, ErrorCode.UNSUPPORTED_VERSION);
+  const words = /run: sluice (.+)$/.exec(String(errorMessage))![1]!.split(' ');
+  await new SluiceCommand({ brokers: broker.bootstrapServers }).output(words);
+  await connection.request(findCoordinator, 3, { key: member.groupId, keyType: 0 });
+  await until(async () => JSON.stringify(await beat()).includes('"partitions":[0'));
+});
