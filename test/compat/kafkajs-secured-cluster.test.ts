@@ -1,39 +1,13 @@
 /** A service written for kafkajs, on three brokers with TLS, SASL and ACLs, with several clients at the same time. */
 
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { eventually, until } from '../../src/base/until.test-support.ts';
 import { CompressionTypes, type Consumer, Kafka, logLevel, type Producer } from '../../src/client/kafkajs/index.ts';
-import { TestAuthority } from '../harness/security/certificates.ts';
-import { NodeProcesses } from '../harness/sluice/node-processes.ts';
+import { startSecuredNodes } from '../harness/sluice/secured-nodes.ts';
 
-const IDS = [1, 2, 3];
 const ORDERS = 300;
-const JAAS =
-  'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret" user_admin="secret" user_shop="secret";';
-
-function securedOptions(nodes: NodeProcesses, authority: TestAuthority, id: number): Record<string, string> {
-  return {
-    listeners: `SASL_SSL://${nodes.address(id)},CONTROLLER://${nodes.address(id, 'controller')}`,
-    'listener.security.protocol.map': 'SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL',
-    'inter.broker.listener.name': 'SASL_SSL',
-    'sasl.enabled.mechanisms': 'PLAIN',
-    'sasl.mechanism.inter.broker.protocol': 'PLAIN',
-    'sasl.mechanism.controller.protocol': 'PLAIN',
-    'listener.name.sasl_ssl.plain.sasl.jaas.config': JAAS,
-    'listener.name.controller.plain.sasl.jaas.config': JAAS,
-    'ssl.keystore.type': 'PKCS12',
-    'ssl.keystore.location': authority.path('broker.p12'),
-    'ssl.keystore.password': 'secret',
-    'ssl.truststore.type': 'PEM',
-    'ssl.truststore.location': authority.path('ca.crt'),
-    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-    'super.users': 'User:admin',
-    'transaction.state.log.num.partitions': '2',
-  };
-}
 
 async function prepare(kafka: Kafka): Promise<void> {
   const admin = kafka.admin();
@@ -74,17 +48,11 @@ async function bill(consumer: Consumer, producer: Producer): Promise<void> {
 
 /** Returns a function that creates the client of a user. */
 async function startCluster(context: TestContext): Promise<(username: string) => Kafka> {
-  const directory = makeTemporaryDirectory('sluice-certificates');
-  context.after(() => rmSync(directory, { recursive: true, force: true }));
-  const authority = new TestAuthority(directory);
-  authority.certify('broker', { hosts: ['127.0.0.1'] });
-  const nodes = await NodeProcesses.create(context);
-  for (const id of IDS) nodes.configureMember(id, IDS, securedOptions(nodes, authority, id));
-  await nodes.start(...IDS);
+  const { addresses, caFile } = await startSecuredNodes(context, { 'transaction.state.log.num.partitions': '2' });
   return (username) =>
     new Kafka({
-      brokers: IDS.map((id) => nodes.address(id)),
-      ssl: { ca: readFileSync(authority.path('ca.crt')) },
+      brokers: addresses,
+      ssl: { ca: readFileSync(caFile) },
       sasl: { mechanism: 'plain', username, password: 'secret' },
       // Options from the environment are text.
       ...({

@@ -9,9 +9,8 @@ import { eventually, until } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { runAll } from '../harness/clients/client.ts';
 import { findClient } from '../harness/clients/clients.ts';
-import type { Cluster } from '../harness/cluster/cluster.ts';
-import { startCluster } from '../harness/cluster/start-cluster.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { type SecuredNodes, startSecuredNodes } from '../harness/sluice/secured-nodes.ts';
 import { clientsDirectory } from '../harness/system/paths.ts';
 import { endChild, endWithThisProcess } from '../harness/system/program.ts';
 import {
@@ -100,17 +99,17 @@ async function findWorkers(context: TestContext): Promise<Record<string, Invocat
 
 /** Runs Kafka's tools in one JVM as a super user, and returns their output with single spaces. */
 async function runTools(
-  cluster: Cluster,
+  cluster: SecuredNodes,
   ...runs: readonly (readonly [main: string, words: string])[]
 ): Promise<string[]> {
-  const { bootstrap } = cluster.security!;
-  const file = join(cluster.home, 'tools.properties');
+  const bootstrap = cluster.addresses.join();
+  const file = cluster.nodes.path(1, 'tools.properties');
   const lines = [
     'security.protocol=SASL_SSL',
     'sasl.mechanism=PLAIN',
-    'sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="broker" password="secret";',
+    'sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret";',
     'ssl.truststore.type=PEM',
-    `ssl.truststore.location=${cluster.security!.clientSecurity('java').ca}`,
+    `ssl.truststore.location=${cluster.caFile}`,
   ];
   writeFileSync(file, lines.join('\n'));
   const operations = runs.map(([main, words]) => ({
@@ -131,7 +130,7 @@ const consoleConsumer = (group: string, count: number) =>
 const linesOf = (text: string): string[] => text.trim().split('\n').sort();
 
 /** While the workers run, another group gets all jobs too, and the tool shows the workers. */
-async function checkRunningGroup(cluster: Cluster, workers: Workers): Promise<void> {
+async function checkRunningGroup(cluster: SecuredNodes, workers: Workers): Promise<void> {
   const [, consumed, listed, members, offsets] = await runTools(
     cluster,
     groupsTool(`--reset-offsets --group audit --topic ${TOPIC} --to-earliest --execute`),
@@ -147,7 +146,7 @@ async function checkRunningGroup(cluster: Cluster, workers: Workers): Promise<vo
 }
 
 /** The group reads all jobs again after a reset, and is deleted. */
-async function checkEmptyGroup(cluster: Cluster, workers: Workers): Promise<void> {
+async function checkEmptyGroup(cluster: SecuredNodes, workers: Workers): Promise<void> {
   const [, consumed, deletedOffsets, deleted, listed] = await runTools(
     cluster,
     groupsTool(`--reset-offsets --group ${GROUP} --topic ${TOPIC} --to-earliest --execute`),
@@ -165,14 +164,25 @@ async function checkEmptyGroup(cluster: Cluster, workers: Workers): Promise<void
 test('three kinds of share consumers finish each job once, and lose none when their coordinator is killed', async (context) => {
   const programs = await findWorkers(context);
   if (programs === undefined) return;
-  const cluster = await startCluster({ system: 'sluice', secured: true, settings: SETTINGS });
   const workers = new Workers();
-  context.after(() => workers.stop().then(() => cluster.close()));
-  await cluster.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
-  const address = cluster.security!.bootstrap;
-  const login = cluster.security!.clientSecurity('franz-go');
-  const sasl = { mechanism: 'PLAIN', username: 'broker', password: login.password } as const;
+  context.after(() => workers.stop());
+  const cluster = await startSecuredNodes(context, SETTINGS);
+  const address = cluster.addresses.join();
+  const login = { mechanism: 'PLAIN', username: 'shop', password: 'secret', ca: cluster.caFile };
+  const sasl = { mechanism: 'PLAIN', username: 'admin', password: 'secret' } as const;
   await using client = new Client({ brokers: address, tls: { ca: readFileSync(login.ca) }, sasl });
+  await eventually(() => client.admin().createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 }));
+  const right = {
+    principal: 'User:shop',
+    host: '*',
+    patternType: 'literal',
+    operation: 'read',
+    permission: 'allow',
+  } as const;
+  await client.admin().createAcls([
+    { ...right, resourceType: 'topic', resourceName: TOPIC },
+    { ...right, resourceType: 'group', resourceName: GROUP },
+  ]);
   await client.admin().alterConfigs([{ type: 'group', name: GROUP, set: { 'share.auto.offset.reset': 'earliest' } }]);
   for (const [name, program] of Object.entries(programs)) {
     workers.start(name, program, { ...login, address, group: GROUP, topic: TOPIC });
@@ -196,15 +206,15 @@ test('three kinds of share consumers finish each job once, and lose none when th
   await checkRunningGroup(cluster, workers);
 
   const [finished, deliveryCount] = [new Set(workers.sent), workers.deliveries.length];
-  const coordinator = cluster.broker((await cluster.coordinator(GROUP))!);
-  await coordinator.kill();
+  const { coordinator } = await client.admin().describeGroup(GROUP);
+  await cluster.nodes.kill(coordinator);
   await workers.send(producer);
   await workers.waitUntilFinished();
   assert.deepEqual(
     workers.deliveries.slice(deliveryCount).filter(({ value }) => finished.has(value)),
     [],
   );
-  await cluster.startBroker(coordinator);
+  await cluster.nodes.start(coordinator);
   await workers.stop();
   await eventually(async () => assert.equal((await client.admin().describeGroup(GROUP)).state, 'Empty'), WAIT);
   await checkEmptyGroup(cluster, workers);

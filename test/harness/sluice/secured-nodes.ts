@@ -1,0 +1,51 @@
+/** Three brokers with TLS, SASL and ACLs on free ports. The user admin may do everything, and the user shop nothing yet. */
+import { rmSync } from 'node:fs';
+import type { TestContext } from 'node:test';
+import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
+import { TestAuthority } from '../security/certificates.ts';
+import { NodeProcesses } from './node-processes.ts';
+
+const IDS = [1, 2, 3];
+const JAAS =
+  'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret" user_admin="secret" user_shop="secret";';
+
+export interface SecuredNodes {
+  readonly nodes: NodeProcesses;
+  readonly addresses: string[];
+  /** The certificate of the authority. */
+  readonly caFile: string;
+}
+
+export async function startSecuredNodes(
+  context: TestContext,
+  options: Readonly<Record<string, string>>,
+): Promise<SecuredNodes> {
+  const directory = makeTemporaryDirectory('sluice-certificates');
+  context.after(() => rmSync(directory, { recursive: true, force: true }));
+  const authority = new TestAuthority(directory);
+  authority.certify('broker', { hosts: ['127.0.0.1'] });
+  const nodes = await NodeProcesses.create(context);
+  for (const id of IDS) nodes.configureMember(id, IDS, { ...securedOptions(nodes, authority, id), ...options });
+  await nodes.start(...IDS);
+  return { nodes, addresses: IDS.map((id) => nodes.address(id)), caFile: authority.path('ca.crt') };
+}
+
+function securedOptions(nodes: NodeProcesses, authority: TestAuthority, id: number): Record<string, string> {
+  return {
+    listeners: `SASL_SSL://${nodes.address(id)},CONTROLLER://${nodes.address(id, 'controller')}`,
+    'listener.security.protocol.map': 'SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL',
+    'inter.broker.listener.name': 'SASL_SSL',
+    'sasl.enabled.mechanisms': 'PLAIN',
+    'sasl.mechanism.inter.broker.protocol': 'PLAIN',
+    'sasl.mechanism.controller.protocol': 'PLAIN',
+    'listener.name.sasl_ssl.plain.sasl.jaas.config': JAAS,
+    'listener.name.controller.plain.sasl.jaas.config': JAAS,
+    'ssl.keystore.type': 'PKCS12',
+    'ssl.keystore.location': authority.path('broker.p12'),
+    'ssl.keystore.password': 'secret',
+    'ssl.truststore.type': 'PEM',
+    'ssl.truststore.location': authority.path('ca.crt'),
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:admin',
+  };
+}
