@@ -28,6 +28,7 @@ def main(options):
         'bootstrap.servers': options['address'],
         'group.id': options['group'],
         'client.id': 'python',
+        'log_level': 2,
         'share.acknowledgement.mode': 'explicit',
         'security.protocol': 'SASL_SSL',
         'sasl.mechanism': options['mechanism'],
