@@ -196,6 +196,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     area: 'Share groups',
+    description: 'Groups have more configs, `sluice.share.*`, for pauses between deliveries and for the order per key.',
+    path: /configs\[sluice\.share\.[a-z.]+\]$/,
+    kafka: /^absent$/,
+  },
+  {
+    area: 'Share groups',
     description:
       'AlterShareGroupOffsets raises the group epoch, so that a leader with the previous state cannot write over the new one. Kafka 4.4 keeps it.',
     request: /^a group that was created by altering/,
