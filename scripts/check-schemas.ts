@@ -21,6 +21,7 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'InitProducerIdResponse: versions 0-5, Kafka 0-6': 'has the versions of its request',
   'DescribeGroupsResponse.groups.lastRebalance: unknown to Kafka': 'a tagged field, which other clients skip',
   'ConsumerGroupDescribeResponse.groups.lastRebalance: unknown to Kafka': 'a tagged field, which other clients skip',
+  'StreamsGroupDescribeResponse.groups.lastRebalance: unknown to Kafka': 'a tagged field, which other clients skip',
   'ReadShareGroupStateResponse.results.partitions.stateBatches.notBeforeMs: unknown to Kafka':
     'a tagged field, which Kafka skips',
   'WriteShareGroupStateRequest.topics.partitions.stateBatches.notBeforeMs: unknown to Kafka':

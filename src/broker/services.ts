@@ -31,6 +31,7 @@ import type { RequestErrors } from './requests/request-errors.ts';
 import type { RequestStatistics } from './requests/request-statistics.ts';
 import type { ServingGate } from './requests/serving-gate.ts';
 import type { ShareSessions } from './requests/share-sessions.ts';
+import type { StreamsTopicCreation } from './streams-topic-creation.ts';
 import type { TopicCreation } from './topic-creation.ts';
 import type { MarkerWriter } from './transactions/marker-writer.ts';
 import type { TransactionVerifier } from './transactions/transaction-verifier.ts';
@@ -55,6 +56,7 @@ export interface BrokerServices {
   readonly balancer: Balancer;
   readonly topics: TopicLookup;
   readonly topicCreation: TopicCreation;
+  readonly streamsTopicCreation: StreamsTopicCreation;
   readonly producerIds: ProducerIds;
   readonly internalTopics: InternalTopics;
   readonly coordinators: readonly CoordinatorEntry[];

@@ -12,6 +12,7 @@ import { saslOptions } from './options/sasl.ts';
 import { serverOptions } from './options/server.ts';
 import { shareCoordinatorOptions } from './options/share-coordinator.ts';
 import { shareGroupOptions } from './options/share-groups.ts';
+import { streamsGroupOptions } from './options/streams-groups.ts';
 import { tlsOptions } from './options/tls.ts';
 import { zooKeeperTlsOptions } from './options/zookeeper-tls.ts';
 
@@ -25,6 +26,7 @@ export const brokerOptions = {
   ...coordinationOptions,
   ...shareGroupOptions,
   ...shareCoordinatorOptions,
+  ...streamsGroupOptions,
   ...saslOptions,
   ...tlsOptions,
   ...delegationTokenOptions,
@@ -126,7 +128,7 @@ export const IGNORED_FAMILIES = [
   { prefix: 'rsm.config.', why: TIERED_STORAGE },
   { prefix: 'group.share.persister.class.name', why: 'Sluice loads no Java classes' },
   { prefix: 'group.share.dlq.manager.class.name', why: 'Sluice loads no Java classes' },
-  { prefix: 'group.streams.', why: 'streams groups are not supported yet' },
+  { prefix: 'group.streams.topology.description.plugin.class', why: 'Sluice loads no Java classes' },
   { prefix: 'sasl.kerberos.', why: 'Sluice has no Kerberos' },
   { prefix: 'sasl.login.refresh.', why: 'tokens are replaced after 80 % of their lifetime' },
   { prefix: 'group.consumer.assignor.offload.enable', why: 'assignments are computed by the event loop' },

@@ -90,6 +90,14 @@ function groupRules(config: BrokerConfig): string[] {
     ['group.share.min.partition.max.record.locks', 'group.share.partition.max.record.locks'],
     ['group.share.partition.max.record.locks', 'group.share.max.partition.max.record.locks'],
     ['group.share.max.size', 'group.share.max.share.sessions'],
+    ['group.streams.min.session.timeout.ms', 'group.streams.session.timeout.ms'],
+    ['group.streams.session.timeout.ms', 'group.streams.max.session.timeout.ms'],
+    ['group.streams.min.heartbeat.interval.ms', 'group.streams.heartbeat.interval.ms'],
+    ['group.streams.heartbeat.interval.ms', 'group.streams.max.heartbeat.interval.ms'],
+    ['group.streams.min.assignment.interval.ms', 'group.streams.assignment.interval.ms'],
+    ['group.streams.assignment.interval.ms', 'group.streams.max.assignment.interval.ms'],
+    ['group.streams.num.standby.replicas', 'group.streams.max.standby.replicas'],
+    ['group.streams.min.task.offset.interval.ms', 'group.streams.task.offset.interval.ms'],
   ] as const;
   for (const [lower, upper] of ordered) {
     if (config.get(lower) > config.get(upper)) lines.push(above(lower, config.get(lower), upper, config.get(upper)));

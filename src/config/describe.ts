@@ -8,7 +8,7 @@ import {
   groupOptionNames,
   groupOptions,
   isGroupOption,
-  unservedGroupOption,
+  textGroupOptions,
 } from './group-config.ts';
 import { canonicalText, isSensitive, type Option, type OptionType } from './option.ts';
 import { resolveTopicConfig } from './topic-config.ts';
@@ -90,24 +90,33 @@ export function describeGroupConfigs(
   overrides: ReadonlyMap<string, string>,
   options: DescribeOptions = {},
 ): ConfigEntry[] {
-  return groupOptionNames.filter(wantedNames(options)).map((name) => {
-    if (!isGroupOption(name)) return plainEntry(name, overrides.get(name), options);
-    const { synonym } = groupOptions[name];
-    const value = String(groupConfigValue(broker, overrides, name));
-    const list = brokerSynonymList(broker, synonym, false);
-    const synonyms = overrides.has(name) ? [{ name, value, source: CONFIG_SOURCE.GROUP }, ...list] : list;
-    return entry(name, brokerOptions[synonym], value, synonyms, false, options);
-  });
+  // Like Kafka, lists an internal config only if it is set.
+  const isListed = (name: string): boolean =>
+    overrides.has(name) || !isGroupOption(name) || !(brokerOptions[groupOptions[name].synonym] as Option).internal;
+  return groupOptionNames
+    .filter(wantedNames(options))
+    .filter(isListed)
+    .map((name) => {
+      if (!isGroupOption(name)) return textEntry(broker, name, overrides.get(name), options);
+      const { synonym } = groupOptions[name];
+      const value = String(groupConfigValue(broker, overrides, name));
+      const list = brokerSynonymList(broker, synonym, false);
+      const synonyms = overrides.has(name) ? [{ name, value, source: CONFIG_SOURCE.GROUP }, ...list] : list;
+      return entry(name, brokerOptions[synonym], value, synonyms, false, options);
+    });
 }
 
-/** A group config that does not depend on the broker: its own value or the default. */
-function plainEntry(name: string, own: string | undefined, options: DescribeOptions): ConfigEntry {
-  const { option, synonym } = unservedGroupOption(name) ?? { option: findPlainGroupOption(name)!, synonym: undefined };
-  const standard = { name: synonym ?? name, value: option.default, source: CONFIG_SOURCE.DEFAULT };
+/** A group config without limits in the broker: its own value or the default. */
+function textEntry(broker: BrokerConfig, name: string, own: string | undefined, options: DescribeOptions): ConfigEntry {
+  const { option, synonym } = textGroupOptions.get(name) ?? { option: findPlainGroupOption(name)!, synonym: undefined };
+  const inherited =
+    synonym === undefined
+      ? [{ name, value: option.default, source: CONFIG_SOURCE.DEFAULT }]
+      : brokerSynonymList(broker, synonym, false);
   const synonyms =
     own === undefined
-      ? [standard]
-      : [{ name, value: canonicalText(option, own), source: CONFIG_SOURCE.GROUP }, standard];
+      ? inherited
+      : [{ name, value: canonicalText(option, own), source: CONFIG_SOURCE.GROUP }, ...inherited];
   return entry(name, option, synonyms[0]!.value, synonyms, false, options);
 }
 

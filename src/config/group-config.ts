@@ -2,13 +2,14 @@
 import type { BrokerConfig } from './broker-config.ts';
 import { type BrokerOptionName, type BrokerOptionValue, brokerOptions } from './broker-options.ts';
 import { parseOffsetReset } from './offset-reset.ts';
-import { bool, double, int, list, type Option, parseValue, string, type ValueOf } from './option.ts';
+import { bool, double, int, type Option, parseValue, string, type ValueOf } from './option.ts';
 
 interface GroupOption {
   /** The broker option with the default. */
   readonly synonym: NumberOptionName;
-  readonly min: NumberOptionName;
-  readonly max: NumberOptionName;
+  /** The broker options with the limits. Without them, the range of the default applies. */
+  readonly min?: NumberOptionName;
+  readonly max?: NumberOptionName;
 }
 
 type NumberOptionName = { [N in BrokerOptionName]: BrokerOptionValue<N> extends number ? N : never }[BrokerOptionName];
@@ -59,6 +60,35 @@ export const groupOptions = {
     min: 'group.share.min.partition.max.record.locks',
     max: 'group.share.max.partition.max.record.locks',
   },
+  'streams.session.timeout.ms': {
+    synonym: 'group.streams.session.timeout.ms',
+    min: 'group.streams.min.session.timeout.ms',
+    max: 'group.streams.max.session.timeout.ms',
+  },
+  'streams.heartbeat.interval.ms': {
+    synonym: 'group.streams.heartbeat.interval.ms',
+    min: 'group.streams.min.heartbeat.interval.ms',
+    max: 'group.streams.max.heartbeat.interval.ms',
+  },
+  'streams.assignment.interval.ms': {
+    synonym: 'group.streams.assignment.interval.ms',
+    min: 'group.streams.min.assignment.interval.ms',
+    max: 'group.streams.max.assignment.interval.ms',
+  },
+  'streams.initial.rebalance.delay.ms': { synonym: 'group.streams.initial.rebalance.delay.ms' },
+  'streams.num.standby.replicas': {
+    synonym: 'group.streams.num.standby.replicas',
+    max: 'group.streams.max.standby.replicas',
+  },
+  'streams.num.warmup.replicas': {
+    synonym: 'group.streams.num.warmup.replicas',
+    max: 'group.streams.max.warmup.replicas',
+  },
+  'streams.task.offset.interval.ms': {
+    synonym: 'group.streams.task.offset.interval.ms',
+    min: 'group.streams.min.task.offset.interval.ms',
+  },
+  'streams.acceptable.recovery.lag': { synonym: 'group.streams.acceptable.recovery.lag' },
 } as const satisfies Readonly<Record<string, GroupOption>>;
 
 const DAY_MS = 86_400_000;
@@ -111,73 +141,32 @@ export const plainGroupOptions = {
 
 type PlainGroupOptionName = keyof typeof plainGroupOptions;
 
-/** A config for group types that are not supported. */
-interface UnservedOption {
-  readonly option: Option;
-  /** Kafka's broker option with the default. */
-  readonly synonym: string | undefined;
-}
-
-const uniqueTags = {
-  accepts: (text: string) => {
-    const tags = text.split(',').map((tag) => tag.trim());
-    return new Set(tags).size === tags.length;
-  },
-  allowed: 'a list without duplicates',
-};
-
-const unserved = (option: Option, synonym?: string): UnservedOption => ({ option, synonym });
-
-/**
- * Configs of streams groups. They have no effect, but are validated with Kafka's default limits and stored,
- * for brokers that support these groups.
- */
-const unservedOptions: Readonly<Record<string, UnservedOption>> = {
-  'streams.session.timeout.ms': unserved(
-    int({ default: 45_000, min: 45_000, max: 60_000 }, 'Time without a heartbeat after which a member is removed.'),
-    'group.streams.session.timeout.ms',
-  ),
-  'streams.heartbeat.interval.ms': unserved(
-    int({ default: 5000, min: 5000, max: 15_000 }, 'Interval at which members send heartbeats.'),
-    'group.streams.heartbeat.interval.ms',
-  ),
-  'streams.num.standby.replicas': unserved(
-    int({ default: 0, min: 0, max: 2 }, 'Number of standby replicas of each task.'),
-    'group.streams.num.standby.replicas',
-  ),
-  'streams.initial.rebalance.delay.ms': unserved(
-    int({ default: 3000, min: 0 }, 'How long a new group waits for more members before its first rebalance.'),
-    'group.streams.initial.rebalance.delay.ms',
-  ),
-  'streams.assignment.interval.ms': unserved(
-    int({ default: 1000, min: 0, max: 15_000 }, 'Minimum time between two assignments.'),
-    'group.streams.assignment.interval.ms',
-  ),
-  'streams.assignor.name': unserved(
-    string({ default: 'sticky', allowed: ['sticky'] }, 'Assignor of the tasks.'),
-    'group.streams.assignors',
-  ),
-  'streams.rack.aware.assignment.tags': unserved(
-    list(
-      { default: '', mayBeEmpty: true, check: uniqueTags },
-      'Tags of clients over which standby replicas are spread.',
-    ),
-    'group.streams.rack.aware.assignment.tags',
-  ),
-};
+/** Configs without limits whose default is a broker option, and which are not numbers. */
+export const textGroupOptions: ReadonlyMap<string, { readonly option: Option; readonly synonym: BrokerOptionName }> =
+  new Map([
+    [
+      'streams.assignor.name',
+      {
+        option: string({ default: 'sticky', allowed: ['sticky'] }, 'Assignor of the tasks.'),
+        synonym: 'group.streams.assignors',
+      },
+    ],
+    [
+      'streams.rack.aware.assignment.tags',
+      {
+        option: brokerOptions['group.streams.rack.aware.assignment.tags'],
+        synonym: 'group.streams.rack.aware.assignment.tags',
+      },
+    ],
+  ]);
 
 export type GroupOptionName = keyof typeof groupOptions;
 const servedOptionNames = Object.keys(groupOptions) as GroupOptionName[];
 export const groupOptionNames: readonly string[] = [
   ...servedOptionNames,
   ...Object.keys(plainGroupOptions),
-  ...Object.keys(unservedOptions),
+  ...textGroupOptions.keys(),
 ];
-
-/** Returns the declaration of a config that is stored without effect. */
-export function unservedGroupOption(name: string): UnservedOption | undefined {
-  return Object.hasOwn(unservedOptions, name) ? unservedOptions[name] : undefined;
-}
 
 /** Returns the declaration of a config that does not depend on the broker. */
 export function findPlainGroupOption(name: string): Option | undefined {
@@ -206,10 +195,11 @@ export function groupConfigValue(
   own: ReadonlyMap<string, string>,
   name: GroupOptionName,
 ): number {
-  const option = groupOptions[name];
+  const { synonym, min, max }: GroupOption = groupOptions[name];
   const value = own.get(name);
-  if (value === undefined) return broker.get(option.synonym);
-  return Math.min(broker.get(option.max), Math.max(broker.get(option.min), Number(value)));
+  if (value === undefined) return broker.get(synonym);
+  const raised = min === undefined ? Number(value) : Math.max(broker.get(min), Number(value));
+  return max === undefined ? raised : Math.min(broker.get(max), raised);
 }
 
 /** Returns the first error in the values of a group, or undefined. */
@@ -220,16 +210,10 @@ export function validateGroupConfigs(broker: BrokerConfig, values: ReadonlyMap<s
       if (problem !== undefined) return problem;
       continue;
     }
-    const { synonym, min, max } = groupOptions[name];
-    // The range of the default does not limit a group.
-    const parsed = parseValue({ ...brokerOptions[synonym], min: undefined, max: undefined }, value);
-    if (!parsed.ok) return `${name}=${value}: not allowed; allowed: ${parsed.allowed}`;
-    const [least, most] = [broker.get(min), broker.get(max)];
-    const number = Number(value);
-    if (number < least) return `${name}=${value}: allowed: at least ${min}, which is ${least}`;
-    if (number > most) return `${name}=${value}: allowed: at most ${max}, which is ${most}`;
+    const problem = numberProblem(broker, groupOptions[name], value);
+    if (problem !== undefined) return `${name}=${value}: ${problem}`;
   }
-  for (const type of ['consumer', 'share'] as const) {
+  for (const type of ['consumer', 'share', 'streams'] as const) {
     const sessionMs = groupConfigValue(broker, values, `${type}.session.timeout.ms`);
     const heartbeatMs = groupConfigValue(broker, values, `${type}.heartbeat.interval.ms`);
     if (sessionMs > heartbeatMs) continue;
@@ -238,8 +222,20 @@ export function validateGroupConfigs(broker: BrokerConfig, values: ReadonlyMap<s
   return undefined;
 }
 
+function numberProblem(broker: BrokerConfig, { synonym, min, max }: GroupOption, value: string): string | undefined {
+  const option: Option = brokerOptions[synonym];
+  // The range of the default does not limit a group that has limits of its own.
+  const parsed = parseValue(min === undefined ? option : { ...option, min: undefined, max: undefined }, value);
+  if (!parsed.ok) return `not allowed; allowed: ${parsed.allowed}`;
+  if (min !== undefined && Number(value) < broker.get(min))
+    return `allowed: at least ${min}, which is ${broker.get(min)}`;
+  if (max !== undefined && Number(value) > broker.get(max))
+    return `allowed: at most ${max}, which is ${broker.get(max)}`;
+  return undefined;
+}
+
 function plainProblem(name: string, value: string): string | undefined {
-  const known = findPlainGroupOption(name) ?? unservedGroupOption(name)?.option;
+  const known = findPlainGroupOption(name) ?? textGroupOptions.get(name)?.option;
   if (known === undefined) return `${name}: unknown group config; allowed: ${groupOptionNames.join(', ')}`;
   const parsed = parseValue(known, value);
   return parsed.ok ? undefined : `${name}=${value}: not allowed; allowed: ${parsed.allowed}`;

@@ -25,6 +25,7 @@ import { RequestStatistics } from '../broker/requests/request-statistics.ts';
 import { ServingGate } from '../broker/requests/serving-gate.ts';
 import { ShareSessions } from '../broker/requests/share-sessions.ts';
 import type { BrokerServices } from '../broker/services.ts';
+import { StreamsTopicCreation } from '../broker/streams-topic-creation.ts';
 import { TopicCreation } from '../broker/topic-creation.ts';
 import { TransactionVerifier } from '../broker/transactions/transaction-verifier.ts';
 import { securityProtocols } from '../config/listeners.ts';
@@ -102,6 +103,7 @@ export function createServices(
     controller: role.controller,
     balancer: createBalancer(context, quorum, replication, gateway),
     topics,
+    streamsTopicCreation: new StreamsTopicCreation({ createTopics, clock }),
     topicCreation: new TopicCreation({ config }, { createTopics }),
     producerIds,
     logs,

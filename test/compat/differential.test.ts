@@ -26,6 +26,7 @@ import { securityScenarios } from './differential/security.ts';
 import { shareDeliveryScenarios } from './differential/share-deliveries.ts';
 import { shareGroupScenarios } from './differential/share-groups.ts';
 import { shareStateScenarios } from './differential/share-state.ts';
+import { streamsScenarios } from './differential/streams-groups.ts';
 import { topicScenarios } from './differential/topics.ts';
 import { transactionScenarios } from './differential/transactions.ts';
 
@@ -42,6 +43,7 @@ const SCENARIOS = {
   ...shareGroupScenarios,
   ...shareStateScenarios,
   ...shareDeliveryScenarios,
+  ...streamsScenarios,
   ...securityScenarios,
   ...quotaScenarios,
   ...transactionScenarios,

@@ -2,10 +2,12 @@
  * Sends every API in every version. A response that has a value for a field which the version lacks could not be encoded,
  * and the broker would close the connection instead.
  */
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
 import { atDepth, freshSeed } from '../../src/base/random-tests.test-support.ts';
+import { streamsJoin, wordCountTopology } from '../../src/coordinator/group/modern/streams/requests.test-support.ts';
 import { apiVersions } from '../../src/protocol/apis/api-versions.ts';
 import { type Api, INT64_MAX } from '../../src/protocol/schema.ts';
 import { buildBatch } from '../../src/records/builder.ts';
@@ -167,6 +169,15 @@ const REQUESTS: Readonly<Record<string, () => readonly Body[]>> = {
   ShareFetch: () =>
     [shareRequest(0, []), shareRequest(1, [1]), shareRequest(9, [])].map((body) => ({ ...body, maxRecords: 1 })),
   ShareAcknowledge: () => [shareRequest(0, []), shareRequest(-1, [1])],
+  StreamsGroupHeartbeat: () => [
+    streamsJoin({ groupId: 'application', topology: wordCountTopology('application', 'none') }),
+    { groupId: 'application', memberId: 'unknown', memberEpoch: 3 },
+    { groupId: '', memberId: '', memberEpoch: -1 },
+  ],
+  StreamsGroupDescribe: () => [{ groupIds: ['application', 'none', ''], includeAuthorizedOperations: true }],
+  StreamsGroupTopologyDescriptionUpdate: () => [
+    { groupId: 'application', memberId: 'a', topologyDescription: { subtopologies: [], globalStores: [] } },
+  ],
   ConsumerGroupDescribe: () => [
     { groupIds: ['driven', 'joined-0', 'none', ''], includeAuthorizedOperations: true },
     { groupIds: [], includeAuthorizedOperations: false },

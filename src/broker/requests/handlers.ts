@@ -90,6 +90,9 @@ import { handleSluiceQuery } from './handlers/sluice-query.ts';
 import { handleSluiceReplicate } from './handlers/sluice-replicate.ts';
 import { handleSluiceRestoreRecords } from './handlers/sluice-restore-records.ts';
 import { handleSluiceExportUsers, handleSluiceImportUsers } from './handlers/sluice-users.ts';
+import { handleStreamsGroupDescribe } from './handlers/streams-group-describe.ts';
+import { handleStreamsGroupHeartbeat } from './handlers/streams-group-heartbeat.ts';
+import { handleStreamsGroupTopologyDescriptionUpdate } from './handlers/streams-group-topology-description-update.ts';
 import { handleSyncGroup } from './handlers/sync-group.ts';
 import { handleGetTelemetrySubscriptions, handlePushTelemetry } from './handlers/telemetry.ts';
 import { handleTxnOffsetCommit } from './handlers/txn-offset-commit.ts';
@@ -145,6 +148,9 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleGetTelemetrySubscriptions,
   handlePushTelemetry,
   handleUpdateFeatures,
+  handleStreamsGroupHeartbeat,
+  handleStreamsGroupDescribe,
+  handleStreamsGroupTopologyDescriptionUpdate,
   handleConsumerGroupHeartbeat,
   handleConsumerGroupDescribe,
   handleShareGroupHeartbeat,

@@ -13,6 +13,7 @@ import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { unlessSilent } from '../silent-brokers.ts';
 import { classicGroup, consumerGroup, type GroupMember, shareGroup } from './describe-groups.ts';
+import { streamsGroupMembers } from './describe-streams-groups.ts';
 import type { ListedGroup } from './groups.ts';
 
 export interface GroupOverview extends ListedGroup {
@@ -78,6 +79,9 @@ async function groupsOf(connection: BrokerConnection, coordinator: BrokerId): Pr
   for (const ids of batchesOf(idsOf('classic'))) await describeClassic(connection, ids, members);
   for (const ids of batchesOf(idsOf('consumer'))) await describeConsumer(connection, ids, members);
   for (const ids of batchesOf(idsOf('share'))) await describeShare(connection, ids, { members, offsets });
+  for (const ids of batchesOf(idsOf('streams'))) {
+    for (const [id, ofGroup] of await streamsGroupMembers(connection, ids)) members.set(id, ofGroup);
+  }
   const withOffsets = listed.filter(({ type }) => type !== 'share').map(({ id }) => id);
   for (const ids of batchesOf(withOffsets)) await readOffsets(connection, ids, offsets);
   return listed.map(({ id, type, state, protocolType }) => {

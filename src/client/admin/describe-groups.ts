@@ -1,4 +1,4 @@
-/** Describes groups of all protocols except streams groups: state, members and their assignments. */
+/** Describes groups of all protocols: state, members and their assignments. */
 import type { BrokerId, Timestamp, TopicPartition } from '../../base/units.ts';
 import { consumerGroupDescribe } from '../../protocol/apis/consumer-group-describe.ts';
 import { describeGroups as describeGroupsApi } from '../../protocol/apis/describe-groups.ts';
@@ -10,6 +10,7 @@ import type { ResponseBody } from '../api-types.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
+import { describeStreamsGroup } from './describe-streams-groups.ts';
 import { compareTopicPartitions, withCoordinator } from './groups.ts';
 import type { CallSettings } from './topics.ts';
 
@@ -25,8 +26,8 @@ export interface GroupMember {
 export interface GroupDescription {
   readonly id: string;
   /** The group protocol of its members. */
-  readonly type: 'classic' | 'consumer' | 'share';
-  /** What its members do: `consumer`, `share`, `connect` for Kafka Connect, and so on. Empty if it has only offsets. */
+  readonly type: 'classic' | 'consumer' | 'share' | 'streams';
+  /** What its members do: `consumer`, `share`, `streams`, `connect` for Kafka Connect, and so on. Empty if it has only offsets. */
   readonly protocolType: string;
   readonly state: string;
   /** The assignor that the members or the broker use; empty without members. */
@@ -45,7 +46,8 @@ export function describeGroup(cluster: Cluster, id: string, settings: CallSettin
     const described =
       (await describeConsumerGroup(connection, id)) ??
       (await describeClassicGroup(connection, id)) ??
-      (await describeShareGroup(connection, id));
+      (await describeShareGroup(connection, id)) ??
+      (await describeStreamsGroup(connection, id));
     if (described !== undefined) return { ...described, id, coordinator };
     throw brokerError(ErrorCode.GROUP_ID_NOT_FOUND, `group ${id}`, await whyNotFound(connection, id));
   });
@@ -146,7 +148,7 @@ async function describeClassicGroup(connection: BrokerConnection, id: string): P
 
 /** The assignments of other protocols have formats of their own, which can look like partitions. */
 export function hasPartitions(protocolType: string): boolean {
-  return ['', 'consumer', 'share'].includes(protocolType);
+  return ['', 'consumer', 'share', 'streams'].includes(protocolType);
 }
 
 export function classicGroup(group: ClassicGroup): Described {

@@ -16,6 +16,7 @@ import type { LeaveGroupResponse } from '../../protocol/apis/leave-group.ts';
 import type { ListGroupsResponse } from '../../protocol/apis/list-groups.ts';
 import type { OffsetCommitRequest, OffsetCommitResponse } from '../../protocol/apis/offset-commit.ts';
 import type { OffsetDeleteRequest, OffsetDeleteResponse } from '../../protocol/apis/offset-delete.ts';
+import type { StreamsGroupHeartbeatRequest } from '../../protocol/apis/streams-group-heartbeat.ts';
 import type { SyncGroupRequest, SyncGroupResponse } from '../../protocol/apis/sync-group.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';
 import type { TransactionMarker } from '../../records/transaction-marker.ts';
@@ -51,6 +52,13 @@ import {
   describeConsumerGroup,
 } from './modern/consumer/describe.ts';
 import { consumerHeartbeat } from './modern/consumer/heartbeat.ts';
+import {
+  type DescribedStreamsGroup,
+  describeStreamsGroup,
+  streamsGroupErrorResponse,
+} from './modern/streams/describe.ts';
+import { type StreamsHeartbeatReply, streamsHeartbeat, streamsHeartbeatError } from './modern/streams/heartbeat.ts';
+import { StreamsGroups } from './modern/streams/streams-groups.ts';
 import { commitErrorResponse, commitOffsets, deleteOffsets } from './offsets/commit.ts';
 import { deleteTopicOffsets } from './offsets/expiry.ts';
 import { type FetchedGroup, type FetchGroup, fetchErrorResponse, fetchOffsets } from './offsets/fetch.ts';
@@ -178,6 +186,28 @@ export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord>
       request.groupId,
       (state) => consumerHeartbeat(state.of(ConsumerGroups), request, client),
       (errorCode) => ({ errorCode, memberId: null, memberEpoch: 0, heartbeatIntervalMs: 0, assignment: null }),
+    );
+  }
+
+  streamsGroupHeartbeat(request: StreamsGroupHeartbeatRequest, client: GroupClient): Promise<StreamsHeartbeatReply> {
+    return this.write(
+      request.groupId,
+      (state) => streamsHeartbeat(state.of(StreamsGroups), request, client),
+      (errorCode) => streamsHeartbeatError({ errorCode }),
+    );
+  }
+
+  describeStreamsGroups(groupIds: readonly string[]): Promise<DescribedStreamsGroup[]> {
+    return Promise.all(
+      groupIds.map((groupId) =>
+        groupId === ''
+          ? streamsGroupErrorResponse(groupId, ErrorCode.INVALID_GROUP_ID)
+          : this.read(
+              groupId,
+              (state) => describeStreamsGroup(state.of(StreamsGroups), groupId),
+              (errorCode) => streamsGroupErrorResponse(groupId, errorCode),
+            ),
+      ),
     );
   }
 

@@ -12,6 +12,7 @@ import type { GroupContext, GroupManager, GroupServices, GroupType } from './gro
 import { Groups } from './groups.ts';
 import { ConsumerGroups } from './modern/consumer/consumer-groups.ts';
 import { ShareGroups } from './modern/share/share-groups.ts';
+import { StreamsGroups } from './modern/streams/streams-groups.ts';
 import {
   CommittedOffsets,
   LEGACY_OFFSET_COMMIT,
@@ -23,7 +24,7 @@ import { expireOffsets } from './offsets/expiry.ts';
 import { Rebalances } from './rebalances.ts';
 
 /** The table of group types. */
-export const GROUP_TYPES: GroupType[] = [ClassicGroups, ConsumerGroups, ShareGroups];
+export const GROUP_TYPES: GroupType[] = [ClassicGroups, ConsumerGroups, ShareGroups, StreamsGroups];
 
 /** The format of `__consumer_offsets`. */
 export function groupFormat(): RecordFormat<CoordinatorRecord> {

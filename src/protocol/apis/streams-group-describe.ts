@@ -13,6 +13,7 @@ import {
   struct,
   uint16,
 } from '../schema.ts';
+import { lastRebalance } from './last-rebalance.ts';
 
 const request = message('StreamsGroupDescribeRequest', '0-1', '0+', {
   groupIds: array('0+', string('0+')),
@@ -162,6 +163,7 @@ const response = message('StreamsGroupDescribeResponse', '0-1', '0+', {
     ),
     topologyDescriptionStatus: int8('1+', { default: 0 }),
     assignorName: string('1+', { nullable: '1+', default: null, ignorable: true }),
+    lastRebalance: lastRebalance('0+'),
   }),
 });
 

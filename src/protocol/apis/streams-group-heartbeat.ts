@@ -184,7 +184,12 @@ const response = message('StreamsGroupHeartbeatResponse', '0-1', '0+', {
   ),
 });
 
-export const streamsGroupHeartbeat = api({ key: 88, name: 'StreamsGroupHeartbeat', request, response });
+const since = {
+  /** Older clients fail on this status. */
+  missingClientTags: 1,
+};
+
+export const streamsGroupHeartbeat = api({ key: 88, name: 'StreamsGroupHeartbeat', request, response, since });
 
 export type StreamsGroupHeartbeatRequest = Decoded<typeof request>;
 export type StreamsGroupHeartbeatResponse = Encodable<typeof response>;

@@ -275,7 +275,6 @@ async function alterBrokers(pair: BrokerPair): Promise<void> {
   await compare('a name that is not a number', 'one', [change('log.retention.ms', SET, '5')]);
 }
 
-/** Sluice stores the configs of share groups and streams groups too, although it does not support these groups. */
 async function alterClientMetrics(pair: BrokerPair): Promise<void> {
   const compare = (name: string, value: string | null, operation = SET) => {
     const resources = [

@@ -2,6 +2,7 @@
  * The requests for the comparison of rights. Each names resources that a user may have a right for (`a-…`), and others (`b-…`).
  * They run in this order, because the last ones delete what others read.
  */
+import { streamsJoin, wordCountTopology } from '../../../src/coordinator/group/modern/streams/requests.test-support.ts';
 import type { Body } from '../../harness/protocol/test-connection.ts';
 import { batchOf } from './requests.ts';
 import { byTopicName, startOffsets } from './share-groups.ts';
@@ -392,6 +393,18 @@ const CHANGES: readonly RightsRequest[] = [
       topicPartitions: [],
     }),
   })),
+  // Without a rebalance timeout, a request that has all rights fails too, and creates no group.
+  ...TOPICS.map((topic) => ({
+    api: 'StreamsGroupHeartbeat',
+    about: topic,
+    body: () =>
+      streamsJoin({ groupId: 'a-application', rebalanceTimeoutMs: -1, topology: wordCountTopology('a', topic) }),
+  })),
+  { api: 'StreamsGroupDescribe', body: () => ({ groupIds: ['a-none', 'b-none'], includeAuthorizedOperations: true }) },
+  {
+    api: 'StreamsGroupTopologyDescriptionUpdate',
+    body: () => ({ groupId: 'a-none', memberId: 'a', topologyDescription: { subtopologies: [], globalStores: [] } }),
+  },
   {
     api: 'CreateTopics',
     body: () => ({

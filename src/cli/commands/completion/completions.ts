@@ -40,7 +40,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   time: ['now', '-1h', '-1d'],
   duration: ['5s', '1m', '1h'],
   format: ['value', 'key-value', 'json'],
-  type: ['classic', 'consumer'],
+  type: ['classic', 'consumer', 'streams'],
 };
 
 /** Values of `--state`, by command. */

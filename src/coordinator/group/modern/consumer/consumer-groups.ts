@@ -31,6 +31,8 @@ export class ConsumerGroups extends ModernGroups<ConsumerGroup, ConsumerMember, 
 
   /** A joining member converts a classic group that has members. */
   override findOrCreate(groupId: string, isJoining: boolean): FoundGroup<ConsumerGroup> | RequestError {
+    // As in Kafka, a consumer with the id of a stopped application does not delete its topology.
+    if (this.shard.groups.get(groupId)?.type === 'streams') return this.notFound(groupId);
     const classic = isJoining ? this.shard.groups.classic(groupId) : undefined;
     return classic?.isEmpty === false ? upgrade(this, classic) : super.findOrCreate(groupId, isJoining);
   }

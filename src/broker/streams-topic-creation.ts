@@ -1,0 +1,81 @@
+import type { Clock } from '../base/clock.ts';
+import { SluiceError } from '../base/errors.ts';
+import type { InternalTopic } from '../coordinator/group/modern/streams/subtopology.ts';
+import { ErrorCode, errorName } from '../protocol/error-codes.ts';
+import type { CreateTopics } from './membership/controller-requests.ts';
+
+const MAX_REMEMBERED_FAILURES = 10_000;
+/** The controller limits the partitions of one request. Later heartbeats create the other topics. */
+const MAX_PARTITIONS_PER_REQUEST = 10_000;
+const DEFAULT_REPLICATION_FACTOR = -1;
+
+/** Creates the internal topics of streams groups in the background. Every heartbeat asks until the topics exist. */
+export class StreamsTopicCreation {
+  readonly #createTopics: CreateTopics;
+  readonly #clock: Clock;
+  readonly #inProgress = new Set<string>();
+  /** By topic, oldest first. */
+  readonly #failures = new Map<string, { readonly reason: string; readonly retryAtMs: number }>();
+
+  constructor({ createTopics, clock }: { readonly createTopics: CreateTopics; readonly clock: Clock }) {
+    this.#createTopics = createTopics;
+    this.#clock = clock;
+  }
+
+  /** Returns the topics whose last attempt has failed, each with the reason. They are tried again after `backoffMs`. */
+  start(topics: readonly InternalTopic[], backoffMs: number): string[] {
+    const nowMs = this.#clock.monotonicMs();
+    const due: InternalTopic[] = [];
+    let partitions = 0;
+    for (const topic of topics) {
+      if (this.#inProgress.has(topic.name) || (this.#failures.get(topic.name)?.retryAtMs ?? nowMs) > nowMs) continue;
+      partitions += topic.partitions;
+      if (due.length > 0 && partitions > MAX_PARTITIONS_PER_REQUEST) break;
+      due.push(topic);
+    }
+    if (due.length > 0) void this.#attempt(due, backoffMs);
+    return topics.flatMap(({ name }) => {
+      const failure = this.#failures.get(name);
+      return failure === undefined ? [] : [`${name} (${failure.reason})`];
+    });
+  }
+
+  async #attempt(topics: readonly InternalTopic[], backoffMs: number): Promise<void> {
+    for (const { name } of topics) this.#inProgress.add(name);
+    const reasons = await this.#request(topics);
+    for (const { name } of topics) {
+      this.#inProgress.delete(name);
+      this.#failures.delete(name);
+      const reason = reasons.get(name);
+      if (reason !== undefined) this.#failures.set(name, { reason, retryAtMs: this.#clock.monotonicMs() + backoffMs });
+    }
+    for (const name of this.#failures.keys()) {
+      if (this.#failures.size <= MAX_REMEMBERED_FAILURES) break;
+      this.#failures.delete(name);
+    }
+  }
+
+  /** Returns the reasons of failures by topic. */
+  async #request(topics: readonly InternalTopic[]): Promise<ReadonlyMap<string, string>> {
+    try {
+      const response = await this.#createTopics(
+        topics.map(({ name, partitions, replicationFactor, topicConfigs }) => ({
+          name,
+          numPartitions: partitions,
+          replicationFactor: replicationFactor || DEFAULT_REPLICATION_FACTOR,
+          assignments: [],
+          configs: topicConfigs.map(({ key, value }) => ({ name: key, value })),
+        })),
+      );
+      const reasons = new Map<string, string>();
+      for (const { name, errorCode = ErrorCode.NONE, errorMessage } of response.topics) {
+        if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) continue;
+        reasons.set(name, errorMessage || errorName(errorCode));
+      }
+      return reasons;
+    } catch (error) {
+      if (!(error instanceof SluiceError)) throw error;
+      return new Map(topics.map(({ name }) => [name, error.message]));
+    }
+  }
+}
