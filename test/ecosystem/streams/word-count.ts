@@ -1,6 +1,6 @@
 /** Builds and starts the Kafka Streams application WordCount.java. Each instance is a process with its own state directory. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync, openSync } from 'node:fs';
+import { mkdirSync, openSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { KAFKA_VERSION } from '../../harness/kafka/kafka-jars.ts';
 import { mavenClassPath } from '../../harness/kafka/maven-jars.ts';
@@ -32,6 +32,8 @@ export interface WordCountOptions {
   readonly output: string;
   /** For the state and the log of this instance. */
   readonly directory: string;
+  /** More configs of Kafka Streams. */
+  readonly configs?: Readonly<Record<string, string>>;
 }
 
 export class WordCountInstance {
@@ -56,12 +58,18 @@ export class WordCountInstance {
       'state.dir': join(directory, 'state'),
       'consumer.session.timeout.ms': 6000,
       'consumer.heartbeat.interval.ms': 1000,
+      ...this.#options.configs,
     };
     const parameters = Object.entries(configs).map(([name, value]) => `${name}=${value}`);
     const java = [...JVM_FLAGS, LOGGING, '-cp', classPath, 'WordCount', input, output, ...parameters];
     const log = openSync(join(directory, 'output.log'), 'a');
     this.#process = spawn('java', java, { stdio: ['ignore', log, log] });
     endWithThisProcess(this.#process);
+  }
+
+  /** What all runs have logged. */
+  get output(): string {
+    return readFileSync(join(this.#options.directory, 'output.log'), 'utf8');
   }
 
   /** Sends SIGKILL, and resolves when the process has ended. */
