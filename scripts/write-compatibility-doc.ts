@@ -32,7 +32,7 @@ const HEAD = `# Compatibility
 Sluice speaks the protocol of Apache Kafka 4.4 and stores data in Kafka's format. Clients, tools and programs for Kafka work
 with it unchanged, unless they need a feature that is missing.
 
-**Not supported yet:** share groups, streams groups, tiered storage and Kerberos (SASL GSSAPI). Requests that need one of
+**Not supported yet:** share groups, tiered storage and Kerberos (SASL GSSAPI). Requests that need one of
 them fail at once with an error.
 
 **Systems:** Sluice is tested on Linux only. It is written to run on macOS and Windows too, without \`sendfile\`, but neither it nor
@@ -113,7 +113,7 @@ function programs(): string {
         'Kafka Streams',
         KAFKA_VERSION,
         'counts each word exactly once while brokers and instances are killed',
-        '`processing.guarantee=exactly_once_v2`',
+        '`processing.guarantee=exactly_once_v2`, with `group.protocol` `classic` or `streams`',
       ],
       [
         'Apache Flink',

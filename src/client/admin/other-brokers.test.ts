@@ -226,12 +226,12 @@ test('describes a share group with its start offsets, and refuses groups of an u
     }));
     broker.serve(listGroups, () => ({
       errorCode: 0,
-      groups: [{ groupId: 'flow', protocolType: 'streams', groupState: 'Stable', groupType: 'streams' }],
+      groups: [{ groupId: 'flow', protocolType: 'future', groupState: 'Stable', groupType: 'future' }],
     }));
     const described = await admin.describeGroup('shared');
     assert.deepEqual([described.type, described.state, described.members.length], ['share', 'Stable', 2]);
     const lag = await admin.groupLag(described);
     assert.deepEqual(lag, [{ topic: 'orders', partition: 0, current: 3n, end: 10n, lag: 7, member: undefined }]);
-    await assert.rejects(admin.describeGroup('flow'), /it is a streams group/);
+    await assert.rejects(admin.describeGroup('flow'), /it is a future group/);
     await assert.rejects(admin.describeGroup('none'), { code: 'GROUP_ID_NOT_FOUND' });
   }));

@@ -43,11 +43,12 @@ async function openGroup(pair: BrokerPair, groupId: string, more: Readonly<Recor
     const { kafka } = await pair.compare(description, streamsGroupHeartbeat, version, body);
     return kafka.kind === 'response' ? (kafka.body['memberEpoch'] as number) : -1;
   };
-  const select = (body: Body) =>
-    groupsIn(body).map(({ members, ...group }) => ({
+  const select = (body: Body) => ({
+    groups: groupsIn(body).map(({ members, ...group }) => ({
       ...group,
       members: Object.fromEntries((members as Body[]).map((member) => [member['memberId'], member])),
-    }));
+    })),
+  });
   const described = { groupIds: [groupId], includeAuthorizedOperations: true };
   return {
     /** Both return the member epoch. */

@@ -1,20 +1,18 @@
 /** Kafka Streams with `group.protocol=streams` and `exactly_once_v2` counts words while its coordinator changes. */
 import assert from 'node:assert/strict';
-import { rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { seededRandom } from '../../../src/base/random.ts';
-import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
 import type { Admin } from '../../../src/client/admin/admin.ts';
 import type { GroupDescription } from '../../../src/client/admin/describe-groups.ts';
 import { Client } from '../../../src/client/public/client.ts';
 import type { ClientSecurity } from '../../harness/cluster/cluster-security.ts';
+import { sluiceCommand } from '../../harness/cluster/sluice-system.ts';
 import { startCluster } from '../../harness/cluster/start-cluster.ts';
-import { JVM_FLAGS, startApacheKafka } from '../../harness/kafka/apache-kafka.ts';
+import { JVM_FLAGS } from '../../harness/kafka/apache-kafka.ts';
 import { kafkaClassPath } from '../../harness/kafka/kafka-jars.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
-import { startSluice } from '../../harness/sluice/sluice-process.ts';
-import { unusedPorts } from '../../harness/system/ports.ts';
 import { runSuccessfully } from '../../harness/system/program.ts';
 import { requireToolchain } from '../../harness/system/toolchain.ts';
 import { waitFor } from '../wait-for.ts';
@@ -23,7 +21,10 @@ import { expectExactCounts, GROUP, INPUT, OUTPUT, PARTITIONS, waitForProgress, w
 
 const STREAMS_GROUP_COMMAND = 'org.apache.kafka.tools.streams.StreamsGroupCommand';
 const OFFSETS = { topic: '__consumer_offsets', partition: 0 };
+const [KAFKA, SLUICE] = [1, 3];
+const IN_SYNC_TIMEOUT_MS = 60_000;
 const SETTINGS = {
+  'auto.leader.rebalance.enable': 'false',
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '2',
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1000',
@@ -102,37 +103,28 @@ test('a streams group on three secured brokers survives the death of its coordin
 
 test('the coordinator of a streams group moves between Sluice and Apache Kafka without a rebalance', async (context) => {
   const classPath = requireToolchain(context, await findWordCount());
-  const kafkaJars = requireToolchain(context, await kafkaClassPath());
-  if (classPath === undefined || kafkaJars === undefined) return;
-  const [KAFKA, SLUICE] = [1, 2];
-  const [controllerPort] = (await unusedPorts(1)) as [number];
-  const home = makeTemporaryDirectory('streams-groups');
-  const kafka = await startApacheKafka({
-    classPath: kafkaJars,
-    controllerPort,
-    settings: { ...SETTINGS, 'node.id': String(KAFKA) },
-  });
-  const stops = [() => kafka.remove()];
-  context.after(async () => {
-    for (const stop of stops.toReversed()) await stop();
-    rmSync(home, { recursive: true, force: true });
-  });
-  const joining = { 'process.roles': 'broker', 'controller.quorum.bootstrap.servers': `127.0.0.1:${controllerPort}` };
-  const sluice = await startSluice({ settings: { ...SETTINGS, ...joining, 'node.id': String(SLUICE) } });
-  stops.push(() => sluice.remove());
-  const { bootstrap } = sluice;
+  if (classPath === undefined || requireToolchain(context, await kafkaClassPath()) === undefined) return;
+  const cluster = await startCluster({ system: 'kafka', settings: SETTINGS });
+  context.after(() => cluster.close());
+  for (const name of [INPUT, OUTPUT]) await cluster.createTopic({ name, partitions: PARTITIONS, replicationFactor: 3 });
+  const { bootstrap, home, brokers } = cluster;
   await using client = new Client({ brokers: bootstrap });
   const admin = client.admin();
-  await admin.createTopics([INPUT, OUTPUT].map((name) => ({ name, partitions: PARTITIONS, replicationFactor: 2 })));
   // The first question for a coordinator creates its topic.
   await admin.groupOffsets(GROUP);
+  const sluice = cluster.broker(SLUICE);
+  await sluice.stop();
+  sluice.command = sluiceCommand(sluice.environment);
+  await cluster.startBroker(sluice);
+  await cluster.waitUntilInSync(OFFSETS.topic, IN_SYNC_TIMEOUT_MS);
   const moveCoordinator = async (to: number): Promise<void> => {
-    await admin.reassignPartitions([{ ...OFFSETS, replicas: to === KAFKA ? [KAFKA, SLUICE] : [SLUICE, KAFKA] }]);
+    const replicas = [to, ...brokers.map(({ id }) => id).filter((id) => id !== to)];
+    await admin.reassignPartitions([{ ...OFFSETS, replicas }]);
     const elect = async () => {
       await admin.electLeaders('preferred', [OFFSETS]);
-      return (await admin.listTopics()).find(({ name }) => name === OFFSETS.topic)?.partitions[0]?.leader;
+      return cluster.coordinator(GROUP);
     };
-    assert.equal(await waitFor(elect, (leader) => leader === to), to);
+    assert.equal(await waitFor(elect, (coordinator) => coordinator === to), to);
   };
   const expectSameAfterMove = async (to: number, before: GroupDescription): Promise<void> => {
     await moveCoordinator(to);
@@ -148,9 +140,7 @@ test('the coordinator of a streams group moves between Sluice and Apache Kafka w
     classPath,
     bootstrap,
     directory: home,
-    configs: { 'replication.factor': '2' },
   });
-  stops.push(...instances.map((instance) => () => instance.kill()));
   const writer = writeLines(client, seededRandom(1).below);
   context.after(() => writer.stop());
   await expectSameAfterMove(KAFKA, await untilStable(admin, 2));
