@@ -14,6 +14,7 @@ import { saslOptions } from '../src/config/options/sasl.ts';
 import { serverOptions } from '../src/config/options/server.ts';
 import { shareCoordinatorOptions } from '../src/config/options/share-coordinator.ts';
 import { shareGroupOptions } from '../src/config/options/share-groups.ts';
+import { streamsGroupOptions } from '../src/config/options/streams-groups.ts';
 import { tlsOptions } from '../src/config/options/tls.ts';
 import { zooKeeperTlsOptions } from '../src/config/options/zookeeper-tls.ts';
 import { topicOptions, topicSynonyms } from '../src/config/topic-options.ts';
@@ -33,6 +34,7 @@ const SECTIONS: readonly (readonly [string, Readonly<Record<string, Option>>])[]
   ['Groups and transactions', coordinationOptions],
   ['Share groups', shareGroupOptions],
   ['Share coordinator', shareCoordinatorOptions],
+  ['Streams groups', streamsGroupOptions],
 ];
 
 /** The options declare Kafka's defaults, but `sluice start` replaces these, so the tables show what it uses. */
