@@ -7,7 +7,13 @@ import { type BatchView, describeBatches } from './batches.ts';
 import type { Comparable } from './compare.ts';
 
 /** Fields with texts for people. Only whether a text is empty is compared. */
-const TEXT_FIELDS = new Set(['errorMessage', 'acknowledgeErrorMessage', 'batchIndexErrorMessage', 'documentation', 'statusDetail']);
+const TEXT_FIELDS = new Set([
+  'errorMessage',
+  'acknowledgeErrorMessage',
+  'batchIndexErrorMessage',
+  'documentation',
+  'statusDetail',
+]);
 /** Fields whose values a broker generates, with the special values that are compared nevertheless. */
 const GENERATED_FIELDS: ReadonlyMap<string, readonly unknown[]> = new Map([
   ['clusterId', [null]],
