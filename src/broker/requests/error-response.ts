@@ -39,6 +39,9 @@ const IDENTITY: ReadonlySet<string> = new Set([
 /** The schemas have no default for these offsets, which are unknown after an error. */
 const UNKNOWN_OFFSETS: ReadonlySet<string> = new Set(['baseOffset', 'lowWatermark']);
 
+/** Lists that can be null, but that Kafka leaves empty after an error: the statuses of a streams group. */
+const EMPTY_LISTS: ReadonlySet<string> = new Set(['status']);
+
 const ELECT_LEADERS = 43;
 const ALTER_PARTITION_REASSIGNMENTS = 45;
 /** Their responses repeat the top-level error in each partition. */
@@ -114,6 +117,7 @@ class ErrorResponseBuilder {
     const entries = Object.entries(fields).map(([name, field]): [string, unknown] => {
       const isItems = this.#isPresent(field) && this.#containsErrors(field);
       if (isItems && (!hasErrorCode || repeats)) return [name, this.#buildItems(name, field, requestFields, request)];
+      if (field.kind === 'array' && EMPTY_LISTS.has(name)) return [name, []];
       const isPartOfError = name === ERROR_CODE || name === ERROR_MESSAGE;
       return [name, isPartOfError && !onlyItems ? this.#valueOf(name, field, hasErrorCode) : this.#emptyValue(field)];
     });
