@@ -24,6 +24,7 @@ import { quotaScenarios } from './differential/quotas.ts';
 import { reassignmentScenarios } from './differential/reassignments.ts';
 import { securityScenarios } from './differential/security.ts';
 import { shareDeliveryScenarios } from './differential/share-deliveries.ts';
+import { shareFetchScenarios } from './differential/share-fetch.ts';
 import { shareGroupScenarios } from './differential/share-groups.ts';
 import { shareStateScenarios } from './differential/share-state.ts';
 import { streamsScenarios } from './differential/streams-groups.ts';
@@ -42,6 +43,7 @@ const SCENARIOS = {
   ...groupScenarios,
   ...shareGroupScenarios,
   ...shareStateScenarios,
+  ...shareFetchScenarios,
   ...shareDeliveryScenarios,
   ...streamsScenarios,
   ...securityScenarios,

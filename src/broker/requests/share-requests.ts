@@ -63,6 +63,10 @@ export function checkMember(
   return { groupId, memberId };
 }
 
+export function hasAcknowledgements({ topics }: AcknowledgingRequest): boolean {
+  return topics.some(({ partitions }) => partitions.some((each) => each.acknowledgementBatches.length > 0));
+}
+
 export function isError(value: object): value is ShareError {
   return 'errorCode' in value;
 }
@@ -115,8 +119,10 @@ export class ShareRequest {
   }
 
   /** Applies the acknowledgements at once. Returns the writes of the state that the response must wait for. */
-  acknowledge({ topics, isRenewAck }: AcknowledgingRequest): Promise<void>[] {
+  acknowledge(request: AcknowledgingRequest): Promise<void>[] {
+    const { topics, isRenewAck } = request;
     const writes: Promise<void>[] = [];
+    if (!hasAcknowledgements(request)) return writes;
     for (const { topicId, partitions } of topics) {
       for (const { partitionIndex, acknowledgementBatches: batches } of partitions) {
         const result = this.resultOf(topicId, partitionIndex);

@@ -289,6 +289,18 @@ describe('a record that crashes every worker', () => {
       }));
   }
 
+  it('does not stop other partitions while its own has no lock left', () =>
+    withQueue({ deliveryCountLimit: 2, partitions: 2 }, async (queue) => {
+      queue.add(['long']);
+      await queue.fetch('busy');
+      queue.add(['suspect']);
+      await queue.fetch('dies');
+      await queue.disconnect('dies');
+      queue.settings = { ...queue.settings, maxRecordLocks: 1 };
+      queue.add(['other'], 1);
+      assert.deepEqual(valuesOf(await queue.fetch('free')), ['other']);
+    }));
+
   it('waits for a free worker no longer than a lock lasts', () =>
     withQueue({ deliveryCountLimit: 2 }, async (queue) => {
       queue.add(['long']);

@@ -185,6 +185,8 @@ export class SharePartition {
       this.#suspectWaitsSinceMs = undefined;
       return undefined;
     }
+    // Members would wait for nothing, and take no records of other partitions meanwhile.
+    if (this.#ready() === undefined || !this.#mayHaveRecords()) return undefined;
     const nowMs = this.#wakeUp.monotonicMs();
     this.#suspectWaitsSinceMs ??= nowMs;
     return nowMs - this.#suspectWaitsSinceMs < this.#settings().recordLockDurationMs ? 'waiting' : 'overdue';
@@ -403,6 +405,9 @@ async function firstTimestampAt(source: Partition, offset: Offset, upTo: Offset)
     if (!batches.next()) return -1;
     const { bytes, at } = batches;
     return usesAppendTime(attributes(bytes, at)) ? maxTimestamp(bytes, at) : baseTimestamp(bytes, at);
+  } catch {
+    // A fetch reports the damage. The counts are right without this time.
+    return -1;
   } finally {
     batches.release();
   }

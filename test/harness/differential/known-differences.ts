@@ -214,13 +214,6 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     path: /^responses\.[ab]-topic\.topicId$/,
     sluice: /no id/,
   },
-  {
-    area: 'Share groups',
-    description:
-      'ShareAcknowledge lists a partition without acknowledgements in its response, without an error. Kafka leaves it out.',
-    request: /^a partition without ranges/,
-    kafka: /^absent$/,
-  },
 ];
 
 export function findKnownDifference(found: FoundDifference): KnownDifference | undefined {

@@ -9,7 +9,15 @@ import { type ShareError, shareError } from '../../../replication/share/acknowle
 import { type FetchTarget, ShareFetch } from '../../../replication/share/share-fetch.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler, type RequestContext } from '../handler.ts';
-import { checkMember, isError, messageFor, refusal, type ShareMember, ShareRequest } from '../share-requests.ts';
+import {
+  checkMember,
+  hasAcknowledgements,
+  isError,
+  messageFor,
+  refusal,
+  type ShareMember,
+  ShareRequest,
+} from '../share-requests.ts';
 import {
   CLOSING_EPOCH,
   MAX_SESSION_PARTITIONS,
@@ -50,10 +58,6 @@ function checkRequest(request: ShareFetchRequest): ShareError | undefined {
     return invalid('A request that opens a share session cannot acknowledge records.');
   }
   return undefined;
-}
-
-function hasAcknowledgements({ topics }: ShareFetchRequest): boolean {
-  return topics.some(({ partitions }) => partitions.some((each) => each.acknowledgementBatches.length > 0));
 }
 
 /** Each partition that the request names joins the session, even if it only carries acknowledgements. */
@@ -103,7 +107,7 @@ function serve(
   context: RequestContext,
 ): ShareFetchResponse | Promise<ShareFetchResponse> {
   const served = new ShareRequest(services, session, context);
-  const waits = hasAcknowledgements(request) ? served.acknowledge(request) : [];
+  const waits = served.acknowledge(request);
   const isClosing = request.shareSessionEpoch === CLOSING_EPOCH;
   if (isClosing) services.shareSessions.close(session, 'closed');
   const targets = isClosing || request.isRenewAck ? [] : targetsOf(served, session);
