@@ -38,6 +38,8 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'ShareUpdateValue.stateBatches.notBeforeMs: unknown to Kafka': 'a tagged field, which Kafka skips',
   'SluiceQueryRequest: unknown to Kafka': 'only for brokers that announce it',
   'SluiceQueryResponse: unknown to Kafka': 'only for the request above',
+  'SluiceDescribeQueuesRequest: unknown to Kafka': 'only for brokers that announce it',
+  'SluiceDescribeQueuesResponse: unknown to Kafka': 'only for the request above',
   'SluiceMoveRequest: unknown to Kafka': 'only for controllers that announce it',
   'SluiceMoveResponse: unknown to Kafka': 'only for the request above',
   'SluiceRestoreRecordsRequest: unknown to Kafka': 'only for brokers that announce it',

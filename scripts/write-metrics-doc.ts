@@ -2,6 +2,7 @@
 import type { Metric } from '../src/http/metrics/exposition.ts';
 import { METRICS } from '../src/node/http/metrics/catalogue.ts';
 import { MAX_LOOKUP_WAIT_MS } from '../src/node/http/metrics/lookups.ts';
+import { MAX_MEASURED_SHARE_PARTITIONS } from '../src/node/http/metrics/queue-metrics.ts';
 import { writeGenerated } from './generated-page.ts';
 
 const HEAD = `# Metrics
@@ -34,6 +35,9 @@ all brokers are right. The panels about the JVM (heap, garbage collection, threa
 A scrape never waits for replication, so the offsets of groups include commits that are not replicated yet. Free space, the age of
 records, and the ends of partitions on other brokers must be looked up. A scrape gives these lookups ${MAX_LOOKUP_WAIT_MS} ms, and then uses the last
 known values. Later scrapes do not wait for a lookup that still hangs.
+
+The coordinator of a [queue](queues.md#watch-a-queue) looks up its counts at the leaders in the same way, also while it has no workers.
+One broker reports at most ${MAX_MEASURED_SHARE_PARTITIONS} partitions of queues. No label contains a key, a worker or the reason of a failure.
 
 ## Alerts and dashboard
 
@@ -71,6 +75,9 @@ One cause can fire several alerts: begin with nodes and disks.
 | \`SluiceLoginsFail\` | more than 6 logins a minute fail on a listener, for 5 minutes | The lines \`Authentication failed\` and \`TLS handshake failed\` name the client. Correct it, or block its address. |
 | \`SluiceCertificateExpires\` | a certificate of a listener has less than 14 days left | Replace [the key store](security.md#encryption); no restart is needed. Lower the limit if your certificates are renewed later than that. |
 | \`SluiceConsumerGroupFallsBehind\` | the next record of a group is more than 10 minutes old and the delay grows, for 5 minutes | \`sluice groups describe GROUP\` shows where. Start, repair or add consumers, or delete a group that nobody needs. |
+| \`SluiceQueueJobsWait\` | the next job of a queue is more than 10 minutes old, for 5 minutes | \`sluice queues describe GROUP\` shows workers and failures. Start, repair or add workers. Raise the limit for queues that work off large batches. |
+| \`SluiceQueueJobsDied\` | jobs were rejected or failed their last attempt in the last 15 minutes | \`sluice queues dead-letters GROUP\` shows why. Remove the cause, and run \`sluice queues redrive GROUP\`. |
+| \`SluiceDeadLettersNotWritten\` | dead letters cannot be written, for 2 minutes | \`sluice doctor\` gives the cause and its remedy. None is lost, but the queue stops when too many wait. |
 
 ## Who can read them
 
@@ -111,6 +118,7 @@ function table(metrics: readonly Metric[]): string {
 }
 
 const isAboutGroups = ({ name }: Metric): boolean => name.startsWith('kafka_consumergroup_');
+const isAboutQueues = ({ name }: Metric): boolean => name.startsWith('sluice_queue_');
 const isAboutQuorum = ({ name }: Metric): boolean => /^(sluice_quorum|kafka_server_raftmetrics)_/.test(name);
 const isAboutDisks = ({ name }: Metric): boolean => /^(sluice_log_|kafka_log_log(cleaner)?manager_)/.test(name);
 const isAboutTopics = ({ labels }: Metric): boolean => labels[0] === 'topic';
@@ -119,9 +127,12 @@ const all: readonly Metric[] = Object.values(METRICS);
 const sections = {
   'Topics and partitions': all.filter(isAboutTopics),
   'Consumer groups': all.filter(isAboutGroups),
+  Queues: all.filter(isAboutQueues),
   Controllers: all.filter(isAboutQuorum),
   'Disks and compaction': all.filter(isAboutDisks),
-  Broker: all.filter((metric) => ![isAboutTopics, isAboutGroups, isAboutQuorum, isAboutDisks].some((is) => is(metric))),
+  Broker: all.filter(
+    (metric) => ![isAboutTopics, isAboutGroups, isAboutQueues, isAboutQuorum, isAboutDisks].some((is) => is(metric)),
+  ),
 };
 const text = [HEAD, ...Object.entries(sections).map(([title, metrics]) => `## ${title}\n\n${table(metrics)}\n`)].join(
   '\n',

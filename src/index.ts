@@ -34,6 +34,7 @@ export type {
   DescribeConfigsSettings,
   ResourceType,
 } from './client/admin/configs.ts';
+export type { DeadLetterList, ListDeadLettersSettings, ListedDeadLetter } from './client/admin/dead-letters.ts';
 export type { DelegationToken, NewDelegationToken } from './client/admin/delegation-tokens.ts';
 export type { GroupDescription, GroupMember } from './client/admin/describe-groups.ts';
 export type { Feature, FeatureUpdate } from './client/admin/features.ts';
@@ -49,6 +50,7 @@ export type {
   PartitionProducers,
   ProducerState,
 } from './client/admin/partitions.ts';
+export type { JobCounts, JobFailure, QueueDescription, QueuePartition } from './client/admin/queues.ts';
 export type { QuotaSettings } from './client/admin/quota-retries.ts';
 export type { EntityQuotas, QuotaChange, QuotaEntity } from './client/admin/quotas.ts';
 export type {

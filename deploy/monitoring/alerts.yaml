@@ -165,3 +165,32 @@ groups:
         annotations:
           summary: The group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}, and does not catch up.
           description: Run "sluice groups describe" for it. Start, repair or add consumers. Delete the group if nobody needs it.
+
+  - name: sluice-queues
+    rules:
+      - alert: SluiceQueueJobsWait
+        expr: max by (job, sharegroup, topic) (sluice_queue_oldest_waiting_job_age_seconds) > 600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The next job of the queue {{ $labels.sharegroup }} in {{ $labels.topic }} has waited for {{ $value | humanizeDuration }}.
+          description: Run "sluice queues describe" for it. Start, repair or add workers. Delete the group if nobody needs it.
+
+      # The second part is for a new queue whose counter Prometheus has never seen at 0.
+      - alert: SluiceQueueJobsDied
+        expr: >-
+          sum by (job, sharegroup) (increase(sluice_queue_dead_jobs_total[15m])) > 0
+          or (sum by (job, sharegroup) (sluice_queue_dead_jobs_total) > 0
+          unless sum by (job, sharegroup) (sluice_queue_dead_jobs_total offset 15m))
+        labels: { severity: warning }
+        annotations:
+          summary: Jobs of the queue {{ $labels.sharegroup }} have failed for good.
+          description: Read the reasons with "sluice queues dead-letters". Remove the cause, and send them again with "sluice queues redrive".
+
+      - alert: SluiceDeadLettersNotWritten
+        expr: sum by (job, sharegroup) (sluice_queue_unwritable_dead_letters) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} dead letters of the queue {{ $labels.sharegroup }} cannot be written. It stops when too many wait."
+          description: Run "sluice doctor", which gives the cause. Usually the topic for dead letters is missing, or does not accept them.

@@ -15,6 +15,7 @@ import { addLogCommand } from './commands/log/log.ts';
 import { addPerfCommand } from './commands/perf/perf.ts';
 import { addProduceCommand } from './commands/produce/produce.ts';
 import { addProfileCommand } from './commands/profile/profile.ts';
+import { addQueuesCommand } from './commands/queues/queues.ts';
 import { addQuotasCommand } from './commands/quotas/quotas.ts';
 import { addStartCommand } from './commands/start/start.ts';
 import { addStopCommand } from './commands/stop/stop.ts';
@@ -28,7 +29,15 @@ const GROUPS: readonly (readonly [string, readonly ((program: Command) => void)[
   ['Records:', [addProduceCommand, addConsumeCommand]],
   [
     'Cluster:',
-    [addTopicsCommand, addGroupsCommand, addTransactionsCommand, addClusterCommand, addConfigCommand, addBackupCommand],
+    [
+      addTopicsCommand,
+      addGroupsCommand,
+      addQueuesCommand,
+      addTransactionsCommand,
+      addClusterCommand,
+      addConfigCommand,
+      addBackupCommand,
+    ],
   ],
   ['Security:', [addUsersCommand, addTokensCommand, addAclsCommand, addQuotasCommand, addCertificatesCommand]],
   ['Broker:', [addStartCommand, addWaitCommand, addStopCommand, addDemoCommand, addLogCommand]],

@@ -16,6 +16,7 @@ import { clusterClientRoutes } from './api/views/clients.ts';
 import { configRoutes } from './api/views/configs.ts';
 import { groupRoutes } from './api/views/groups.ts';
 import { problemRoutes } from './api/views/problems.ts';
+import { queueRoutes } from './api/views/queues.ts';
 import { reassignmentRoutes } from './api/views/reassignments.ts';
 import { securityRoutes } from './api/views/security.ts';
 import { topicRoutes } from './api/views/topics.ts';
@@ -44,6 +45,7 @@ export const ROUTES: readonly Route[] = [
   ...topicRoutes,
   ...recordRoutes,
   ...groupRoutes,
+  ...queueRoutes,
   ...configRoutes,
   ...problemRoutes,
   ...reassignmentRoutes,

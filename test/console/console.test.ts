@@ -18,6 +18,7 @@ import { commitForeignGroups, testForeignText } from './foreign-text.ts';
 import { testGroups, testGroupTabs, testRebalances, testResetTargets } from './groups.ts';
 import { testOverview } from './overview.ts';
 import { testPhone } from './phone.ts';
+import { testQueues } from './queues.ts';
 import { testReassignments } from './reassignments.ts';
 import { testRecordStarts, testStoppedSearch } from './record-browsing.ts';
 import { testRecordDetails, testRetention } from './record-details.ts';
@@ -86,5 +87,6 @@ describe('the web console in a browser', { skip: skipReason }, () => {
   testRecordDetails(context);
   testRetention(context);
   testControls(context);
+  testQueues(context);
   testPhone(context);
 });

@@ -8,7 +8,7 @@ import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { Client } from '../../src/index.ts';
+import { Client, type QueueDescription } from '../../src/index.ts';
 import { METRICS } from '../../src/node/http/metrics/catalogue.ts';
 import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
 import type { Cluster } from '../harness/cluster/cluster.ts';
@@ -70,9 +70,37 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       CompactionFailed: { instance: instanceOf(cluster, 1) },
     });
     await assert.rejects(admin.createTopic({ name: 'invoices' }));
-    await untilPasses(expectDashboardData);
     await consumer.commit([{ topic: 'invoices', partition: 0, offset: 1n }]);
     await admin.deleteTopic('prices');
+  },
+
+  'a queue without workers, whose dead letters are refused': async ({ cluster, admin, fire }) => {
+    await using client = new Client({ brokers: cluster.bootstrap });
+    const queue = client.queue<string>('emails', { partitions: 3 });
+    const labels = { sharegroup: 'emails' };
+    const accept = (value: string) =>
+      admin.alterConfigs([
+        { type: 'topic', name: 'dlq.emails', set: { 'errors.deadletterqueue.group.enable': value } },
+      ]);
+    const workUntil = async (isDone: (described: QueueDescription) => boolean): Promise<void> => {
+      const stop = new AbortController();
+      const working = queue.process((job) => job.value === 'bad' && job.reject('no address'), { signal: stop.signal });
+      await untilPasses(async () => assert.ok(isDone(await admin.describeQueue('emails'))));
+      stop.abort();
+      await working;
+    };
+    await workUntil(
+      ({ partitions }) => partitions.length === 3 && partitions.every((each) => each.startOffset !== null),
+    );
+    await accept('false');
+    await client.producer().send({ topic: 'emails', value: '"bad"', timestamp: Date.now() - HOUR_MS });
+    await fire({ QueueJobsWait: { ...labels, topic: 'emails' } });
+    await Promise.all([
+      workUntil(({ unwritten }) => unwritten === 1),
+      fire({ QueueJobsDied: labels, DeadLettersNotWritten: labels }),
+    ]);
+    await accept('true');
+    await untilPasses(expectDashboardData);
   },
 
   'a full disk': async ({ cluster, fire }) => {
@@ -147,7 +175,8 @@ test('each outage fires its alerts, which end with it', async (context) => {
   try {
     const shortened = readMonitoring('alerts.yaml')
       .replace(/\bfor: \w+/g, 'for: 1s')
-      .replace(/\[\d+m\]/g, '[6s]');
+      .replace(/\[\d+m\]/g, '[6s]')
+      .replace(/offset \d+m/g, 'offset 6s');
     writeFileSync(join(cluster.home, 'alerts.yaml'), shortened);
     writeFileSync(join(cluster.home, 'prometheus.yaml'), CONFIG);
     await startPrometheus(context, program, join(cluster.home, 'prometheus.yaml'));

@@ -85,6 +85,7 @@ import {
   handleReadShareGroupStateSummary,
   handleWriteShareGroupState,
 } from './handlers/share-group-state.ts';
+import { handleSluiceDescribeQueues } from './handlers/sluice-describe-queues.ts';
 import { handleSluiceMove } from './handlers/sluice-move.ts';
 import { handleSluiceQuery } from './handlers/sluice-query.ts';
 import { handleSluiceReplicate } from './handlers/sluice-replicate.ts';
@@ -196,6 +197,7 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleSluiceQuery,
   handleSluiceReplicate,
   handleSluiceMove,
+  handleSluiceDescribeQueues,
   handleSluiceRestoreRecords,
   handleSluiceExportUsers,
   handleSluiceImportUsers,

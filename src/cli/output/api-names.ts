@@ -1,3 +1,4 @@
+import { sluiceDescribeQueues } from '../../protocol/apis/sluice-describe-queues.ts';
 import { sluiceExportUsers } from '../../protocol/apis/sluice-export-users.ts';
 import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
 import { sluiceMove } from '../../protocol/apis/sluice-move.ts';
@@ -104,7 +105,15 @@ export const API_NAMES: readonly string[] = [
   'UnregisterController',
 ];
 
-const OWN_APIS = [sluiceQuery, sluiceMove, sluiceReplicate, sluiceRestoreRecords, sluiceExportUsers, sluiceImportUsers];
+const OWN_APIS = [
+  sluiceQuery,
+  sluiceMove,
+  sluiceReplicate,
+  sluiceRestoreRecords,
+  sluiceExportUsers,
+  sluiceImportUsers,
+  sluiceDescribeQueues,
+];
 
 export function apiName(key: number): string {
   return API_NAMES[key] ?? OWN_APIS.find((api) => api.key === key)?.name ?? `Unknown(${key})`;

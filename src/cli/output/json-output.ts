@@ -41,6 +41,31 @@ const lines = (shape: Shape): JsonOutput => ({ kind: 'lines', shape });
 
 const BROKER_LOAD = { storedBytes: 'number', bytesPerSecond: 'number', requestsPerSecond: 'number' } as const;
 
+const JOB_COUNTS = {
+  unfinished: 'number?',
+  waiting: 'number?',
+  blocked: 'number?',
+  inProgress: 'number?',
+  retrying: 'number?',
+  delayed: 'number?',
+  unwritten: 'number?',
+  failedAttempts: 'number?',
+  givenUp: 'number?',
+  oldestTimestamp: 'number?',
+  nextDueTimestamp: 'number?',
+} as const;
+
+const QUEUE = {
+  queue: 'string',
+  ...JOB_COUNTS,
+  dead: 'number?',
+  deadLetterTopic: 'string?',
+  workers: 'number',
+  unavailablePartitions: 'number',
+  problems: ['string'],
+  notes: ['string'],
+} as const;
+
 const GROUP_LAG = {
   group: 'string',
   topic: 'string',
@@ -390,6 +415,46 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   ]),
   'groups delete': value([{ group: 'string', deleted: 'boolean' }]),
   'groups delete-offsets': value([{ group: 'string', topic: 'string', partition: 'number', currentOffset: 'number' }]),
+  'queues list': value([QUEUE]),
+  'queues describe': value({
+    ...QUEUE,
+    partitions: [
+      { topic: 'string', partition: 'number', startOffset: 'number?', ...JOB_COUNTS, unavailable: 'string?' },
+    ],
+    workerList: [{ memberId: 'string', clientId: 'string', host: 'string', partitions: 'number' }],
+    failures: [
+      {
+        topic: 'string',
+        partition: 'number',
+        offset: 'number',
+        attempt: 'number',
+        timestamp: 'number',
+        reason: 'string?',
+      },
+    ],
+  }),
+  'queues dead-letters': value([
+    {
+      id: 'string',
+      partition: 'number',
+      offset: 'number',
+      timestamp: 'number',
+      source: { topic: 'string', partition: 'number', offset: 'number' },
+      deliveryCount: 'number?',
+      reason: 'string?',
+      content: 'string?',
+      key: 'string?',
+      value: 'string?',
+      valueBytes: 'number',
+      isHandled: 'boolean',
+    },
+  ]),
+  'queues redrive': value({
+    queue: 'string',
+    sent: 'number',
+    skippedCount: 'number',
+    skipped: [{ id: 'string', partition: 'number', offset: 'number', reason: 'string' }],
+  }),
   'config describe': value([
     {
       type: 'string',

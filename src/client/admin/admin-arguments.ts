@@ -26,6 +26,7 @@ import type { OffsetRequest } from '../offset-request.ts';
 import type { Acl, AclFilter } from './acls.ts';
 import type { LogDirectorySettings, ReplicaMove } from './brokers.ts';
 import { type ConfigChange, type ConfigsRequest, type DescribeConfigsSettings, RESOURCE_TYPES } from './configs.ts';
+import { type ListDeadLettersSettings, MAX_LISTED_DEAD_LETTERS } from './dead-letters.ts';
 import type { NewDelegationToken } from './delegation-tokens.ts';
 import { FEATURE_CHANGES, type FeatureUpdate } from './features.ts';
 import type { DescribedGroup, GroupLagSettings } from './group-lag.ts';
@@ -54,6 +55,15 @@ function settings<T extends CallSettings>(checks: Parameters<typeof fields<T>>[1
 
 export const callSettings = settings<CallSettings>({ signal: abortSignal });
 export const groupLagSettings = settings<GroupLagSettings>({ signal: abortSignal, partial: flag });
+export const listDeadLettersSettings = settings<ListDeadLettersSettings>({
+  signal: abortSignal,
+  topic: text,
+  limit: must(
+    `a whole number from 1 to ${MAX_LISTED_DEAD_LETTERS}`,
+    (value) => Number.isInteger(value) && Number(value) >= 1 && Number(value) <= MAX_LISTED_DEAD_LETTERS,
+  ),
+  all: flag,
+});
 export const changeSettings = settings<ChangeSettings>(change);
 const quota = { retryOnQuotaViolation: flag };
 export const topicChangeSettings = settings<ChangeSettings & QuotaSettings>({ ...change, ...quota });

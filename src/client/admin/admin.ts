@@ -32,6 +32,7 @@ import {
   listConfigResources,
   type ResourceType,
 } from './configs.ts';
+import { type DeadLetterList, type ListDeadLettersSettings, listDeadLetters } from './dead-letters.ts';
 import {
   createDelegationToken,
   type DelegationToken,
@@ -66,6 +67,7 @@ import {
   offsetsForLeaderEpochs,
   type PartitionProducers,
 } from './partitions.ts';
+import { describeQueue, type QueueDescription } from './queues.ts';
 import type { QuotaSettings } from './quota-retries.ts';
 import { alterQuotas, describeQuotas, type EntityQuotas, type QuotaChange, type QuotaEntity } from './quotas.ts';
 import {
@@ -80,6 +82,7 @@ import {
 } from './reassignments.ts';
 import { type RedriveRequest, type RedriveResult, redriveDeadLetters } from './redrive.ts';
 import { createUsers, deleteUsers, listUsers, type NewUser, type User, type UserCredential } from './scram-users.ts';
+import { deleteShareGroupOffsets, resetShareGroupOffsets } from './share-offsets.ts';
 import {
   type CallSettings,
   type ChangeSettings,
@@ -381,6 +384,42 @@ export class Admin {
     settings?: CallSettings,
   ): Promise<Outcome<Required<UserCredential>>[]> {
     return deleteUsers(this.#cluster, checked('users', users, check.users), check.callSettings(settings));
+  }
+
+  /** The jobs, workers and latest failures of a share group. Partitions that are unavailable get an `error`. */
+  async describeQueue(id: string, settings?: CallSettings): Promise<QueueDescription> {
+    return describeQueue(this.#cluster, checked('id', id, text), check.callSettings(settings));
+  }
+
+  /** The newest dead letters of a share group. */
+  async listDeadLetters(id: string, settings?: ListDeadLettersSettings): Promise<DeadLetterList> {
+    return listDeadLetters(this.#cluster, checked('id', id, text), check.listDeadLettersSettings(settings));
+  }
+
+  /** Makes a share group without members start at these offsets. It forgets which later records it has finished. */
+  async resetShareGroupOffsets(
+    id: string,
+    offsets: readonly Omit<NewGroupOffset, 'metadata'>[],
+    settings?: CallSettings,
+  ): Promise<Outcome<TopicPartition>[]> {
+    checked('id', id, text);
+    checked('offsets', offsets, check.newGroupOffsets);
+    const inner = offsets.map((each, index) => ({
+      ...each,
+      offset: toOffset(`offsets[${index}].offset`, each.offset),
+    }));
+    return resetShareGroupOffsets(this.#cluster, id, inner, check.callSettings(settings));
+  }
+
+  /** Makes a share group without members forget these topics. */
+  async deleteShareGroupOffsets(
+    id: string,
+    topics: readonly string[],
+    settings?: CallSettings,
+  ): Promise<Outcome<{ readonly name: string }>[]> {
+    checked('id', id, text);
+    checked('topics', topics, check.names);
+    return deleteShareGroupOffsets(this.#cluster, id, topics, check.callSettings(settings));
   }
 
   /** Sends the dead letters of a share group to their topics again. A later call continues where this one has stopped. */

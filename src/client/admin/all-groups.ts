@@ -38,8 +38,8 @@ export function allGroups(cluster: Cluster, brokers?: readonly BrokerId[]): Prom
 }
 
 /** Like `allGroups`, but without members and offsets, which take much longer. */
-export function listedGroups(cluster: Cluster): Promise<GroupOverview[]> {
-  return fromAllBrokers(cluster, listedGroupsOf);
+export function listedGroups(cluster: Cluster, brokers?: readonly BrokerId[]): Promise<GroupOverview[]> {
+  return fromAllBrokers(cluster, listedGroupsOf, brokers);
 }
 
 async function fromAllBrokers(

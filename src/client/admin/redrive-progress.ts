@@ -29,6 +29,12 @@ export class RedriveProgress {
     return offset < this.nextOffset || this.#sentAlone.has(offset);
   }
 
+  /** How many offsets from `start` to before `end` a call for all dead letters would read. */
+  countOthers(start: Offset, end: Offset): number {
+    const from = Math.max(start, this.nextOffset);
+    return Math.max(0, end - from) - [...this.#sentAlone].filter((offset) => offset >= from && offset < end).length;
+  }
+
   addSentAlone(offset: Offset): void {
     this.#sentAlone.add(offset);
   }

@@ -95,15 +95,29 @@ export async function redriveDeadLetters(cluster: Cluster, request: RedriveReque
   return redrive.result;
 }
 
-async function deadLetterTopicOf(cluster: Cluster, name: string, signal: AbortSignal | undefined): Promise<string> {
-  const option = 'errors.deadletterqueue.topic.name';
+const TOPIC_CONFIG = 'errors.deadletterqueue.topic.name';
+
+/** Undefined if the group names none. */
+export async function namedDeadLetterTopic(
+  cluster: Cluster,
+  name: string,
+  signal?: AbortSignal,
+): Promise<string | undefined> {
   const [described] = allOrThrow(
-    await describeConfigs(cluster, [{ type: 'group', name, options: [option] }], { signal }),
+    await describeConfigs(cluster, [{ type: 'group', name, options: [TOPIC_CONFIG] }], { signal }),
   );
-  const topic = described!.entries[0]?.value;
+  return described!.entries[0]?.value || undefined;
+}
+
+export async function deadLetterTopicOf(
+  cluster: Cluster,
+  name: string,
+  signal: AbortSignal | undefined,
+): Promise<string> {
+  const topic = await namedDeadLetterTopic(cluster, name, signal);
   if (topic) return topic;
   throw new SluiceError('INVALID_CONFIG', `group ${name} has no topic for dead letters`, {
-    remedy: `Check the name of the group, or name the topic. The group config ${option} turns dead letters on.`,
+    remedy: `Check the name of the group, or name the topic. The group config ${TOPIC_CONFIG} turns dead letters on.`,
   });
 }
 

@@ -1,10 +1,12 @@
-/** Plans new committed offsets for a group. `commitGroupOffsets` then commits them. */
+/** Plans new offsets for a group, and commits them. */
 import { SluiceError } from '../../base/errors.ts';
 import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../base/units.ts';
 import type { Cluster } from '../cluster.ts';
 import { listOffsets } from '../list-offsets.ts';
-import { describeGroup } from './describe-groups.ts';
-import type { GroupOffset } from './groups.ts';
+import { describeGroup, type GroupDescription } from './describe-groups.ts';
+import { commitGroupOffsets, groupOffsets, shareGroupOffsets } from './groups.ts';
+import type { Outcome } from './outcome.ts';
+import { resetShareGroupOffsets } from './share-offsets.ts';
 
 export type OffsetTarget =
   | { readonly to: 'earliest' | 'latest' | 'current' }
@@ -24,25 +26,59 @@ export interface PlannedOffset extends TopicPartition {
   readonly end: Offset;
 }
 
+/** The committed offsets of a consumer group, or the start offsets of a share group. */
+export interface ResettableOffsets {
+  readonly isShare: boolean;
+  readonly committed: readonly (TopicPartition & { readonly offset: bigint })[];
+  commit(planned: readonly PlannedOffset[]): Promise<Outcome<TopicPartition>[]>;
+}
+
+/** Rejects with NON_EMPTY_GROUP if the group has members. */
+export async function resettableOffsets(cluster: Cluster, group: string): Promise<ResettableOffsets> {
+  const described = await findGroup(cluster, group);
+  throwIfActive(described);
+  const isShare = described?.type === 'share';
+  const write = isShare ? resetShareGroupOffsets : commitGroupOffsets;
+  return {
+    isShare,
+    committed: await (isShare ? shareGroupOffsets : groupOffsets)(cluster, group),
+    commit: (planned) =>
+      write(
+        cluster,
+        group,
+        planned.map(({ topic, partition, next }) => ({ topic, partition, offset: next })),
+      ),
+  };
+}
+
 /**
- * Rejects with NON_EMPTY_GROUP if the group has members. The coordinator rejects the commit for such a group too, but only after all
+ * Rejects with NON_EMPTY_GROUP if the consumer group has members. The coordinator rejects the commit for such a group too, but only after all
  * offsets were read.
  */
 export async function checkResettable(cluster: Cluster, group: string): Promise<void> {
-  const described = await describeGroup(cluster, group).catch((error: unknown) => {
-    // A reset can create the group, to set where its first consumer starts.
+  const described = await findGroup(cluster, group);
+  if (described?.type === 'share') {
+    throw new SluiceError('UNSUPPORTED_GROUP_TYPE', `${group} is a share group, which has no committed offsets`, {
+      remedy:
+        'A job that keeps failing becomes a dead letter. sluice groups reset-offsets moves the start of the group.',
+    });
+  }
+  throwIfActive(described);
+}
+
+/** A reset can create the group, to set where its first consumer starts. */
+export function findGroup(cluster: Cluster, group: string): Promise<GroupDescription | undefined> {
+  return describeGroup(cluster, group).catch((error: unknown) => {
     if (error instanceof SluiceError && error.code === 'GROUP_ID_NOT_FOUND') return undefined;
     throw error;
   });
-  if (described?.type === 'share') {
-    throw new SluiceError('UNSUPPORTED_GROUP_TYPE', `${group} is a share group, which has no committed offsets`, {
-      remedy: "Reset its start offset with Kafka's kafka-share-groups.",
-    });
-  }
+}
+
+function throwIfActive(described: GroupDescription | undefined): void {
   if (described === undefined || described.members.length === 0) return;
   const count = described.members.length;
   const members = `${count} active member${count === 1 ? '' : 's'}`;
-  throw new SluiceError('NON_EMPTY_GROUP', `group ${group} has ${members} (${described.state})`, {
+  throw new SluiceError('NON_EMPTY_GROUP', `group ${described.id} has ${members} (${described.state})`, {
     remedy: 'Stop its consumers first: they would overwrite the new offsets.',
   });
 }
@@ -51,7 +87,7 @@ export async function checkResettable(cluster: Cluster, group: string): Promise<
 export async function planOffsetReset(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-  { target, committed }: { readonly target: OffsetTarget; readonly committed: readonly GroupOffset[] },
+  { target, committed }: { readonly target: OffsetTarget; readonly committed: ResettableOffsets['committed'] },
 ): Promise<PlannedOffset[]> {
   const currentOffsets = new Map(
     committed.map((each) => [partitionName(each.topic, each.partition), Number(each.offset)]),

@@ -21,6 +21,7 @@ import {
 import { checkAdvertisedListeners, checkBootstrapServers, Prober } from './connection-checks.ts';
 import type { Findings } from './findings.ts';
 import { checkGroups } from './group-checks.ts';
+import { checkQueues } from './queue-checks.ts';
 import { checkController, checkObservers } from './quorum-checks.ts';
 
 /** Returns the brokers that clients can reach, or undefined if no address responds. */
@@ -112,7 +113,10 @@ export async function checkCluster(
     ]),
     ['clock', () => checkOffsetTimestamps(admin, brokers, cluster.dependencies.clock.wallMs(), findings)],
   ];
-  if (brokers.length > 0) checks.push(['stuck-group', () => checkGroups(cluster, { brokers, stuckAfterMs }, findings)]);
+  if (brokers.length > 0) {
+    checks.push(['stuck-group', () => checkGroups(cluster, { brokers, stuckAfterMs }, findings)]);
+    checks.push(['dead-letters', () => checkQueues(cluster, brokers, findings)]);
+  }
   // Only the controller lists reassignments, and a throttle can only be removed while all brokers respond.
   if (hasController && silent.size === 0 && reachable.has(state.controllerId)) {
     checks.push(['throttle', () => checkReassignments(admin, brokers, findings)]);

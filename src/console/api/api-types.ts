@@ -737,3 +737,91 @@ export interface History {
   readonly times: readonly number[];
   readonly values: readonly (number | null)[];
 }
+
+/** src/client/admin/queues.ts explains each field. */
+export interface JobCounts {
+  readonly unfinished: number | null;
+  readonly waiting: number | null;
+  readonly blocked: number | null;
+  readonly inProgress: number | null;
+  readonly retrying: number | null;
+  readonly delayed: number | null;
+  readonly unwritten: number | null;
+  readonly failedAttempts: number | null;
+  readonly givenUp: number | null;
+  readonly oldestTimestamp: number | null;
+  readonly nextDueTimestamp: number | null;
+}
+
+export interface QueueSummary extends JobCounts {
+  readonly id: string;
+  readonly workers: number;
+  readonly deadLetterTopic: string | null;
+  readonly dead: number | null;
+  readonly unavailablePartitions: number;
+  readonly problems: readonly string[];
+  readonly notes: readonly string[];
+}
+
+/** GET /api/queues */
+export interface QueueList {
+  readonly queues: readonly QueueSummary[];
+  /** Why queues may be missing. */
+  readonly missing: readonly string[];
+}
+
+/** GET /api/queues/:id */
+export interface QueueDetails extends QueueSummary {
+  readonly partitionList: readonly (JobCounts & {
+    readonly topic: string;
+    readonly partition: number;
+    readonly startOffset: string | null;
+    readonly unavailable: string | null;
+  })[];
+  readonly workerList: readonly {
+    readonly id: string;
+    readonly clientId: string;
+    readonly host: string;
+    readonly partitions: number;
+  }[];
+  readonly failures: readonly {
+    readonly topic: string;
+    readonly partition: number;
+    readonly offset: string;
+    readonly attempt: number;
+    readonly timestamp: number;
+    /** Null if the user may not read the topic. */
+    readonly reason: string | null;
+  }[];
+}
+
+/** GET /api/queues/:id/dead-letters: the newest 100. With `all=1`, also those that were sent again or skipped. */
+export interface DeadLetters {
+  readonly topic: string;
+  readonly letters: readonly {
+    readonly partition: number;
+    readonly offset: string;
+    readonly timestamp: number;
+    readonly deliveryCount: number | null;
+    readonly reason: string | null;
+    readonly content: string | null;
+    readonly key: string | null;
+    readonly value: string | null;
+    readonly valueBytes: number;
+    readonly isHandled: boolean;
+  }[];
+  readonly hasMore: boolean;
+  readonly unavailablePartitions: number;
+}
+
+/** POST /api/queues/:id/redrive */
+export interface RedriveRequest {
+  /** Default: all that were not sent before. */
+  readonly records?: readonly { readonly partition: number; readonly offset: string }[];
+}
+
+export interface RedriveResponse {
+  readonly sent: number;
+  readonly skippedCount: number;
+  readonly skipped: readonly { readonly partition: number; readonly offset: string; readonly reason: string }[];
+}

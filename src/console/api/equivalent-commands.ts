@@ -15,6 +15,7 @@ import type {
   Quota,
   QuotaEntity,
   ReassignRequest,
+  RedriveRequest,
   ResetOffsetsRequest,
   SkipRecordRequest,
 } from './api-types.ts';
@@ -78,6 +79,14 @@ export class EquivalentCommands {
       ['--offset', offset],
       '--execute',
     ]);
+  }
+
+  redrive(group: string, { records = [] }: RedriveRequest): string {
+    return this.#command(
+      'queues redrive',
+      group,
+      records.map(({ partition, offset }): Option => ['--id', `${partition}:${offset}`]),
+    );
   }
 
   deleteGroup(group: string): string {

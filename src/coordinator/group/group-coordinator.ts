@@ -52,6 +52,7 @@ import {
   describeConsumerGroup,
 } from './modern/consumer/describe.ts';
 import { consumerHeartbeat } from './modern/consumer/heartbeat.ts';
+import { ShareGroup } from './modern/share/share-group.ts';
 import {
   type DescribedStreamsGroup,
   describeStreamsGroup,
@@ -300,6 +301,13 @@ export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord>
    */
   progress(): GroupProgress[] {
     return this.shards().flatMap(({ phase, state }) => (phase === 'active' ? groupProgress(state.context) : []));
+  }
+
+  /** Like `progress`, for share groups. */
+  shareGroups(): ShareGroup[] {
+    return this.shards().flatMap(({ phase, state }) =>
+      phase === 'active' ? state.context.groups.ofType(ShareGroup) : [],
+    );
   }
 
   describeGroups(groupIds: readonly string[], apiVersion: number): Promise<DescribedGroup[]> {

@@ -7,8 +7,10 @@ export interface QueueCounts {
   /** -1 until the group has fetched for the first time. All counts are 0 until then. */
   readonly startOffset: Offset;
   readonly endOffset: Offset;
-  /** Includes offsets that nobody has looked at yet and that have no job, such as markers and delayed records. */
+  /** Includes offsets that nobody has looked at yet and that have no job, such as markers, unless the topic has delayed delivery. */
   readonly waiting: number;
+  /** False if `waiting` may include delayed records. */
+  readonly isWaitingExact: boolean;
   readonly inProgress: number;
   readonly paused: number;
   /** Records that wait for an earlier one with the same key. */
@@ -21,6 +23,8 @@ export interface QueueCounts {
   readonly dead: number;
   /** The first timestamp of the batch with the oldest unfinished record, or -1. */
   readonly oldestTimestamp: Timestamp;
+  /** The same for the oldest record that a member could get now. */
+  readonly oldestWaitingTimestamp: Timestamp;
   /** The latest failures, newest first. */
   readonly failures: readonly DeliveryFailure[];
   readonly deadLetterProblem: DeadLetterProblem | undefined;

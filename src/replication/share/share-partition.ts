@@ -25,6 +25,7 @@ import {
 } from './share-state-store.ts';
 import { RecordState } from './share-window.ts';
 import { errorForMember, isFencing, STATE_RETRY_MS } from './state-writer.ts';
+import { type UnreadCount, UnreadJobs } from './unread-jobs.ts';
 
 export interface SharePartitionDependencies {
   readonly clock: Clock;
@@ -56,6 +57,7 @@ export class SharePartition {
   readonly #stopListening: (() => void)[];
   #leaderEpoch: LeaderEpoch;
   #deliveries: Deliveries | undefined;
+  #unread: UnreadJobs | undefined;
   /** The stored state must be read before the next record goes out. */
   #isUnverified = true;
   #loading: Promise<ShareError | undefined> | undefined;
@@ -208,10 +210,10 @@ export class SharePartition {
     const endOffset = readableEndOffset(this.source.log, this.#settings());
     if (deliveries !== undefined) this.#passOverDeleted(deliveries);
     const count = (state: RecordState): number => window?.count(state) ?? 0;
-    return {
+    const available = count(RecordState.available);
+    const counts = {
       startOffset: window?.startOffset ?? NO_START_OFFSET,
       endOffset,
-      waiting: count(RecordState.available) + Math.max(0, endOffset - (window?.endOffset ?? endOffset)),
       inProgress: count(RecordState.acquired),
       paused: count(RecordState.paused),
       blocked: count(RecordState.blocked),
@@ -219,9 +221,31 @@ export class SharePartition {
       failedAttempts: deliveries?.history.failedAttempts ?? 0,
       dead: deliveries?.history.dead ?? 0,
       failures: [...(deliveries?.history.latest ?? [])],
-      deadLetterProblem: deliveries?.deadLetters.problem,
-      oldestTimestamp: window === undefined ? -1 : await firstTimestampAt(this.source, window.startOffset, endOffset),
     };
+    const timestampAt = (offset: Offset | undefined) =>
+      offset === undefined ? undefined : firstTimestampAt(this.source, offset, endOffset);
+    const [unread, oldest, oldestAvailable] = await Promise.all([
+      this.#countUnread(window?.endOffset ?? endOffset, endOffset),
+      timestampAt(window !== undefined && window.unfinishedCount > 0 ? window.startOffset : undefined),
+      timestampAt(window?.nextAvailable()?.firstOffset),
+    ]);
+    return {
+      ...counts,
+      waiting: available + unread.jobs,
+      isWaitingExact: unread.isExact,
+      oldestTimestamp: oldest ?? unread.timestamp,
+      oldestWaitingTimestamp: oldestAvailable ?? unread.timestamp,
+      deadLetterProblem: deliveries?.deadLetters?.problem,
+    };
+  }
+
+  async #countUnread(from: Offset, upTo: Offset): Promise<UnreadCount> {
+    if (from >= upTo) return { jobs: 0, isExact: true, timestamp: -1 };
+    if (!this.source.delaysDelivery) {
+      return { jobs: upTo - from, isExact: true, timestamp: await firstTimestampAt(this.source, from, upTo) };
+    }
+    this.#unread ??= new UnreadJobs(this.source, this.#dependencies.clock);
+    return this.#unread.count({ from, upTo, skipsAborted: this.#settings().isReadCommitted });
   }
 
   /** Forgets all locks. The next leader delivers those records again. */

@@ -28,7 +28,7 @@ export class SharePartitions {
 
   /** Returns an error unless this broker leads the partition. */
   open(groupId: string, topicId: Uuid, partition: number): SharePartition | ShareError {
-    const name = `${topicId}:${partition}:${groupId}`;
+    const name = nameOf(groupId, topicId, partition);
     const known = this.#loaded.get(name);
     if (known?.isClosed === false) return known;
     const { replicas, clock } = this.#dependencies;
@@ -48,9 +48,18 @@ export class SharePartitions {
   }
 
   /** Also works while the group has no members. */
-  describe(groupId: string, topicId: Uuid, partition: number): Promise<QueueCounts | ErrorCode> {
+  async describe(groupId: string, topicId: Uuid, partition: number): Promise<QueueCounts | ErrorCode> {
+    const name = nameOf(groupId, topicId, partition);
+    const wasLoaded = this.#loaded.has(name);
     const opened = this.open(groupId, topicId, partition);
-    return opened instanceof SharePartition ? opened.describe() : Promise.resolve(opened.errorCode);
+    if (!(opened instanceof SharePartition)) return opened.errorCode;
+    const counts = await opened.describe();
+    // Questions about groups that do not exist must not use up the limit. Others may have begun to wait for the same load.
+    if (!wasLoaded && (typeof counts === 'number' || counts.startOffset < 0) && opened.isIdle) {
+      if (this.#loaded.get(name) === opened) this.#loaded.delete(name);
+      opened.close();
+    }
+    return counts;
   }
 
   /** Call it before the listeners close, so that the end of their connections does not count as failed deliveries. */
@@ -68,4 +77,8 @@ export class SharePartitions {
       each.wasUsed = false;
     }
   }
+}
+
+function nameOf(groupId: string, topicId: Uuid, partition: number): string {
+  return `${topicId}:${partition}:${groupId}`;
 }

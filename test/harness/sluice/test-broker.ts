@@ -6,6 +6,7 @@ import type { Clock } from '../../../src/base/clock.ts';
 import type { FileSystem } from '../../../src/base/file-system.ts';
 import type { LogFields, Logger } from '../../../src/base/logger.ts';
 import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
+import type { BrokerServices } from '../../../src/broker/services.ts';
 import { loadBrokerConfig } from '../../../src/config/load-broker-config.ts';
 import type { Transport } from '../../../src/network/transport.ts';
 import { startNode } from '../../../src/node/node.ts';
@@ -29,6 +30,7 @@ export interface TestBrokerOptions {
   readonly transport?: Transport;
   /** Called for each option that the running broker reads, with its value. */
   readonly onRead?: OptionReadListener;
+  readonly onServices?: (services: BrokerServices) => void;
 }
 
 export interface TestBroker extends AsyncDisposable {
@@ -67,7 +69,10 @@ export async function startTestBroker(options: TestBrokerOptions = {}): Promise<
     const { fileSystem, clock, transport } = options;
     const replaced = { ...(fileSystem && { fileSystem }), ...(clock && { clock }), ...(transport && { transport }) };
     const read = options.onRead === undefined ? config : recordReads(config, options.onRead);
-    const broker = await startNode({ config: read }, { logger: collect(lines), ...replaced });
+    const broker = await startNode(
+      { config: read },
+      { logger: collect(lines), onServices: options.onServices, ...replaced },
+    );
     const { port } = broker.advertised[0]!;
     const ports = new Map(broker.advertised.map(({ listener, port: each }) => [listener, each]));
     const close = (): Promise<void> => broker.close().finally(removeData);

@@ -60,7 +60,7 @@ function addOffsetCommands(command: AddCommand): void {
 
   addTopicSelectionOption(
     addExecuteOption(
-      command('reset-offsets <group>', 'change the committed offsets of a group without members'),
+      command('reset-offsets <group>', 'change the offsets of a consumer group or share group without members'),
       'commit the new offsets',
     ),
   )

@@ -2,15 +2,15 @@
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { partitionName, type TopicPartition } from '../../../base/units.ts';
-import { Admin } from '../../../client/admin/admin.ts';
 import { availablePartitions, incompleteResult } from '../../../client/admin/availability.ts';
 import { fromCoordinator } from '../../../client/admin/coordinators.ts';
 import { compareTopicPartitions } from '../../../client/admin/groups.ts';
 import {
-  checkResettable,
   type OffsetTarget,
   type PlannedOffset,
   planOffsetReset,
+  type ResettableOffsets,
+  resettableOffsets,
 } from '../../../client/admin/reset-offsets.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
@@ -27,6 +27,9 @@ export interface ResetOffsetsOptions extends ClientOptions, ResetTargetOptions {
   readonly export: boolean;
 }
 
+const SHARE_MESSAGE =
+  'A reset makes a share group forget its attempts and its unwritten dead letters. It gets every job from the new offset on, also finished ones.';
+
 export async function resetOffsets(group: string, options: ResetOffsetsOptions): Promise<void> {
   const { json } = options;
   if (options.export && options.execute) {
@@ -38,10 +41,10 @@ export async function resetOffsets(group: string, options: ResetOffsetsOptions):
   }
   if (target.to === 'listed' && !options.allTopics) checkListedTopics(target.offsets, options.topic);
   await using cluster = await openCluster(options, 'sluice-groups');
-  const admin = new Admin(cluster);
-  const check = () => checkResettable(cluster, group);
-  await (options.execute ? check() : fromCoordinator(cluster, { kind: 'group', key: group }, check));
-  const committed = await admin.groupOffsets(group);
+  const read = () => resettableOffsets(cluster, group);
+  const offsets = await (options.execute ? read() : fromCoordinator(cluster, { kind: 'group', key: group }, read));
+  const { committed } = offsets;
+  if (offsets.isShare && !options.export && !json) printMessage(SHARE_MESSAGE);
   const selected = await partitionsToReset(cluster, committed, target, options);
   const partitions = await partitionsToPlan(cluster, selected, options);
   const changes = await planOffsetReset(cluster, partitions, { target, committed });
@@ -52,7 +55,7 @@ export async function resetOffsets(group: string, options: ResetOffsetsOptions):
   }
   if (options.export) {
     for (const { topic, partition, next } of changes) printLine(`${topic},${partition},${next}`);
-  } else if (options.execute) await commitOffsets(admin, group, changes, json);
+  } else if (options.execute) await commitOffsets(offsets, group, changes, json);
   else {
     printRows(changeRows(group, changes), { json, columns: COLUMNS });
     printMessage(PLAN_MESSAGE);
@@ -105,15 +108,12 @@ function changeRows(group: string, changes: readonly PlannedOffset[]) {
 }
 
 async function commitOffsets(
-  admin: Admin,
+  offsets: ResettableOffsets,
   group: string,
   changes: readonly PlannedOffset[],
   json: boolean,
 ): Promise<void> {
-  const outcomes = await admin.commitGroupOffsets(
-    group,
-    changes.map(({ topic, partition, next }) => ({ topic, partition, offset: BigInt(next) })),
-  );
+  const outcomes = await offsets.commit(changes);
   const failed = new Set(outcomes.filter(({ ok }) => !ok).map((each) => partitionName(each.topic, each.partition)));
   const committed = changes.filter(({ topic, partition }) => !failed.has(partitionName(topic, partition)));
   if (committed.length > 0 || json) printRows(changeRows(group, committed), { json, columns: COLUMNS });

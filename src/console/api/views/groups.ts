@@ -9,7 +9,12 @@ import { deletedLags } from '../../../client/admin/group-lag.ts';
 import { LagTimes } from '../../../client/admin/lag-times.ts';
 import { commitSkip, planSkip } from '../../../client/admin/next-record.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
-import { checkResettable, type OffsetTarget, planOffsetReset } from '../../../client/admin/reset-offsets.ts';
+import {
+  checkResettable,
+  type OffsetTarget,
+  planOffsetReset,
+  resettableOffsets,
+} from '../../../client/admin/reset-offsets.ts';
 import { type StuckPartition, stuckPartitionsOf } from '../../../client/admin/stuck-groups.ts';
 import { fields, flag, listOf as list, text, wholeNumber } from '../../../client/arguments.ts';
 import { explainStuck } from '../../../client/checks/group-checks.ts';
@@ -157,21 +162,19 @@ async function skipRecord({ params, body, cluster }: ApiRequest): Promise<Done> 
 
 const SELECTION = fields<ResetOffsetsRequest['topics'][number]>({ topic: text }, { partitions: list(wholeNumber(0)) });
 
-async function resetOffsets({ params, body, admin, cluster }: ApiRequest): Promise<OffsetReset[]> {
+async function resetOffsets({ params, body, cluster }: ApiRequest): Promise<OffsetReset[]> {
   const checks = { to: text, topics: list(SELECTION), dryRun: flag };
   const { to, topics, dryRun: isDryRun } = checkedBody<ResetOffsetsRequest>(body, checks, {});
   const target = parseTarget(to);
   const group = params['id']!;
-  await fromCoordinator(cluster, { kind: 'group', key: group }, () => checkResettable(cluster, group));
+  const { committed, commit } = await fromCoordinator(cluster, { kind: 'group', key: group }, () =>
+    resettableOffsets(cluster, group),
+  );
   const partitions = await selectedPartitions(cluster, topics);
   const { unavailable } = await availablePartitions(cluster, partitions);
   if (unavailable.length > 0) throw incompleteResult(unavailable);
-  const committed = await admin.groupOffsets(group);
   const planned = await planOffsetReset(cluster, partitions, { target, committed });
-  if (!isDryRun) {
-    const offsets = planned.map(({ topic, partition, next }) => ({ topic, partition, offset: BigInt(next) }));
-    allOrThrow(await admin.commitGroupOffsets(group, offsets));
-  }
+  if (!isDryRun) allOrThrow(await commit(planned));
   return planned.map(({ topic, partition, current, next }) => {
     return { topic, partition, from: current?.toString() ?? null, to: next.toString() };
   });

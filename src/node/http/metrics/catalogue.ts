@@ -17,6 +17,8 @@ const PARTITION = ['topic', 'partition'];
 const DIRECTORY = ['logdirectory'];
 const GROUP_TOPIC = ['consumergroup', 'topic'];
 const GROUP_PARTITION = ['consumergroup', 'topic', 'partition'];
+const QUEUE = ['sharegroup'];
+const QUEUE_PARTITION = ['sharegroup', 'topic', 'partition'];
 
 export const METRICS = {
   recordsIn: counter('kafka_server_brokertopicmetrics_messagesin_total', 'Records appended.', TOPIC),
@@ -248,5 +250,49 @@ export const METRICS = {
     'kafka_consumergroup_lag_seconds',
     'The age of the oldest record after the committed offset; 0 if there is none.',
     GROUP_PARTITION,
+  ),
+
+  queueWorkers: gauge('sluice_queue_workers', 'Members of a share group.', QUEUE),
+  queueUnmeasured: gauge(
+    'sluice_queue_unmeasured_partitions',
+    'Partitions that the metrics below lack: their leader or state is unavailable, the leader is Apache Kafka, or they are over the limit.',
+    QUEUE,
+  ),
+  queueWaiting: gauge(
+    'sluice_queue_waiting_jobs',
+    'Jobs that wait for a worker, or behind their key.',
+    QUEUE_PARTITION,
+  ),
+  queueInProgress: gauge('sluice_queue_in_progress_jobs', 'Jobs that a worker holds.', QUEUE_PARTITION),
+  queueRetrying: gauge(
+    'sluice_queue_retrying_jobs',
+    'Jobs that have failed, and pause before their next attempt.',
+    QUEUE_PARTITION,
+  ),
+  queueDelayed: gauge('sluice_queue_delayed_jobs', 'Jobs whose delivery time has not come.', QUEUE_PARTITION),
+  queueOldest: gauge(
+    'sluice_queue_oldest_job_age_seconds',
+    'The age of the oldest unfinished job; 0 if there is none.',
+    QUEUE_PARTITION,
+  ),
+  queueOldestWaiting: gauge(
+    'sluice_queue_oldest_waiting_job_age_seconds',
+    'The age of the oldest job that waits for a worker; 0 if there is none.',
+    QUEUE_PARTITION,
+  ),
+  queueFailedAttempts: counter(
+    'sluice_queue_failed_attempts_total',
+    'Releases, rejections and lost locks. A new leader starts at 0.',
+    QUEUE_PARTITION,
+  ),
+  queueGivenUp: counter(
+    'sluice_queue_dead_jobs_total',
+    'Jobs that have failed for good, with or without a dead letter. A new leader starts at 0.',
+    QUEUE_PARTITION,
+  ),
+  queueUnwritable: gauge(
+    'sluice_queue_unwritable_dead_letters',
+    'Dead letters that wait, because the last attempt to write them has failed.',
+    QUEUE_PARTITION,
   ),
 } as const satisfies Readonly<Record<string, Metric>>;

@@ -26,6 +26,7 @@ import type { BrokerStatus } from '../broker-status.ts';
 import { METRICS } from './catalogue.ts';
 import { clusterFamilies } from './cluster-metrics.ts';
 import { type GroupLag, GroupLags } from './group-lag.ts';
+import { QueueMetrics } from './queue-metrics.ts';
 import { quorumFamilies } from './quorum-metrics.ts';
 import { StorageMetrics } from './storage-metrics.ts';
 
@@ -49,6 +50,7 @@ class MetricsCollector {
   readonly #services: BrokerServices;
   readonly #status: BrokerStatus;
   readonly #lags: GroupLags;
+  readonly #queues: QueueMetrics;
   readonly #storage: StorageMetrics;
   readonly #eventLoopLoad = eventLoopLoad();
   readonly #unsubscribe: () => void;
@@ -58,6 +60,7 @@ class MetricsCollector {
     this.#services = services;
     this.#status = status;
     this.#lags = new GroupLags(services);
+    this.#queues = new QueueMetrics(services);
     this.#storage = new StorageMetrics(services);
     const { quorum } = services;
     this.#unsubscribe = quorum.subscribe(({ changedTopics }) => {
@@ -77,7 +80,7 @@ class MetricsCollector {
 
   /** Most samples are lazy: their values are read while the response is written. */
   async collect(): Promise<Iterable<Family>> {
-    const [lags, storage] = await Promise.all([this.#lags.read(), this.#storage.read()]);
+    const [lags, queues, storage] = await Promise.all([this.#lags.read(), this.#queues.read(), this.#storage.read()]);
     return [
       ...processFamilies(),
       ...this.#brokerFamilies(),
@@ -90,6 +93,7 @@ class MetricsCollector {
       ...this.#partitionFamilies(),
       this.#clientFamily(),
       ...groupFamilies(lags),
+      ...queues,
     ];
   }
 

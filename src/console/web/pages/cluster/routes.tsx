@@ -4,11 +4,15 @@ import { BrokersPage } from '../brokers/list.tsx';
 import { ClientsPage } from '../clients.tsx';
 import { GroupPage } from '../groups/detail.tsx';
 import { GroupsPage } from '../groups/list.tsx';
+import { QueuePage } from '../queues/detail.tsx';
+import { QueuesPage } from '../queues/list.tsx';
 
-/** Groups, clients and brokers. */
+/** Groups, queues, clients and brokers. */
 export const clusterRoutes: readonly Route[] = [
   { path: '/groups', navigation: 'Groups', page: GroupsPage, list: '/api/groups' },
   { path: '/groups/:id/:tab?', page: GroupPage },
+  { path: '/queues', navigation: 'Queues', page: QueuesPage },
+  { path: '/queues/:id/:tab?', page: QueuePage },
   { path: '/clients', navigation: 'Clients', page: ClientsPage },
   { path: '/brokers', navigation: 'Brokers', page: BrokersPage },
   { path: '/brokers/:id/:tab?', page: BrokerPage },

@@ -1,7 +1,7 @@
 import type { GroupDetails } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx';
-import { Empty, Loaded } from '../../components/messages.tsx';
+import { Empty, Loaded, Message } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
 import { type Fact, Facts, Figures, Page, Section, Tabs } from '../../components/page.tsx';
 import { Age, Link, Name } from '../../components/text.tsx';
@@ -72,6 +72,14 @@ function GroupOverview({ group }: { group: GroupDetails }) {
     <>
       <UnavailablePartitions count={partitionList.filter(({ unavailable }) => unavailable !== undefined).length} />
       <StuckPartitions group={group} />
+      {group.type === 'share' && (
+        <Message tone="quiet">
+          <p>
+            The lag of a share group includes finished jobs behind the first unfinished one, and a reset delivers them
+            again. <Link href={buildUrl(['queues', id])}>Show the queue</Link>
+          </p>
+        </Message>
+      )}
       <Figures
         figures={[
           {

@@ -1,0 +1,26 @@
+/** The counts of a share partition that this broker leads, for SluiceDescribeQueues and for metrics. */
+import { withTimeout } from '../../base/waiting.ts';
+import type { LeaderCounts, NamedSharePartition } from '../../protocol/apis/sluice-describe-queues.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { BrokerServices } from '../services.ts';
+
+export async function readLeaderCounts(
+  { replicas, quorum, sharePartitions, delayedDelivery, clock }: BrokerServices,
+  { groupId, topic, partition }: NamedSharePartition,
+  timeoutMs: number,
+): Promise<LeaderCounts | ErrorCode> {
+  const topicId = quorum.image().topics.byName.get(topic)?.id;
+  if (topicId === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  const source = replicas.find(topic, partition);
+  if (typeof source === 'number') return source;
+  const counts = await withTimeout(
+    clock,
+    timeoutMs,
+    sharePartitions.describe(groupId, topicId, partition),
+    () => ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  );
+  if (typeof counts === 'number') return counts;
+  const { count: delayed, nextDueMs = -1, problem: delayProblem = null } = delayedDelivery.waiting(source);
+  const deadLetterProblem = counts.deadLetterProblem?.message ?? null;
+  return { ...counts, failures: [...counts.failures], delayed, nextDueMs, delayProblem, deadLetterProblem };
+}

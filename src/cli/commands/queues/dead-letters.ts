@@ -1,0 +1,82 @@
+/** `sluice queues dead-letters` and `sluice queues redrive` */
+import { systemClock } from '../../../base/clock.ts';
+import { SluiceError } from '../../../base/errors.ts';
+import { formatCounted } from '../../../base/quantities.ts';
+import { visibleText } from '../../../base/visible-text.ts';
+import { listDeadLetters, MAX_LISTED_DEAD_LETTERS } from '../../../client/admin/dead-letters.ts';
+import { type DeadLetterPosition, redriveDeadLetters } from '../../../client/admin/redrive.ts';
+import type { ClientOptions } from '../../connection/connection-options.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
+import { reportUnavailable } from '../../output/outcomes.ts';
+import { printJson, printLine, printMessage, printRows } from '../../output/output.ts';
+import { formatSpan, shorten } from './cells.ts';
+
+export interface DeadLettersOptions extends ClientOptions {
+  readonly limit: string;
+  readonly all: boolean;
+  readonly topic?: string;
+}
+
+export interface RedriveOptions extends ClientOptions {
+  readonly id: readonly string[];
+  readonly topic?: string;
+}
+
+export async function printDeadLetters(group: string, options: DeadLettersOptions): Promise<void> {
+  const limit = wholeNumber('--limit', options.limit, 1);
+  if (limit > MAX_LISTED_DEAD_LETTERS) {
+    throw invalidArgument('--limit', options.limit, `give at most ${MAX_LISTED_DEAD_LETTERS}, or use sluice consume`);
+  }
+  await using cluster = await openCluster(options, 'sluice-queues');
+  const { all } = options;
+  const list = await listDeadLetters(cluster, group, { limit, all, topic: options.topic });
+  const letters = list.letters.map((letter) => ({ id: idOf(letter), ...letter }));
+  if (options.json) printJson(letters);
+  else if (letters.length > 0) {
+    const rows = letters.map(({ id, timestamp, deliveryCount, reason, key, value, content, isHandled }) => ({
+      id,
+      failed: `${formatSpan(systemClock.wallMs() - timestamp)} ago`,
+      attempts: deliveryCount,
+      handled: isHandled,
+      reason: shorten(reason),
+      key: shorten(key),
+      value: content === null || content === 'copied' ? shorten(value) : `(${content})`,
+    }));
+    const columns = ['id', 'failed', 'attempts', ...(all ? ['handled'] : []), 'reason', 'key', 'value'];
+    printRows(rows, { json: false, columns });
+  } else if (!list.hasMore && list.unavailable.length === 0) {
+    printMessage(visibleText(`${list.topic} has no dead letters of ${group}${all ? '' : ' to send again'}.`));
+  }
+  if (list.hasMore && !options.json)
+    printMessage(visibleText(`${list.topic} has older records. Raise --limit, or use sluice consume.`));
+  reportUnavailable(list.unavailable);
+}
+
+export async function redrive(group: string, options: RedriveOptions): Promise<void> {
+  const records = options.id.length === 0 ? undefined : options.id.map(parseId);
+  await using cluster = await openCluster(options, 'sluice-queues');
+  const result = await redriveDeadLetters(cluster, { group, topic: options.topic, records });
+  const { sent, skippedCount } = result;
+  const skipped = result.skipped.map((each) => ({ id: idOf(each), ...each }));
+  if (options.json) printJson({ queue: group, sent, skippedCount, skipped });
+  else {
+    printLine(`Sent ${formatCounted(sent, 'dead letter')} again.`);
+    if (skipped.length > 0) printRows(skipped, { json: false, columns: ['id', 'reason'] });
+  }
+  if (skippedCount === 0) return;
+  throw new SluiceError('INVALID_RECORD', `${formatCounted(skippedCount, 'dead letter')} could not be sent`, {
+    remedy: 'Remove the cause, and name each with --id. sluice queues dead-letters --all shows them.',
+  });
+}
+
+function idOf({ partition, offset }: DeadLetterPosition): string {
+  return `${partition}:${offset}`;
+}
+
+function parseId(text: string): DeadLetterPosition {
+  const [, partition, offset] = /^(\d{1,9}):(\d{1,15})$/.exec(text) ?? [];
+  if (offset === undefined)
+    throw invalidArgument('--id', text, 'give an ID from sluice queues dead-letters, such as 0:17');
+  return { partition: Number(partition), offset: Number(offset) };
+}

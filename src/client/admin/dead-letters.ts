@@ -1,0 +1,186 @@
+/** Counts and reads the dead letters of a share group. redrive.ts sends them again. */
+import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import { type DeadLetterContent, parseDeadLetter } from '../../records/dead-letter.ts';
+import type { RecordView } from '../../records/reader.ts';
+import { unlessAborted } from '../abort.ts';
+import type { Cluster } from '../cluster.ts';
+import { PartitionReader } from '../consumer/reader.ts';
+import { brokerError } from '../errors.ts';
+import { listOffsets } from '../list-offsets.ts';
+import { fromLeaders, incompleteResult, type UnavailablePartition } from './availability.ts';
+import { fromCoordinator } from './coordinators.ts';
+import { groupOffsets } from './groups.ts';
+import { deadLetterTopicOf } from './redrive.ts';
+import { RedriveProgress, redriveGroupOf } from './redrive-progress.ts';
+import type { CallSettings } from './topics.ts';
+
+export interface ListDeadLettersSettings extends CallSettings {
+  /** The topic of the dead letters. Default: the one that the group names. */
+  readonly topic?: string;
+  /** Default 100, at most 1000. */
+  readonly limit?: number;
+  /** Also those that `redriveDeadLetters` has dealt with. Default false. */
+  readonly all?: boolean;
+}
+
+export interface ListedDeadLetter {
+  /** Its place in the topic of the dead letters. */
+  readonly partition: number;
+  readonly offset: bigint;
+  readonly timestamp: Timestamp;
+  /** The place of the record that failed. */
+  readonly source: TopicPartition & { readonly offset: bigint };
+  readonly deliveryCount: number | null;
+  /** The worker's words, or else the broker's. */
+  readonly reason: string | null;
+  /** Whether it has a copy of the record, or why not. Apache Kafka does not say. */
+  readonly content: DeadLetterContent | null;
+  /** Key and value are the first 1000 bytes, read as UTF-8. */
+  readonly key: string | null;
+  readonly value: string | null;
+  readonly valueBytes: number;
+  /** Whether `redriveDeadLetters` has sent or skipped it. */
+  readonly isHandled: boolean;
+}
+
+export interface DeadLetterList {
+  readonly topic: string;
+  /** Newest first. */
+  readonly letters: readonly ListedDeadLetter[];
+  /** Whether older ones may exist. */
+  readonly hasMore: boolean;
+  /** Partitions of `topic` whose dead letters are missing. */
+  readonly unavailable: readonly UnavailablePartition[];
+}
+
+export const MAX_LISTED_DEAD_LETTERS = 1000;
+const DEFAULT_LIMIT = 100;
+const MAX_TEXT_BYTES = 1000;
+/** For each partition. Other groups may fill the same topic. */
+const MAX_SEARCHED_OFFSETS = 20_000;
+const MAX_PAGE_OFFSETS = 2000;
+
+interface Extent extends TopicPartition {
+  readonly start: Offset;
+  readonly end: Offset;
+  readonly progress: RedriveProgress;
+}
+
+/** The records of `topic` that `redriveDeadLetters` has not dealt with. Rejects if a partition is unavailable. */
+export async function countDeadLetters(cluster: Cluster, group: string, topic: string): Promise<number> {
+  const { results, unavailable } = await extentsOf(cluster, group, topic);
+  if (unavailable.length > 0) throw incompleteResult(unavailable);
+  return results.reduce((sum, { start, end, progress }) => sum + progress.countOthers(start, end), 0);
+}
+
+export function listDeadLetters(
+  cluster: Cluster,
+  group: string,
+  settings: ListDeadLettersSettings = {},
+): Promise<DeadLetterList> {
+  const { limit = DEFAULT_LIMIT, all = false, signal } = settings;
+  const list = async (): Promise<DeadLetterList> => {
+    const topic = settings.topic ?? (await deadLetterTopicOf(cluster, group, signal));
+    const extents = await extentsOf(cluster, group, topic);
+    const { results, unavailable } = await fromLeaders(cluster, extents.results, async (own, stop) => {
+      const search = { group, limit, all, signal: signal === undefined ? stop : AbortSignal.any([signal, stop]) };
+      const found = [];
+      for (const extent of own) found.push({ ...extent, ...(await readNewest(cluster, extent, search)) });
+      return found;
+    });
+    const letters = results.flatMap((each) => each.letters).sort((left, right) => right.timestamp - left.timestamp);
+    return {
+      topic,
+      letters: letters.slice(0, limit),
+      hasMore: letters.length > limit || results.some(({ hasMore }) => hasMore),
+      unavailable: [...extents.unavailable, ...unavailable],
+    };
+  };
+  return unlessAborted(list(), [signal]);
+}
+
+async function extentsOf(cluster: Cluster, group: string, topic: string) {
+  // `cluster.topic` would wait for a missing topic to appear.
+  const [found] = (await cluster.retrying(undefined, () => cluster.fetchMetadata([topic]))).topics;
+  if (found?.errorCode !== ErrorCode.NONE) {
+    throw brokerError(found?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${topic}`);
+  }
+  const key = redriveGroupOf(group);
+  const committed = await fromCoordinator(cluster, { kind: 'group', key }, (signal) =>
+    groupOffsets(cluster, key, { signal }),
+  );
+  const partitions = found.partitions.map(({ partitionIndex: partition }) => ({ topic, partition }));
+  return fromLeaders(cluster, partitions, async (own, signal): Promise<Extent[]> => {
+    const offsetsAt = (at: 'earliest' | 'latest') =>
+      listOffsets(
+        cluster,
+        own.map((each) => ({ ...each, at })),
+        { signal },
+      );
+    const [starts, ends] = await Promise.all([offsetsAt('earliest'), offsetsAt('latest')]);
+    return own.map(({ partition }, index) => {
+      const end = ends[index]!.offset;
+      // An offset beyond the end belongs to an earlier topic of this name.
+      const stored = committed.find(
+        (each) => each.topic === topic && each.partition === partition && each.offset <= end,
+      );
+      return { topic, partition, start: starts[index]!.offset, end, progress: new RedriveProgress(stored) };
+    });
+  });
+}
+
+interface Search {
+  readonly group: string;
+  readonly limit: number;
+  readonly all: boolean;
+  readonly signal: AbortSignal;
+}
+
+/** Reads pages of growing size from the end of the partition. */
+async function readNewest(cluster: Cluster, extent: Extent, { group, limit, all, signal }: Search) {
+  const { topic, partition, start, end, progress } = extent;
+  const first = all ? start : Math.max(start, progress.nextOffset);
+  const letters: ListedDeadLetter[] = [];
+  let before = end;
+  for (let size = limit; before > Math.max(first, end - MAX_SEARCHED_OFFSETS) && letters.length < limit; size *= 2) {
+    const [offset, until] = [Math.max(first, before - Math.min(size, MAX_PAGE_OFFSETS)), before];
+    await using reader = await PartitionReader.open(cluster, {
+      partitions: [{ topic, partition }],
+      from: { offset },
+      until: () => until,
+      isolation: 'read_uncommitted',
+      whenOutOfRange: 'earliest',
+      maxWaitMs: 0,
+      signal,
+    });
+    const page: ListedDeadLetter[] = [];
+    for await (const record of reader) {
+      if (all || !progress.has(record.offset)) page.push(...listed(record, group, extent));
+    }
+    letters.push(...page.reverse());
+    before = offset;
+  }
+  return { letters, hasMore: before > first };
+}
+
+function listed(record: RecordView, group: string, { partition, progress }: Extent): ListedDeadLetter[] {
+  const letter = parseDeadLetter(record.headers);
+  if (letter?.group !== group) return [];
+  const text = (bytes: Buffer | null) => bytes?.toString('utf8', 0, MAX_TEXT_BYTES) ?? null;
+  return [
+    {
+      partition,
+      offset: BigInt(record.offset),
+      timestamp: Number(record.timestamp),
+      source: { topic: letter.topic, partition: letter.partition, offset: BigInt(letter.offset) },
+      deliveryCount: letter.deliveryCount ?? null,
+      reason: (letter.reason || letter.message)?.slice(0, MAX_TEXT_BYTES) ?? null,
+      content: letter.content ?? null,
+      key: text(record.key),
+      value: text(record.value),
+      valueBytes: record.value?.length ?? 0,
+      isHandled: progress.has(record.offset),
+    },
+  ];
+}

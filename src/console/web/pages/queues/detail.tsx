@@ -1,0 +1,182 @@
+import type { QueueDetails } from '../../../api/api-types.ts';
+import { useResource } from '../../browser/resource.ts';
+import { Empty, Loaded, Message } from '../../components/messages.tsx';
+import { UnavailablePartitions } from '../../components/outage.tsx';
+import { type Figure, Figures, Page, Section, Tabs } from '../../components/page.tsx';
+import { type Column, Table } from '../../components/table.tsx';
+import { Age, Badge, Link, Name } from '../../components/text.tsx';
+import { formatCount, formatTime } from '../../model/format.ts';
+import { buildUrl, type Query } from '../../model/url.ts';
+import { visibleText } from '../../model/visible-text.ts';
+import { ConfigView } from '../config-view.tsx';
+import { countColumns, formatOldest, hasOnlyLag } from './columns.tsx';
+import { DeadLetterList, RedriveAll } from './dead-letters.tsx';
+
+type Failure = QueueDetails['failures'][number];
+type Partition = QueueDetails['partitionList'][number];
+type Worker = QueueDetails['workerList'][number];
+
+const TABS = [
+  ['', 'Overview'],
+  ['dead-letters', 'Dead letters'],
+  ['config', 'Configuration'],
+] as const;
+
+export function QueuePage({ params }: { params: Query }) {
+  const { id = '', tab = '' } = params;
+  const queue = useResource<QueueDetails>(buildUrl(['api', 'queues', id]));
+  return (
+    <Page
+      title={id}
+      parent={{ title: 'Queues', href: '/queues' }}
+      actions={queue.data && <RedriveAll queue={queue.data} />}
+    >
+      <Tabs
+        label="Queue"
+        tabs={TABS.map(([name, title]) => ({
+          title,
+          href: buildUrl(name === '' ? ['queues', id] : ['queues', id, name]),
+          isCurrent: name === tab,
+        }))}
+      />
+      <Loaded resource={queue}>{(details) => <TabContent queue={details} tab={tab} />}</Loaded>
+    </Page>
+  );
+}
+
+function TabContent({ queue, tab }: { queue: QueueDetails; tab: string }) {
+  switch (tab) {
+    case '':
+      return <QueueOverview queue={queue} />;
+    case 'dead-letters':
+      return <DeadLetterList id={queue.id} />;
+    case 'config':
+      return <ConfigView type="group" name={queue.id} />;
+    default:
+      return <Empty title="There is no such view" />;
+  }
+}
+
+const FAILURE_COLUMNS: readonly Column<Failure>[] = [
+  { id: 'time', title: 'Failed', width: '8rem', from: 'tablet', render: ({ timestamp }) => <Age time={timestamp} /> },
+  {
+    id: 'job',
+    title: 'Job',
+    width: '7rem',
+    render: ({ topic, partition, offset }) => (
+      <Link
+        href={buildUrl(['topics', topic, 'records'], {
+          partition: `${partition}`,
+          from: `offset:${offset}`,
+          record: `${partition}:${offset}`,
+        })}
+      >
+        {partition}-{offset}
+      </Link>
+    ),
+  },
+  { id: 'attempt', title: 'Attempt', width: '6rem', isNumber: true, from: 'tablet', render: ({ attempt }) => attempt },
+  {
+    id: 'reason',
+    title: 'Reason',
+    wraps: true,
+    render: ({ reason }) =>
+      reason ? (
+        <Name>{reason}</Name>
+      ) : (
+        <span class="quiet">{reason === null ? 'Needs the right to read the topic' : 'The worker gave none'}</span>
+      ),
+  },
+];
+
+const PARTITION_COLUMN: Column<Partition> = {
+  id: 'partition',
+  title: 'Partition',
+  render: ({ topic, partition, unavailable }) => (
+    <>
+      <Link href={buildUrl(['topics', topic])}>
+        <Name>{`${topic}-${partition}`}</Name>
+      </Link>{' '}
+      {unavailable !== null && <Badge tone="bad">{visibleText(unavailable)}</Badge>}
+    </>
+  ),
+};
+
+const WORKER_COLUMNS: readonly Column<Worker>[] = [
+  { id: 'client', title: 'Client', render: ({ clientId }) => <Name>{clientId}</Name> },
+  { id: 'host', title: 'Host', render: ({ host }) => <Name>{host}</Name> },
+  { id: 'id', title: 'Member', from: 'desktop', render: ({ id }) => <Name>{id}</Name> },
+  { id: 'partitions', title: 'Partitions', width: '7rem', isNumber: true, render: ({ partitions }) => partitions },
+];
+
+function QueueOverview({ queue }: { queue: QueueDetails }) {
+  const { id, failures, partitionList, workerList } = queue;
+  return (
+    <>
+      <UnavailablePartitions count={queue.unavailablePartitions} />
+      {queue.problems.map((problem) => (
+        <Message key={problem} tone="bad">
+          <p>{visibleText(problem)}</p>
+        </Message>
+      ))}
+      <Figures figures={figuresOf(queue)} />
+      {queue.notes.map((note) => (
+        <Message key={note} tone="quiet">
+          <p>{visibleText(note)}</p>
+        </Message>
+      ))}
+      {failures.length > 0 && (
+        <Section title="Latest failures">
+          <Table
+            label="Latest failures"
+            rows={failures}
+            columns={FAILURE_COLUMNS}
+            rowKey={({ topic, partition, offset, attempt }) => `${topic} ${partition} ${offset} ${attempt}`}
+          />
+        </Section>
+      )}
+      <Section title="Partitions" aside={<Link href={buildUrl(['groups', id])}>Reset or delete the group</Link>}>
+        <Table<Partition>
+          label="Partitions"
+          rows={partitionList}
+          columns={[PARTITION_COLUMN, ...countColumns(partitionList)]}
+          rowKey={({ topic, partition }) => `${topic} ${partition}`}
+        />
+      </Section>
+      <Section title="Workers">
+        {workerList.length === 0 ? (
+          <p class="quiet">No worker is running.</p>
+        ) : (
+          <Table label="Workers" rows={workerList} columns={WORKER_COLUMNS} rowKey={(worker) => worker.id} />
+        )}
+      </Section>
+    </>
+  );
+}
+
+function figuresOf(queue: QueueDetails): Figure[] {
+  const { blocked, dead, unwritten, failedAttempts, nextDueTimestamp } = queue;
+  const deadLetters: Figure = {
+    label: 'Dead',
+    value: formatCount(dead),
+    note: unwritten ? `${formatCount(unwritten)} more to be written` : 'Not sent again',
+    tone: dead ? 'warning' : undefined,
+  };
+  if (hasOnlyLag(queue)) return [{ label: 'Unfinished', value: formatCount(queue.unfinished) }, deadLetters];
+  return [
+    {
+      label: 'Waiting',
+      value: formatCount(queue.waiting),
+      note: blocked ? `${formatCount(blocked)} behind their key` : 'For a worker',
+    },
+    { label: 'In progress', value: formatCount(queue.inProgress), note: 'Held by workers' },
+    { label: 'Retrying', value: formatCount(queue.retrying), note: `Failed attempts: ${formatCount(failedAttempts)}` },
+    {
+      label: 'Delayed',
+      value: formatCount(queue.delayed),
+      note: nextDueTimestamp === null ? 'For later' : `Next: ${formatTime(nextDueTimestamp)}`,
+    },
+    deadLetters,
+    { label: 'Oldest', value: formatOldest(queue), note: 'Of the unfinished jobs' },
+  ];
+}

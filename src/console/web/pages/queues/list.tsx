@@ -1,0 +1,94 @@
+import type { QueueList, QueueSummary } from '../../../api/api-types.ts';
+import { location, setQuery } from '../../browser/location.ts';
+import { useResource } from '../../browser/resource.ts';
+import { SearchInput } from '../../components/controls.tsx';
+import { Empty, Loaded, Message } from '../../components/messages.tsx';
+import { Page, Toolbar } from '../../components/page.tsx';
+import { type Column, Table } from '../../components/table.tsx';
+import { Badge, Link, Name } from '../../components/text.tsx';
+import { formatCount, plural } from '../../model/format.ts';
+import { matchesFilter } from '../../model/rows.ts';
+import { buildUrl } from '../../model/url.ts';
+import { visibleText } from '../../model/visible-text.ts';
+import { countColumns, hasOnlyLag } from './columns.tsx';
+
+const NAME_COLUMN: Column<QueueSummary> = {
+  id: 'id',
+  title: 'Queue',
+  sortBy: ({ id }) => id,
+  render: ({ id, problems, unavailablePartitions }) => (
+    <>
+      <Link href={buildUrl(['queues', id])}>
+        <Name>{id}</Name>
+      </Link>{' '}
+      {problems.length > 0 && <Badge tone="bad">Problem</Badge>}
+      {unavailablePartitions > 0 && <Badge tone="bad">Incomplete</Badge>}
+    </>
+  ),
+};
+
+const LAST_COLUMNS: readonly Column<QueueSummary>[] = [
+  {
+    id: 'dead',
+    title: 'Dead',
+    width: '5.5rem',
+    isNumber: true,
+    sortBy: ({ dead }) => dead,
+    render: ({ id, dead }) =>
+      dead ? <Link href={buildUrl(['queues', id, 'dead-letters'])}>{formatCount(dead)}</Link> : formatCount(dead),
+  },
+  {
+    id: 'workers',
+    title: 'Workers',
+    width: '6rem',
+    isNumber: true,
+    from: 'tablet',
+    sortBy: ({ workers }) => workers,
+    render: ({ workers }) => formatCount(workers),
+  },
+];
+
+export function QueuesPage() {
+  const list = useResource<QueueList>('/api/queues');
+  return (
+    <Page title="Queues">
+      {list.data !== undefined && list.data.missing.length > 0 && (
+        <Message tone="bad">
+          <p>
+            The list is incomplete: {visibleText(list.data.missing[0]!)}. <Link href="/">Show the cause</Link>
+          </p>
+        </Message>
+      )}
+      <Loaded resource={list}>{({ queues }) => <Queues queues={queues} />}</Loaded>
+    </Page>
+  );
+}
+
+function Queues({ queues }: { queues: readonly QueueSummary[] }) {
+  const { filter = '' } = location.value.query;
+  const shown = queues.filter(({ id }) => matchesFilter(id, filter));
+  if (queues.length === 0) {
+    return (
+      <Empty title="There are no queues yet">
+        <p class="quiet">A queue is a share group. It appears when its first worker starts.</p>
+      </Empty>
+    );
+  }
+  const columns = [NAME_COLUMN, ...countColumns(queues), ...LAST_COLUMNS];
+  return (
+    <>
+      <Toolbar>
+        <SearchInput label="Filter by queue" value={filter} onInput={(value) => setQuery({ filter: value })} />
+        <span class="end quiet" role="status">
+          {plural(shown.length, 'queue')}
+        </span>
+      </Toolbar>
+      {shown.length === 0 ? (
+        <Empty title="No queue matches" />
+      ) : (
+        <Table<QueueSummary> label="Queues" rows={shown} columns={columns} rowKey={({ id }) => id} defaultSort="id" />
+      )}
+      {queues.some(hasOnlyLag) && <p class="quiet">Apache Kafka reports only how many jobs are unfinished.</p>}
+    </>
+  );
+}
