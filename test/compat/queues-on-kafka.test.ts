@@ -5,6 +5,7 @@ import { Client, type SluiceError } from '../../src/index.ts';
 import { QUEUE_BROKER_SETTINGS, QUEUE_SCENARIOS, until } from '../harness/clients/queue-scenarios.ts';
 import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';
 
 test('queues on Apache Kafka', { concurrency: 3 }, async (context) => {
@@ -23,6 +24,34 @@ test('queues on Apache Kafka', { concurrency: 3 }, async (context) => {
     }),
   );
   await Promise.all(scenarios);
+
+  await context.test('sluice queues shows what Kafka tells, and marks the rest', async () => {
+    await using client = new Client({ brokers });
+    const sluice = new SluiceCommand({ brokers });
+    const output = (line: string) => sluice.output(line.split(' '));
+    const described = () =>
+      client
+        .admin()
+        .describeQueue('watched')
+        .catch(() => undefined);
+    const queue = client.queue<string>('watched');
+    const stop = new AbortController();
+    const working = queue.process((job) => job.reject(), { signal: stop.signal });
+    await queue.add('bad');
+    await until('the job is dead', async () => (await described())?.dead === 1);
+    stop.abort();
+    await working;
+    assert.match(await output('queues dead-letters watched'), /^0:0 .*"bad"$/m);
+    assert.equal(await output('queues redrive watched'), 'Sent 1 dead letter again.\n');
+    await until('it waits again', async () => (await described())?.unfinished === 1);
+    const { stdout, stderr } = await sluice.run(['queues', 'list']);
+    assert.match(stdout, /^watched +1 +- +- +- +- +- +0 +- +0$/m);
+    assert.match(stderr, /Apache Kafka reports only/);
+    await output('groups reset-offsets watched --all-topics --to-latest --execute');
+    assert.equal((await described())?.partitions[0]?.startOffset, 2n);
+    await output('groups delete-offsets watched --topic watched --execute');
+    assert.deepEqual((await described())?.partitions, []);
+  });
 
   await context.test('options that need Sluice are errors that name them', async () => {
     await using client = new Client({ brokers });

@@ -130,7 +130,7 @@ describe('queues on three secured brokers', () => {
       const counts = { waiting: 1, blocked: 1, inProgress: 1, retrying: 1, delayed: 1, dead: 1, unwritten: 0 };
       await expectQueue(client, 'images', { ...counts, failedAttempts: 2, givenUp: 1, unfinished: 3, notes: [] });
       assert.match((await run('queues list')).stdout, /^images +1 +1 +1 +1 +1 +2 +1 +\d+ s +2$/m);
-      assert.match((await run('queues describe images')).stdout, /images-\d +\d +1 +.*no space[^\u001b]/);
+      assert.match((await run('queues describe images')).stdout, /images-\d +\d +1 +.*no space\P{Cc}+2J/u);
       assert.equal((await json<QueueDetails>('queues describe images')).workerList.length, 2);
       assert.equal((await json<unknown[]>('queues list')).length, 1);
       await using page = await openConsole({ bootstrapServers: address });
@@ -169,7 +169,7 @@ describe('queues on three secured brokers', () => {
           principal: 'User:viewer',
           host: '*',
           resourceType,
-          name: 'images',
+          resourceName: 'images',
           patternType: 'literal',
           operation,
           permission: 'allow',

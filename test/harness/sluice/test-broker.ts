@@ -66,13 +66,10 @@ export async function startTestBroker(options: TestBrokerOptions = {}): Promise<
     },
   });
   try {
-    const { fileSystem, clock, transport } = options;
+    const { fileSystem, clock, transport, onServices = () => undefined } = options;
     const replaced = { ...(fileSystem && { fileSystem }), ...(clock && { clock }), ...(transport && { transport }) };
     const read = options.onRead === undefined ? config : recordReads(config, options.onRead);
-    const broker = await startNode(
-      { config: read },
-      { logger: collect(lines), onServices: options.onServices, ...replaced },
-    );
+    const broker = await startNode({ config: read }, { logger: collect(lines), onServices, ...replaced });
     const { port } = broker.advertised[0]!;
     const ports = new Map(broker.advertised.map(({ listener, port: each }) => [listener, each]));
     const close = (): Promise<void> => broker.close().finally(removeData);

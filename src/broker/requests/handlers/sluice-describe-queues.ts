@@ -20,6 +20,7 @@ import { readLeaderCounts } from '../leader-counts.ts';
 import { onCluster, onGroup } from '../rights.ts';
 
 const MAX_TIMEOUT_MS = 10_000;
+const EMPTY = { groupPartitions: [], partitions: [] };
 
 /** The handler checks the group and the topic of each partition. */
 const RIGHTS = [
@@ -32,10 +33,11 @@ export const handleSluiceDescribeQueues = (services: BrokerServices) =>
     sluiceDescribeQueues,
     RIGHTS,
     async (request, { access }) => {
-      if (whyNoShareGroups(services) !== undefined) return { errorCode: ErrorCode.UNSUPPORTED_VERSION };
-      if (request.partitions.length > MAX_QUEUE_PARTITIONS) return { errorCode: ErrorCode.INVALID_REQUEST };
+      if (whyNoShareGroups(services) !== undefined) return { ...EMPTY, errorCode: ErrorCode.UNSUPPORTED_VERSION };
+      if (request.partitions.length > MAX_QUEUE_PARTITIONS) return { ...EMPTY, errorCode: ErrorCode.INVALID_REQUEST };
       const partitions = request.partitions.map((each) => describePartition(services, access, request, each));
       return {
+        ...EMPTY,
         partitions: await Promise.all(partitions),
         ...(request.groupId !== null && (await partitionsOfGroup(services, access, request.groupId))),
       };

@@ -100,7 +100,7 @@ function partitionFamilies(
 ): Family[] {
   const of = (metric: Metric, read: (counts: LeaderCounts) => number): Family =>
     family(metric, partitions, ({ groupId, topic, partition, counts }) => [[groupId, topic, partition], read(counts)]);
-  const age = (timestamp: number): number => (timestamp < 0 ? 0 : ageSeconds(timestamp, nowMs));
+  const age = (timestamp: number): number => (timestamp < 0 ? 0 : (ageSeconds(timestamp, nowMs) ?? 0));
   return [
     of(METRICS.queueWaiting, ({ waiting, blocked }) => waiting + blocked),
     of(METRICS.queueInProgress, ({ inProgress }) => inProgress),
