@@ -1,7 +1,6 @@
 /** Acknowledgements, and their form in requests. */
 import type { SluiceError } from '../../base/errors.ts';
 import type { Offset } from '../../base/units.ts';
-import type { RecordLock } from './record-lock.ts';
 
 export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const;
 export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeType];
@@ -18,16 +17,11 @@ export const UNATTEMPTED: Failure = { pauseMs: -1, reason: null };
 /** Called once: without an error if the broker has confirmed the acknowledgement. */
 export type OnAcknowledged = (error: SluiceError | undefined) => void;
 
-export interface Acknowledgement {
+export interface AcknowledgedRange {
   readonly firstOffset: Offset;
   readonly lastOffset: Offset;
   readonly type: AcknowledgeType;
   readonly failure: Failure | null;
-  /** After this time it is not sent any more. */
-  readonly expiresAtMs: number;
-  /** Undefined for offsets without a readable record. */
-  readonly lock: RecordLock | undefined;
-  readonly done: OnAcknowledged | undefined;
 }
 
 export interface AcknowledgementBatch {
@@ -39,7 +33,7 @@ export interface AcknowledgementBatch {
 }
 
 /** Sorts the acknowledgements, and joins equal neighbours into ranges. */
-export function toBatches(acknowledgements: Acknowledgement[]): AcknowledgementBatch[] {
+export function toBatches(acknowledgements: AcknowledgedRange[]): AcknowledgementBatch[] {
   acknowledgements.sort((left, right) => left.firstOffset - right.firstOffset);
   const batches: AcknowledgementBatch[] = [];
   let last: AcknowledgementBatch | undefined;

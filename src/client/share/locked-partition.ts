@@ -4,13 +4,21 @@ import { type Offset, partitionName } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import { brokerError } from '../errors.ts';
-import { type Acknowledgement, AcknowledgeType, type Failure, type OnAcknowledged } from './acknowledgements.ts';
-import type { RecordLock } from './record-lock.ts';
+import { type AcknowledgedRange, AcknowledgeType, type Failure, type OnAcknowledged } from './acknowledgements.ts';
+import type { LockOwner, RecordLock } from './record-lock.ts';
 
 export interface SharedPartition {
   readonly topic: string;
   readonly topicId: Uuid;
   readonly partition: number;
+}
+
+export interface Acknowledgement extends AcknowledgedRange {
+  /** After this time it is not sent any more. */
+  readonly expiresAtMs: number;
+  /** Undefined for offsets without a readable record. */
+  readonly lock: RecordLock | undefined;
+  readonly done: OnAcknowledged | undefined;
 }
 
 /** After these errors the broker has no locks in the partition. A new leader starts without any. */
@@ -28,7 +36,7 @@ const RENEWALS_DISABLED = /not enabled|share\.renew\.acknowledge\.enable/;
 /** With a reason of the greatest length in each, a request stays below a few megabytes. */
 const MAX_ACKNOWLEDGEMENTS_PER_REQUEST = 2000;
 
-export class LockedPartition implements SharedPartition {
+export class LockedPartition implements SharedPartition, LockOwner {
   readonly topic: string;
   readonly topicId: Uuid;
   readonly partition: number;

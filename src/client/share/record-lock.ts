@@ -1,12 +1,18 @@
 /** The lock that a broker has given this member on one record. */
 import { SluiceError } from '../../base/errors.ts';
-import { type Offset, partitionName } from '../../base/units.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import { MAX_REASON_LENGTH } from '../../protocol/apis/delivery-failure.ts';
 import { AcknowledgeType, type Failure, type OnAcknowledged, UNATTEMPTED } from './acknowledgements.ts';
-import type { LockedPartition } from './locked-partition.ts';
+
+/** The partition of a lock, at the broker that has given it. */
+export interface LockOwner extends TopicPartition {
+  readonly isOnSluice: boolean;
+  readonly locks: Map<Offset, RecordLock>;
+  acknowledge(lock: RecordLock, type: AcknowledgeType, failure: Failure | null, done: OnAcknowledged | undefined): void;
+}
 
 export class RecordLock {
-  readonly partition: LockedPartition;
+  readonly partition: LockOwner;
   readonly offset: Offset;
   readonly deliveryCount: number;
   /** Counted from the response, so the lock has surely ended at the broker by then. */
@@ -17,7 +23,7 @@ export class RecordLock {
   /** Created at the first access, because it costs more than all the rest of a short job. */
   #controller: AbortController | undefined;
 
-  constructor(partition: LockedPartition, offset: Offset, deliveryCount: number, expiresAtMs: number) {
+  constructor(partition: LockOwner, offset: Offset, deliveryCount: number, expiresAtMs: number) {
     this.partition = partition;
     this.offset = offset;
     this.deliveryCount = deliveryCount;

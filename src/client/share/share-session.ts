@@ -19,10 +19,10 @@ import type { ResponseBody } from '../api-types.ts';
 import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError, mayRetry } from '../errors.ts';
-import { type Acknowledgement, AcknowledgeType, toBatches } from './acknowledgements.ts';
+import { AcknowledgeType, toBatches } from './acknowledgements.ts';
 import type { Acquisition } from './acquired-records.ts';
 import { isSluice, requireShareGroups } from './broker-support.ts';
-import { LEADER_ERRORS, LockedPartition, type SharedPartition } from './locked-partition.ts';
+import { type Acknowledgement, LEADER_ERRORS, LockedPartition, type SharedPartition } from './locked-partition.ts';
 
 export interface SessionSettings {
   readonly groupId: string;
