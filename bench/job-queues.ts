@@ -6,8 +6,8 @@
  */
 import { parseArgs } from 'node:util';
 import { delayedJobsMebibytes } from './job-queues/delayed-jobs.ts';
-import { type QueueServer, SYSTEMS } from './job-queues/systems.ts';
-import { type Throughput, Workload } from './job-queues/workload.ts';
+import { SYSTEMS } from './job-queues/systems.ts';
+import { type QueueServer, type Throughput, Workload } from './job-queues/workload.ts';
 import { formatNumber, median, quantile, table, writeResults } from './results.ts';
 
 const { values: flags } = parseArgs({

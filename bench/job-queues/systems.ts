@@ -8,15 +8,7 @@ import { clientsDirectory, projectRoot } from '../../test/harness/system/paths.t
 import { runSuccessfully } from '../../test/harness/system/program.ts';
 import { type Product, startNodes } from '../broker/nodes.ts';
 import { type QueueBroker, type QueueSystem, rabbitMq, redis } from '../queue-brokers.ts';
-import { CONCURRENCY } from './workload.ts';
-
-export interface QueueServer {
-  readonly pids: readonly number[];
-  add(job: string): Promise<unknown>;
-  /** Starts the worker, which acknowledges each job after `handler`. */
-  process(handler: () => void): Promise<void>;
-  remove(): Promise<void>;
-}
+import { CONCURRENCY, type QueueServer } from './workload.ts';
 
 interface System {
   readonly label: string;

@@ -1,7 +1,6 @@
 /** Adds jobs to a queue and processes them, at full speed or one at a time. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { watchCpu } from '../process-usage.ts';
-import type { QueueServer } from './systems.ts';
 
 /** As JSON it has 200 B. */
 export const JOB: string = 'x'.repeat(198);
@@ -10,6 +9,14 @@ export const CONCURRENCY = 100;
 /** Adding pauses at this many unfinished jobs, so that the rate is that of the whole way. */
 const MAX_BACKLOG = 2000;
 const IDLE_MS = 5;
+
+export interface QueueServer {
+  readonly pids: readonly number[];
+  add(job: string): Promise<unknown>;
+  /** Starts the worker, which acknowledges each job after `handler`. */
+  process(handler: () => void): Promise<void>;
+  remove(): Promise<void>;
+}
 
 export interface Throughput {
   readonly jobsPerSecond: number;

@@ -432,8 +432,11 @@ test('a backup has the keys that compaction replaces while it runs', async (cont
 
   // The time for which tombstones stay ends during the next backup.
   await write('d', 'later');
-  const now = cluster.dependencies.clock.wallMs();
-  const onProgress = () => void context.mock.method(cluster.dependencies.clock, 'wallMs', () => now + 86_400_000);
+  let aheadMs = 0;
+  context.mock.method(cluster.dependencies.clock, 'wallMs', () => Date.now() + aheadMs);
+  const onProgress = () => {
+    aheadMs = 86_400_000;
+  };
   const { manifest, copiedBytes } = await createBackup(jobFor(cluster, directory, { onProgress }), {
     topics: [],
     full: false,

@@ -35,7 +35,10 @@ describe('declared rights', () => {
         const array: Field | undefined = items === undefined ? undefined : api.request.fields[items];
         assert.equal(array?.kind, items === undefined ? undefined : 'array', `${api.name}.${items}`);
         const fields: Fields | undefined = items === undefined ? api.request.fields : array?.element?.fields;
-        if (fields !== undefined) assert.ok(fields[name ?? 'name'] !== undefined, `${api.name}: ${name ?? 'name'}`);
+        const isNamedById =
+          resourceType === ResourceType.topic && name === undefined && fields?.['topicId'] !== undefined;
+        if (fields !== undefined && !isNamedById)
+          assert.ok(fields[name ?? 'name'] !== undefined, `${api.name}: ${name ?? 'name'}`);
       }
     }
   });
