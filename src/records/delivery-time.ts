@@ -14,7 +14,8 @@ const MAX_DELAY_DAYS = 366;
 /** In 1973. A lower number is a time in seconds, or a delay. */
 const MIN_TIME_MS = 1e11;
 const MAX_VALUE_BYTES = 40;
-const MILLISECONDS = /^\d{1,15}$/;
+const MAX_DIGITS = 15;
+const DIGIT_ZERO = 0x30;
 const TIME_WITH_ZONE = /[T ]\d\d:\d\d.*(?:Z|[+-]\d\d(?::?\d\d)?)$/i;
 
 /**
@@ -22,12 +23,6 @@ const TIME_WITH_ZONE = /[T ]\d\d:\d\d.*(?:Z|[+-]\d\d(?::?\d\d)?)$/i;
  * refuses it from clients.
  */
 export const COPIES_SEQUENCE = 0x534c4459;
-
-/** Parses decimal milliseconds since the epoch, or ISO 8601 with a zone. NaN for anything else. */
-export function parseDeliveryTime(text: string): Timestamp {
-  if (MILLISECONDS.test(text)) return Number(text);
-  return (TIME_WITH_ZONE.test(text) ? parseDate(text) : undefined) ?? Number.NaN;
-}
 
 /**
  * The delivery time of the cursor's record: undefined without the header, NaN if it is malformed. The last header counts.
@@ -41,9 +36,23 @@ export function deliveryTimeOf(cursor: RecordCursor): Timestamp | undefined {
   cursor.forEachHeader((keyAt, keyLength, valueAt, valueLength) => {
     if (keyLength !== HEADER_KEY.length || !isHeaderKeyAt(bytes, keyAt)) return;
     const fits = valueLength > 0 && valueLength <= MAX_VALUE_BYTES;
-    time = fits ? parseDeliveryTime(bytes.toString('latin1', valueAt, valueAt + valueLength)) : Number.NaN;
+    time = fits ? parseTime(bytes, valueAt, valueAt + valueLength) : Number.NaN;
   });
   return time;
+}
+
+/** Parses decimal milliseconds since the epoch, without making a string, or ISO 8601 with a zone. NaN for anything else. */
+function parseTime(bytes: Buffer, from: number, to: number): Timestamp {
+  let time = 0;
+  for (let at = from; at < to; at++) {
+    const digit = bytes[at]! - DIGIT_ZERO;
+    if (digit < 0 || digit > 9) {
+      const text = bytes.toString('latin1', from, to);
+      return (TIME_WITH_ZONE.test(text) ? parseDate(text) : undefined) ?? Number.NaN;
+    }
+    time = 10 * time + digit;
+  }
+  return to - from <= MAX_DIGITS ? time : Number.NaN;
 }
 
 /** For so few bytes, a loop is faster than a call of `Buffer.compare`. */

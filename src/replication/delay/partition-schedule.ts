@@ -29,7 +29,7 @@ export interface ScheduleDependencies {
 }
 
 /** Records that arrive or become due meanwhile share a read and a batch. */
-const MIN_PAUSE_MS = 5;
+const MIN_PAUSE_MS = 10;
 /** How often a follower reads its log, and how soon a leader notices that its clock has jumped. */
 const MAX_SLEEP_MS = 1000;
 /** For records that are due but cannot be copied yet, for example behind an open transaction. */

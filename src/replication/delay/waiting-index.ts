@@ -55,6 +55,9 @@ export class WaitingIndex {
   #stretches: Stretch[] = [];
   #position = 0;
   #stretchBytes = MIN_STRETCH_BYTES;
+  #firstDueMs: Timestamp = Infinity;
+  /** The start offset of the last `prune`; undefined if it has work to do in any case. */
+  #prunedFor: Offset | undefined;
 
   get progress(): DeliveryProgress {
     return this.#progress;
@@ -74,11 +77,9 @@ export class WaitingIndex {
     return this.#stretches.reduce((sum, { count }) => sum + count, 0);
   }
 
-  /** Infinity if no record waits. */
+  /** Infinity if no record waits. It may be too early until `prune` is called. */
   get firstDueMs(): Timestamp {
-    let first = Infinity;
-    for (const { firstDueMs } of this.#stretches) if (firstDueMs < first) first = firstDueMs;
-    return first;
+    return this.#firstDueMs;
   }
 
   /** Takes the next committed batch. */
@@ -89,25 +90,38 @@ export class WaitingIndex {
     forEachDelayed(bytes, at, ({ offset }, dueMs) => {
       stretch ??= this.#openStretch();
       stretch.add(offset, dueMs, endOffset);
+      if (dueMs < this.#firstDueMs) this.#firstDueMs = dueMs;
     });
     this.#position += batch.batchBytes(bytes, at);
     this.endOffset = endOffset;
   }
 
   addRound(round: Round): void {
-    this.#progress = withRound(this.#progress, round);
+    const progress = withRound(this.#progress, round);
+    if (progress !== this.#progress) this.#prunedFor = undefined;
+    this.#progress = progress;
   }
 
   /** Call `prune` before the next batch. */
   replace(index: number, stretch: Stretch): void {
     this.#stretches[index] = stretch;
+    this.#prunedFor = undefined;
   }
 
   /** Forgets the stretches whose records are all delivered or deleted. */
   prune(startOffset: Offset): void {
-    const waits = ({ count, lastOffset, lastDueMs }: Stretch): boolean =>
-      count > 0 && lastOffset >= startOffset && !isDelivered(this.#progress, lastOffset, lastDueMs);
-    if (!this.#stretches.every(waits)) this.#stretches = this.#stretches.filter(waits);
+    if (this.#prunedFor === startOffset) return;
+    this.#prunedFor = startOffset;
+    const stretches = this.#stretches;
+    let [kept, firstDueMs] = [0, Infinity];
+    for (const stretch of stretches) {
+      const { count, lastOffset, lastDueMs } = stretch;
+      if (count === 0 || lastOffset < startOffset || isDelivered(this.#progress, lastOffset, lastDueMs)) continue;
+      stretches[kept++] = stretch;
+      firstDueMs = Math.min(firstDueMs, stretch.firstDueMs);
+    }
+    stretches.length = kept;
+    this.#firstDueMs = firstDueMs;
     if (this.#stretches.length < MAX_STRETCHES / 4) this.#stretchBytes = MIN_STRETCH_BYTES;
   }
 
