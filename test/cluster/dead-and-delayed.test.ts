@@ -1,4 +1,4 @@
-/** Delayed jobs and dead letters on three secured brokers, while the leader of the queue is killed. */
+/** Delayed jobs and dead letters on three secured brokers, while leaders are killed, and next to Apache Kafka. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -6,7 +6,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../src/index.ts';
 import { parseDeadLetter } from '../../src/records/dead-letter.ts';
 import type { Cluster } from '../harness/cluster/cluster.ts';
+import { sluiceCommand } from '../harness/cluster/sluice-system.ts';
 import { startCluster } from '../harness/cluster/start-cluster.ts';
+import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
 
 const topic = 'jobs';
 const deadTopic = 'dlq.jobs';
@@ -85,8 +88,7 @@ test('delayed jobs come once and on time, and dead letters outlast their leader'
   );
 
   const dead = new Set<string>();
-  const reader = operator.consumer({ groupId: 'dead', from: 'earliest' });
-  reader.subscribe([deadTopic]);
+  const reader = operator.consumer({ groupId: 'dead', topics: [deadTopic], offsetReset: 'earliest' });
   for await (const { value, headers } of reader) {
     assert.equal(String(headers.find(({ key }) => key === 'trace')?.value), String(value));
     assert.ok([undefined, `failed ${value}`].includes(parseDeadLetter(headers)!.reason));
@@ -101,6 +103,49 @@ test('delayed jobs come once and on time, and dead letters outlast their leader'
   });
   await cluster.waitUntil('all jobs have succeeded', TIMEOUT_MS, async () => accepted.size === dueTimes.size);
   await Promise.all([...workers.map((worker) => worker.close()), ...working]);
+});
+
+test('Sluice and Apache Kafka write dead letters to each other, and both kinds are sent again', async (context) => {
+  if (requireToolchain(context, await kafkaClassPath()) === undefined) return;
+  const cluster = await startCluster({ system: 'kafka', settings: SETTINGS });
+  context.after(() => cluster.close());
+  const [kafka, sluice] = [cluster.brokers[0]!, cluster.brokers[2]!];
+  await sluice.stop();
+  sluice.command = sluiceCommand(sluice.environment);
+  await cluster.startBroker(sluice);
+  await using client = new Client({ brokers: cluster.bootstrap });
+  const admin = client.admin();
+  const configs = { 'errors.deadletterqueue.group.enable': 'true' };
+  await admin.createTopic({ name: topic, assignments: [[sluice.id], [kafka.id]] });
+  await admin.createTopic({ name: deadTopic, assignments: [[kafka.id], [sluice.id]], configs });
+  const set = { 'share.auto.offset.reset': 'earliest', 'errors.deadletterqueue.topic.name': deadTopic };
+  assert.ok((await admin.alterConfigs([{ type: 'group', name: topic, set }]))[0]!.ok);
+  await client.producer().sendAll([0, 1].map((partition) => ({ topic, partition, value: `job ${partition}` })));
+
+  await using worker = client.shareConsumer({ groupId: topic, topics: [topic] });
+  const receiveBoth = async (acknowledgement: 'accept' | 'reject'): Promise<string[]> => {
+    const values: string[] = [];
+    while (values.length < 2) {
+      for (const record of await worker.receive())
+        if (await record[acknowledgement]()) values.push(String(record.value));
+    }
+    return values.sort();
+  };
+  await receiveBoth('reject');
+  const letters: string[][] = [];
+  for await (const { partition, headers } of client.consumer({
+    groupId: 'dead',
+    topics: [deadTopic],
+    offsetReset: 'earliest',
+  })) {
+    letters[partition] = headers
+      .filter(({ key }) => key.startsWith('__dlq'))
+      .map(({ key, value }) => `${key}=${value}`);
+    if (letters[0] !== undefined && letters[1] !== undefined) break;
+  }
+  assert.deepEqual(letters[0], letters[1]!.with(1, '__dlq.errors.partition=0'));
+  assert.equal((await admin.redriveDeadLetters({ group: topic })).sent, 2);
+  assert.deepEqual(await receiveBoth('accept'), ['job 0', 'job 1']);
 });
 
 async function createQueue(cluster: Cluster, operator: Client): Promise<void> {

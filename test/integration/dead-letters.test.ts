@@ -220,7 +220,7 @@ describe('dead letters', { concurrency: true, timeout: 60_000 }, () => {
     await using queue = await openQueue('mixed');
     await queue.fail(['a']);
     const headers = headersOf((await untilLetters('dlq.mixed', 1))[0]!);
-    const variants = [
+    const variants: Record<string, string>[] = [
       {},
       { '__dlq.errors.group': 'other', '__dlq.errors.offset': '5' },
       { '__dlq.errors.topic': 'dlq.mixed' },
