@@ -113,6 +113,7 @@ test('Sluice and Apache Kafka write dead letters to each other, and both kinds a
   await sluice.stop();
   sluice.command = sluiceCommand(sluice.environment);
   await cluster.startBroker(sluice);
+  await cluster.waitUntilRegistered();
   await using client = new Client({ brokers: cluster.bootstrap });
   const admin = client.admin();
   const configs = { 'errors.deadletterqueue.group.enable': 'true' };
