@@ -16,7 +16,15 @@ const TIMEOUT_MS = 60_000;
 const WORKER = join(import.meta.dirname, 'workload', `queue-worker${import.meta.filename.slice(-3)}`);
 
 test('queues on three secured brokers', async (context) => {
-  const settings = { ...QUEUE_BROKER_SETTINGS, 'share.coordinator.state.topic.num.partitions': '3' };
+  const settings = {
+    ...QUEUE_BROKER_SETTINGS,
+    'share.coordinator.state.topic.num.partitions': '3',
+    // A partition that only a dead worker has waits for the end of its session.
+    'group.share.min.heartbeat.interval.ms': '500',
+    'group.share.heartbeat.interval.ms': '500',
+    'group.share.min.session.timeout.ms': '5000',
+    'group.share.session.timeout.ms': '5000',
+  };
   const cluster = await startCluster({ system: 'sluice', secured: true, settings });
   context.after(() => cluster.close());
   const until = (what: string, isMet: () => boolean) => cluster.waitUntil(what, TIMEOUT_MS, async () => isMet());

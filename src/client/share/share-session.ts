@@ -63,6 +63,8 @@ const MAX_EPOCH = 2 ** 31 - 1;
 const MAX_REFUSED_EPOCHS = 8;
 /** How long an acknowledgement can wait behind a fetch on Apache Kafka. */
 const BRIEF_WAIT_MS = 20;
+/** A broker that is this late with a fetch may hang. */
+const OVERDUE_MS = 1000;
 /** Until a response contains the duration of the group. */
 const DEFAULT_LOCK_MS = 30_000;
 
@@ -83,6 +85,7 @@ export class ShareSession {
   #requestsInFlight = 0;
   #isOnSluice = false;
   #isFetching = false;
+  #fetchOverdueAtMs = Infinity;
   #isOpen = false;
   #isClosed = false;
   #nextEpoch = OPEN;
@@ -141,6 +144,12 @@ export class ShareSession {
   /** Gives up locks that have ended. With `renews` it renews those that are past a third of their time. */
   checkLocks(nowMs: number, renews: boolean): void {
     this.#checkConnection();
+    if (this.#isFetching && nowMs > this.#fetchOverdueAtMs) {
+      // Other brokers must not wait for this one, and may lead its partitions by now.
+      this.expectedRecords = 0;
+      this.#host.onUnreachable();
+      this.#host.wakeUp();
+    }
     const renewBeforeMs = renews ? nowMs + (this.lockMs * 2) / 3 : -Infinity;
     for (const partition of this.partitions.values()) partition.checkLocks(nowMs, renewBeforeMs);
   }
@@ -244,6 +253,7 @@ export class ShareSession {
       const timeoutMs = this.#cluster.options.connection.requestTimeoutMs + maxWaitMs;
       const body = this.#fetchBody(request, maxRecords, maxWaitMs);
       this.#isFetching = true;
+      this.#fetchOverdueAtMs = this.#cluster.dependencies.clock.monotonicMs() + maxWaitMs + OVERDUE_MS;
       this.expectedRecords = this.hasBacklog ? maxRecords : 0;
       let response: FetchResponse;
       try {
