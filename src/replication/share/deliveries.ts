@@ -46,6 +46,8 @@ const EXPIRED: Failure = {
 };
 const DISCONNECTED: Failure = { kind: 'unacknowledged', reason: 'The worker disconnected while it held the record.' };
 const CLOSED: Failure = { kind: 'returned', reason: 'The worker closed while it held the record.', pauseMs: 0 };
+/** A pause ends by the wall clock, which can jump past its end while a timer runs. */
+const MAX_TIMER_MS = 10_000;
 const NEVER = Number.POSITIVE_INFINITY;
 
 export class Deliveries {
@@ -206,9 +208,10 @@ export class Deliveries {
   #runTimerBy(monotonicMs: number): void {
     if (monotonicMs >= this.#timerMs) return;
     const { clock } = this.#dependencies;
+    const nowMs = clock.monotonicMs();
     this.#timer?.cancel();
-    this.#timerMs = monotonicMs;
-    const delayMs = Math.max(1, Math.ceil(monotonicMs - clock.monotonicMs()));
+    this.#timerMs = Math.min(monotonicMs, nowMs + MAX_TIMER_MS);
+    const delayMs = Math.max(1, Math.ceil(this.#timerMs - nowMs));
     this.#timer = clock.after(delayMs, this.#expire, { keepsProcessAlive: false });
   }
 

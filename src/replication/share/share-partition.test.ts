@@ -234,6 +234,17 @@ describe('pauses', () => {
       await assertPause(queue, 999);
     }));
 
+  it('end soon after a clock that was behind is set right', () =>
+    withQueue({ retryBackoffMs: 1000 }, async (queue) => {
+      queue.add(['job']);
+      await queue.acknowledge('a', await queue.fetch('a'), release);
+      queue.clock.jumpWall(-3_600_000);
+      await queue.advance(2000);
+      queue.clock.jumpWall(3_600_000);
+      await queue.advance(10_000);
+      assert.equal((await queue.fetch('a')).length, 1);
+    }));
+
   it('do not use up locks, and stop fresh records only at their own limit', () =>
     withQueue({ retryBackoffMs: 1000, maxRecordLocks: 1000 }, async (queue) => {
       for (let batch = 0; batch < 13; batch++) queue.add(values(1000));
