@@ -20,6 +20,8 @@ import { type ClusterSetup, startCluster } from '../harness/cluster/start-cluste
 import { insideSandbox, runInSandbox, sandboxPrefix } from '../harness/system/sandbox.ts';
 import { describeAnomalies } from './checker/anomalies.ts';
 import { type RoundsReport, runRounds } from './faults/rounds.ts';
+import { ChaosQueues } from './queue/chaos-queues.ts';
+import { QUEUE_WORKLOAD_SETTINGS } from './queue/queue-workload.ts';
 import { RecreatedTopic } from './workload/recreated-topic.ts';
 import { type RunReport, startWorkload } from './workload/workload.ts';
 
@@ -70,6 +72,11 @@ function setupOption({ setup }: ChaosOptions): string {
   return `--system ${setup.system}${setup.secured === true ? ' --layout secured' : ''}`;
 }
 
+/** The queues need what only Sluice has. */
+function hasQueues({ setup }: ChaosOptions): boolean {
+  return 'layout' in setup;
+}
+
 function log(text: string): void {
   console.log(`${new Date().toISOString().slice(11, 23)} ${text}`);
 }
@@ -78,7 +85,8 @@ async function run(options: ChaosOptions): Promise<boolean> {
   log(`chaos: --seed ${options.seed} --minutes ${options.minutes} ${setupOption(options)}`);
   if (!insideSandbox()) log('no namespaces on this machine: no network or disk-full faults');
   const { setup, brokers } = options;
-  const cluster = await startCluster({ ...setup, brokers, diskBytes: DISK_BYTES, faultyMachines: true });
+  const settings = hasQueues(options) ? QUEUE_WORKLOAD_SETTINGS : {};
+  const cluster = await startCluster({ ...setup, brokers, settings, diskBytes: DISK_BYTES, faultyMachines: true });
   let passed = false;
   try {
     await cluster.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
@@ -96,10 +104,13 @@ async function runOn(cluster: Cluster, options: ChaosOptions): Promise<boolean> 
   try {
     await workload.waitForProducers(60_000);
     const recreated = new RecreatedTopic(cluster);
+    const queues = hasQueues(options) ? new ChaosQueues(cluster, seed) : undefined;
+    await queues?.start(workload.recorder);
     const rounds = await runRounds({ cluster, workload, seed, minutes, namePatterns: only, log });
     log('stopping the clients');
     await recreated.finish();
-    return summarize(options, { rounds, recreated, run: await workload.finish() });
+    await queues?.finish(file);
+    return summarize(options, { rounds, recreated, queues, run: await workload.finish() });
   } catch (error) {
     await workload.kill();
     log(`FAILED, --seed ${seed}: ${(error as Error).stack}`);
@@ -111,12 +122,13 @@ async function runOn(cluster: Cluster, options: ChaosOptions): Promise<boolean> 
 interface Reports {
   readonly rounds: RoundsReport;
   readonly recreated: RecreatedTopic;
+  readonly queues: ChaosQueues | undefined;
   readonly run: RunReport;
 }
 
-function summarize(options: ChaosOptions, { rounds, recreated, run }: Reports): boolean {
+function summarize(options: ChaosOptions, { rounds, recreated, queues, run }: Reports): boolean {
   const { check, progress } = run;
-  const problems = [...run.problems, ...recreated.problems];
+  const problems = [...run.problems, ...recreated.problems, ...(queues?.problems ?? [])];
   const injected = [...rounds.faults.values()].reduce((sum, count) => sum + count, 0);
   const lines = [
     `seed ${options.seed}, ${options.minutes} minutes, ${setupOption(options)}, history in ${run.file}`,
@@ -126,6 +138,7 @@ function summarize(options: ChaosOptions, { rounds, recreated, run }: Reports): 
     `${check.transactions} transactions, of which ${check.committed} committed`,
     `${check.read} records read`,
     `${recreated.deletions} times a topic was deleted and created again, ${recreated.checked} records read from it`,
+    ...(queues?.summaries ?? []),
     ...[...progress.notes]
       .filter(([note]) => /failed: |client hung/.test(note))
       .map(([note, count]) => `  ${count} × ${note}`),

@@ -27,6 +27,7 @@ const CLIENT_RIGHTS = [
 /** Resolves when all nodes run, the topics exist and the clients work. */
 export async function startCluster(run: ClusterRun): Promise<void> {
   await createCluster(run);
+  await run.queue?.start();
   run.startWorkload();
 }
 

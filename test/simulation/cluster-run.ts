@@ -14,6 +14,7 @@ import { electLeaders } from '../../src/protocol/apis/elect-leaders.ts';
 import { describeAnomalies } from '../cluster/checker/anomalies.ts';
 import { checkHistory } from '../cluster/checker/checker.ts';
 import { ClusterInvariants, InvariantViolation, type IsrExpansion } from './cluster-invariants.ts';
+import { ClusterQueue } from './cluster-queue.ts';
 import { ClusterWorkload } from './cluster-workload.ts';
 import { ClusterWorld, type WorldOptions } from './cluster-world.ts';
 import { batchesBetween } from './committed-log.ts';
@@ -37,6 +38,7 @@ export class ClusterRun {
   readonly world: ClusterWorld;
   readonly invariants: ClusterInvariants;
   readonly workload: ClusterWorkload;
+  readonly queue: ClusterQueue | undefined;
   /** The client of the operator. */
   readonly operator: Cluster;
   readonly admin: Admin;
@@ -80,6 +82,7 @@ export class ClusterRun {
     this.operator = this.world.client('op', USERS.operator);
     this.#returningDisks = new ReturningDisks(this.world);
     this.admin = new Admin(this.operator);
+    this.queue = options.hasQueue === true ? new ClusterQueue(this) : undefined;
     this.#supervision = this.world.randomFor('supervision');
     this.world.onServices = (host, services) => this.invariants.watch(host, services);
     this.world.afterEvent = () => this.#afterEvent();
@@ -99,6 +102,7 @@ export class ClusterRun {
     const { world } = this;
     this.#nodeInvariants.check();
     this.invariants.check(world.hosts);
+    this.queue?.observe();
     const pendingAction = this.#pendingAction;
     this.#pendingAction = undefined;
     pendingAction?.();
@@ -407,6 +411,7 @@ export class ClusterRun {
     }
     await this.expectRecovery();
     world.trace.note('--', 'recovered');
+    await this.queue?.finish();
     const before = workload.acknowledged;
     const lines = workload.history.length;
     for (let index = 0; index < 10; index++) workload.produce();

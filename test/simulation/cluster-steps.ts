@@ -393,8 +393,10 @@ export function isFault(kind: StepKind): boolean {
 /** Runs a step and then some simulated time. */
 export async function runClusterStep(run: ClusterRun, { kind, seed }: ClusterStep): Promise<void> {
   const random = seededRandom(seed);
+  run.queue?.stir();
   if (isOperatorKind(kind)) {
     await run.expectCalm();
+    run.queue?.stir();
     if (await OPERATOR_ACTIONS[kind](run, random)) run.faults++;
     return;
   }

@@ -11,6 +11,7 @@ import { Cluster } from '../../src/client/cluster.ts';
 import { connect } from '../../src/network/channel.ts';
 import { forgetAllCopyBuffers } from '../../src/network/copy-buffers.ts';
 import { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
+import { type KillableClient, QUEUE_WORKLOAD_SETTINGS } from '../cluster/queue/queue-workload.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { SimulatedHost } from './host.ts';
 import { microtasks } from './microtasks.ts';
@@ -49,6 +50,8 @@ export type WorldOptions = ClusterSetup & {
   /** Dedicated controllers come on top. Ignored for a single node. */
   readonly brokers: number;
   readonly config?: Properties;
+  /** Whether the clients also use a queue. */
+  readonly hasQueue?: boolean | undefined;
   readonly print?: ((line: string) => void) | undefined;
 };
 
@@ -80,7 +83,7 @@ export class ClusterWorld {
   constructor(options: WorldOptions) {
     this.seed = options.seed;
     this.layout = 'layout' in options ? options.layout : { ...PLAIN_LAYOUT, nodes: QUORUM_KINDS[options.quorum] };
-    this.#config = options.config ?? {};
+    this.#config = { ...(options.hasQueue === true ? QUEUE_WORKLOAD_SETTINGS : {}), ...options.config };
     forgetAllCopyBuffers();
     this.trace = new Trace({ clock: this.clock, print: options.print });
     this.network = new SimulatedNetwork({
@@ -168,6 +171,10 @@ export class ClusterWorld {
 
   /** Creates a client on a host without faults. `user` matters if the cluster is secured. */
   client(name: string, user: string = USERS.client): Cluster {
+    return this.killableClient(name, user).cluster;
+  }
+
+  killableClient(name: string, user: string = USERS.client): KillableClient {
     const process = new SimulatedProcess(name, this.clock);
     const transport = this.network.transportOf(process);
     const { clock } = process;
@@ -185,7 +192,11 @@ export class ClusterWorld {
       { clock, random: this.randomFor(name), connect: (options) => connect(options, { clock, transport }) },
     );
     this.#clients.push(cluster);
-    return cluster;
+    const kill = (): void => {
+      process.kill();
+      this.network.kill(process);
+    };
+    return { cluster, kill };
   }
 
   /** Runs all events that are due at the current simulated time. */

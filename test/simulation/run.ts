@@ -5,7 +5,7 @@
  *
  * Runs COUNT seeds from N on with M steps each. A cluster draws its layout from the seed. --layout VALUE,... narrows the choice,
  * and --quorum one-voter | raft | zookeeper | migrating takes a plain layout without operator actions.
- * --only KIND,... takes only these kinds of steps.
+ * --only KIND,... takes only these kinds of steps. --queue adds a queue with its workers.
  * --trace prints every event, --shorten looks for fewer steps with the same failure. --log FILE adds a line for each seed to
  * a file, also for those that fail. The next run with this file continues after its last seed.
  */
@@ -34,6 +34,7 @@ const { values, positionals } = parseArgs({
     layout: { type: 'string' },
     only: { type: 'string' },
     log: { type: 'string' },
+    queue: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
     shorten: { type: 'boolean', default: false },
   },
@@ -53,13 +54,15 @@ const kinds = values.only?.split(',').map((name) => {
     throw new Error(`--only ${name}: must be one of ${[...new Set(KINDS_WITH_OPERATOR)].join(', ')}`);
   return kind;
 });
-const historyOf = (seed: number) =>
-  randomClusterHistory(
+const historyOf = (seed: number) => ({
+  hasQueue: values.queue,
+  ...randomClusterHistory(
     seed,
     values.steps === undefined ? stepCount(seed) : Number(values.steps),
     clusterOf(seed),
     kinds,
-  );
+  ),
+});
 
 const first = Number(values.seed);
 const last = first + Number(values.seeds) - 1;
@@ -86,11 +89,12 @@ async function logClusters(file: string): Promise<string> {
   for (let seed = nextSeed(file); seed <= last; seed++) {
     const cluster = clusterOf(seed);
     const before = process.cpuUsage();
-    const { failure, faults, acknowledged, events } = await runClusterHistory(historyOf(seed));
+    const { failure, faults, acknowledged, events, queue } = await runClusterHistory(historyOf(seed));
     const { user, system } = process.cpuUsage(before);
     const outcome = failure === undefined ? 'ok' : `FAILED ${JSON.stringify(failure.stack)}`;
     if (failure !== undefined) failures++;
-    const numbers = `${faults} faults, ${acknowledged} records, ${events} events, ${Math.round((user + system) / 1000)} ms`;
+    const jobs = queue === undefined ? '' : `${queue.jobs} jobs, ${queue.staleDeliveries} stale deliveries, `;
+    const numbers = `${faults} faults, ${acknowledged} records, ${jobs}${events} events, ${Math.round((user + system) / 1000)} ms`;
     appendFileSync(file, `seed ${seed} ${clusterOption(cluster)}, ${numbers}: ${outcome}\n`);
   }
   if (failures > 0) process.exitCode = 1;

@@ -1,6 +1,7 @@
 /** Simulates clusters with random steps from a seed, and shortens the list of steps that leads to a failure. */
 import { messageOf } from '../../src/base/errors.ts';
 import { seededRandom } from '../../src/base/random.ts';
+import type { QueueReport } from '../cluster/queue/queue-checker.ts';
 import { formatLayout, type Layout } from '../harness/cluster/layouts.ts';
 import { startCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';
@@ -10,6 +11,7 @@ import type { ClusterSetup, QuorumKind } from './cluster-world.ts';
 export type ClusterHistory = ClusterSetup & {
   readonly seed: number;
   readonly steps: readonly ClusterStep[];
+  readonly hasQueue?: boolean;
 };
 
 export interface ClusterOutcome {
@@ -23,6 +25,8 @@ export interface ClusterOutcome {
   readonly acknowledged: number;
   readonly simulatedMs: number;
   readonly digest: string;
+  /** Undefined without a queue, or if the run failed before its end. */
+  readonly queue: QueueReport | undefined;
 }
 
 /** The number of attempts to shorten a failing history. */
@@ -81,6 +85,7 @@ export async function runClusterHistory(
     acknowledged: workload.acknowledged,
     simulatedMs: world.clock.monotonicMs(),
     digest: world.trace.digest,
+    queue: run.queue?.report,
   };
 }
 
@@ -112,14 +117,18 @@ export function clusterOption(cluster: QuorumKind | Layout): string {
 }
 
 /** Simulates a seed. If it fails, the error contains the command that replays it. */
-export async function simulateCluster(seed: number, cluster: QuorumKind | Layout): Promise<ClusterOutcome> {
+export async function simulateCluster(
+  seed: number,
+  cluster: QuorumKind | Layout,
+  { hasQueue = false } = {},
+): Promise<ClusterOutcome> {
   const steps = stepCount(seed);
   const history = randomClusterHistory(seed, steps, cluster);
-  const outcome = await runClusterHistory(history);
+  const outcome = await runClusterHistory({ ...history, hasQueue });
   if (outcome.failure === undefined) return outcome;
   const lines = [
     `cluster seed ${seed} fails at step ${outcome.step} of ${steps}: ${outcome.failure.message}`,
-    `replay it with: npm run simulate -- cluster ${clusterOption(cluster)} --seed ${seed} --trace`,
+    `replay it with: npm run simulate -- cluster ${clusterOption(cluster)} --seed ${seed}${hasQueue ? ' --queue' : ''} --trace`,
     outcome.failure.stack ?? '',
   ];
   throw new Error(lines.join('\n'), { cause: outcome.failure });
