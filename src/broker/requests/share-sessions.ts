@@ -14,7 +14,9 @@ import type { SharePartition } from '../../replication/share/share-partition.ts'
 
 export const OPENING_EPOCH = 0;
 export const CLOSING_EPOCH = -1;
-export const MAX_SESSION_PARTITIONS = 10_000;
+const MAX_SESSION_PARTITIONS = 10_000;
+/** In all sessions together. They need not exist, and each takes about 200 bytes. */
+const MAX_PARTITIONS = 500_000;
 const MAX_EPOCH = 2 ** 31 - 1;
 
 export interface SessionPartition {
@@ -41,15 +43,6 @@ export class ShareSession {
     this.memberId = memberId;
     this.siblings = siblings;
   }
-
-  /** Returns false if the session is full. */
-  add(topicId: Uuid, partition: number): boolean {
-    const key = partitionKey(topicId, partition);
-    if (this.partitions.has(key)) return true;
-    if (this.partitions.size >= MAX_SESSION_PARTITIONS) return false;
-    this.partitions.set(key, { topicId, partition, shared: undefined, mustReport: true });
-    return true;
-  }
 }
 
 export function partitionKey(topicId: Uuid, partition: number): string {
@@ -63,6 +56,7 @@ export class ShareSessions {
   readonly deadlines: Deadlines;
   readonly #maxSessions: () => number;
   readonly #sessions = new Map<string, ShareSession>();
+  #partitionCount = 0;
 
   constructor({ maxSessions, clock }: { readonly maxSessions: () => number; readonly clock: Clock }) {
     this.#maxSessions = maxSessions;
@@ -108,6 +102,26 @@ export class ShareSessions {
     return session;
   }
 
+  /** Returns an error if there is no room for the partition. */
+  add({ partitions }: ShareSession, topicId: Uuid, partition: number): ShareError | undefined {
+    const key = partitionKey(topicId, partition);
+    if (partitions.has(key)) return undefined;
+    if (partitions.size >= MAX_SESSION_PARTITIONS) {
+      return shareError(ErrorCode.INVALID_REQUEST, `A share session has at most ${MAX_SESSION_PARTITIONS} partitions.`);
+    }
+    if (this.#partitionCount >= MAX_PARTITIONS) {
+      const message = `The share sessions of a broker have at most ${MAX_PARTITIONS} partitions in all.`;
+      return shareError(ErrorCode.SHARE_SESSION_LIMIT_REACHED, message);
+    }
+    this.#partitionCount++;
+    partitions.set(key, { topicId, partition, shared: undefined, mustReport: true });
+    return undefined;
+  }
+
+  forget({ partitions }: ShareSession, topicId: Uuid, partition: number): void {
+    if (partitions.delete(partitionKey(topicId, partition))) this.#partitionCount--;
+  }
+
   /** Releases what the member holds in the partitions of the session. */
   close(session: ShareSession, cause: 'closed' | 'disconnected'): void {
     this.#remove(session);
@@ -116,6 +130,7 @@ export class ShareSessions {
 
   #remove(session: ShareSession): void {
     this.#sessions.delete(keyOf(session.groupId, session.memberId));
+    this.#partitionCount -= session.partitions.size;
     session.siblings.delete(session);
     for (const fetch of session.fetches) fetch.cancel();
   }

@@ -18,14 +18,7 @@ import {
   type ShareMember,
   ShareRequest,
 } from '../share-requests.ts';
-import {
-  CLOSING_EPOCH,
-  MAX_SESSION_PARTITIONS,
-  OPENING_EPOCH,
-  partitionKey,
-  type SessionPartition,
-  type ShareSession,
-} from '../share-sessions.ts';
+import { CLOSING_EPOCH, OPENING_EPOCH, type SessionPartition, type ShareSession } from '../share-sessions.ts';
 
 const AcquireMode = { wholeBatches: 0, exact: 1 } as const;
 const NO_RECORDS = Buffer.alloc(0);
@@ -73,12 +66,15 @@ function sessionOf(
       : shareSessions.resume(groupId, memberId, epoch);
   if (isError(session) || epoch === CLOSING_EPOCH) return session;
   for (const { topicId, partitions } of topics) {
-    if (partitions.every(({ partitionIndex }) => session.add(topicId, partitionIndex))) continue;
-    shareSessions.close(session, 'closed');
-    return shareError(ErrorCode.INVALID_REQUEST, `A share session has at most ${MAX_SESSION_PARTITIONS} partitions.`);
+    for (const { partitionIndex } of partitions) {
+      const error = shareSessions.add(session, topicId, partitionIndex);
+      if (error === undefined) continue;
+      shareSessions.close(session, 'closed');
+      return error;
+    }
   }
   for (const { topicId, partitions } of epoch === OPENING_EPOCH ? [] : forgottenTopicsData) {
-    for (const partition of partitions) session.partitions.delete(partitionKey(topicId, partition));
+    for (const partition of partitions) shareSessions.forget(session, topicId, partition);
   }
   return session;
 }

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
+import type { Connection } from '../../network/connection.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import { ShareSession, ShareSessions } from './share-sessions.ts';
+
+it('limits the partitions of each share session and of all together, and frees their room', () => {
+  const sessions = new ShareSessions({ maxSessions: () => 2000, clock: new SimulatedClock() });
+  const connection = { state: new Map(), onClose: () => undefined } as unknown as Connection;
+  const open = (memberId: string, partitions: number): ShareSession => {
+    const session = sessions.open('g', memberId, connection);
+    assert.ok(session instanceof ShareSession);
+    for (let index = 0; index < partitions; index++) assert.equal(sessions.add(session, 't', index), undefined);
+    return session;
+  };
+  const first = open('first', 10_000);
+  assert.equal(sessions.add(first, 'u', 0)?.errorCode, ErrorCode.INVALID_REQUEST);
+  for (let member = 1; member < 50; member++) open(`m${member}`, 10_000);
+  const last = open('last', 0);
+  assert.equal(sessions.add(last, 't', 0)?.errorCode, ErrorCode.SHARE_SESSION_LIMIT_REACHED);
+  sessions.forget(first, 't', 0);
+  assert.equal(sessions.add(last, 't', 0), undefined);
+  sessions.close(first, 'closed');
+  open('next', 9999);
+});
