@@ -1,12 +1,14 @@
 /** Valid topic names (Kafka's Topic.validate) and the internal topics. */
+
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../config/share-state-topic.ts';
 
 const MAX_NAME_LENGTH = 249;
 /** The name of the metadata log, which no topic may have. */
 export const METADATA_TOPIC_NAME = '__cluster_metadata';
 export const OFFSETS_TOPIC = '__consumer_offsets';
 export const TRANSACTION_STATE_TOPIC = '__transaction_state';
-export const SHARE_GROUP_STATE_TOPIC = '__share_group_state';
+export { SHARE_GROUP_STATE_TOPIC };
 
 export interface InternalTopicSettings {
   readonly partitions: number;

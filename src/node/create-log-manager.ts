@@ -32,7 +32,7 @@ export function createLogManager(context: LogManagerContext, dependencies: LogMa
         return config().get('producer.id.expiration.ms');
       },
       cordonedDirectories: () => config().get('cordoned.log.dirs'),
-      configOf: (topic) => replicaConfigOf(resolveTopicConfig(config(), topicConfigsOf(image(), topic))).log,
+      configOf: (topic) => replicaConfigOf(topic, resolveTopicConfig(config(), topicConfigsOf(image(), topic))).log,
       isStray: (log) => isStrayLog(log, brokerId, image()),
       assignedDirectory: (partition) => assignedDirectory(partition, brokerId, image()),
       onMoved,

@@ -97,5 +97,5 @@ function isInMissingDirectory(
 }
 
 function configOf(target: MetadataTarget, image: MetadataImage, topic: string): ReplicaConfig {
-  return replicaConfigOf(resolveTopicConfig(target.config(), topicConfigsOf(image, topic)));
+  return replicaConfigOf(topic, resolveTopicConfig(target.config(), topicConfigsOf(image, topic)));
 }

@@ -1,13 +1,21 @@
 /** Converts the configuration of a topic to the options of its replicas. */
 import { MAX_RECORD_BYTES } from '../config/options/log.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../config/share-state-topic.ts';
 import type { TopicConfig } from '../config/topic-config.ts';
 import { CODECS } from '../records/compression/codecs.ts';
 import type { LogConfig } from '../storage/log/log-config.ts';
 import type { ReplicaConfig } from './replicas.ts';
 
-export function replicaConfigOf(config: TopicConfig): ReplicaConfig {
+/**
+ * Only the share coordinator knows which records of its topic are still needed. The broker's log.retention.bytes, or a
+ * config that is meant to save space, would delete the state of queues.
+ */
+const PRUNED_BY_COORDINATOR = { retentionMs: -1, retentionBytes: -1, deletePolicy: true, compactPolicy: false };
+
+export function replicaConfigOf(topic: string, config: TopicConfig): ReplicaConfig {
+  const log = logConfigOf(config);
   return {
-    log: logConfigOf(config),
+    log: topic === SHARE_GROUP_STATE_TOPIC ? { ...log, ...PRUNED_BY_COORDINATOR } : log,
     minInSyncReplicas: config.get('min.insync.replicas'),
     throttledLeaders: config.get('leader.replication.throttled.replicas'),
     throttledFollowers: config.get('follower.replication.throttled.replicas'),

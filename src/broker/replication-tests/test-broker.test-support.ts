@@ -109,7 +109,8 @@ export class TestBroker {
         directories: ['/data'],
         nodeId: options.brokerId,
         clusterId: 'ckhF3xLEQsqTd6aJf9KTaQ',
-        configOf: (topic) => replicaConfigOf(resolveTopicConfig(this.config, topicConfigsOf(this.image, topic))).log,
+        configOf: (topic) =>
+          replicaConfigOf(topic, resolveTopicConfig(this.config, topicConfigsOf(this.image, topic))).log,
         highWatermarkOf: (log) => this.replication.replicas.highWatermarkOf(log),
         onDirectoryFailure: () => this.replication.directoryFailed(),
       },

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { loadBrokerConfig } from '../config/load-broker-config.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../config/share-state-topic.ts';
+import { resolveTopicConfig } from '../config/topic-config.ts';
+import { replicaConfigOf } from './replica-config.ts';
+
+it('keeps retention and compaction away from the state of share groups', () => {
+  const broker = loadBrokerConfig({ overrides: { 'log.retention.bytes': '1000' } });
+  const config = resolveTopicConfig(
+    broker,
+    new Map(Object.entries({ 'cleanup.policy': 'compact', 'retention.ms': '5' })),
+  );
+  const cleanupOf = (topic: string) => {
+    const { retentionBytes, retentionMs, compactPolicy } = replicaConfigOf(topic, config).log;
+    return [retentionBytes, retentionMs, compactPolicy];
+  };
+  assert.deepEqual(cleanupOf(SHARE_GROUP_STATE_TOPIC), [-1, -1, false]);
+  assert.deepEqual(cleanupOf('other'), [1000, 5, true]);
+});
