@@ -7,8 +7,8 @@ import type { Offset, Timestamp } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { deliveryTimeOf, holdsCopies } from '../../records/delivery-time.ts';
-import { openRecords } from '../../records/reader.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
+import { InflationBudget } from './inflation-budget.ts';
 
 export interface PassedOver {
   readonly firstOffset: Offset;
@@ -21,9 +21,9 @@ export function mayHoldDelayed(bytes: Buffer, at: number): boolean {
 }
 
 /** The ascending ranges of the whole batch at `at` that share groups never deliver. Only for topics with delayed delivery. */
-export function passedOverIn(bytes: Buffer, at: number): PassedOver[] {
+export function passedOverIn(bytes: Buffer, at: number, budget = new InflationBudget()): PassedOver[] {
   const ranges: PassedOver[] = [];
-  forEachDelayed(bytes, at, ({ offset }) => {
+  forEachDelayed(bytes, at, budget, ({ offset }) => {
     const last = ranges.at(-1);
     if (last?.lastOffset === offset - 1) last.lastOffset = offset;
     else ranges.push({ firstOffset: offset, lastOffset: offset });
@@ -38,11 +38,12 @@ export function passedOverIn(bytes: Buffer, at: number): PassedOver[] {
 export function forEachDelayed(
   bytes: Buffer,
   at: number,
+  budget: InflationBudget,
   visit: (cursor: RecordCursor, dueMs: Timestamp) => void,
 ): void {
   if (!mayHoldDelayed(bytes, at)) return;
   try {
-    const cursor = openRecords(bytes, at);
+    const cursor = budget.open(bytes, at);
     const lastOffset = batch.lastOffset(bytes, at);
     let previous = batch.baseOffset(bytes, at) - 1;
     while (cursor.next() && cursor.offset > previous && cursor.offset <= lastOffset) {

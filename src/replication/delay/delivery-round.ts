@@ -36,6 +36,8 @@ export class DeliveryRound {
   #readCount = 0;
   #copiedCount = 0;
   #busyMs = 0;
+  /** The last read has inflated as much as one turn may. */
+  #isSpent = false;
 
   constructor(nowMs: Timestamp, dependencies: RoundDependencies) {
     const { partition, index } = dependencies;
@@ -64,7 +66,7 @@ export class DeliveryRound {
         if (warming !== undefined) await warming;
         from = this.#copyDue(from, endOffset, rest);
         if (this.#copies.bytes >= APPEND_BYTES) await this.#commit();
-        if (this.#readCount - pausedAtCount < MAX_RECORDS_PER_TURN) continue;
+        if (!this.#isSpent && this.#readCount - pausedAtCount < MAX_RECORDS_PER_TURN) continue;
         pausedAtCount = this.#readCount;
         await new Promise<void>((resolve) => clock.afterTurn(resolve));
       }
@@ -80,10 +82,10 @@ export class DeliveryRound {
     checkLeader();
     const { log } = partition;
     const startMs = clock.monotonicMs();
-    const next = visitBatches(log, { from, upTo, skipsAborted: true }, (bytes, at) => {
+    const next = visitBatches(log, { from, upTo, skipsAborted: true }, (bytes, at, budget) => {
       const batchEndOffset = batch.lastOffset(bytes, at) + 1;
       this.#readCount += batch.recordCount(bytes, at);
-      forEachDelayed(bytes, at, (cursor, dueMs) => {
+      forEachDelayed(bytes, at, budget, (cursor, dueMs) => {
         const { offset } = cursor;
         if (offset < from || offset < log.startOffset || isDelivered(this.#progress, offset, dueMs)) return;
         if (dueMs > this.#nowMs || offset >= this.#endOffset) {
@@ -93,6 +95,7 @@ export class DeliveryRound {
           this.#copiedCount++;
         }
       });
+      this.#isSpent = budget.isSpent;
       return this.#copies.bytes < APPEND_BYTES;
     });
     this.#busyMs += clock.monotonicMs() - startMs;

@@ -124,8 +124,8 @@ export class PartitionSchedule {
       }
       const index = this.#index;
       const range = { from: index.endOffset, upTo: partition.highWatermark, skipsAborted: false };
-      index.endOffset = visitBatches(partition.log, range, (bytes, at) => {
-        index.addBatch(bytes, at);
+      index.endOffset = visitBatches(partition.log, range, (bytes, at, budget) => {
+        index.addBatch(bytes, at, budget);
         return true;
       });
       this.#extendBasis(index.endOffset);

@@ -5,6 +5,7 @@ import * as batch from '../../records/batch.ts';
 import { matchesChecksum } from '../../records/bounds.ts';
 import type { Log } from '../../storage/log/log.ts';
 import { LOAD_BYTES, loadBatches } from '../load-batches.ts';
+import { InflationBudget } from './inflation-budget.ts';
 
 export interface BatchRange {
   readonly from: Offset;
@@ -14,10 +15,15 @@ export interface BatchRange {
 }
 
 /**
- * Visits the first batches of a range, as many as one read returns or until `visit` returns false. Returns the offset after them. It throws at a damaged
- * batch, because a record that is skipped here would be lost, although other replicas have it.
+ * Visits the first batches of a range: those of one read, until `visit` returns false or has spent the budget. Returns the offset
+ * after them. It throws at a damaged batch, because a record that is skipped here would be lost, although other
+ * replicas have it.
  */
-export function visitBatches(log: Log, range: BatchRange, visit: (bytes: Buffer, at: number) => boolean): Offset {
+export function visitBatches(
+  log: Log,
+  range: BatchRange,
+  visit: (bytes: Buffer, at: number, budget: InflationBudget) => boolean,
+): Offset {
   const { upTo, skipsAborted } = range;
   let next = Math.max(range.from, log.startOffset);
   if (next >= upTo) return next;
@@ -26,6 +32,7 @@ export function visitBatches(log: Log, range: BatchRange, visit: (bytes: Buffer,
   // The topic was compacted before it had the option.
   if (read.region === undefined) return upTo;
   const bytes = loadBatches(read.region);
+  const budget = new InflationBudget();
   for (let at = 0; at < bytes.length && matchesChecksum(bytes, at); at += batch.batchBytes(bytes, at)) {
     const [offset, producer] = [batch.baseOffset(bytes, at), batch.producerId(bytes, at)];
     const isAborted =
@@ -34,7 +41,7 @@ export function visitBatches(log: Log, range: BatchRange, visit: (bytes: Buffer,
         (each) => each.producerId === producer && each.firstOffset <= offset && offset < each.lastOffset,
       );
     next = batch.lastOffset(bytes, at) + 1;
-    if (!isAborted && !visit(bytes, at)) break;
+    if (!isAborted && (!visit(bytes, at, budget) || budget.isSpent)) break;
   }
   if (next > Math.max(range.from, log.startOffset)) return next;
   throw new SluiceError('CORRUPT_MESSAGE', `the batch at offset ${next} is damaged; let another replica lead`);

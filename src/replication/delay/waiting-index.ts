@@ -8,6 +8,7 @@ import { holdsCopies } from '../../records/delivery-time.ts';
 import { roundsIn } from './copies.ts';
 import { forEachDelayed } from './delayed-records.ts';
 import { type DeliveryProgress, isDelivered, type Round, withRound } from './delivery-progress.ts';
+import { InflationBudget } from './inflation-budget.ts';
 
 /** A summary of waiting records. It may include some that were delivered since the stretch was last read. */
 export class Stretch {
@@ -83,11 +84,11 @@ export class WaitingIndex {
   }
 
   /** Takes the next committed batch. */
-  addBatch(bytes: Buffer, at: number): void {
+  addBatch(bytes: Buffer, at: number, budget = new InflationBudget()): void {
     const endOffset = batch.lastOffset(bytes, at) + 1;
     if (holdsCopies(bytes, at)) for (const round of roundsIn(bytes, at)) this.addRound(round);
     let stretch: Stretch | undefined;
-    forEachDelayed(bytes, at, ({ offset }, dueMs) => {
+    forEachDelayed(bytes, at, budget, ({ offset }, dueMs) => {
       stretch ??= this.#openStretch();
       stretch.add(offset, dueMs, endOffset);
       if (dueMs < this.#firstDueMs) this.#firstDueMs = dueMs;

@@ -9,9 +9,9 @@ import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
-import { openRecords } from '../../records/reader.ts';
 import type { AbortedTransaction, Log } from '../../storage/log/log.ts';
 import { mayHoldDelayed, passedOverIn } from '../delay/delayed-records.ts';
+import { InflationBudget } from '../delay/inflation-budget.ts';
 import { MAX_UNFINISHED_RECORDS, needsWholeMember, separateCount } from './delivery-rules.ts';
 import type { KeyOrder } from './key-order.ts';
 import { ReadBatches } from './read-batches.ts';
@@ -81,6 +81,7 @@ export class Acquisition {
   readonly #window: ShareWindow;
   readonly #demand: Demand;
   readonly #ranges: AcquiredRange[] = [];
+  readonly #budget = new InflationBudget();
   /** How many more records the member gets. */
   #wanted: number;
   #isExact: boolean;
@@ -138,7 +139,7 @@ export class Acquisition {
           if (countBefore === 0) from = batches.position;
           to = batches.position + batches.size;
         } else if (countBefore > 0) skippedBytes += batches.size;
-        if (!continues) break;
+        if (!continues || this.#budget.isSpent) break;
       }
       return { from, to, errorCode: undefined };
     } catch (error) {
@@ -181,14 +182,14 @@ export class Acquisition {
   }
 
   #passOverDelayed(bytes: Buffer, upTo: Offset): void {
-    for (const { firstOffset, lastOffset } of passedOverIn(bytes, 0)) {
+    for (const { firstOffset, lastOffset } of passedOverIn(bytes, 0, this.#budget)) {
       if (firstOffset <= upTo) this.#window.passOver({ firstOffset, lastOffset: Math.min(lastOffset, upTo) });
     }
   }
 
   #readKeys(keys: KeyOrder, bytes: Buffer, lastOffset: Offset): void {
     try {
-      const record = openRecords(bytes, 0);
+      const record = this.#budget.open(bytes, 0);
       while (record.next() && record.offset <= lastOffset) {
         const { offset } = record;
         if (offset < keys.knownTo) continue;

@@ -8,6 +8,7 @@ import type { Offset, Timestamp } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { firstTimestamp } from '../../records/max-timestamp.ts';
 import { passedOverIn } from '../delay/delayed-records.ts';
+import type { InflationBudget } from '../delay/inflation-budget.ts';
 import { type BatchRange, visitBatches } from '../delay/visit-batches.ts';
 import { LOAD_BYTES } from '../load-batches.ts';
 import type { Partition } from '../partition.ts';
@@ -81,8 +82,8 @@ export class UnreadJobs {
     await new Promise<void>((resolve) => this.#clock.afterTurn(resolve));
     await this.#source.warm(range.from);
     const stretch: Stretch = { from: range.from, to: range.from, bytes: 0, jobs: 0, timestamp: -1 };
-    stretch.to = visitBatches(this.#source.log, range, (bytes, at) => {
-      const jobs = jobsIn(bytes, at, range.from);
+    stretch.to = visitBatches(this.#source.log, range, (bytes, at, budget) => {
+      const jobs = jobsIn(bytes, at, range.from, budget);
       if (stretch.jobs === 0 && jobs > 0) stretch.timestamp = firstTimestamp(bytes, at);
       stretch.jobs += jobs;
       stretch.bytes += batch.batchBytes(bytes, at);
@@ -105,9 +106,9 @@ function append(stretches: Stretch[], next: Stretch): void {
   last.jobs += next.jobs;
 }
 
-function jobsIn(bytes: Buffer, at: number, from: Offset): number {
+function jobsIn(bytes: Buffer, at: number, from: Offset, budget: InflationBudget): number {
   if (batch.isControl(batch.attributes(bytes, at))) return 0;
   const size = (first: Offset, last: Offset): number => Math.max(0, last - Math.max(first, from) + 1);
   const all = size(batch.baseOffset(bytes, at), batch.lastOffset(bytes, at));
-  return passedOverIn(bytes, at).reduce((rest, each) => rest - size(each.firstOffset, each.lastOffset), all);
+  return passedOverIn(bytes, at, budget).reduce((rest, each) => rest - size(each.firstOffset, each.lastOffset), all);
 }
