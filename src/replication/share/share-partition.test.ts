@@ -5,10 +5,13 @@ import { forEachSeed } from '../../base/random-tests.test-support.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { buildBatch } from '../../records/builder.ts';
+import { CODECS } from '../../records/compression/codec-numbers.ts';
 import { DELIVER_AT_HEADER } from '../../records/delivery-time.ts';
 import { buildMarker } from '../../records/transaction-marker.ts';
 import { withDirectory } from '../../storage/log/log.test-support.ts';
 import type { LogConfig } from '../../storage/log/log-config.ts';
+import { passedOverIn } from '../delay/delayed-records.ts';
+import { visitBatches } from '../delay/visit-batches.ts';
 import { AcknowledgeType } from './acknowledgement-batches.ts';
 import { MAX_UNFINISHED_RECORDS } from './delivery-rules.ts';
 import { StoredOffsets } from './stored-offsets.test-support.ts';
@@ -109,6 +112,35 @@ describe('acquisition', () => {
         queue.raiseLeaderEpoch();
         queue.add(['new']);
         assert.deepEqual(valuesOf(await queue.fetch('a')), expected);
+      }));
+  }
+
+  it('stops a read of records after a batch that inflates', () =>
+    withQueue({ log: { delaysDelivery: true } }, async (queue) => {
+      const records = [{ key: null, value: Buffer.alloc(9 * 2 ** 20), timestamp: queue.clock.wallMs() }];
+      const batch = buildBatch({ records, codec: CODECS.gzip, level: 1 });
+      for (let count = 0; count < 2; count++) queue.append(Buffer.from(batch));
+      for (const offset of [0, 1]) assert.deepEqual(offsetsOf(await queue.fetch('a')), [offset]);
+      const range = { from: 0, upTo: 2, skipsAborted: false };
+      assert.equal(
+        visitBatches(queue.sources[0]!.log, range, (...read) => passedOverIn(...read).length === 0),
+        1,
+      );
+    }));
+
+  for (const [startOffset, expected] of [
+    [8, ['new', 'newer']],
+    [1, ['1', 'new', 'newer']],
+  ] as const) {
+    it(`delivers new records at offsets that the log has lost, with a stored start of ${startOffset}`, () =>
+      withQueue({}, async (queue) => {
+        queue.add(values(4));
+        const stateBatches = [{ firstOffset: 2, lastOffset: 9, deliveryState: 2, deliveryCount: 1 }];
+        queue.stored[0]!.write({ startOffset, stateBatches });
+        await queue.fetch('a');
+        queue.add(['new', 'newer']);
+        queue.raiseLeaderEpoch();
+        assert.deepEqual(valuesOf(await queue.fetch('b')), expected);
       }));
   }
 

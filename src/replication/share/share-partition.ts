@@ -29,7 +29,7 @@ import { type UnreadCount, UnreadJobs } from './unread-jobs.ts';
 
 export interface SharePartitionDependencies {
   readonly clock: Clock;
-  readonly states: Pick<ShareStateStore, 'read' | 'write'>;
+  readonly states: Pick<ShareStateStore, 'initialize' | 'read' | 'write'>;
   /** Without it, records that fail for good are only archived. */
   readonly deadLetters: DeadLetters;
   readonly settingsOf: (groupId: string) => ShareGroupSettings;
@@ -358,10 +358,33 @@ export class SharePartition {
     if (!this.#continues(stored, leastStartOffset)) {
       this.#unload();
       if (stored.startOffset === NO_START_OFFSET && !appliesReset) return undefined;
+      if (storedEndOffset(stored) > this.source.log.nextOffset) return this.#cutBack(stored);
       const start = stored.startOffset === NO_START_OFFSET ? await this.#resetOffset() : { offset: stored.startOffset };
       if (typeof start === 'number' || this.#isClosed) return NOT_LEADER;
       this.#deliveries = this.#createDeliveries(stored, start.offset);
     }
+    this.#isUnverified = false;
+    return undefined;
+  }
+
+  /**
+   * The log has lost its end, by a power failure or an unclean election. New records get those offsets again, and must not
+   * count as finished. A write cannot take anything back, so the state begins anew, and the rest of it is written again.
+   */
+  async #cutBack({
+    stateEpoch,
+    startOffset: storedStart,
+    stateBatches: all,
+  }: StoredShareState): Promise<ShareError | undefined> {
+    const endOffset = this.source.log.nextOffset;
+    const startOffset = Math.min(storedStart, endOffset);
+    const result = await this.#dependencies.states.initialize(this.key, { stateEpoch, startOffset });
+    if (this.#isClosed) return NOT_LEADER;
+    if (!result.ok) return errorForMember(result);
+    const stateBatches = all
+      .filter(({ firstOffset }) => firstOffset < endOffset)
+      .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, endOffset - 1) }));
+    this.#deliveries = this.#createDeliveries({ stateEpoch, startOffset: NO_START_OFFSET, stateBatches }, startOffset);
     this.#isUnverified = false;
     return undefined;
   }
@@ -413,6 +436,10 @@ export class SharePartition {
     this.#isUnverified = true;
     this.#wake();
   }
+}
+
+function storedEndOffset({ startOffset, stateBatches }: StoredShareState): Offset {
+  return Math.max(startOffset, (stateBatches.at(-1)?.lastOffset ?? -1) + 1);
 }
 
 /** The first timestamp of the batch with `offset`, or -1. */

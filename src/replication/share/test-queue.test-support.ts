@@ -100,9 +100,13 @@ export class TestQueue {
     });
   }
 
-  #store(): Pick<ShareStateStore, 'read' | 'write'> {
+  #store(): Pick<ShareStateStore, 'initialize' | 'read' | 'write'> {
     const failure = (errorCode: ErrorCode) => ({ ok: false, errorCode, message: null }) as const;
     return {
+      initialize: async ({ partition }, { startOffset }) => {
+        this.stored[partition] = new StoredOffsets(startOffset);
+        return { ok: true };
+      },
       read: async ({ partition }) => {
         if (this.storeError !== undefined) return failure(this.storeError);
         const stored = this.stored[partition]!;
