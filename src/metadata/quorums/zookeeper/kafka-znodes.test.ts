@@ -123,6 +123,8 @@ describe('a znode that Apache Kafka reads', () => {
         'metadata.version': { min_version_level: METADATA_VERSION_LEVEL, max_version_level: METADATA_VERSION_LEVEL },
         'group.version': { min_version_level: 1, max_version_level: 1 },
         'transaction.version': { min_version_level: 2, max_version_level: 2 },
+        'share.version': { min_version_level: 2, max_version_level: 2 },
+        'streams.version': { min_version_level: 1, max_version_level: 1 },
       },
     });
     const { features } = leader.quorum.image();
