@@ -1,7 +1,13 @@
 /** A queue: a producer for its jobs, its workers, and the setup that both wait for. */
 import { SluiceError } from '../../base/errors.ts';
+import type { Uuid } from '../../base/uuid.ts';
 import { onAbort } from '../../base/waiting.ts';
-import { DELIVER_AT_HEADER } from '../../records/delivery-time.ts';
+import {
+  DELAYED_OFFSET_HEADER,
+  DELAYED_UNTIL_HEADER,
+  DELIVER_AT_HEADER,
+  deliveryTimeProblem,
+} from '../../records/delivery-time.ts';
 import { unlessAborted } from '../abort.ts';
 import {
   anObject,
@@ -51,10 +57,12 @@ export class JobQueue<V> {
   readonly #name: string;
   readonly #options: QueueOptions<V>;
   readonly #serde: Serde<V>;
-  readonly #setup: QueueSetup;
   readonly #producer: ClientProducer<string, V>;
   readonly #workers = new Set<Worker<V>>();
   readonly #stopping = new AbortController();
+  #setup: QueueSetup;
+  /** The topic that `#hasTopic` and `#hasDelays` speak of. */
+  #topicId: Uuid | undefined;
   /** The calls of `add` that wait for the setup, in their order. Undefined if there are none. */
   #preparing: Promise<unknown> | undefined;
   #hasTopic = false;
@@ -78,9 +86,13 @@ export class JobQueue<V> {
 
   async add(value: V, options?: AddOptions): Promise<AddedJob> {
     const record = this.#toRecord(value, options);
-    return toAddedJob(
-      await this.#whenPrepared(delayOptionOf(options), () => this.#producer.send(this.#placed(record))),
-    );
+    try {
+      return toAddedJob(
+        await this.#whenPrepared(delayOptionOf(options), () => this.#producer.send(this.#placed(record))),
+      );
+    } catch (error) {
+      throw this.#afterFailure(error);
+    }
   }
 
   async addAll(jobs: Iterable<NewJob<V>>): Promise<AddedJob[]> {
@@ -91,12 +103,38 @@ export class JobQueue<V> {
       return this.#toRecord(value, options);
     });
     const send = (): Promise<Receipt[]> => this.#producer.sendAll(records.map((record) => this.#placed(record)));
-    return (await this.#whenPrepared(delayOption, send)).map(toAddedJob);
+    try {
+      return (await this.#whenPrepared(delayOption, send)).map(toAddedJob);
+    } catch (error) {
+      throw this.#afterFailure(error);
+    }
+  }
+
+  /** If the topic was deleted, the next job creates it again. */
+  #afterFailure(error: unknown): unknown {
+    if (error instanceof SluiceError && error.code.startsWith('UNKNOWN_TOPIC')) this.#forgetSetup();
+    return error;
+  }
+
+  #forgetSetup(): void {
+    this.#setup = new QueueSetup(this.#cluster, this.#name, this.#options, this.#cluster.closing);
+    this.#topicId = undefined;
+    this.#hasTopic = false;
+    this.#hasDelays = false;
+  }
+
+  /** A topic that somebody has created again may lack the config that holds back jobs for later. */
+  #checkTopicId(): void {
+    const id = this.#cluster.lastKnownTopic(this.#name)?.id;
+    if (id === undefined || id === this.#topicId) return;
+    if (this.#topicId !== undefined) this.#forgetSetup();
+    this.#topicId = id;
   }
 
   /** Calls `send` in the order of the calls, even if an earlier one needs more setup than a later one. */
   #whenPrepared<T>(delayOption: string | undefined, send: () => Promise<T>): Promise<T> {
     if (this.#isClosed) throw this.#closedError();
+    this.#checkTopicId();
     const isPrepared = this.#hasTopic && (delayOption === undefined || this.#hasDelays);
     if (isPrepared && this.#preparing === undefined) return send();
     const prepared = Promise.all([this.#setup.topic(), delayOption && this.#setup.delays(delayOption)]);
@@ -119,11 +157,18 @@ export class JobQueue<V> {
     checked('value', value, aValue);
     if (options === undefined) return { topic, value };
     checkOptions(checked('options', options, anObject), ADD_OPTIONS);
-    const { key, headers, delayMs, at } = options;
+    const { key, delayMs, at } = options;
+    const headers = withoutDelayHeaders(options.headers);
     if (delayMs === undefined && at === undefined) return { topic, key, value, headers };
     if (delayMs !== undefined && at !== undefined) throw invalidOption('a job has both delayMs and at', 'Remove one.');
     if (delayOptionOf(options) === undefined) return { topic, key, value, headers };
-    const atMs = at === undefined ? this.#cluster.dependencies.clock.wallMs() + delayMs! : Number(at);
+    const nowMs = this.#cluster.dependencies.clock.wallMs();
+    const atMs = Math.ceil(at === undefined ? nowMs + delayMs! : Number(at));
+    if (deliveryTimeProblem(atMs, nowMs) !== undefined) {
+      const problem = atMs > nowMs ? 'is more than a year ahead' : 'looks like seconds, or like a delay';
+      const remedy = 'Give delayMs as milliseconds from now, or at as a Date or milliseconds since 1970.';
+      throw invalidOption(`${delayOptionOf(options)} ${Number(at ?? delayMs)} ${problem}`, remedy);
+    }
     const others = Array.isArray(headers)
       ? headers
       : Object.entries(headers ?? {}).map(([key, value]) => ({ key, value }));
@@ -131,7 +176,7 @@ export class JobQueue<V> {
       topic,
       key,
       value,
-      headers: [...others, { key: DELIVER_AT_HEADER, value: String(Math.max(0, Math.ceil(atMs))) }],
+      headers: [...others, { key: DELIVER_AT_HEADER, value: String(atMs) }],
     };
   }
 
@@ -193,6 +238,12 @@ export class JobQueue<V> {
   #closedError(): SluiceError {
     return new SluiceError('CLIENT_CLOSED', `queue ${this.#name} is closed`, { remedy: 'Call client.queue() again.' });
   }
+}
+
+/** A handler may pass the headers of its job on to the next one. With those of a job for later, both would have one id. */
+function withoutDelayHeaders(headers: AddOptions['headers']): AddOptions['headers'] {
+  if (!Array.isArray(headers)) return headers;
+  return headers.filter((header) => header?.key !== DELAYED_OFFSET_HEADER && header?.key !== DELAYED_UNTIL_HEADER);
 }
 
 /** The name of the option that makes this a job for later. */

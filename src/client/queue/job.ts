@@ -2,10 +2,10 @@
 import type { Timestamp } from '../../base/units.ts';
 import { DELAYED_OFFSET_HEADER } from '../../records/delivery-time.ts';
 import type { RecordHeader } from '../../records/reader.ts';
-import { checked, optional, text } from '../arguments.ts';
 import type { ReceivedRecord } from '../public/received-record.ts';
 import type { RecordLock } from '../share/record-lock.ts';
 import { checkedPause, type ReleaseOptions } from '../share/share-record.ts';
+import { reasonOf } from './reason.ts';
 
 export interface Job<V> {
   /** Partition and offset, such as `0-17`. It is what `add` has returned, in every attempt. */
@@ -24,7 +24,7 @@ export interface Job<V> {
   /** When the handler ends, this attempt has failed. `delayMs` replaces the backoff, and needs Sluice. */
   retry(options?: ReleaseOptions): void;
   /** When the handler ends, the job has failed for good and becomes a dead letter. */
-  reject(reason?: string): void;
+  reject(reason?: string | Error): void;
 }
 
 export interface Decision {
@@ -32,8 +32,6 @@ export interface Decision {
   readonly pauseMs: number | undefined;
   readonly reason: string | undefined;
 }
-
-const optionalText = optional(text);
 
 export class HeldJob<V> implements Job<V> {
   readonly record: ReceivedRecord<string, V>;
@@ -84,11 +82,9 @@ export class HeldJob<V> implements Job<V> {
     this.#decision = { isFinal: false, pauseMs, reason: options?.reason ?? undefined };
   }
 
-  reject(reason?: string): void {
-    this.#decision = {
-      isFinal: true,
-      pauseMs: undefined,
-      reason: checked('reason', reason, optionalText) ?? undefined,
-    };
+  /** Takes any reason, because an error here would retry a job that must not run again. */
+  reject(reason?: unknown): void {
+    const text = reason === undefined || reason === null ? undefined : reasonOf(reason);
+    this.#decision = { isFinal: true, pauseMs: undefined, reason: text };
   }
 }

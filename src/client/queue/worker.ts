@@ -1,6 +1,6 @@
 /** Runs the handler of a queue for the jobs that it acquires, and acknowledges each when the handler ends. */
 import type { Timer } from '../../base/clock.ts';
-import { messageOf, SluiceError } from '../../base/errors.ts';
+import { SluiceError } from '../../base/errors.ts';
 import { withTimeout } from '../../base/waiting.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
@@ -11,6 +11,7 @@ import { ShareFetcher } from '../share/share-fetcher.ts';
 import { HeldJob } from './job.ts';
 import { Prefetch } from './prefetch.ts';
 import type { JobHandler, ProcessOptions } from './queue.ts';
+import { reasonOf } from './reason.ts';
 
 export interface WorkerSettings<V> extends ProcessOptions<V> {
   readonly topic: string;
@@ -28,6 +29,8 @@ interface Entry<V> {
 const DEFAULT_PREFETCH = 1000;
 const DEFAULT_TIMEOUT_MS = 30 * 60_000;
 const CHECK_MS = 250;
+/** Handlers that do no I/O follow each other in one turn of the event loop, which holds up acknowledgements and renewals. */
+const MAX_TURN_MS = 10;
 /** A job that has not started after this time goes back to the queue, where another worker may be idle. */
 const MAX_WAITING_MS = 500;
 /** Longer on Apache Kafka, where that costs the job an attempt. */
@@ -48,6 +51,8 @@ export class Worker<V> {
   #waiting: Entry<V>[] = [];
   #nextWaiting = 0;
   #arrivedMs: number | undefined;
+  /** When the first job of this turn of the event loop started. */
+  #turnStartMs: number | undefined;
   #isStopping = false;
   #hasWarned = false;
   #failure: SluiceError | undefined;
@@ -132,17 +137,29 @@ export class Worker<V> {
   }
 
   #startJobs(): void {
+    const { clock } = this.#cluster.dependencies;
     while (this.#running.size < this.#concurrency && this.#nextWaiting < this.#waiting.length) {
+      const nowMs = clock.monotonicMs();
+      if (this.#turnStartMs === undefined) {
+        this.#turnStartMs = nowMs;
+        clock.afterTurn(this.#nextTurn);
+      } else if (nowMs - this.#turnStartMs > MAX_TURN_MS) break;
       const entry = this.#waiting[this.#nextWaiting++]!;
+      entry.sinceMs = nowMs;
       if (HeldJob.lockOf(entry.job).isHeld && this.#decode(entry.job)) void this.#runJob(entry);
     }
     if (this.#nextWaiting > this.#waitingCount) {
       this.#waiting = this.#waiting.slice(this.#nextWaiting);
       this.#nextWaiting = 0;
     }
-    if (this.#running.size === 0) this.#onIdle?.();
+    if (this.#running.size === 0 && this.#waitingCount === 0) this.#onIdle?.();
     this.#fetcher.wakeUp();
   }
+
+  readonly #nextTurn = (): void => {
+    this.#turnStartMs = undefined;
+    if (this.#waitingCount > 0 && this.#running.size < this.#concurrency) this.#startJobs();
+  };
 
   /** Another attempt would fail in the same way, so a job that cannot be decoded is rejected. */
   #decode(job: HeldJob<V>): boolean {
@@ -163,7 +180,6 @@ export class Worker<V> {
   async #runJob(entry: Entry<V>): Promise<void> {
     const { clock } = this.#cluster.dependencies;
     const { job } = entry;
-    entry.sinceMs = clock.monotonicMs();
     this.#running.add(entry);
     let thrown: { readonly error: unknown } | undefined;
     try {
@@ -247,14 +263,5 @@ export class Worker<V> {
       return false;
     });
     this.#nextWaiting = 0;
-  }
-}
-
-/** A handler can throw anything, even a value that cannot be converted to text. */
-function reasonOf(error: unknown): string {
-  try {
-    return String(messageOf(error));
-  } catch {
-    return 'the handler has failed';
   }
 }

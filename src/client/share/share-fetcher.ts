@@ -63,6 +63,7 @@ export class ShareFetcher {
   #isPassDue = false;
   #isStopped = false;
   #hasFailed = false;
+  #leaving: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
   /** Joins the group at once. */
@@ -216,13 +217,18 @@ export class ShareFetcher {
 
   /**
    * Resolves when no more records can arrive. A waiting fetch cannot be cancelled without ending the session, and with it
-   * the locks of the records in hand.
+   * the locks of the records in hand. The member leaves at once, so that its partitions go to others while it finishes.
    */
   stopFetching(timeoutMs: number = Infinity): Promise<void> {
-    this.#isStopped = true;
-    this.#routeTimer?.cancel();
+    this.#stop();
     const limitMs = Math.min(timeoutMs, this.#settings.maxWaitMs + CLOSE_TIMEOUT_MS);
     return this.#untilNoSession((session) => session.isFetching, limitMs);
+  }
+
+  #stop(): void {
+    this.#isStopped = true;
+    this.#routeTimer?.cancel();
+    this.#leaving ??= this.#member.leave(CLOSE_TIMEOUT_MS);
   }
 
   /** Sends the last acknowledgements, releases all other records, and leaves the group. It never rejects. */
@@ -232,8 +238,7 @@ export class ShareFetcher {
   }
 
   async #close(): Promise<void> {
-    this.#isStopped = true;
-    this.#routeTimer?.cancel();
+    this.#stop();
     const sessions = [...this.#sessions.values()];
     // The end of a session would not release the records of partitions that have left it.
     for (const { locks } of sessions.flatMap((session) => [...session.partitions.values()])) {
@@ -244,7 +249,7 @@ export class ShareFetcher {
     }
     await this.#untilNoSession((session) => session.isAcknowledging, CLOSE_TIMEOUT_MS);
     this.#lockTimer.cancel();
-    await Promise.all([...sessions.map((each) => each.close(CLOSE_TIMEOUT_MS)), this.#member.leave(CLOSE_TIMEOUT_MS)]);
+    await Promise.all([...sessions.map((each) => each.close(CLOSE_TIMEOUT_MS)), this.#leaving]);
     const { connectionName } = this.#settings;
     await Promise.all(
       ['fetch', 'acknowledge'].map((lane) => this.#cluster.closeConnections(`${connectionName}-${lane}`)),

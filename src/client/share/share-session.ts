@@ -344,7 +344,9 @@ export class ShareSession {
         isRenewAck: [...sent.values()].some(([first]) => first?.type === AcknowledgeType.RENEW),
         topics: byTopic([...sent.keys()], (each) => withBatches(each, sent)),
       };
-      const response = await this.#response(request, this.#connections.acknowledge!.request(shareAcknowledge, body));
+      // A worker that is busy with long jobs does not fetch. The broker would close that connection as idle, and end its locks.
+      const lane = body.isRenewAck && !this.#isBusy.fetch ? 'fetch' : 'acknowledge';
+      const response = await this.#response(request, this.#connections[lane]!.request(shareAcknowledge, body));
       if (response.errorCode !== ErrorCode.NONE) return this.#onRefused(request, response);
       return this.#onAccepted(request, response.acquisitionLockTimeoutMs, (partition) =>
         findPartition(response.responses, partition),

@@ -1,0 +1,28 @@
+/** The text that says why a job has failed. */
+import { inspect } from 'node:util';
+
+/** Causes can form a cycle. */
+const MAX_CAUSES = 3;
+
+/**
+ * A handler can throw anything, even a value that cannot be converted to text. Node's errors often say little without their
+ * cause: `fetch failed`, or no message at all if a host has several addresses.
+ */
+export function reasonOf(error: unknown): string {
+  try {
+    return describe(error, MAX_CAUSES) || 'the handler has failed';
+  } catch {
+    return 'the handler has failed';
+  }
+}
+
+function describe(error: unknown, causes: number): string {
+  if (!(error instanceof Error)) {
+    return typeof error === 'string' ? error : inspect(error, { depth: 1, breakLength: Infinity, compact: true });
+  }
+  const message = String(error.message);
+  const cause: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
+  const detail = cause instanceof Error && causes > 0 ? describe(cause, causes - 1) : '';
+  if (message === '') return detail || error.name;
+  return message.includes(detail) ? message : `${message}: ${detail}`;
+}
