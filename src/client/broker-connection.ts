@@ -115,6 +115,11 @@ export class BrokerConnection {
     this.#channel.send(api, this.versions.choose(api, options.atMostVersion), body);
   }
 
+  /** See `Channel.keepLoggedIn`. */
+  keepLoggedIn(): void {
+    this.#channel.keepLoggedIn?.();
+  }
+
   /** See `Channel.close`. */
   close(timeoutMs?: number): Promise<void> {
     return this.#channel.close(timeoutMs);

@@ -92,6 +92,8 @@ export interface Channel {
    * to close its side, for one second or `timeoutMs`, whichever is shorter.
    */
   close(timeoutMs?: number): Promise<void>;
+  /** For a channel that the broker ties state to. Before its SASL session ends, it logs in again (KIP-368) and stays open. */
+  keepLoggedIn?(): void;
   /** Passes all later bytes to `receiver`. The channel must be open, and have no request in flight. */
   upgrade?(receiver: UpgradeReceiver): UpgradedConnection<Buffer>;
 }
@@ -121,11 +123,7 @@ export async function connect(options: ChannelOptions, dependencies: ChannelDepe
   signal?.addEventListener('abort', channel.stopConnecting);
   if (signal?.aborted === true) channel.stopConnecting();
   try {
-    const lifetimeMs = await logIn(channel, sasl);
-    if (lifetimeMs > 0) {
-      const timer = dependencies.clock.after(SESSION_LIFETIME_SHARE * lifetimeMs, () => channel.retire());
-      channel.onClose(() => timer.cancel());
-    }
+    channel.onLoggedIn(sasl, await logIn(channel, sasl));
     return channel;
   } catch (error) {
     void channel.close();
@@ -171,6 +169,10 @@ class BrokerChannel implements Channel {
   #state: 'connecting' | 'open' | 'closing' | 'closed' = 'connecting';
   #reason: SluiceError | undefined;
   #isRetired = false;
+  #keepsLoggedIn = false;
+  #sessionTimer: Timer | undefined;
+  /** Set while the channel logs in again. Requests wait for it, because a broker accepts no others meanwhile. */
+  #loggingIn: Promise<void> | undefined;
   #receiver: Pick<UpgradeReceiver, 'onData' | 'readInto'> | undefined;
   #closeListeners: ((reason: SluiceError | undefined) => void)[] = [];
   #gone: () => void = () => undefined;
@@ -215,8 +217,32 @@ class BrokerChannel implements Channel {
     return this.#state === 'open' && !this.#isRetired;
   }
 
+  keepLoggedIn(): void {
+    this.#keepsLoggedIn = true;
+  }
+
+  /** `lifetimeMs` is 0 if the session has no limit. */
+  onLoggedIn(sasl: SaslLogin, lifetimeMs: number): void {
+    if (lifetimeMs <= 0 || !this.open) return;
+    this.#sessionTimer = this.#clock.after(SESSION_LIFETIME_SHARE * lifetimeMs, () => {
+      if (this.#keepsLoggedIn) this.#loggingIn = this.#logInAgain(sasl);
+      else this.#retire();
+    });
+  }
+
+  async #logInAgain(sasl: SaslLogin): Promise<void> {
+    const { host, port } = this;
+    try {
+      this.onLoggedIn(sasl, await logIn({ host, port, request: (...call) => this.#request(...call) }, sasl));
+    } catch {
+      // The login of the next channel reports the reason, if it lasts.
+      this.#retire();
+    }
+    this.#loggingIn = undefined;
+  }
+
   /** Sends no further request, and closes after the responses to those in flight. The owner opens another channel. */
-  retire(): void {
+  #retire(): void {
     this.#isRetired = true;
     if (this.#pending.length === 0) void this.close();
   }
@@ -230,6 +256,16 @@ class BrokerChannel implements Channel {
   }
 
   request<Req extends Fields, Res extends Fields>(
+    api: Api<Req, Res>,
+    version: number,
+    body: EncodableFields<Req>,
+    options?: ChannelRequestOptions,
+  ): Promise<DecodedFields<Res>> {
+    if (this.#loggingIn === undefined) return this.#request(api, version, body, options);
+    return this.#loggingIn.then(() => this.#request(api, version, body, options));
+  }
+
+  #request<Req extends Fields, Res extends Fields>(
     api: Api<Req, Res>,
     version: number,
     body: EncodableFields<Req>,
@@ -452,6 +488,7 @@ class BrokerChannel implements Channel {
   #shut(reason: SluiceError | undefined, forRequests: SluiceError): void {
     this.#state = 'closing';
     this.#reason = reason;
+    this.#sessionTimer?.cancel();
     this.#deadline?.timer.cancel();
     this.#throttle?.timer.cancel();
     this.#endConnecting(forRequests);

@@ -1,10 +1,12 @@
 /** Queues with handlers that are slow or careless, and with topics that disappear. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, type EmbeddedBroker, startBroker } from '../../src/index.ts';
 import { deadLetters, numbers, QUEUE_BROKER_SETTINGS, until } from '../harness/clients/queue-scenarios.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
 let broker: EmbeddedBroker;
 before(async () => {
@@ -14,19 +16,44 @@ after(() => broker?.close());
 
 const connect = (): Client => new Client({ brokers: broker.bootstrapServers });
 
+async function runLongJob(client: Client, concurrency: number): Promise<void> {
+  const queue = client.queue('long', { lockMs: 3000 });
+  await queue.add(1);
+  const ends: unknown[] = [];
+  const working = queue.process(
+    async ({ signal }) => ends.push(await sleep(5500, 'done', { signal }).catch(() => signal.reason)),
+    { concurrency, onError: (error) => ends.push(error) },
+  );
+  await until('the job has ended', () => ends.length > 0);
+  await Promise.all([queue.close(), working]);
+  assert.deepEqual(ends, ['done']);
+}
+
 describe('mishaps of queues', { concurrency: true, timeout: 60_000 }, () => {
   test('a job keeps its lock for longer than the broker keeps idle connections', async () => {
     await using own = await startBroker({ config: { ...QUEUE_BROKER_SETTINGS, 'connections.max.idle.ms': '3000' } });
     await using client = new Client({ brokers: own.bootstrapServers });
-    const queue = client.queue('long', { lockMs: 3000 });
-    await queue.add(1);
-    const ends: unknown[] = [];
-    const working = queue.process(async ({ signal }) => {
-      ends.push(await sleep(5500, 'done', { signal }).catch(() => signal.reason));
+    await runLongJob(client, 1);
+  });
+
+  test('a job keeps its lock for longer than a SASL session lasts, while its worker fetches', async () => {
+    const jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";';
+    const own = await startTestBroker({
+      config: {
+        ...QUEUE_BROKER_SETTINGS,
+        listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
+        'sasl.enabled.mechanisms': 'PLAIN',
+        'listener.name.sasl_plaintext.plain.sasl.jaas.config': jaas,
+        'connections.max.reauth.ms': '4000',
+      },
     });
-    await until('the job has ended', () => ends.length > 0);
-    await Promise.all([queue.close(), working]);
-    assert.deepEqual(ends, ['done']);
+    try {
+      const sasl = { mechanism: 'PLAIN', username: 'alice', password: 'secret' };
+      await using client = new Client({ brokers: `127.0.0.1:${own.port}`, sasl });
+      await runLongJob(client, 2);
+    } finally {
+      await own.close();
+    }
   });
 
   test('handlers that compute let the event loop run between them', async () => {
@@ -111,6 +138,19 @@ describe('mishaps of queues', { concurrency: true, timeout: 60_000 }, () => {
     await assert.rejects(queue.addAll(jobs), { code: 'INVALID_OPTION', message: /at \S+ looks like seconds/ });
     await assert.rejects(queue.add(1, { delayMs: Date.now() }), { message: /delayMs \d+ is more than a year ahead/ });
     assert.equal((await queue.add(1)).id, '0-0');
+  });
+
+  test('close keeps to its timeout while a job waits for a broker that does not respond', async () => {
+    const silent = createServer((socket) => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1');
+    await once(silent, 'listening');
+    const client = new Client({ brokers: `127.0.0.1:${(silent.address() as AddressInfo).port}` });
+    const queue = client.queue('silent');
+    const events: string[] = [];
+    const adding = queue.add(1).catch(() => events.push('refused'));
+    await queue.close({ timeoutMs: 10 });
+    events.push('closed');
+    await Promise.all([client.close({ timeoutMs: 0 }), adding]).finally(() => silent.close());
+    assert.deepEqual(events, ['closed', 'refused']);
   });
 
   test('a queue prepares its topic again after it was deleted', async () => {

@@ -1,7 +1,7 @@
 /** A queue: a producer for its jobs, its workers, and the setup that both wait for. */
 import { SluiceError } from '../../base/errors.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { onAbort } from '../../base/waiting.ts';
+import { onAbort, withTimeout } from '../../base/waiting.ts';
 import {
   DELAYED_OFFSET_HEADER,
   DELAYED_UNTIL_HEADER,
@@ -231,7 +231,7 @@ export class JobQueue<V> {
     const timeoutMs = checked('options', options, closeOptions)?.timeoutMs ?? Infinity;
     await this.stopWorkers(timeoutMs);
     this.#isClosed = true;
-    await this.#preparing;
+    if (this.#preparing !== undefined) await withTimeout(this.#cluster.dependencies.clock, timeoutMs, this.#preparing);
     await this.#producer.close({ timeoutMs });
   }
 

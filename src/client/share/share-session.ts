@@ -188,6 +188,8 @@ export class ShareSession {
     void this.#occupy(lane, async () => {
       const connection = await this.#cluster.connection(this.#broker, `${this.#settings.connectionName}-${lane}`);
       requireShareGroups(connection);
+      // The locks would end with this connection.
+      if (lane === 'fetch') connection.keepLoggedIn();
       this.#connections[lane] = connection;
       this.#isOnSluice = isSluice(connection);
       return false;
