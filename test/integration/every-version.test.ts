@@ -22,6 +22,7 @@ const CONFIG = {
   'sluice.partitions.per.request.max': '20',
   'sluice.partitions.per.broker.max': '2000',
   'offsets.topic.num.partitions': '2',
+  'share.coordinator.state.topic.num.partitions': '2',
   'group.initial.rebalance.delay.ms': '0',
 };
 

@@ -13,13 +13,21 @@ import { until } from '../../src/base/until.test-support.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { type BrokerOptionName, brokerOptionNames, brokerOptions } from '../../src/config/broker-options.ts';
+import { groupOptions } from '../../src/config/group-config.ts';
 import { type Option, parseValue } from '../../src/config/option.ts';
 import { httpOptions } from '../../src/config/options/http.ts';
 import { saslOptions } from '../../src/config/options/sasl.ts';
 import { tlsOptions } from '../../src/config/options/tls.ts';
 import { otherValue } from '../../src/config/other-value.test-support.ts';
 import { topicSynonyms } from '../../src/config/topic-options.ts';
+import { streamsJoin, wordCountTopology } from '../../src/coordinator/group/modern/streams/requests.test-support.ts';
+import { alterShareGroupOffsets } from '../../src/protocol/apis/alter-share-group-offsets.ts';
 import { getTelemetrySubscriptions } from '../../src/protocol/apis/get-telemetry-subscriptions.ts';
+import { shareAcknowledge } from '../../src/protocol/apis/share-acknowledge.ts';
+import { shareFetch } from '../../src/protocol/apis/share-fetch.ts';
+import { shareGroupHeartbeat } from '../../src/protocol/apis/share-group-heartbeat.ts';
+import { streamsGroupHeartbeat } from '../../src/protocol/apis/streams-group-heartbeat.ts';
+import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { IdentityProvider } from '../harness/security/identity-provider.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
@@ -31,6 +39,7 @@ let home = '';
 let client: Client;
 
 const TOPIC = 'watched';
+const REJECT = 3;
 const THROTTLED = { 'leader.replication.throttled.replicas': '*', 'follower.replication.throttled.replicas': '*' };
 
 /** Short intervals, so that periodic tasks soon read their options. */
@@ -41,6 +50,8 @@ const SHORT_INTERVALS = {
   'replica.fetch.wait.max.ms': '20',
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
+  'share.coordinator.state.topic.prune.interval.ms': '100',
   'transaction.remove.expired.transaction.cleanup.interval.ms': '20',
   'group.initial.rebalance.delay.ms': '0',
   'leader.imbalance.check.interval.seconds': '1',
@@ -87,6 +98,7 @@ async function useCluster(): Promise<void> {
   const round = ++rounds;
   const admin = client.admin();
   await writeAndRead(round);
+  await useShareAndStreamsGroups(round);
   await admin.describeTopics([TOPIC]);
   const connection = brokers[0]!.connect();
   await connection.send(getTelemetrySubscriptions, 0, { clientInstanceId: ZERO_UUID });
@@ -129,6 +141,58 @@ async function writeAndRead(round: number): Promise<void> {
   });
   for await (const _ of consumer.batches()) break;
   await consumer.close();
+}
+
+/** Members join groups with configs of their own, and a record is rejected whose dead letter has no topic yet. */
+async function useShareAndStreamsGroups(round: number): Promise<void> {
+  const groupId = `jobs-${round}`;
+  const admin = client.admin();
+  await admin.createTopic({ name: groupId, assignments: [[1]] });
+  const producer = client.producer();
+  await producer.send({ topic: groupId, key: 'key', value: 'job' });
+  await producer.close();
+  // The limits of the broker are read only for a group that has a value.
+  const set = Object.fromEntries(
+    Object.entries(groupOptions).map(([name, { synonym }]) => [name, brokerOptions[synonym].default!]),
+  );
+  await admin.alterConfigs([
+    { type: 'group', name: `limited-${round}`, set },
+    { type: 'group', name: groupId, set: { 'errors.deadletterqueue.topic.name': `dlq.${groupId}` } },
+  ]);
+  const connections = brokers.slice(0, 2).map((broker) => broker.connect());
+  const offsets = [{ topicName: groupId, partitions: [{ partitionIndex: 0, startOffset: 0 }] }];
+  const member = { groupId, memberId: 'member' };
+  let topicId: unknown;
+  // One of the brokers is the coordinator.
+  for (const connection of connections) {
+    await until(async () => {
+      const { errorCode, responses } = await connection.request(alterShareGroupOffsets, 0, {
+        groupId,
+        topics: offsets,
+      });
+      topicId = (responses as { topicId: string }[])[0]?.topicId ?? topicId;
+      return errorCode !== ErrorCode.NONE || topicId !== ZERO_UUID;
+    });
+    await connection.request(shareGroupHeartbeat, 1, { ...member, memberEpoch: 0, subscribedTopicNames: [groupId] });
+    const application = `application-${round}`;
+    await connection.request(
+      streamsGroupHeartbeat,
+      0,
+      streamsJoin({ groupId: application, topology: wordCountTopology(application, 'none') }),
+    );
+  }
+  const topicsWith = (...acknowledgementBatches: object[]) => [
+    { topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] },
+  ];
+  const limits = { maxWaitMs: 10_000, minBytes: 1, maxRecords: 1, batchSize: 1 };
+  await connections[0]!.request(shareFetch, 2, { ...member, ...limits, shareSessionEpoch: 0, topics: topicsWith() });
+  const rejection = { firstOffset: 0, lastOffset: 0, acknowledgeTypes: [REJECT] };
+  await connections[0]!.request(shareAcknowledge, 2, {
+    ...member,
+    shareSessionEpoch: 1,
+    topics: topicsWith(rejection),
+  });
+  for (const connection of connections) connection.close();
 }
 
 /** Two brokers whose connections use TLS, SASL and ACLs, also between each other. */

@@ -14,7 +14,11 @@ export const shareGroupOptions = {
   'group.share.max.size': int({ default: 200, min: 1, max: 1000 }, 'Maximum number of members of a share group.'),
   'group.share.max.share.sessions': int({ default: 2000, min: 1 }, 'Maximum number of share sessions of a broker.'),
   'group.share.assignors': list(
-    { default: 'simple', allowed: ['simple', 'org.apache.kafka.coordinator.group.assignor.SimpleAssignor'] },
+    {
+      default: 'simple',
+      allowed: ['simple', 'org.apache.kafka.coordinator.group.assignor.SimpleAssignor'],
+      effect: ignored('there is only one assignor'),
+    },
     'Assignor of share groups.',
   ),
   'group.share.assignor.offload.enable': bool(

@@ -18,6 +18,7 @@ export const streamsGroupOptions = {
     {
       default: 'sticky',
       allowed: ['sticky', 'org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor'],
+      effect: ignored('there is only one assignor'),
     },
     'Assignors of streams groups.',
   ),
@@ -99,7 +100,7 @@ export const streamsGroupOptions = {
     'Number of warm-up tasks of a streams group.',
   ),
   'group.streams.max.warmup.replicas': int(
-    { default: 20, min: 0, internal: true, effect: NO_WARMUP_TASKS },
+    { default: 20, min: 0, internal: true },
     'Maximum of streams.num.warmup.replicas, the warm-up tasks of a single group.',
   ),
 } as const;

@@ -51,9 +51,10 @@ export class ShareGroups extends ModernGroups<ShareGroup, ShareMember, TopicPart
   /** Whether the group waits for share coordinators. Forgets the calls that have taken too long. */
   isInitializing(groupId: string): boolean {
     const { clock, config } = this.shard;
+    const retryMs = config().get('group.share.initialize.retry.interval.ms');
     for (const running of this.#initializations.get(groupId) ?? []) {
       const ageMs = clock.monotonicMs() - running.startedMs;
-      if (ageMs >= config().get('group.share.initialize.retry.interval.ms')) this.#forget(running);
+      if (ageMs >= retryMs) this.#forget(running);
     }
     return this.#initializations.has(groupId);
   }
