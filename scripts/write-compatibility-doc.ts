@@ -32,7 +32,7 @@ const HEAD = `# Compatibility
 Sluice speaks the protocol of Apache Kafka 4.4 and stores data in Kafka's format. Clients, tools and programs for Kafka work
 with it unchanged, unless they need a feature that is missing.
 
-**Not supported yet:** share groups, tiered storage and Kerberos (SASL GSSAPI). Requests that need one of
+**Not supported yet:** tiered storage and Kerberos (SASL GSSAPI). Requests that need one of
 them fail at once with an error.
 
 **Systems:** Sluice is tested on Linux only. It is written to run on macOS and Windows too, without \`sendfile\`, but neither it nor

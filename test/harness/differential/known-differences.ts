@@ -85,7 +85,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     area: 'Configs',
     description:
-      "The configs of a broker include Sluice's own options and some of older Kafka releases. They leave out options of features that Sluice does not have: share groups, tiered storage and Kerberos.",
+      "The configs of a broker include Sluice's own options and some of older Kafka releases. They leave out options of features that Sluice does not have: tiered storage and Kerberos.",
     request: /^this broker/,
     path: /configs\[[^\]]+\]$/,
     kafka: /^absent$|"(group\.share|remote|share|sasl|errors|follower\.fetch|log\.dir)\./,
