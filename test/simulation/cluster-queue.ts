@@ -1,9 +1,9 @@
 /** The queue of a simulated cluster. It draws its own random numbers, so a seed has the same steps with and without it. */
 import type { Random } from '../../src/base/random.ts';
+import type { Cluster } from '../../src/client/cluster.ts';
 import { describeQueueAnomalies, type QueueReport } from '../cluster/queue/queue-checker.ts';
 import { QueueWorkload } from '../cluster/queue/queue-workload.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
-import type { ClusterRun } from './cluster-run.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import { MAX_FAULT_MS } from './random-choices.ts';
 
@@ -22,7 +22,7 @@ export class ClusterQueue {
   #areClocksWrong = false;
   #maxClockAheadMs = 0;
 
-  constructor({ world, operator }: ClusterRun) {
+  constructor(world: ClusterWorld, operator: Cluster) {
     this.#world = world;
     const random = world.randomFor('queue');
     this.#random = random;

@@ -82,7 +82,7 @@ export class ClusterRun {
     this.operator = this.world.client('op', USERS.operator);
     this.#returningDisks = new ReturningDisks(this.world);
     this.admin = new Admin(this.operator);
-    this.queue = options.hasQueue === true ? new ClusterQueue(this) : undefined;
+    this.queue = options.hasQueue === true ? new ClusterQueue(this.world, this.operator) : undefined;
     this.#supervision = this.world.randomFor('supervision');
     this.world.onServices = (host, services) => this.invariants.watch(host, services);
     this.world.afterEvent = () => this.#afterEvent();
