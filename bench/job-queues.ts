@@ -20,7 +20,9 @@ const { values: flags } = parseArgs({
 });
 const SIZE = flags.smoke
   ? { rounds: 1, windowMs: 300, warmUpWindows: 0, idleJobs: 10, delayedJobs: 5000 }
-  : { rounds: Number(flags.rounds), windowMs: 4000, warmUpWindows: 30, idleJobs: 400, delayedJobs: 1_000_000 };
+  : { rounds: Number(flags.rounds), windowMs: 3000, warmUpWindows: 40, idleJobs: 400, delayedJobs: 1_000_000 };
+/** Calls of `add` in flight. With one, each job has its own request; with more, a client may put many into one. */
+const CALLS = [1, 100] as const;
 /** A server is warm when this many windows in a row were not 5 % cheaper than the best one before them. */
 const FLAT_WINDOWS = 3;
 const CHEAPER_SHARE = 0.95;
@@ -28,40 +30,51 @@ const CHEAPER_SHARE = 0.95;
 interface Side {
   readonly label: string;
   readonly workload: Workload;
-  readonly windows: Throughput[];
+  readonly windows: (Throughput & { readonly calls: number })[];
   readonly latenciesMs: number[];
 }
 
-async function warmUp({ label, workload }: Side, minWindows: number): Promise<void> {
+async function warmUp({ label, workload }: Side, calls: number, minWindows: number): Promise<void> {
   const costs: number[] = [];
   const isFlat = () =>
     costs.length >= minWindows &&
     Math.min(...costs.slice(-FLAT_WINDOWS)) >= CHEAPER_SHARE * Math.min(...costs.slice(0, -FLAT_WINDOWS));
-  while (costs.length < SIZE.warmUpWindows && !isFlat()) costs.push((await workload.atFullSpeed(SIZE.windowMs)).cpuUs);
-  console.error(`${label}: warm-up with ${costs.map(formatNumber).join('; ')} µs per job`);
+  while (costs.length < SIZE.warmUpWindows && !isFlat())
+    costs.push((await workload.atFullSpeed(SIZE.windowMs, calls)).cpuUs);
+  console.error(`${label}, ${calls} in flight: warm-up with ${costs.map(formatNumber).join('; ')} µs per job`);
 }
 
-function figuresOf({ label, windows, latenciesMs }: Side) {
+function medianOf({ windows }: Side, calls: number): Throughput {
+  const own = windows.filter((window) => window.calls === calls);
   return {
-    label,
-    jobsPerSecond: median(windows.map(({ jobsPerSecond }) => jobsPerSecond)),
-    cpuUs: median(windows.map(({ cpuUs }) => cpuUs)),
-    p50Ms: median(latenciesMs),
-    p99Ms: quantile(latenciesMs, 0.99),
+    jobsPerSecond: median(own.map(({ jobsPerSecond }) => jobsPerSecond)),
+    cpuUs: median(own.map(({ cpuUs }) => cpuUs)),
   };
 }
 
+function rateTable(sides: readonly Side[], calls: number): string {
+  const first = medianOf(sides[0]!, calls);
+  const ratio = `${sides[0]!.label} to it`;
+  const rows = sides.map((side) => {
+    const { jobsPerSecond, cpuUs } = medianOf(side, calls);
+    const figures = [jobsPerSecond, first.jobsPerSecond / jobsPerSecond, cpuUs, first.cpuUs / cpuUs];
+    return [side.label, ...figures.map(formatNumber)];
+  });
+  return table([`calls of add in flight: ${calls}`, 'jobs/s', ratio, 'server CPU, µs per job', ratio], rows);
+}
+
 function report(sides: readonly Side[], delayedMebibytes: number): void {
-  const figures = sides.map(figuresOf);
-  const first = figures[0]!;
-  const head = ['', 'jobs/s', `${first.label} to it`, 'server CPU, µs per job', `${first.label} to it`];
-  const rows = figures.map(({ label, jobsPerSecond, cpuUs, p50Ms, p99Ms }) => [
+  const latencies = sides.map(({ label, latenciesMs }) => [
     label,
-    ...[jobsPerSecond, first.jobsPerSecond / jobsPerSecond, cpuUs, first.cpuUs / cpuUs, p50Ms, p99Ms].map(formatNumber),
+    ...[median(latenciesMs), quantile(latenciesMs, 0.99)].map(formatNumber),
   ]);
-  const delayed = `${formatNumber(SIZE.delayedJobs)} delayed jobs add ${formatNumber(delayedMebibytes)} MiB to Sluice's peak memory.`;
-  const markdown = `${table([...head, 'to an idle worker: p50, ms', 'p99, ms'], rows)}\n\n${delayed}`;
-  writeResults({ name: 'job-queues', title: 'Job queues', markdown, json: { figures, delayedMebibytes } }, flags.out);
+  const markdown = [
+    ...CALLS.map((calls) => rateTable(sides, calls)),
+    table(['from add to an idle worker', 'p50, ms', 'p99, ms'], latencies),
+    `${formatNumber(SIZE.delayedJobs)} delayed jobs add ${formatNumber(delayedMebibytes)} MiB to Sluice's peak memory.`,
+  ].join('\n\n');
+  const json = { systems: sides.map(({ workload: _, ...figures }) => figures), delayedMebibytes };
+  writeResults({ name: 'job-queues', title: 'Job queues', markdown, json }, flags.out);
 }
 
 const servers: QueueServer[] = [];
@@ -73,12 +86,12 @@ try {
     const server = await system.start();
     servers.push(server);
     const side = { label: system.label, workload: await Workload.start(server), windows: [], latenciesMs: [] };
-    await warmUp(side, system.minWarmUpWindows);
+    for (const calls of CALLS) await warmUp(side, calls, system.minWarmUpWindows);
     sides.push(side);
   }
   for (let round = 0; round < SIZE.rounds; round++) {
     for (const { workload, windows, latenciesMs } of sides) {
-      windows.push(await workload.atFullSpeed(SIZE.windowMs));
+      for (const calls of CALLS) windows.push({ calls, ...(await workload.atFullSpeed(SIZE.windowMs, calls)) });
       latenciesMs.push(...(await workload.toIdleWorker(SIZE.idleJobs)));
     }
   }

@@ -4,7 +4,7 @@ import { watchCpu } from '../process-usage.ts';
 
 /** As JSON it has 200 B. */
 export const JOB: string = 'x'.repeat(198);
-/** Calls of `add` in flight, and the concurrency of the worker. */
+/** Of the worker. */
 export const CONCURRENCY = 100;
 /** Adding pauses at this many unfinished jobs, so that the rate is that of the whole way. */
 const MAX_BACKLOG = 2000;
@@ -43,8 +43,8 @@ export class Workload {
     this.#server = server;
   }
 
-  /** Adds jobs for this time, and waits until all are handled. */
-  async atFullSpeed(durationMs: number): Promise<Throughput> {
+  /** Adds jobs for this time with that many calls in flight, and waits until all are handled. */
+  async atFullSpeed(durationMs: number, calls: number): Promise<Throughput> {
     const [before, startedAt, cpuSince] = [this.#handled, performance.now(), watchCpu(this.#server.pids)];
     const keepAdding = async (): Promise<void> => {
       while (performance.now() - startedAt < durationMs) {
@@ -52,7 +52,7 @@ export class Workload {
         await this.#add();
       }
     };
-    await Promise.all(Array.from({ length: CONCURRENCY }, keepAdding));
+    await Promise.all(Array.from({ length: calls }, keepAdding));
     await this.#untilBacklog(0);
     const [jobs, seconds, cpu] = [this.#handled - before, (performance.now() - startedAt) / 1000, cpuSince()];
     return { jobsPerSecond: jobs / seconds, cpuUs: ((cpu.user + cpu.system) * 1e6) / jobs };
