@@ -16,6 +16,7 @@ export type { BrokerId, LeaderEpoch, Offset, Timestamp, TopicPartition } from '.
 export type { Uuid } from './base/uuid.ts';
 export type { Acl, AclFilter, DeletedAcls } from './client/admin/acls.ts';
 export type { Admin } from './client/admin/admin.ts';
+export type { UnavailablePartition } from './client/admin/availability.ts';
 export type {
   BrokerVersions,
   ClusterDescription,
@@ -134,6 +135,7 @@ export type { BrokerOptionName, OtherOptionName } from './config/broker-options.
 export type { TokenSource } from './network/oauth/bearer-login.ts';
 export type { VersionRange } from './protocol/versions.ts';
 export type { CodecName } from './records/compression/codec-numbers.ts';
+export type { DeadLetterContent } from './records/dead-letter.ts';
 export type { RecordHeader } from './records/reader.ts';
 export type { PasswordCredentials } from './security/sasl/client-exchange.ts';
 export type { BearerToken } from './security/sasl/oauthbearer.ts';

@@ -47,6 +47,7 @@ test('essential response fields are rejected in versions that do not have them',
     'CreateDelegationToken.tokenRequesterPrincipalName',
     'ElectLeaders.errorCode',
     'DescribeQuorum.nodes',
+    'StreamsGroupHeartbeat.acceptableRecoveryLagLegacy',
   ]);
 });
 
