@@ -79,7 +79,9 @@ for (const [title, run] of Object.entries(SCENARIOS)) {
 
 test('every known difference still exists', (context) => {
   if (requireToolchain(context, classPath) === undefined) return;
-  const missing = KNOWN_DIFFERENCES.filter((known) => !confirmed.has(known)).map(({ description }) => description);
+  const missing = KNOWN_DIFFERENCES.filter((known) => !confirmed.has(known) && known.needsAcls !== true).map(
+    ({ description }) => description,
+  );
   assert.deepEqual(missing, []);
 });
 

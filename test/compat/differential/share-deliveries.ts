@@ -114,7 +114,8 @@ async function limits(pair: BrokerPair): Promise<void> {
   await member.fetch('renewal with a fetch', RENEWING, [0, 1, RENEW], [2, 3, ACCEPT]);
   await member.acknowledge('renewal without its flag', {}, [0, 1, RENEW]);
   await member.fetch('renewal with limits', { isRenewAck: true, shareSessionEpoch: 5 }, [0, 1, RENEW]);
-  await member.close();
+  // Kafka gives back the records of a closed session only after its response.
+  await member.acknowledge('closing with a release', { shareSessionEpoch: CLOSING_EPOCH }, [0, 1, RELEASE]);
   const next = new Member(pair, name, 'next');
   await next.fetch('the last delivery', { ...strict, maxRecords: 1 });
   await next.acknowledge('the last delivery fails', {}, [0, 0, RELEASE]);

@@ -28,6 +28,8 @@ export interface KnownDifference {
   readonly path?: RegExp;
   readonly kafka?: RegExp;
   readonly sluice?: RegExp;
+  /** Only rights.test.ts finds it, because the other comparisons have no authorizer. */
+  readonly needsAcls?: true;
 }
 
 const KAFKA_FAILS =
@@ -85,10 +87,10 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     area: 'Configs',
     description:
-      "The configs of a broker include Sluice's own options and some of older Kafka releases. They leave out options of features that Sluice does not have: tiered storage and Kerberos.",
+      "The configs of a broker include Sluice's own options and some of older Kafka releases. They leave out options of features that Sluice does not have: tiered storage, Kerberos and Java plug-ins.",
     request: /^this broker/,
     path: /configs\[[^\]]+\]$/,
-    kafka: /^absent$|"(group\.share|remote|share|sasl|errors|follower\.fetch|log\.dir)\./,
+    kafka: /^absent$|"(group\.share|group\.streams\.topology|remote|share|sasl|errors|follower\.fetch|log\.dir)\./,
   },
   {
     area: 'Configs',
@@ -213,6 +215,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     request: /: AlterShareGroupOffsets/,
     path: /^responses\.[ab]-topic\.topicId$/,
     sluice: /no id/,
+    needsAcls: true,
   },
 ];
 
