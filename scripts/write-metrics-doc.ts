@@ -56,7 +56,7 @@ One cause can fire several alerts: begin with nodes and disks.
 
 | Alert | Fires when | Remedy |
 |---|---|---|
-| \`SluiceNotScraped\` | no job with \`sluice\` in its name has a target, for 5 minutes | Correct the job. Until then, nobody notices a node that is down. |
+| \`SluiceNotScraped\` | Prometheus has had no target in a job with \`sluice\` in its name for 5 minutes | Correct the job. Until then, no alert reports a node that is down. |
 | \`SluiceClusterDown\` | no node gives metrics, for 1 minute | Start the nodes, or check the network of Prometheus. |
 | \`SluiceNodeDown\` | a node gives no metrics, for 2 minutes | Start it. If it runs, check \`sluice.http.listener\` and [the token](#who-can-read-them). |
 | \`SluiceNodeNotReady\` | a node runs but serves no clients, for 5 minutes | Its \`/health/ready\` gives the reason. |

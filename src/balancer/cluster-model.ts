@@ -139,7 +139,7 @@ export class ClusterModel {
 
   /**
    * All replicas must be in sync, so that no voluntary move touches a partition that is short of them. `onFullDisk` need not be:
-   * it cannot catch up where it is.
+   * it cannot catch up on its full disk.
    */
   mayImprove(partition: PartitionState, onFullDisk?: BrokerId): boolean {
     const { moves, isr, replicas } = partition;

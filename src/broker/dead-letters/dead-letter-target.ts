@@ -1,5 +1,5 @@
 /**
- * Decides where the dead letters of a group go. The broker writes them with its own rights, and whoever may alter a group can
+ * Decides where the dead letters of a group go. The broker writes them with its own rights, and a user who may alter a group can
  * name any topic. So, as in Kafka, the name needs the cluster's prefix, and the topic must have agreed by its own config.
  */
 import type { BrokerId } from '../../base/units.ts';

@@ -45,7 +45,7 @@ export interface PartitionResult {
   acquired: AcquiredRecords | undefined;
 }
 
-/** The checks that come before the session. As in Kafka, nobody asks whether the group has this member. */
+/** The checks that come before the session. As in Kafka, the leader does not check that the group has this member. */
 export function checkMember(
   services: BrokerServices,
   { groupId, memberId }: { readonly groupId: string | null; readonly memberId: string | null },
