@@ -11,6 +11,7 @@ import { logOptions } from '../src/config/options/log.ts';
 import { networkOptions } from '../src/config/options/network.ts';
 import { replicationOptions } from '../src/config/options/replication.ts';
 import { saslOptions } from '../src/config/options/sasl.ts';
+import { schemaRegistryOptions } from '../src/config/options/schema-registry.ts';
 import { serverOptions } from '../src/config/options/server.ts';
 import { shareCoordinatorOptions } from '../src/config/options/share-coordinator.ts';
 import { shareGroupOptions } from '../src/config/options/share-groups.ts';
@@ -24,6 +25,7 @@ const SECTIONS: readonly (readonly [string, Readonly<Record<string, Option>>])[]
   ['The node, its metadata and its limits', serverOptions],
   ['Listeners and connections', networkOptions],
   ['HTTP listener and web console', httpOptions],
+  ['Schema registry', schemaRegistryOptions],
   ['TLS', tlsOptions],
   ['SASL', saslOptions],
   ['Delegation tokens', delegationTokenOptions],

@@ -9,6 +9,7 @@ import { networkOptions } from './options/network.ts';
 import { oauthBearerOptions } from './options/oauth-bearer.ts';
 import { replicationOptions } from './options/replication.ts';
 import { saslOptions } from './options/sasl.ts';
+import { schemaRegistryOptions } from './options/schema-registry.ts';
 import { serverOptions } from './options/server.ts';
 import { shareCoordinatorOptions } from './options/share-coordinator.ts';
 import { shareGroupOptions } from './options/share-groups.ts';
@@ -20,6 +21,7 @@ export const brokerOptions = {
   ...serverOptions,
   ...networkOptions,
   ...httpOptions,
+  ...schemaRegistryOptions,
   ...logOptions,
   ...replicationOptions,
   ...balancerOptions,
