@@ -15,7 +15,7 @@ import { readSourceFiles, type SourceFile } from './source-files.ts';
 const LAYERS: readonly (readonly string[])[] = [
   ['base'],
   ['protocol', 'config'],
-  ['records', 'security'],
+  ['records', 'security', 'schemas'],
   ['storage', 'network'],
   ['client', 'zookeeper'],
   ['metadata', 'http', 'backup'],

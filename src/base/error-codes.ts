@@ -163,6 +163,7 @@ export type ClientErrorCode =
   | 'INVALID_BOOTSTRAP_SERVERS'
   | 'INVALID_OFFSET'
   | 'INVALID_OPTION'
+  | 'INVALID_SCHEMA'
   | 'JOB_TIMED_OUT'
   | 'LOCK_LOST'
   | 'LOG_TRUNCATED'

@@ -1,0 +1,119 @@
+/** What Avro, Protobuf and JSON Schema have in common. `formats.ts` lists the implementations. */
+
+import { SluiceError } from '../base/errors.ts';
+import type { JsonValue } from './exact-json.ts';
+import type { SchemaLimits } from './limits.ts';
+
+/** The `schemaType` of the registry's API. */
+export type SchemaType = 'AVRO' | 'PROTOBUF' | 'JSON';
+
+/** A schema with the text of everything that it refers to. It is plain data, so it can be sent to a worker thread. */
+export interface SchemaSource {
+  readonly text: string;
+  /**
+   * The direct and indirect references, each once, and each after those that it needs itself. Formats never look
+   * elsewhere for a name.
+   */
+  readonly references?: readonly ResolvedReference[];
+}
+
+export interface ResolvedReference {
+  /** The full name of a type in Avro, the path of an import in Protobuf, the target of a `$ref` in JSON Schema. */
+  readonly name: string;
+  readonly text: string;
+}
+
+export interface SchemaFormat<Schema extends ParsedSchema = ParsedSchema> {
+  readonly type: SchemaType;
+  /** Throws INVALID_SCHEMA if the schema is wrong or exceeds a limit. The default is `DEFAULT_SCHEMA_LIMITS`. */
+  parse(source: SchemaSource, limits?: SchemaLimits): Schema;
+  /**
+   * Why `reader` cannot read all data written with `writer`; empty if it can. Both come from `parse` of this format.
+   * Returns at most `MAX_INCOMPATIBILITIES`.
+   */
+  compare(reader: Schema, writer: Schema, options?: CompareOptions): Incompatibility[];
+}
+
+export interface CompareOptions {
+  /** Which of the two schemas is being registered. Remedies propose changes to that one. The default is the reader. */
+  readonly proposed?: 'reader' | 'writer';
+  /** `compatibilityPolicy: LENIENT`, which only JSON Schema knows. */
+  readonly lenient?: boolean;
+}
+
+export interface Incompatibility {
+  /** Where the schemas differ, in names that their author knows, such as `Order.items[].price`. */
+  readonly path: string;
+  /** A stable name, such as `READER_FIELD_MISSING_DEFAULT_VALUE`. */
+  readonly rule: string;
+  /** One sentence, which speaks of the new and the old schema. */
+  readonly message: string;
+  /** What would be compatible: one imperative sentence. */
+  readonly remedy: string;
+}
+
+export interface ParsedSchema {
+  readonly type: SchemaType;
+  /** The full name of the record, of the first message, or the title. The record name strategies use it. */
+  readonly name: string | undefined;
+  /** The text that a registry stores, and from which it computes the GUID. */
+  canonicalText(): string;
+  /** The text that a registry stores with `normalize=true`. Schemas that differ only in spelling have the same. */
+  normalizedText(): string;
+  /** Loads the library of the format. A codec is costly to make, so keep it. */
+  codec(options?: CodecOptions): SchemaCodec;
+  /** TypeScript declarations of the values of `codec()`. With `rootName`, the top type is also exported by that name. */
+  typeScript(options?: { readonly rootName?: string }): string;
+}
+
+export interface CodecOptions {
+  /** Protobuf: the message, by its indexes in the frame or by its name. The default is the first one. */
+  readonly message?: readonly number[] | string;
+  /** Decoded values get the shape of this schema, which has the same format. Only Avro needs it. */
+  readonly reader?: ParsedSchema;
+}
+
+/**
+ * Converts payloads, which have neither a prefix nor message indexes. Decoding throws DESERIALIZATION_FAILED, and
+ * encoding SERIALIZATION_FAILED; the message names the field.
+ */
+export interface SchemaCodec {
+  /** The full name of the record or message. */
+  readonly name: string | undefined;
+  /** Protobuf: what belongs between the schema id and the payload. */
+  readonly messageIndexes?: readonly number[];
+  /** A value for programs: 64-bit integers are bigints, and bytes are Buffers. */
+  decode(payload: Buffer): unknown;
+  encode(value: unknown): Buffer;
+  /** A value for people and filters, with all digits. `stringifyExactJson` prints it. */
+  decodeJson(payload: Buffer): JsonValue;
+  /** Accepts what `decodeJson` returns, also after `stringifyExactJson` and `parseExactJson`. */
+  encodeJson(value: JsonValue): Buffer;
+  /** Why the payload is invalid, or undefined. Never throws. Its time and memory are bounded by the payload's size. */
+  check(payload: Buffer): string | undefined;
+}
+
+export function invalidSchema(message: string, remedy?: string): SluiceError {
+  return new SluiceError('INVALID_SCHEMA', message, remedy === undefined ? {} : { remedy });
+}
+
+/** Throws INVALID_SCHEMA if the texts are too large or too many. */
+export function checkSourceSize({ text, references = [] }: SchemaSource, limits: SchemaLimits): void {
+  if (references.length > limits.maxReferences) {
+    throw invalidSchema(`The schema has ${references.length} references; the limit is ${limits.maxReferences}`);
+  }
+  let totalBytes = 0;
+  for (const each of [text, ...references.map((reference) => reference.text)]) {
+    const bytes = Buffer.byteLength(each);
+    if (bytes > limits.maxSchemaBytes) {
+      throw invalidSchema(
+        `The schema has ${bytes} bytes; the limit is ${limits.maxSchemaBytes}`,
+        'Move some of its types to other subjects and refer to them.',
+      );
+    }
+    totalBytes += bytes;
+  }
+  if (totalBytes > limits.maxTotalBytes) {
+    throw invalidSchema(`The schema and its references have ${totalBytes} bytes; the limit is ${limits.maxTotalBytes}`);
+  }
+}

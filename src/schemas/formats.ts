@@ -1,0 +1,24 @@
+import { clipText } from '../base/clip-text.ts';
+import { invalidSchema, type SchemaFormat, type SchemaType } from './format.ts';
+
+/** A format loads its library when it first needs it, not when it is imported. */
+const FORMATS: readonly SchemaFormat[] = [
+  // Avro
+  // Protobuf
+  // JSON Schema
+];
+
+export const SCHEMA_TYPES: readonly SchemaType[] = ['AVRO', 'JSON', 'PROTOBUF'];
+
+export function isSchemaType(type: unknown): type is SchemaType {
+  return SCHEMA_TYPES.includes(type as SchemaType);
+}
+
+/** A missing type means Avro, as in the registry's API. Throws INVALID_SCHEMA for an unknown one. */
+export function formatOf(type: string = 'AVRO'): SchemaFormat {
+  const format = FORMATS.find((each) => each.type === type);
+  if (format === undefined) {
+    throw invalidSchema(`Unknown schema type ${clipText(type)}`, `Use one of ${SCHEMA_TYPES.join(', ')}.`);
+  }
+  return format;
+}
