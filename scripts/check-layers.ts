@@ -21,7 +21,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['metadata', 'http', 'backup'],
   ['controller', 'replication'],
   ['coordinator', 'balancer'],
-  ['broker'],
+  ['broker', 'registry'],
   ['node'],
   ['console', 'repair'],
   ['cli'],
