@@ -1,0 +1,123 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { compileFieldFilter, type FilteredRecord } from './field-filter.ts';
+
+const RECORD: FilteredRecord = {
+  key: Buffer.from('4711'),
+  value: {
+    json: `{"orderId":4711,"big":9007199254740993,"unsigned":18446744073709551615,"long":"9007199254740993",
+      "price":19.99,"amount":"12.30","fine":0.10000000000000000001,"whole":10.0,"name":"Zoë \\"Z\\"","note":null,
+      "at":"2026-03-01T10:00:00Z","paid":true,"constructor":1,"address":{"city":"Oslo"},
+      "items":[{"sku":"a","count":2},{"sku":"b"},{"sku":"c","count":7}],"mixed":[1,"x",2.5]}`,
+  },
+  headers: [
+    { key: 'trace-id', value: Buffer.from('abc') },
+    { key: 'retries', value: Buffer.from('10') },
+    { key: 'raw', value: Buffer.from([0xff, 1]) },
+    { key: 'empty', value: null },
+  ],
+  partition: 3,
+  offset: 120,
+  timestamp: Date.parse('2026-03-01T12:00:00Z'),
+};
+
+function check(cases: Record<string, boolean>, changes: Partial<FilteredRecord> = {}): void {
+  const record = { ...RECORD, ...changes };
+  const results = Object.keys(cases).map((text) => [text, compileFieldFilter(text).matches(record)]);
+  assert.deepEqual(Object.fromEntries(results), cases);
+}
+
+test('a filter reads every part of a record', () => {
+  check({
+    'value.orderId == 4711': true,
+    'value.orderId == 4712': false,
+    'value.address.city == "Oslo" && value.paid': true,
+    'value.name == \'Zoë "Z"\' && value.constructor == 1': true,
+    'value.items[2].sku == "c" && size(value.items) == 3': true,
+    'value.items.exists(item, item.count > 5)': true,
+    'value.items.filter(value, has(value.count)).map(i, i.count) == [2, 7]': true,
+    'key == "4711" && key == 4711 && key.startsWith("47") && key.substring(1, 3) == "71"': true,
+    'headers["trace-id"] == "abc" && headers.retries > 9 && headers.empty == null': true,
+    'headers.raw == b"\\xff\\x01" && headers.raw.hex() == "ff01" && "raw" in headers': true,
+    'partition in [1, 3] && offset >= 120 && offset % 2 == 0': true,
+    'timestamp > "2026-03-01" && timestamp == 1772366400000 && timestamp.getHours() == 12': true,
+    'timestamp - timestamp(value.at) > duration("1h30m") && value.at < timestamp': true,
+    '(value.paid ? 1 : "no") == 1 && "a\\n" + "b" == "a\\nb"': true,
+  });
+});
+
+test('numbers compare exactly, whatever their type', () => {
+  check({
+    'value.big == 9007199254740993': true,
+    'value.big == 9007199254740992': false,
+    'value.big > 9007199254740992.5': true,
+    'value.unsigned == 18446744073709551615 && value.unsigned - 1 == 18446744073709551614u': true,
+    'value.long == 9007199254740993 && value.long != 9007199254740992': true,
+    'value.fine > 0.1 && value.fine == (0.10000000000000000001)': true,
+    'value.amount == 12.3 && value.amount > 9': true,
+    'value.whole == 10 && value.orderId == 4711.0 && value.whole in [10] && 2.50 in value.mixed': true,
+    'value.price * 3 == 59.97 && 0.1 + 0.2 == 0.3 && value.whole / 4 == 2.5 && -value.price < -19': true,
+    'int(value.price) == 19 && string(value.price) == "19.99" && double(value.amount) == 12.3': true,
+    'value.orderId / 0 == 1': false,
+  });
+});
+
+test('a missing field or another type is no match', () => {
+  check({
+    'value.other == 1': false,
+    'value.other != 1': false,
+    'value.other.deeper == 1': false,
+    'value.other == 1 || value.orderId == 4711': true,
+    '!has(value.other) && has(value.note) && value.note == null': true,
+    'value.name > 1': false,
+    'value.name': false,
+    'value.toString != null': false,
+    'value.price.text == "19.99"': false,
+  });
+  check({ 'value.orderId == 1': false, 'value == null': true }, { value: null });
+  check({ 'value.a == 1': true }, { value: Buffer.from(' {"a":1}') });
+  check({ 'value.a == 1': false, 'value.contains("a")': true }, { value: Buffer.from('{"a":') });
+  check({ 'value.a == 1': false, 'size(value) == 2': true }, { value: Buffer.from([0xff, 0]) });
+});
+
+test('a mistake is reported with its place', () => {
+  const cases: [string, RegExp, RegExp?][] = [
+    ['value.a = 1', /column 9 \("= 1"\)/],
+    ['value.a == ', /its end/],
+    ['offset > 1 && valu.a == 1', /column 15 .*"valu" is not known/, /Did you mean value/],
+    ['orderId == 1', /column 1 /, /value\.orderId/],
+    ['key.startWith("a")', /column 5 /, /startsWith/],
+    ['key.contains()', /number of arguments/],
+    ['key.matches("(?=a)")', /column 13 /, /RE2/],
+    ['key.matches(value.a)', /text in quotes/],
+    ['_number(0) == 1', /no function/],
+    ['"text"', /neither true nor false/],
+    ['', /not valid/],
+    [`${'('.repeat(500)}true${')'.repeat(500)}`, /not valid/],
+    [`key == "${'a'.repeat(5000)}"`, /more than 4096/],
+  ];
+  for (const [text, message, remedy = /./] of cases) {
+    assert.throws(() => compileFieldFilter(text), { code: 'INVALID_ARGUMENT', message, remedy }, text);
+  }
+});
+
+test('patterns take linear time', () => {
+  check({ 'key.matches("^(a+)+$")': false, 'key.matches("(?i)A!")': true }, { key: Buffer.from(`${'a'.repeat(99)}!`) });
+});
+
+test('the work for one record has a limit', () => {
+  const value = { json: JSON.stringify(Array.from({ length: 2000 }, (_, index) => index)) };
+  for (const text of [
+    'value.exists(a, value.exists(b, value.exists(c, false)))',
+    `size(["ab"]${'.map(x, x + x)'.repeat(40)}) == 1`,
+    `[1]${'.map(x, [x, x])'.repeat(40)}.all(x, x == x)`,
+  ]) {
+    assert.throws(() => compileFieldFilter(text).matches({ ...RECORD, value }), /steps for one record/, text);
+  }
+  check({ 'value.all(a, a < size(value))': true }, { value });
+});
+
+test('a filter tells which parts it reads', () => {
+  const filter = compileFieldFilter('key.items.exists(value, value == 1)');
+  assert.deepEqual([filter.uses('key'), filter.uses('value')], [true, false]);
+});
