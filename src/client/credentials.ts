@@ -48,7 +48,7 @@ export function loginWith(credentials: SaslCredentials): SaslLogin {
   return { mechanism, begin };
 }
 
-function tokenSource(credentials: TokenCredentials | EndpointCredentials): TokenSource {
+export function tokenSource(credentials: TokenCredentials | EndpointCredentials): TokenSource {
   if ('token' in credentials && typeof credentials.token === 'function') return credentials.token;
   const { tokenEndpoint, clientId, clientSecret, scope } = credentials as Partial<EndpointCredentials>;
   if (typeof tokenEndpoint !== 'string' || typeof clientId !== 'string' || typeof clientSecret !== 'string') {

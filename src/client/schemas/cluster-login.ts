@@ -1,0 +1,34 @@
+/** How a client logs in at the registry that its cluster runs itself. No other registry gets these credentials. */
+import { SluiceError } from '../../base/errors.ts';
+import { isLoopback } from '../../base/ip-address.ts';
+import { tokenSource } from '../credentials.ts';
+import type { ClusterOptions } from '../options.ts';
+import type { RegistryAuth, RegistryOptions } from './registry-options.ts';
+
+/**
+ * `url` must come from the cluster. Throws REGISTRY_ACCESS_DENIED if HTTP would show the network a secret that the
+ * connections to the brokers protect, by TLS or by SCRAM.
+ */
+export function withClusterLogin(url: string, { sasl, tls }: Pick<ClusterOptions, 'sasl' | 'tls'>): RegistryOptions {
+  const options = { url, ...(typeof tls === 'object' && { tls }) };
+  if (sasl === undefined) return options;
+  const { protocol, hostname } = new URL(url);
+  const isProtected = tls !== undefined || /^SCRAM/i.test(sasl.mechanism);
+  if (isProtected && protocol !== 'https:' && !isLoopback(hostname.replace(/^\[|\]$/g, ''))) {
+    throw new SluiceError('REGISTRY_ACCESS_DENIED', `the registry at ${url} has no TLS, so it gets no credentials`, {
+      remedy: 'Give the registry a certificate, or name its URL and credentials yourself.',
+    });
+  }
+  return { ...options, auth: authOf(sasl) };
+}
+
+function authOf(sasl: NonNullable<ClusterOptions['sasl']>): RegistryAuth {
+  if ('username' in sasl) return { username: sasl.username, password: sasl.password };
+  const source = tokenSource(sasl);
+  return {
+    token: async () => {
+      const token = await source();
+      return typeof token === 'string' ? token : token.value;
+    },
+  };
+}

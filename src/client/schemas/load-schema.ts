@@ -1,0 +1,105 @@
+/** Parses schemas from a registry or from files, together with what they refer to. */
+import { SluiceError } from '../../base/errors.ts';
+import {
+  type CodecOptions,
+  checkSourceSize,
+  invalidSchema,
+  type ParsedSchema,
+  type ResolvedReference,
+  type SchemaCodec,
+  type SchemaSource,
+} from '../../schemas/format.ts';
+import { formatOf } from '../../schemas/formats.ts';
+import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
+import { BoundedCache } from './bounded-cache.ts';
+import type { SchemaFile, SchemaLookup, SchemaReference, SchemaText, SchemaTypeName } from './registry-types.ts';
+
+const MAX_CODECS = 1000;
+
+/** A parsed schema that keeps its codecs. */
+export class LoadedSchema {
+  readonly parsed: ParsedSchema;
+  /** The length of all its texts. */
+  readonly size: number;
+  readonly #codecs = new BoundedCache<SchemaCodec>(MAX_CODECS);
+
+  /** Throws INVALID_SCHEMA. */
+  constructor(type: SchemaTypeName, source: SchemaSource) {
+    this.parsed = formatOf(type).parse(source);
+    this.size = (source.references ?? []).reduce((sum, { text }) => sum + text.length, source.text.length);
+  }
+
+  /** Only Protobuf has several messages. */
+  codec(message?: CodecOptions['message']): SchemaCodec {
+    const key = String(message);
+    let codec = this.#codecs.get(key);
+    if (codec === undefined) {
+      codec = this.parsed.codec(message === undefined ? {} : { message });
+      this.#codecs.set(key, codec);
+    }
+    return codec;
+  }
+}
+
+/** Rejects with INVALID_SCHEMA, or with the error of a look-up. */
+export async function loadSchema(lookup: Pick<SchemaLookup, 'version'>, schema: SchemaText): Promise<LoadedSchema> {
+  return new LoadedSchema(schema.schemaType, await resolveReferences(lookup, schema));
+}
+
+/** Fetches the direct and indirect references, and lists each after those that it needs. */
+export async function resolveReferences(
+  lookup: Pick<SchemaLookup, 'version'>,
+  root: SchemaText,
+): Promise<SchemaSource> {
+  const references: ResolvedReference[] = [];
+  const source = { text: root.schema, references };
+  const seen = new Set<string>();
+  const visit = async ({ name, subject, version }: SchemaReference): Promise<void> => {
+    if (seen.has(name)) return;
+    if (seen.add(name).size > DEFAULT_SCHEMA_LIMITS.maxReferences) {
+      throw invalidSchema(`The schema has more than ${DEFAULT_SCHEMA_LIMITS.maxReferences} references`);
+    }
+    // Records outlive the soft deletion of their schemas.
+    const found = await lookup.version(subject, version === -1 ? 'latest' : version, { deleted: version !== -1 });
+    for (const each of found.references) await visit(inContextOf(subject, each));
+    references.push({ name, text: found.schema });
+    checkSourceSize(source, DEFAULT_SCHEMA_LIMITS);
+  };
+  const { subject = '' } = root as { readonly subject?: string };
+  for (const each of root.references) await visit(inContextOf(subject, each));
+  return source;
+}
+
+/** `:.eu:` for the subject `:.eu:orders-value`, and nothing in the default context. */
+export function contextPrefix(subject: string): string {
+  return /^:\.[^:]+:/.exec(subject)?.[0] ?? '';
+}
+
+/** A reference that names no context is in that of the schema that has it. */
+export function inContextOf(subject: string, reference: SchemaReference): SchemaReference {
+  if (reference.subject.startsWith(':.')) return reference;
+  return { ...reference, subject: contextPrefix(subject) + reference.subject };
+}
+
+/** The first file is the schema. The others are what it refers to, each after those that it needs. */
+export function loadSchemaFiles(files: readonly SchemaFile[], type?: SchemaTypeName): LoadedSchema {
+  const [main, ...references] = files;
+  if (main === undefined) throw invalidSchema('There is no schema file');
+  try {
+    return new LoadedSchema(type ?? schemaTypeOf(main), { text: main.text, references });
+  } catch (cause) {
+    if (!(cause instanceof SluiceError)) throw cause;
+    throw new SluiceError(cause.code, `${main.name}: ${cause.message}`, { cause, remedy: cause.remedy });
+  }
+}
+
+const AVRO_ONLY = /"type"\s*:\s*"(record|enum|fixed|long|int|bytes|double|float|map)"/;
+
+/** Goes by the ending of the name, and by the text where that is not enough: people keep Avro in `.json` files too. */
+export function schemaTypeOf({ name, text }: SchemaFile): SchemaTypeName {
+  if (/\.avsc$/i.test(name)) return 'AVRO';
+  if (/\.proto$/i.test(name)) return 'PROTOBUF';
+  if (/^\s*["[]/.test(text)) return 'AVRO';
+  if (!/^\s*\{/.test(text)) return /\.json$/i.test(name) ? 'JSON' : 'PROTOBUF';
+  return AVRO_ONLY.test(text) && !/"(\$schema|properties)"\s*:/.test(text) ? 'AVRO' : 'JSON';
+}

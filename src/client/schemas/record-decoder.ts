@@ -1,0 +1,184 @@
+/** Turns keys and values into JSON for people and filters, also those of internal topics. `sluice consume` and the console share it. */
+import { type Clock, systemClock } from '../../base/clock.ts';
+import { messageOf, type SluiceError } from '../../base/errors.ts';
+import type { RecordHeader } from '../../records/reader.ts';
+import { stringifyExactJson } from '../../schemas/exact-json.ts';
+import type { SchemaCodec } from '../../schemas/format.ts';
+import { type Frame, payloadOf, readFrame, SCHEMA_ID_HEADERS } from '../../schemas/framing.ts';
+import { asSluiceError } from '../errors.ts';
+import { decodeInternalRecord, type InternalField } from './internal-topics/internal-topics.ts';
+import { type LoadedSchema, loadSchemaFiles } from './load-schema.ts';
+import type { SchemaFile, SchemaLookup, SchemaTypeName } from './registry-types.ts';
+import { type CachedSchema, SchemaCache } from './schema-cache.ts';
+
+export interface StoredRecord {
+  readonly topic: string;
+  readonly key: Buffer | null;
+  readonly value: Buffer | null;
+  readonly headers: readonly RecordHeader[];
+}
+
+/** A part is undefined if it is null or names no schema. */
+export interface DecodedRecord {
+  readonly key: DecodedPart | undefined;
+  readonly value: DecodedPart | undefined;
+}
+
+export type DecodedPart = DecodedContent | UndecodedContent;
+
+export interface DecodedContent {
+  readonly kind: 'decoded';
+  /** JSON text on one line, with all digits. */
+  readonly json: string;
+  readonly type: SchemaTypeName | 'INTERNAL';
+  /** Of the record or message. */
+  readonly name?: string;
+  readonly id?: number;
+  readonly guid?: string;
+}
+
+export interface UndecodedContent {
+  readonly kind: 'failed';
+  readonly reason: string;
+  readonly bytes: Buffer;
+  readonly id?: number;
+  readonly guid?: string;
+  /** Set if the registry is away or denies access. The record itself may be fine. */
+  readonly registryError?: SluiceError;
+}
+
+export interface FileSchema {
+  /** The schema, and then what it refers to. */
+  readonly files: readonly SchemaFile[];
+  /** Protobuf: the message of payloads that name none. Default: the first. */
+  readonly message?: string;
+}
+
+export interface DecoderOptions {
+  readonly lookup?: SchemaLookup;
+  /** Used instead of the registry, for payloads with or without a schema id. */
+  readonly key?: FileSchema;
+  readonly value?: FileSchema;
+  readonly clock?: Clock;
+}
+
+type Part = 'key' | 'value';
+type Pending<T> = T | Promise<T>;
+type LoadedFile = { readonly schema: LoadedSchema; readonly bare: SchemaCodec };
+
+/** After a failure, the registry is left alone for this long, so that not every record waits for it. */
+const REGISTRY_PAUSE_MS = 10_000;
+
+export class RecordDecoder {
+  readonly #cache: SchemaCache | undefined;
+  readonly #files: Readonly<Record<Part, LoadedFile | undefined>>;
+  readonly #clock: Clock;
+  #outage: { readonly error: SluiceError; readonly untilMs: number } | undefined;
+
+  /** Throws INVALID_SCHEMA for a wrong file. */
+  constructor({ lookup, key, value, clock = systemClock }: DecoderOptions) {
+    const guarded =
+      lookup &&
+      ({
+        schemaById: (id, subject) => this.#unlessAway(() => lookup.schemaById(id, subject)),
+        schemaByGuid: (guid) => this.#unlessAway(() => lookup.schemaByGuid(guid)),
+        version: (subject, version, settings) => lookup.version(subject, version, settings),
+      } satisfies SchemaLookup);
+    this.#cache = guarded && new SchemaCache(guarded, clock);
+    this.#files = { key: key && loadFile(key), value: value && loadFile(value) };
+    this.#clock = clock;
+  }
+
+  /** Returns a promise only if a schema has to be fetched. Never throws or rejects. */
+  decode(record: StoredRecord): Pending<DecodedRecord> {
+    const internal = decodeInternalRecord(record.topic, record.key, record.value);
+    if (internal !== undefined) {
+      return { key: internalPart(internal.key, record.key), value: internalPart(internal.value, record.value) };
+    }
+    const key = this.#decodePart(record, 'key');
+    const value = this.#decodePart(record, 'value');
+    if (!(key instanceof Promise || value instanceof Promise)) return { key, value };
+    return Promise.all([key, value]).then(([key, value]) => ({ key, value }));
+  }
+
+  #decodePart(record: StoredRecord, part: Part): Pending<DecodedPart | undefined> {
+    const bytes = record[part];
+    if (bytes === null) return undefined;
+    const frame = readFrame(bytes, record.headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value);
+    const file = this.#files[part];
+    if (file !== undefined) return decodeWithFile(file, bytes, frame);
+    // No schema has the id 0, but small binary integers begin like it.
+    if (frame === undefined || this.#cache === undefined || (frame.schemaId.id ?? 1) <= 0) return undefined;
+    const cached = this.#cache.get(frame.schemaId, `${record.topic}-${part}`);
+    if (!(cached instanceof Promise)) return decodeCached(cached, frame);
+    return cached.then(
+      (loaded) => decodeCached(loaded, frame),
+      (thrown: unknown) => {
+        const error = asSluiceError(thrown);
+        if (this.#outage?.error !== error)
+          this.#outage = { error, untilMs: this.#clock.monotonicMs() + REGISTRY_PAUSE_MS };
+        return { ...failure(frame, thrown), registryError: error };
+      },
+    );
+  }
+
+  #unlessAway<T>(request: () => Promise<T>): Promise<T> {
+    const outage = this.#outage;
+    const isAway = outage?.error.code === 'REGISTRY_UNREACHABLE' && outage.untilMs > this.#clock.monotonicMs();
+    return isAway ? Promise.reject(outage.error) : request();
+  }
+}
+
+function internalPart(field: InternalField, bytes: Buffer | null): DecodedPart | undefined {
+  if (field === null || bytes === null) return undefined;
+  return 'json' in field
+    ? { kind: 'decoded', json: field.json, type: 'INTERNAL' }
+    : { kind: 'failed', reason: field.problem, bytes };
+}
+
+function loadFile({ files, message }: FileSchema): LoadedFile {
+  const schema = loadSchemaFiles(files);
+  return { schema, bare: schema.codec(message) };
+}
+
+function decodeCached({ schema, error }: CachedSchema, frame: Frame): DecodedPart {
+  return schema === undefined ? failure(frame, error) : decodeFrame(schema, frame);
+}
+
+function decodeFrame(schema: LoadedSchema, frame: Frame): DecodedPart {
+  const { type } = schema.parsed;
+  try {
+    const { payload, messageIndexes } = payloadOf(frame, type);
+    const codec = schema.codec(messageIndexes);
+    return {
+      kind: 'decoded',
+      json: stringifyExactJson(codec.decodeJson(payload)),
+      type,
+      name: codec.name,
+      ...frame.schemaId,
+    };
+  } catch (error) {
+    return failure(frame, error);
+  }
+}
+
+/** A payload of Avro without a prefix can begin like one, so both readings are tried. */
+function decodeWithFile({ schema, bare }: LoadedFile, bytes: Buffer, frame: Frame | undefined): DecodedPart {
+  const framed = frame && decodeFrame(schema, frame);
+  if (framed?.kind === 'decoded') return framed;
+  try {
+    return {
+      kind: 'decoded',
+      json: stringifyExactJson(bare.decodeJson(bytes)),
+      type: schema.parsed.type,
+      name: bare.name,
+    };
+  } catch (error) {
+    return framed ?? { kind: 'failed', reason: messageOf(error), bytes };
+  }
+}
+
+function failure({ schemaId, data }: Frame, error: unknown): UndecodedContent {
+  const reason = `schema ${schemaId.id ?? schemaId.guid}: ${messageOf(error)}`;
+  return { kind: 'failed', reason, bytes: data, ...schemaId };
+}

@@ -1,0 +1,93 @@
+/** Turns JSON into keys and values. `sluice produce` and the console share it. */
+import { messageOf, SluiceError } from '../../base/errors.ts';
+import { type JsonValue, parseExactJson } from '../../schemas/exact-json.ts';
+import type { SchemaCodec } from '../../schemas/format.ts';
+import { SCHEMA_ID_HEADERS, type SchemaId, writeSchemaId } from '../../schemas/framing.ts';
+import { type LoadedSchema, loadSchema, loadSchemaFiles } from './load-schema.ts';
+import type { FileSchema } from './record-decoder.ts';
+import type { SchemaLookup } from './registry-types.ts';
+
+export type Framing = 'prefix' | 'header';
+
+/** A schema in a registry. With an `id`, the subject only tells the context. */
+export interface RegisteredChoice {
+  readonly lookup: SchemaLookup;
+  readonly subject: string;
+  /** Default: the latest. */
+  readonly version?: number | 'latest';
+  readonly id?: number;
+  /** Protobuf. Default: the first. */
+  readonly message?: string;
+  /** Default: prefix. */
+  readonly framing?: Framing;
+}
+
+export interface SchemaHeader {
+  readonly key: string;
+  readonly value: Buffer;
+}
+
+/** Encodes the keys or the values of records with one schema. */
+export class PartEncoder {
+  readonly schema: LoadedSchema;
+  readonly codec: SchemaCodec;
+  /** Undefined for a schema from a file, whose payloads name no schema. */
+  readonly schemaId: SchemaId | undefined;
+  readonly #headerName: string;
+  readonly #header: SchemaHeader | undefined;
+  readonly #prefix: Buffer | undefined;
+
+  /** Rejects with SCHEMA_NOT_FOUND, INVALID_SCHEMA, or another error of the registry. */
+  static async open(part: 'key' | 'value', choice: RegisteredChoice | FileSchema): Promise<PartEncoder> {
+    if ('files' in choice) return new PartEncoder(part, loadSchemaFiles(choice.files), choice);
+    const { lookup, subject, version = 'latest', id } = choice;
+    const found =
+      id === undefined
+        ? await lookup.version(subject, version)
+        : { ...(await lookup.schemaById(id, subject)), subject, id, guid: undefined };
+    return new PartEncoder(part, await loadSchema(lookup, found), { ...choice, id: found.id, guid: found.guid });
+  }
+
+  /** A header holds the GUID, or the id if the registry has no GUIDs. */
+  constructor(
+    part: 'key' | 'value',
+    schema: LoadedSchema,
+    { message, framing, id, guid }: Pick<RegisteredChoice, 'message' | 'framing' | 'id'> & { readonly guid?: string },
+  ) {
+    this.schema = schema;
+    this.codec = schema.codec(message);
+    this.#headerName = SCHEMA_ID_HEADERS[part];
+    if (id === undefined) return;
+    this.schemaId = framing === 'header' && guid !== undefined ? { guid } : { id };
+    const bytes = writeSchemaId(this.schemaId, this.codec.messageIndexes);
+    if (framing === 'header') this.#header = { key: this.#headerName, value: bytes };
+    else this.#prefix = bytes;
+  }
+
+  /** Throws SERIALIZATION_FAILED, which names the field. */
+  encodeText(text: string): Buffer {
+    let json: JsonValue;
+    try {
+      json = parseExactJson(text);
+    } catch (cause) {
+      const remedy = 'Write JSON. A string needs double quotes.';
+      throw new SluiceError('SERIALIZATION_FAILED', `not JSON: ${messageOf(cause)}`, { cause, remedy });
+    }
+    return this.#framed(this.codec.encodeJson(json));
+  }
+
+  /** Encodes a value of a program. */
+  encode(value: unknown): Buffer {
+    return this.#framed(this.codec.encode(value));
+  }
+
+  /** The headers of a record with this part. One that was copied from another record would name the wrong schema. */
+  headers<Header extends { readonly key: string }>(given: readonly Header[] = []): readonly (Header | SchemaHeader)[] {
+    const others = given.length === 0 ? given : given.filter((header) => header?.key !== this.#headerName);
+    return this.#header === undefined ? others : [...others, this.#header];
+  }
+
+  #framed(payload: Buffer): Buffer {
+    return this.#prefix === undefined ? payload : Buffer.concat([this.#prefix, payload]);
+  }
+}

@@ -1,0 +1,185 @@
+/** Sends requests to a schema registry: tries its URLs in turn, logs in, and turns failures into errors. */
+import type { RequestOptions } from 'node:https';
+import { type Clock, systemClock } from '../../base/clock.ts';
+import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
+import { systemRandom } from '../../base/random.ts';
+import { backoffMs, onAbort, sleep } from '../../base/waiting.ts';
+import { unlessAborted } from '../abort.ts';
+import { aborted, mayRetry } from '../errors.ts';
+import { malformedResponse, responseError } from './registry-errors.ts';
+import {
+  type RegistryAddress,
+  type RegistryAuth,
+  type RegistryOptions,
+  registryAddresses,
+} from './registry-options.ts';
+
+export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'DELETE';
+
+export interface ConnectionSettings {
+  /** Ends all requests and retries with ABORTED. */
+  readonly signal?: AbortSignal;
+  /** Gives up once every URL has refused the connection, for a user who waits. */
+  readonly failsFast?: boolean;
+  readonly clock?: Clock;
+}
+
+interface HttpResponse {
+  readonly status: number;
+  readonly body: string;
+}
+
+/** Holds the list of half a million subjects. */
+const MAX_RESPONSE_BYTES = 32 * 1024 * 1024;
+const BACKOFF = { firstMs: 100, maxMs: 1000 };
+const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json';
+const NOBODY_THERE = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EHOSTUNREACH', 'ENETUNREACH', 'EADDRNOTAVAIL']);
+/** Another attempt would meet the same certificate, or the same wrong protocol. */
+const TLS_FAILURE = /CERT|^ERR_(SSL|TLS|OSSL)_|^UNABLE_TO_|^EPROTO$/;
+
+export class RegistryConnection {
+  readonly #addresses: readonly RegistryAddress[];
+  readonly #options: RegistryOptions;
+  readonly #settings: ConnectionSettings;
+  readonly #clock: Clock;
+  /** The address that has answered last. */
+  #preferred = 0;
+
+  /** Throws INVALID_OPTION. */
+  constructor(options: RegistryOptions, settings: ConnectionSettings = {}) {
+    this.#addresses = registryAddresses(options);
+    this.#options = options;
+    this.#settings = settings;
+    this.#clock = settings.clock ?? systemClock;
+  }
+
+  get urls(): string[] {
+    return this.#addresses.map(({ url }) => url);
+  }
+
+  /** Resolves with the parsed body of the response. Retries while the registry is away, until the operation times out. */
+  async request(method: HttpMethod, path: string, body?: unknown): Promise<unknown> {
+    const { signal, failsFast = false } = this.#settings;
+    const { operationTimeoutMs = 60_000, requestTimeoutMs = 10_000 } = this.#options;
+    const deadlineMs = this.#clock.monotonicMs() + operationTimeoutMs;
+    const leftMs = (): number => deadlineMs - this.#clock.monotonicMs();
+    const text = body === undefined ? undefined : JSON.stringify(body);
+    const count = this.#addresses.length;
+    for (let round = 1; ; round++) {
+      const failures: unknown[] = [];
+      for (let tried = 0, first = this.#preferred; tried < count; tried++) {
+        if (signal?.aborted) throw aborted(signal);
+        const at = (first + tried) % count;
+        // A registry that hangs must leave time for the others.
+        const timeoutMs = Math.ceil(Math.min(requestTimeoutMs, Math.max(1, leftMs()) / Math.min(2, count - tried)));
+        try {
+          const result = await this.#attempt(this.#addresses[at]!, { method, path, text, timeoutMs });
+          this.#preferred = at;
+          return result;
+        } catch (error) {
+          if (!mayRetry(error) || leftMs() <= 0) throw error;
+          failures.push(error);
+        }
+      }
+      const delayMs = backoffMs(BACKOFF, round, systemRandom);
+      if (delayMs >= leftMs() || (failsFast && failures.every(isNobodyThere))) throw failures[0];
+      await sleep(this.#clock, delayMs, { signals: [signal] });
+    }
+  }
+
+  async #attempt({ url, auth }: RegistryAddress, request: Attempt): Promise<unknown> {
+    const { signal } = this.#settings;
+    const stop = new AbortController();
+    const timer = this.#clock.after(request.timeoutMs, () => stop.abort());
+    const detach = signal && onAbort(signal, () => stop.abort());
+    let response: HttpResponse;
+    try {
+      const headers = await unlessAborted(this.#headers(auth, request.text !== undefined), [stop.signal]);
+      const options = { ...this.#options.tls, method: request.method, headers, signal: stop.signal };
+      response = await send(url, request.path, options as RequestOptions, request.text);
+    } catch (cause) {
+      if (signal?.aborted) throw aborted(signal);
+      if (stop.signal.aborted) throw unreachable(url, new Error(`no response within ${request.timeoutMs} ms`));
+      throw cause instanceof SluiceError ? cause : unreachable(url, cause);
+    } finally {
+      timer.cancel();
+      detach?.();
+    }
+    const parsed = parsedBody(response.body);
+    if (response.status >= 300) throw responseError(url, response.status, parsed);
+    if (parsed === undefined && response.status !== 204) throw malformedResponse(url, 'it is not JSON');
+    return parsed;
+  }
+
+  async #headers(auth: RegistryAuth | undefined, hasBody: boolean): Promise<Record<string, string>> {
+    return {
+      accept: `${CONTENT_TYPE}, application/json`,
+      // Without it, Confluent's registry leaves out the fields of its newer versions, such as the GUID.
+      'confluent-accept-unknown-properties': 'true',
+      ...(hasBody && { 'content-type': CONTENT_TYPE }),
+      ...(auth !== undefined && { authorization: await authorization(auth) }),
+      ...(await this.#options.headers?.()),
+    };
+  }
+}
+
+interface Attempt {
+  readonly method: HttpMethod;
+  readonly path: string;
+  readonly text: string | undefined;
+  readonly timeoutMs: number;
+}
+
+async function authorization(auth: RegistryAuth): Promise<string> {
+  if ('token' in auth) return `Bearer ${typeof auth.token === 'string' ? auth.token : await auth.token()}`;
+  return `Basic ${Buffer.from(`${auth.username}:${auth.password}`).toString('base64')}`;
+}
+
+/** Follows no redirect, so that credentials reach only the address that they are meant for. */
+async function send(url: string, path: string, options: RequestOptions, body?: string): Promise<HttpResponse> {
+  const base = new URL(url);
+  const { request } = base.protocol === 'https:' ? await import('node:https') : await import('node:http');
+  return new Promise((resolve, reject) => {
+    // As a part of the URL, a subject named `..` would be resolved as a step in the path.
+    const sent = request(base, { ...options, path: base.pathname.replace(/\/$/, '') + path }, (response) => {
+      const chunks: Buffer[] = [];
+      let bytes = 0;
+      response.on('data', (chunk: Buffer) => {
+        chunks.push(chunk);
+        bytes += chunk.length;
+        if (bytes <= MAX_RESPONSE_BYTES) return;
+        reject(malformedResponse(url, `it has more than ${MAX_RESPONSE_BYTES} bytes`));
+        sent.destroy();
+      });
+      response.on('error', reject);
+      response.on('end', () => resolve({ status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() }));
+    });
+    sent.on('error', reject);
+    sent.end(body);
+  });
+}
+
+function parsedBody(body: string): unknown {
+  try {
+    return JSON.parse(body);
+  } catch {
+    return undefined;
+  }
+}
+
+function unreachable(url: string, cause: unknown): SluiceError {
+  const code = systemErrorCode(cause) ?? '';
+  const isTls = TLS_FAILURE.test(code);
+  const reason = messageOf(cause).trim() || code;
+  return new SluiceError('REGISTRY_UNREACHABLE', `cannot reach the registry at ${url}: ${reason}`, {
+    cause,
+    retriable: !isTls,
+    remedy: isTls
+      ? 'Check that the registry uses https, and that its certificate authority is trusted.'
+      : 'Check the URL, whether it needs https, and that a registry runs there.',
+  });
+}
+
+function isNobodyThere(error: unknown): boolean {
+  return NOBODY_THERE.has(systemErrorCode((error as Error).cause) ?? '');
+}

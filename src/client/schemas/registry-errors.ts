@@ -1,0 +1,69 @@
+/** The errors for what a schema registry answers. */
+import type { SluiceErrorCode } from '../../base/error-codes.ts';
+import { SluiceError, type SluiceErrorDetails } from '../../base/errors.ts';
+
+/** A response with an error. */
+export class RegistryResponseError extends SluiceError {
+  readonly status: number;
+  /** The registry's own code, such as 40401. Undefined if something else has answered, such as a proxy. */
+  readonly errorCode: number | undefined;
+
+  constructor(code: SluiceErrorCode, message: string, details: SluiceErrorDetails & Refusal) {
+    super(code, message, details);
+    this.status = details.status;
+    this.errorCode = details.errorCode;
+  }
+}
+
+interface Refusal {
+  readonly status: number;
+  readonly errorCode: number | undefined;
+}
+
+const MAX_MESSAGE_CHARS = 20_000;
+const INVALID_SCHEMA = 42201;
+
+export function responseError(url: string, status: number, body: unknown): RegistryResponseError {
+  const fields = (body ?? {}) as { readonly error_code?: unknown; readonly message?: unknown };
+  const errorCode = typeof fields.error_code === 'number' ? fields.error_code : undefined;
+  const said =
+    typeof fields.message === 'string' ? fields.message.slice(0, MAX_MESSAGE_CHARS) : `HTTP status ${status}`;
+  const error = (code: SluiceErrorCode, message: string, details: SluiceErrorDetails = {}): RegistryResponseError =>
+    new RegistryResponseError(code, message, { ...details, status, errorCode });
+  if (status < 400) {
+    return error('REGISTRY_REFUSED', `the registry at ${url} redirects to another address`, {
+      remedy: 'Give the final URL. Redirects are not followed, because they would pass credentials on.',
+    });
+  }
+  if (status === 401 || status === 403) {
+    const remedy = status === 401 ? 'Check the credentials for the registry.' : 'Ask an administrator for access.';
+    return error('REGISTRY_ACCESS_DENIED', `the registry at ${url} denies access: ${said}`, { remedy });
+  }
+  if (status >= 500 || status === 408 || status === 429) {
+    return error('REGISTRY_UNREACHABLE', `the registry at ${url} is not available: ${said}`, { retriable: true });
+  }
+  if (errorCode === undefined) {
+    return error('REGISTRY_REFUSED', `${url} does not answer like a registry: ${said}`, {
+      remedy: 'Check the port and the path of the URL.',
+    });
+  }
+  if (status === 404 && errorCode !== 404) return error('SCHEMA_NOT_FOUND', said);
+  if (status === 409) return error('SCHEMA_INCOMPATIBLE', said);
+  return error(errorCode === INVALID_SCHEMA ? 'INVALID_SCHEMA' : 'REGISTRY_REFUSED', said);
+}
+
+export function malformedResponse(url: string, problem: string): SluiceError {
+  return new SluiceError('MALFORMED_RESPONSE', `cannot use the response from ${url}: ${problem}`, {
+    remedy: 'Check that the URL is that of a schema registry.',
+  });
+}
+
+export function isNotFound(error: unknown): boolean {
+  return error instanceof SluiceError && error.code === 'SCHEMA_NOT_FOUND';
+}
+
+/** For `catch`: turns SCHEMA_NOT_FOUND into undefined. */
+export function unlessNotFound(error: unknown): undefined {
+  if (!isNotFound(error)) throw error;
+  return undefined;
+}

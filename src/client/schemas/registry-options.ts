@@ -1,0 +1,81 @@
+/** Where a schema registry is, and how to log in there. */
+import type { ConnectionOptions as TlsOptions } from 'node:tls';
+import { anObject, atLeast, callback, checkOptions, either, fields, listOf, text } from '../arguments.ts';
+import { invalidOption } from '../errors.ts';
+
+export type RegistryAuth =
+  | { readonly username: string; readonly password: string }
+  /** A function is called for each request. */
+  | { readonly token: string | (() => string | Promise<string>) };
+
+export interface RegistryOptions {
+  /** Several separated by commas, or as a list. `https://USER:PASSWORD@HOST` logs in at that URL. */
+  readonly url: string | readonly string[];
+  readonly auth?: RegistryAuth;
+  /** Options of `node:tls` for URLs with https, such as `ca`, `cert` and `key`. */
+  readonly tls?: TlsOptions;
+  /** Returns further headers for a request. */
+  readonly headers?: () => Readonly<Record<string, string>> | Promise<Readonly<Record<string, string>>>;
+  /** Time limit for one request. Default 10000. */
+  readonly requestTimeoutMs?: number;
+  /** Time limit for one operation with all its retries. Default 60000. */
+  readonly operationTimeoutMs?: number;
+}
+
+export interface RegistryAddress {
+  /** Without credentials and without a slash at the end, so that messages can show it. */
+  readonly url: string;
+  readonly auth: RegistryAuth | undefined;
+}
+
+const MAX_URLS = 1000;
+
+/** Checks the options, and returns the addresses in them. Throws INVALID_OPTION, whose message contains no secret. */
+export function registryAddresses(options: RegistryOptions): RegistryAddress[] {
+  checkOptions(options, {
+    url: either('a URL or a list of URLs', text, listOf(text)),
+    auth: (value, name) =>
+      isAuth(value) ? undefined : { name, value: {}, expected: '{ username, password } or { token }' },
+    tls: anObject,
+    headers: callback,
+    requestTimeoutMs: atLeast(1),
+    operationTimeoutMs: atLeast(1),
+  });
+  const urls = [options.url ?? []]
+    .flat()
+    .flatMap((list) => list.split(/\s*,\s*(?=https?:\/\/|$)/i))
+    .filter((url) => url.trim() !== '');
+  if (urls.length === 0 || urls.length > MAX_URLS) throw invalidOption(`a registry needs 1 to ${MAX_URLS} URLs`);
+  return urls.map((url) => addressOf(url.trim(), options.auth));
+}
+
+const passwordAuth = fields<{ username: string; password: string }>({ username: text, password: text }, {});
+const tokenAuth = fields<{ token: unknown }>({ token: either('a token', text, callback) }, {});
+
+function isAuth(value: unknown): boolean {
+  return passwordAuth(value, '') === undefined || tokenAuth(value, '') === undefined;
+}
+
+function addressOf(written: string, auth: RegistryAuth | undefined): RegistryAddress {
+  const url = URL.canParse(written) ? new URL(written) : undefined;
+  if (url === undefined || !/^https?:$/.test(url.protocol)) {
+    throw invalidOption(
+      `"${written.replace(/^(.*?\/\/)?.*@/s, '$1')}" is not the URL of a registry`,
+      'Begin it with http:// or https://, as in http://localhost:8081.',
+    );
+  }
+  const login = { username: unescaped(url.username), password: unescaped(url.password) };
+  return {
+    url: url.origin + url.pathname.replace(/\/+$/, ''),
+    auth: auth ?? (url.username === '' ? undefined : login),
+  };
+}
+
+/** A percent sign that begins no escape is a part of the password. */
+function unescaped(part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
+}

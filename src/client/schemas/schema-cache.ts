@@ -1,0 +1,76 @@
+/** The schemas that records name, each fetched and parsed once. */
+import { type Clock, systemClock } from '../../base/clock.ts';
+import type { SluiceError } from '../../base/errors.ts';
+import type { SchemaId } from '../../schemas/framing.ts';
+import { asSluiceError } from '../errors.ts';
+import { BoundedCache } from './bounded-cache.ts';
+import { contextPrefix, type LoadedSchema, loadSchema } from './load-schema.ts';
+import { unlessNotFound } from './registry-errors.ts';
+import type { SchemaLookup, SchemaText } from './registry-types.ts';
+
+export type CachedSchema =
+  | { readonly schema: LoadedSchema; readonly error?: undefined }
+  | { readonly schema?: undefined; readonly error: SluiceError; readonly expiresMs: number };
+
+const MAX_SCHEMAS = 1000;
+const MAX_SCHEMA_CHARS = 32 * 1024 * 1024;
+/** Misses have their own cache, so that bytes that only look like ids push out no schema. */
+const MAX_MISSES = 10_000;
+/** A missing schema may be imported later. */
+const MISS_MS = 10_000;
+
+/** Whether the record is at fault, and not the way to the registry. */
+export function isFaultOfRecord({ code }: SluiceError): boolean {
+  return code === 'SCHEMA_NOT_FOUND' || code === 'INVALID_SCHEMA';
+}
+
+export class SchemaCache {
+  readonly #lookup: SchemaLookup;
+  readonly #clock: Clock;
+  readonly #schemas = new BoundedCache<CachedSchema>(MAX_SCHEMAS, MAX_SCHEMA_CHARS);
+  readonly #misses = new BoundedCache<CachedSchema & { readonly expiresMs: number }>(MAX_MISSES);
+  readonly #loading = new Map<string, Promise<CachedSchema>>();
+
+  constructor(lookup: SchemaLookup, clock: Clock = systemClock) {
+    this.#lookup = lookup;
+    this.#clock = clock;
+  }
+
+  /**
+   * Returns a promise only if it has to ask the registry. That rejects if the registry is away or denies access, which
+   * is not cached. The same id can be another schema in the context of another subject.
+   */
+  get(schemaId: SchemaId, subject: string): CachedSchema | Promise<CachedSchema> {
+    const key = `${schemaId.id ?? schemaId.guid} ${subject}`;
+    const known = this.#schemas.get(key);
+    if (known !== undefined) return known;
+    const miss = this.#misses.get(key);
+    if (miss !== undefined && miss.expiresMs > this.#clock.monotonicMs()) return miss;
+    const loading =
+      this.#loading.get(key) ?? this.#load(key, schemaId, subject).finally(() => this.#loading.delete(key));
+    this.#loading.set(key, loading);
+    return loading;
+  }
+
+  async #load(key: string, schemaId: SchemaId, subject: string): Promise<CachedSchema> {
+    try {
+      const inContext = { ...(await this.#fetch(schemaId, subject)), subject };
+      const schema = await loadSchema(this.#lookup, inContext);
+      this.#schemas.set(key, { schema }, schema.size);
+      return { schema };
+    } catch (thrown) {
+      const error = asSluiceError(thrown);
+      if (!isFaultOfRecord(error)) throw thrown;
+      const miss = { error, expiresMs: this.#clock.monotonicMs() + MISS_MS };
+      this.#misses.set(key, miss);
+      return miss;
+    }
+  }
+
+  /** Some registries find an id only under a subject that has it, but records are copied between topics. */
+  async #fetch({ id, guid }: SchemaId, subject: string): Promise<SchemaText> {
+    if (guid !== undefined) return this.#lookup.schemaByGuid(guid);
+    const found = await this.#lookup.schemaById(id, subject).catch(unlessNotFound);
+    return found ?? this.#lookup.schemaById(id, contextPrefix(subject) || undefined);
+  }
+}
