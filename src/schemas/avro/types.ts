@@ -1,0 +1,106 @@
+/** A parsed Avro schema. Uses of a name point to its definition, so recursive types are cycles. */
+
+import type { JsonValue } from '../exact-json.ts';
+
+export const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
+export type PrimitiveKind = (typeof PRIMITIVES)[number];
+
+/** Attributes that Avro does not reserve, such as `logicalType`, in the order of the text. */
+export type Properties = ReadonlyMap<string, JsonValue>;
+
+export type AvroType = PrimitiveType | ArrayType | MapType | UnionType | NamedType;
+export type NamedType = RecordType | EnumType | FixedType;
+
+export interface PrimitiveType {
+  readonly kind: PrimitiveKind;
+  readonly properties: Properties;
+}
+
+export interface ArrayType {
+  readonly kind: 'array';
+  readonly items: AvroType;
+  readonly properties: Properties;
+}
+
+export interface MapType {
+  readonly kind: 'map';
+  readonly values: AvroType;
+  readonly properties: Properties;
+}
+
+export interface UnionType {
+  readonly kind: 'union';
+  /** Unique within the schema and its references. */
+  readonly id: number;
+  readonly branches: readonly AvroType[];
+}
+
+export interface Name {
+  readonly name: string;
+  /** Empty if there is none. */
+  readonly namespace: string;
+  readonly fullName: string;
+}
+
+export interface Definition extends Name {
+  readonly doc: string | undefined;
+  readonly aliases: readonly Name[];
+  readonly properties: Properties;
+}
+
+export interface RecordType extends Definition {
+  readonly kind: 'record';
+  readonly isError: boolean;
+  readonly fields: Field[];
+  readonly fieldsByName: Map<string, Field>;
+}
+
+export interface Field {
+  readonly name: string;
+  readonly position: number;
+  readonly type: AvroType;
+  readonly doc: string | undefined;
+  /** undefined if there is none. Every number in it is an `ExactNumber`. */
+  readonly default: JsonValue | undefined;
+  readonly order: string;
+  readonly aliases: readonly string[];
+  readonly properties: Properties;
+}
+
+export interface EnumType extends Definition {
+  readonly kind: 'enum';
+  readonly symbols: readonly string[];
+  readonly ordinals: ReadonlyMap<string, number>;
+  readonly default: string | undefined;
+}
+
+export interface FixedType extends Definition {
+  readonly kind: 'fixed';
+  readonly size: number;
+}
+
+export function isPrimitiveKind(name: string): name is PrimitiveKind {
+  return PRIMITIVES.includes(name as PrimitiveKind);
+}
+
+export function isNamed(type: AvroType): type is NamedType {
+  return type.kind === 'record' || type.kind === 'enum' || type.kind === 'fixed';
+}
+
+/** What identifies a type in a union. */
+export function branchName(type: AvroType): string {
+  return isNamed(type) ? type.fullName : type.kind;
+}
+
+export function isNullable(type: AvroType): boolean {
+  return type.kind === 'null' || (type.kind === 'union' && type.branches.some(({ kind }) => kind === 'null'));
+}
+
+const MAX_DESCRIBED_BRANCHES = 8;
+
+/** For messages. */
+export function describeType(type: AvroType): string {
+  if (type.kind !== 'union') return isNamed(type) ? `${type.kind} ${type.fullName}` : type.kind;
+  const names = type.branches.slice(0, MAX_DESCRIBED_BRANCHES).map(branchName);
+  return `[${names.join(', ')}${type.branches.length > names.length ? ', …' : ''}]`;
+}
