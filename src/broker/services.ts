@@ -31,6 +31,7 @@ import type { RequestErrors } from './requests/request-errors.ts';
 import type { RequestStatistics } from './requests/request-statistics.ts';
 import type { ServingGate } from './requests/serving-gate.ts';
 import type { ShareSessions } from './requests/share-sessions.ts';
+import type { RegistryEndpoint } from './schemas/registry-endpoint.ts';
 import type { StreamsTopicCreation } from './streams-topic-creation.ts';
 import type { TopicCreation } from './topic-creation.ts';
 import type { MarkerWriter } from './transactions/marker-writer.ts';
@@ -51,6 +52,7 @@ export interface BrokerServices {
   readonly clientMetrics: ClientMetrics;
   readonly saslAuthenticator: SaslAuthenticator;
   readonly addressTickets: AddressTickets;
+  readonly registryEndpoint: RegistryEndpoint;
   readonly quorum: MetadataQuorum;
   readonly controller: Controller;
   readonly balancer: Balancer;

@@ -6,6 +6,7 @@ import { shownValue } from './hidden-values.ts';
 import { consoleListenerViolations, httpViolations } from './http-rules.ts';
 import { listenerViolations } from './listeners.ts';
 import { splitList } from './option.ts';
+import { registryViolations } from './schema-registry.ts';
 
 /** Returns one line per violated rule, with the options, their values and what is allowed. */
 export function brokerRuleViolations(config: BrokerConfig): string[] {
@@ -42,6 +43,7 @@ export function brokerRuleViolations(config: BrokerConfig): string[] {
     ...cordonedDirectoryRules(config),
     ...httpViolations(config),
     ...consoleListenerViolations(config),
+    ...registryViolations(config),
   );
   return lines;
 }

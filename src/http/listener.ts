@@ -1,6 +1,7 @@
 /** Opens an HTTP server with limits. It knows nothing of routes. */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { TlsOptions } from 'node:tls';
 import type { Clock } from '../base/clock.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
@@ -19,6 +20,7 @@ export interface Address {
 
 export interface HttpServer {
   readonly url: string;
+  readonly port: number;
   /** In milliseconds since the Unix epoch. Only with TLS. */
   readonly certificateExpiry?: (() => number | undefined) | undefined;
   close(): Promise<void>;
@@ -42,17 +44,24 @@ export interface HttpServerDependencies {
   readonly logger: Logger;
 }
 
+export interface HttpServerOptions extends Address, HttpSettings {
+  /** For the error if the address cannot be used. */
+  readonly remedy: string;
+  /** Replaces `tls`, and may ask clients for certificates. It is called again to renew the certificate. */
+  readonly readTls?: (() => TlsOptions) | undefined;
+}
+
 /** `HttpConnections` limits the wait for headers. A file import can take long, and `readJson` limits JSON bodies. */
 const TIMEOUTS = { headersTimeout: 0, requestTimeout: 0 };
 
 /** Rejects with SluiceError LISTENER_PORT_IN_USE or LISTENER_FAILED, with this remedy, or with an error of the key store. */
 export async function openHttpServer(
-  options: Address & HttpSettings & { readonly remedy: string },
+  options: HttpServerOptions,
   handle: (exchange: Exchange) => Promise<void>,
   dependencies: HttpServerDependencies,
 ): Promise<HttpServer> {
-  const { tls, trustedProxies = [], remedy } = options;
-  const secure = tls && (await import('./tls.ts')).createTlsServer(TIMEOUTS, tls, dependencies);
+  const { trustedProxies = [], remedy } = options;
+  const secure = await createSecureServer(options, dependencies);
   const server: Server = secure?.server ?? createServer(TIMEOUTS);
   const connections = new HttpConnections(dependencies.clock);
   const proxies = new TrustedProxies(trustedProxies);
@@ -61,7 +70,10 @@ export async function openHttpServer(
   server.on('request', (request, response) => {
     const keepConnection = connections.begin(request, response);
     if (keepConnection === undefined) return;
-    const sender = proxies.senderOf({ peer: request.socket.remoteAddress, isTls: tls !== undefined }, request.headers);
+    const sender = proxies.senderOf(
+      { peer: request.socket.remoteAddress, isTls: secure !== undefined },
+      request.headers,
+    );
     const [path = '/', search] = (request.url ?? '/').split(/\?(.*)/s, 2);
     const query = new URLSearchParams(search);
     handle({ request, response, path, query, sender, isLocalListener, keepConnection }).catch((error: unknown) => {
@@ -73,7 +85,8 @@ export async function openHttpServer(
   });
   const port = await listen(server, options, remedy);
   return {
-    url: `${tls === undefined ? 'http' : 'https'}://${formatEndpoint({ host: options.host, port })}`,
+    url: `${secure === undefined ? 'http' : 'https'}://${formatEndpoint({ host: options.host, port })}`,
+    port,
     certificateExpiry: secure?.certificateExpiry,
     close: async () => {
       const closed = new Promise<void>((resolve) => {
@@ -83,6 +96,12 @@ export async function openHttpServer(
       await closed;
     },
   };
+}
+
+async function createSecureServer({ tls, readTls }: HttpServerOptions, dependencies: HttpServerDependencies) {
+  if (tls === undefined && readTls === undefined) return undefined;
+  const { createTlsServer, readCertificate } = await import('./tls.ts');
+  return createTlsServer(TIMEOUTS, readTls ?? (() => readCertificate(tls!)), dependencies);
 }
 
 function listen(server: Server, { host, port }: Address, remedy: string): Promise<number> {

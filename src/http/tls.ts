@@ -1,28 +1,36 @@
 /** An HTTPS server whose certificate is renewed when its key store changes. */
 import { createServer, type Server, type ServerOptions } from 'node:https';
-import { createSecureContext, type SecureContextOptions } from 'node:tls';
+import { createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SluiceError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
+import { applyPartialTrust } from '../network/tls-acceptor.ts';
 import { chainExpiry } from '../security/tls/stores.ts';
 import { keyMaterial, secureContextOptions, type TlsSettings } from '../security/tls/tls-options.ts';
 
 export const RENEWAL_INTERVAL_MS = 60_000;
 
-/** Throws like `readCertificate`. The renewal ends when the server closes. */
+/** Throws like `read`. The renewal ends when the server closes. */
 export function createTlsServer(
   options: ServerOptions,
-  settings: TlsSettings,
+  read: () => TlsOptions,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): { readonly server: Server; readonly certificateExpiry: () => number | undefined } {
-  let current = readCertificate(settings);
+  let current = read();
   const server = createServer({ ...options, ...current });
+  applyPartialTrust(server, current);
   const renew = (): void => {
     try {
-      const next = readCertificate(settings);
+      const next = read();
       if (isDeepStrictEqual(next, current)) return;
       server.setSecureContext(next);
+      applyPartialTrust(server, next);
+      // The context does not include whether clients need a certificate.
+      Object.assign(server, {
+        requestCert: next.requestCert === true,
+        rejectUnauthorized: next.rejectUnauthorized !== false,
+      });
       current = next;
       logger.info('The HTTP listener uses a new certificate');
     } catch (error) {

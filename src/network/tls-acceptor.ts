@@ -73,10 +73,14 @@ export class TlsAcceptor {
 /** It listens nowhere. Sockets are passed to it as `connection` events. */
 export function createTlsServer(options: TlsOptions): Server {
   const server = createServer({ ...options, allowHalfOpen: true });
-  // A server does not pass this option on to its context.
+  applyPartialTrust(server, options);
+  return server;
+}
+
+/** A server does not pass `allowPartialTrustChain` on to its context. */
+export function applyPartialTrust(server: Server, options: TlsOptions): void {
   if (options.allowPartialTrustChain === true)
     (server as ServerInternals)._sharedCreds.context.setAllowPartialTrustChain();
-  return server;
 }
 
 type ServerInternals = Server & { _sharedCreds: { context: { setAllowPartialTrustChain(): void } } };

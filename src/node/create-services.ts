@@ -24,6 +24,7 @@ import { RequestErrors } from '../broker/requests/request-errors.ts';
 import { RequestStatistics } from '../broker/requests/request-statistics.ts';
 import { ServingGate } from '../broker/requests/serving-gate.ts';
 import { ShareSessions } from '../broker/requests/share-sessions.ts';
+import { RegistryEndpoint } from '../broker/schemas/registry-endpoint.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import { StreamsTopicCreation } from '../broker/streams-topic-creation.ts';
 import { TopicCreation } from '../broker/topic-creation.ts';
@@ -99,6 +100,7 @@ export function createServices(
     clientMetrics: new ClientMetrics({ clock, random, config, image }),
     saslAuthenticator: createSaslAuthenticator(context, nodeQuorum),
     addressTickets: new AddressTickets(brokerId, { random, brokers: nodes.brokers }),
+    registryEndpoint: new RegistryEndpoint(brokerId, context.staticConfig, { image }),
     quorum,
     controller: role.controller,
     balancer: createBalancer(context, quorum, replication, gateway),

@@ -17,6 +17,7 @@ import { groupOptions } from '../../src/config/group-config.ts';
 import { type Option, parseValue } from '../../src/config/option.ts';
 import { httpOptions } from '../../src/config/options/http.ts';
 import { saslOptions } from '../../src/config/options/sasl.ts';
+import { schemaRegistryOptions } from '../../src/config/options/schema-registry.ts';
 import { tlsOptions } from '../../src/config/options/tls.ts';
 import { otherValue } from '../../src/config/other-value.test-support.ts';
 import { topicSynonyms } from '../../src/config/topic-options.ts';
@@ -306,6 +307,8 @@ const isZooKeeperOption = (name: string): boolean => /^(sluice\.)?zookeeper\./.t
 /** Only a quorum of several controllers reads these. */
 const isRaftOption = (name: string): boolean =>
   /^controller\.quorum\.(election|fetch|request|retry|auto\.join)\./.test(name);
+/** This cluster has no schema registry. registry-listener.test.ts shows their effect. */
+const isRegistryOption = (name: string): boolean => name in schemaRegistryOptions;
 /** live-changes.test.ts shows their effect. */
 const isForCertificateChange = (name: string): boolean => name.startsWith('ssl.allow.');
 /** Read only when offsets expire, every ten minutes. offsets.test.ts shows its effect. */
@@ -326,6 +329,7 @@ it('brokers read an option if and only if it is declared to have an effect', asy
       isForOffsetExpiry(name) ||
       isZooKeeperOption(name) ||
       isRaftOption(name) ||
+      isRegistryOption(name) ||
       READ_BY_COMMAND.has(name);
     if (honoured && !reads.has(name) && !isReadIndirectly(name) && !isReadElsewhere) unread.push(name);
     if (!honoured && reads.has(name) && !describedByTopics.has(name)) readWithoutEffect.push(name);

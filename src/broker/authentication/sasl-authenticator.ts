@@ -141,11 +141,11 @@ export class SaslAuthenticator {
 
   #exchange(mechanism: string, connection: Connection, { plainUsers, tokens }: SaslSettings): ServerExchange {
     if (isScramMechanism(mechanism)) return this.#scram(mechanism, connection);
-    if (mechanism === OAUTHBEARER) return new OAuthBearerServer(this.#tokenVerifier(connection.listenerName, tokens!));
+    if (mechanism === OAUTHBEARER) return new OAuthBearerServer(this.tokenVerifier(connection.listenerName, tokens!));
     return new PlainServer(plainUsers);
   }
 
-  #tokenVerifier(listener: string, settings: VerificationSettings): TokenVerifier {
+  tokenVerifier(listener: string, settings: VerificationSettings): TokenVerifier {
     const { clock } = this.#dependencies;
     if (settings.kind === 'unsecured') return unsecuredTokenVerifier(settings.jaas, { clock });
     return signedTokenVerifier(settings.rules, { clock, source: this.#keysOf(listener, settings) });

@@ -31,7 +31,7 @@ export const httpOptions = {
   ),
   'sluice.http.ssl.keystore.location': string(
     { default: null, check: NOT_EMPTY },
-    'File with a certificate and its private key, in PEM, PKCS12 or JKS. If set, the HTTP listener speaks only HTTPS.',
+    'File with a certificate and its private key, in PEM, PKCS12 or JKS. If set, the HTTP listener and the schema registry speak only HTTPS.',
   ),
   'sluice.http.ssl.keystore.password': password({}, 'Password of sluice.http.ssl.keystore.location.'),
   'sluice.http.ssl.key.password': password({}, 'Password of the private key in sluice.http.ssl.keystore.location.'),

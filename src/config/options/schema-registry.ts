@@ -8,7 +8,7 @@ function isHttpUrl(text: string): boolean {
 }
 
 function isAddress(text: string): boolean {
-  return Number(/^(?:\[[^\]]+\]|[^:\s/]+):(\d{1,5})$/.exec(text)?.[1]) <= 65535;
+  return text === 'none' || Number(/^(?:\[[^\]]+\]|[^:\s/]+):(\d{1,5})$/.exec(text)?.[1]) <= 65535;
 }
 
 export const schemaRegistryOptions = {
@@ -17,8 +17,8 @@ export const schemaRegistryOptions = {
     'Whether the broker serves a schema registry, with its state in the topic _schemas. Give all brokers the same value.',
   ),
   'sluice.schema.registry.listener': string(
-    { default: 'localhost:8081', check: { accepts: isAddress, allowed: 'host:port' } },
-    'Address of the schema registry. Without authentication, everybody who reaches it can change all schemas.',
+    { default: 'localhost:8081', check: { accepts: isAddress, allowed: 'host:port, or none' } },
+    'Address of the schema registry, or none. Without authentication, everybody who reaches it can change all schemas.',
   ),
   'sluice.schema.registry.advertised.url': string(
     { default: null, check: { accepts: isHttpUrl, allowed: 'an http or https URL without a user or parameters' } },

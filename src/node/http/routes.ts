@@ -41,5 +41,5 @@ export async function openHttpListener(
     await server.close();
     for (const route of routes) await route.close?.();
   };
-  return { url: server.url, close };
+  return { url: server.url, port: server.port, close };
 }

@@ -16,7 +16,7 @@ import {
 } from '../schema.ts';
 
 /** Each field that does not have its default asks for one field of the response. */
-const request = message('SluiceQueryRequest', '0-1', '0+', {
+const request = message('SluiceQueryRequest', '0-2', '0+', {
   wantsConsoleSample: bool('0+', { default: false }),
   /** Asks for `clients`, with the last values of these metrics. */
   clientMetrics: array('0+', string('0+'), { nullable: '0+', default: null }),
@@ -33,6 +33,7 @@ const request = message('SluiceQueryRequest', '0-1', '0+', {
   wantsBalancer: bool('1+', { default: false }),
   /** With `wantsBalancer`: a balancer that is off measures for a moment, and plans. */
   wantsPreview: bool('1+', { default: false }),
+  wantsSchemaRegistry: bool('2+', { default: false }),
 });
 
 /** An online log directory. The counters of a replica start at 0 when the broker opens it. */
@@ -90,7 +91,7 @@ export const MEASURED_CLIENT = {
   values: array('0+', float64('0+')),
 };
 
-const response = message('SluiceQueryResponse', '0-1', '0+', {
+const response = message('SluiceQueryResponse', '0-2', '0+', {
   throttleTimeMs: int32('0+'),
   errorCode: int16('0+'),
   /** A frame as in src/console/history/frames.ts; null if this broker takes no samples. */
@@ -100,6 +101,8 @@ const response = message('SluiceQueryResponse', '0-1', '0+', {
   ticketAddress: string('0+', { nullable: '0+', default: null }),
   disks: array('1+', DISK, { nullable: '1+', default: null }),
   balancer: struct('1+', BALANCER, { nullable: '1+', default: null }),
+  /** Null if the broker has no registry that this client can reach. */
+  schemaRegistryUrl: string('2+', { nullable: '2+', default: null }),
 });
 
 /** The key is "SL" in ASCII, far from those of Kafka and of other brokers. */

@@ -1,4 +1,4 @@
-/** SluiceQuery (21324), versions 0-1: what the web console and the balancer need from a broker and Kafka's APIs do not have. */
+/** SluiceQuery (21324), versions 0-2: what the web console, the command line and the balancer need from a broker and Kafka's APIs do not have. */
 
 import { type SluiceQueryResponse, sluiceQuery } from '../../../protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
@@ -39,6 +39,9 @@ export const handleSluiceQuery = (services: BrokerServices) =>
         ...(clientMetrics && clientsWith(clientMetrics, services)),
         disks: wantsLoad ? await services.balancer.ownLoad() : null,
         balancer: wantsBalancer ? await services.balancer.report({ wantsPreview }) : null,
+        schemaRegistryUrl: request.wantsSchemaRegistry
+          ? (services.registryEndpoint.urlFor(connection.listenerName, connection.remoteAddress) ?? null)
+          : null,
         ticketAddress:
           addressTicket &&
           (addressTicket.isFromBroker
