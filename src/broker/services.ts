@@ -4,6 +4,8 @@ import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig, DynamicValues } from '../config/broker-config.ts';
 import type { Controller } from '../controller/controller.ts';
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
+import type { SchemaCoordinator } from '../coordinator/schemas/schema-coordinator.ts';
+import type { SchemaStore } from '../coordinator/schemas/schema-store.ts';
 import type { ShareStateClient } from '../coordinator/share/share-state-client.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
@@ -65,6 +67,9 @@ export interface BrokerServices {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   readonly shareStates: ShareStateClient;
+  /** On every broker, also if its registry is off. It reads nothing before its first use. */
+  readonly schemas: SchemaStore;
+  readonly schemaCoordinator: Pick<SchemaCoordinator, 'readLog' | 'run' | 'prepare'>;
   readonly transactionVerifier: TransactionVerifier;
   readonly markerWriter: MarkerWriter;
   readonly delayedDelivery: Pick<DelayedDelivery, 'waiting'>;

@@ -27,12 +27,13 @@ import { incrementalAlterConfigs } from './configs.ts';
 import { countHosts, placeReplicas, type UsableBroker } from './placement.ts';
 import { alterPartitionReassignments } from './reassignments.ts';
 import { withHost } from './replica-hosts.ts';
-import { INTERNAL_TOPICS, type InternalTopicSettings } from './topic-names.ts';
+import { INTERNAL_TOPICS, type InternalTopicSettings, SCHEMAS_TOPIC, schemasTopicSettings } from './topic-names.ts';
 
 type NewTopic = CreateTopicsRequest['topics'][number];
 
-/** Undefined if the topic is not internal. */
+/** Undefined if the topic is neither internal nor that of a schema registry that is turned on. */
 export function internalTopicSettings(name: string, config: BrokerConfig): InternalTopicSettings | undefined {
+  if (name === SCHEMAS_TOPIC && config.get('sluice.schema.registry.enable')) return schemasTopicSettings(config);
   return INTERNAL_TOPICS.get(name)?.(config);
 }
 
@@ -82,11 +83,12 @@ function mayHoldReplicas({ inControlledShutdown, logDirs, cordonedLogDirs }: Bro
  */
 export function repairInternalTopics(image: MetadataImage, config: BrokerConfig, random: Random): MetadataRecord[] {
   const records: MetadataRecord[] = [];
-  for (const name of INTERNAL_TOPICS.keys()) {
+  for (const name of [...INTERNAL_TOPICS.keys(), SCHEMAS_TOPIC]) {
     const topic = image.topics.byName.get(name);
     const settings = internalTopicSettings(name, config);
     if (topic === undefined || settings === undefined) continue;
-    pushAll(records, missingConfigs(image, name, settings, config));
+    // Another registry may have created its topic, with the configs that its operator chose.
+    if (name !== SCHEMAS_TOPIC) pushAll(records, missingConfigs(image, name, settings, config));
     pushAll(records, missingReplicas(image, topic, settings.replicationFactor, config, random));
   }
   return records;

@@ -9,6 +9,8 @@ export const METADATA_TOPIC_NAME = '__cluster_metadata';
 export const OFFSETS_TOPIC = '__consumer_offsets';
 export const TRANSACTION_STATE_TOPIC = '__transaction_state';
 export { SHARE_GROUP_STATE_TOPIC };
+/** The topic of the schema registry. It is not internal, because other registries and restores write to it as clients. */
+export const SCHEMAS_TOPIC = '_schemas';
 
 export interface InternalTopicSettings {
   readonly partitions: number;
@@ -59,6 +61,20 @@ export const INTERNAL_TOPICS = new Map<string, (config: BrokerConfig) => Interna
     }),
   ],
 ]);
+
+/** An id that is lost would be given to another schema, so the topic is as safe as the transaction log, and is flushed. */
+export function schemasTopicSettings(config: BrokerConfig): InternalTopicSettings {
+  return {
+    partitions: 1,
+    replicationFactor: config.get('transaction.state.log.replication.factor'),
+    configs: {
+      'cleanup.policy': 'compact',
+      'min.insync.replicas': String(config.get('transaction.state.log.min.isr')),
+      'unclean.leader.election.enable': 'false',
+      'flush.messages': '1',
+    },
+  };
+}
 
 /** Why a topic name is invalid. Undefined if it is valid. */
 export function topicNameProblem(name: string): string | undefined {

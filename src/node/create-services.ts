@@ -42,6 +42,7 @@ import { SharePartitions } from '../replication/share/share-partitions.ts';
 import { createCoordinators } from './coordinators.ts';
 import type { NodeContext } from './node-context.ts';
 import type { NodeQuorum } from './quorum/node-quorum.ts';
+import { createSchemas } from './schemas.ts';
 
 /** The controller must be available within this time. An election takes a few seconds. */
 const MAX_CONTROLLER_WAIT_MS = 8000;
@@ -87,6 +88,8 @@ export function createServices(
   context.lifecycle.onStop(() => deadLetters.close());
   const internalTopics = new InternalTopics({ createTopics, quorum });
   const coordinators = createCoordinators(context, { quorum, replicas, producerIds, internalTopics });
+  const servingGate = new ServingGate({ clock });
+  const { entry: schemasEntry, ...schemas } = createSchemas(context, { quorum, servingGate, replicas, createTopics });
   const services: BrokerServices = {
     brokerId,
     clock,
@@ -112,6 +115,8 @@ export function createServices(
     replicas,
     internalTopics,
     ...coordinators,
+    ...schemas,
+    coordinators: [...coordinators.coordinators, schemasEntry],
     delayedDelivery: replication.delayedDelivery,
     transactionVerifier: new TransactionVerifier(
       { brokerId },
@@ -133,7 +138,7 @@ export function createServices(
     nodes,
     requestStatistics: new RequestStatistics({ clock }),
     requestErrors: new RequestErrors(),
-    servingGate: new ServingGate({ clock }),
+    servingGate,
     brokerLiveness: role.brokerLiveness,
     handleEnveloped: (frame, connection) => internal.handleEnveloped(frame, connection),
   };

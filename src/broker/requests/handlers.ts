@@ -90,6 +90,7 @@ import { handleSluiceMove } from './handlers/sluice-move.ts';
 import { handleSluiceQuery } from './handlers/sluice-query.ts';
 import { handleSluiceReplicate } from './handlers/sluice-replicate.ts';
 import { handleSluiceRestoreRecords } from './handlers/sluice-restore-records.ts';
+import { handleSluiceReadSchemas, handleSluiceWriteSchemas } from './handlers/sluice-schemas.ts';
 import { handleSluiceExportUsers, handleSluiceImportUsers } from './handlers/sluice-users.ts';
 import { handleStreamsGroupDescribe } from './handlers/streams-group-describe.ts';
 import { handleStreamsGroupHeartbeat } from './handlers/streams-group-heartbeat.ts';
@@ -201,6 +202,8 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleSluiceRestoreRecords,
   handleSluiceExportUsers,
   handleSluiceImportUsers,
+  handleSluiceReadSchemas,
+  handleSluiceWriteSchemas,
 ];
 
 export function createHandlers(services: BrokerServices): Handler[] {

@@ -3,8 +3,10 @@ import { sluiceExportUsers } from '../../protocol/apis/sluice-export-users.ts';
 import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
 import { sluiceMove } from '../../protocol/apis/sluice-move.ts';
 import { sluiceQuery } from '../../protocol/apis/sluice-query.ts';
+import { sluiceReadSchemas } from '../../protocol/apis/sluice-read-schemas.ts';
 import { sluiceReplicate } from '../../protocol/apis/sluice-replicate.ts';
 import { sluiceRestoreRecords } from '../../protocol/apis/sluice-restore-records.ts';
+import { sluiceWriteSchemas } from '../../protocol/apis/sluice-write-schemas.ts';
 
 /** The names of Kafka's APIs by API key. */
 export const API_NAMES: readonly string[] = [
@@ -113,6 +115,8 @@ const OWN_APIS = [
   sluiceExportUsers,
   sluiceImportUsers,
   sluiceDescribeQueues,
+  sluiceReadSchemas,
+  sluiceWriteSchemas,
 ];
 
 export function apiName(key: number): string {

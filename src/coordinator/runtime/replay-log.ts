@@ -64,7 +64,7 @@ export async function replayLog(log: Log, visitor: LogVisitor, options: ReplayOp
   return records;
 }
 
-async function readRegion(region: FileRegion): Promise<Buffer> {
+export async function readRegion(region: FileRegion): Promise<Buffer> {
   try {
     const chunk = Buffer.allocUnsafe(region.length);
     const bytes = await region.file.read(chunk, region.position);

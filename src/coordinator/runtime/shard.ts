@@ -29,6 +29,8 @@ export type ShardPhase = 'loading' | 'active' | 'closed';
 export interface ShardOptions<State, Rec> {
   readonly format: RecordFormat<Rec>;
   readonly createState: (timers: ShardTimers<Rec>) => State;
+  /** For a coordinator that reads the log by itself. The shard then only writes. */
+  readonly skipsReplay?: boolean;
   /** Codec number of the batches; see CODECS. */
   readonly codec: () => number;
   readonly loadChunkBytes: () => number;
@@ -108,21 +110,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
         await write;
       }
       if (this.#phase !== 'loading') return;
-      const records = await replayLog(
-        this.partition.log,
-        {
-          record: (key, value, position) => {
-            const record = this.#options.format.decode(key, value);
-            if (record !== undefined) this.state.replay(record, position);
-          },
-          endTransaction: (producerId, committed) => this.state.endTransaction?.(producerId, committed),
-        },
-        {
-          chunkBytes: this.#options.loadChunkBytes(),
-          shouldContinue: () => this.#phase === 'loading',
-          budget,
-        },
-      );
+      const records = this.#options.skipsReplay ? 0 : await this.#replayLog(budget);
       if (records === undefined) return;
       this.#writtenTo = this.partition.log.endOffset;
       this.#phase = 'active';
@@ -132,6 +120,24 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     } catch (error) {
       this.#fail('Cannot load the coordinator partition', error);
     }
+  }
+
+  #replayLog(budget: ReplayBudget): Promise<number | undefined> {
+    return replayLog(
+      this.partition.log,
+      {
+        record: (key, value, position) => {
+          const record = this.#options.format.decode(key, value);
+          if (record !== undefined) this.state.replay(record, position);
+        },
+        endTransaction: (producerId, committed) => this.state.endTransaction?.(producerId, committed),
+      },
+      {
+        chunkBytes: this.#options.loadChunkBytes(),
+        shouldContinue: () => this.#phase === 'loading',
+        budget,
+      },
+    );
   }
 
   /**

@@ -30,6 +30,12 @@ export const LANES = {
   shareState: { maxConnections: 8 },
   /** Dead letters wait for the followers of their partitions. */
   deadLetters: { maxConnections: 8 },
+  /** Commands of the schema registry wait for their checks, and for the followers of `_schemas`. */
+  schemaWrites: { maxConnections: 8 },
+  /** A client of the registry waits for the latest records of `_schemas`. The peer answers at once. */
+  schemaReads: { maxConnections: 1 },
+  /** Waits for new records of `_schemas`. The request for a former leader epoch may still be waiting. */
+  schemaNews: { maxConnections: 2 },
   /** A user of a console waits for them. The peer answers at once. */
   addressTickets: { maxConnections: 1 },
   /** A client waits for the lag of a share group. The peer answers at once. */

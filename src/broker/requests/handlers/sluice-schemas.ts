@@ -1,0 +1,18 @@
+/** SluiceReadSchemas (21331) and SluiceWriteSchemas (21332), version 0: brokers ask the leader of `_schemas`. */
+import { sluiceReadSchemas } from '../../../protocol/apis/sluice-read-schemas.ts';
+import { sluiceWriteSchemas } from '../../../protocol/apis/sluice-write-schemas.ts';
+import { Operation } from '../../../security/operations.ts';
+import type { BrokerServices } from '../../services.ts';
+import { handler } from '../handler.ts';
+import { onCluster } from '../rights.ts';
+
+/** The broker that a user asks has checked that user's rights. */
+const RIGHTS = [onCluster(Operation.clusterAction)];
+
+export const handleSluiceReadSchemas = ({ schemaCoordinator }: BrokerServices) =>
+  handler(sluiceReadSchemas, RIGHTS, (request, { cancellation }) => schemaCoordinator.readLog(request, cancellation), {
+    onlyForSluice: true,
+  });
+
+export const handleSluiceWriteSchemas = ({ schemaCoordinator }: BrokerServices) =>
+  handler(sluiceWriteSchemas, RIGHTS, (request) => schemaCoordinator.run(request), { onlyForSluice: true });

@@ -1,0 +1,47 @@
+/** Every broker can lead `_schemas` and keep a copy of it, because the registry may be on in only some of them. */
+import type { CoordinatorEntry } from '../broker/coordinators.ts';
+import type { CreateTopics } from '../broker/membership/controller-requests.ts';
+import type { BrokerServices } from '../broker/services.ts';
+import { newTopic } from '../controller/internal-topics.ts';
+import { SCHEMAS_TOPIC as topic } from '../controller/topic-names.ts';
+import { ClusterStore } from '../coordinator/schemas/cluster-store.ts';
+import { SchemaCoordinator } from '../coordinator/schemas/schema-coordinator.ts';
+import type { PrepareCommand } from '../coordinator/schemas/schema-store.ts';
+import type { Replicas } from '../replication/replicas.ts';
+import type { NodeContext } from './node-context.ts';
+
+interface Dependencies extends Pick<BrokerServices, 'quorum' | 'servingGate'> {
+  readonly replicas: Replicas;
+  readonly createTopics: CreateTopics;
+}
+
+export function createSchemas(
+  context: NodeContext,
+  { quorum, servingGate, replicas, createTopics }: Dependencies,
+): Pick<BrokerServices, 'schemas' | 'schemaCoordinator'> & { readonly entry: CoordinatorEntry } {
+  const { nodeId: brokerId, config, clock, random, logger, nodes } = context;
+  const image = () => quorum.image();
+  const coordinator = new SchemaCoordinator({
+    brokerId,
+    topic,
+    config,
+    clock,
+    random,
+    logger,
+    image,
+    findPartition: (partition) => replicas.find(topic, partition),
+    brokers: nodes.brokers,
+    servingGate,
+    prepare: commandsOnFirstUse(context),
+  });
+  const createTopic = () => createTopics([newTopic(topic)]);
+  return {
+    schemas: new ClusterStore(coordinator, { clock, image, config, createTopic }),
+    schemaCoordinator: coordinator,
+    entry: { topic, coordinator },
+  };
+}
+
+function commandsOnFirstUse(_context: NodeContext): PrepareCommand {
+  return () => Promise.reject(new Error('the registry has no commands'));
+}

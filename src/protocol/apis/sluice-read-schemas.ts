@@ -1,0 +1,25 @@
+/** An API that Kafka does not have. docs/internals/schemas.md describes it. */
+import { api, bytes, type Decoded, int16, int32, int64, message, uuid } from '../schema.ts';
+
+const request = message('SluiceReadSchemasRequest', '0', '0+', {
+  topicId: uuid('0+'),
+  leaderEpoch: int32('0+'),
+  offset: int64('0+'),
+  /** Of the last batch that the sender has read; -1 if there is none. */
+  lastBatchEpoch: int32('0+'),
+  lastBatchEndOffset: int64('0+'),
+  /** If it is positive, the response has no batches, and waits until there are some. */
+  maxWaitMs: int32('0+'),
+});
+
+const response = message('SluiceReadSchemasResponse', '0', '0+', {
+  errorCode: int16('0+'),
+  highWatermark: int64('0+', { default: -1 }),
+  /** Whole batches. Empty if nothing is committed from `offset` on. */
+  batches: bytes('0+'),
+});
+
+export const sluiceReadSchemas = api({ key: 0x5353, name: 'SluiceReadSchemas', request, response });
+
+export type SluiceReadSchemasRequest = Decoded<typeof request>;
+export type SluiceReadSchemasResponse = Decoded<typeof response>;
