@@ -53,6 +53,17 @@ export async function readJson(request: IncomingMessage, clock: Clock, maxBytes 
   if (!/^application\/json(;|$)/i.test(request.headers['content-type'] ?? '')) {
     throw new RequestError(415, 'WRONG_CONTENT_TYPE', 'The content type must be application/json.');
   }
+  const body = await readBody(request, clock, maxBytes);
+  if (body.length === 0) return {};
+  try {
+    return JSON.parse(body.toString('utf8'));
+  } catch {
+    throw invalidRequest('the body is not valid JSON');
+  }
+}
+
+/** Throws a RequestError. */
+export async function readBody(request: IncomingMessage, clock: Clock, maxBytes: number): Promise<Buffer> {
   const tooLarge = new RequestError(413, 'BODY_TOO_LARGE', `The request is larger than ${maxBytes / 1024} KiB.`);
   if (Number(request.headers['content-length'] ?? 0) > maxBytes) throw tooLarge;
   const timer = clock.after(BODY_TIMEOUT_MS, () => request.socket.destroy(), { keepsProcessAlive: false });
@@ -67,10 +78,5 @@ export async function readJson(request: IncomingMessage, clock: Clock, maxBytes 
   } finally {
     timer.cancel();
   }
-  if (size === 0) return {};
-  try {
-    return JSON.parse(Buffer.concat(chunks).toString('utf8'));
-  } catch {
-    throw invalidRequest('the body is not valid JSON');
-  }
+  return Buffer.concat(chunks);
 }

@@ -1,4 +1,6 @@
 /** Every broker can lead `_schemas` and keep a copy of it, because the registry may be on in only some of them. */
+
+import { SluiceError } from '../base/errors.ts';
 import type { CoordinatorEntry } from '../broker/coordinators.ts';
 import type { CreateTopics } from '../broker/membership/controller-requests.ts';
 import type { BrokerServices } from '../broker/services.ts';
@@ -7,6 +9,7 @@ import { SCHEMAS_TOPIC as topic } from '../controller/topic-names.ts';
 import { ClusterStore } from '../coordinator/schemas/cluster-store.ts';
 import { SchemaCoordinator } from '../coordinator/schemas/schema-coordinator.ts';
 import type { PrepareCommand } from '../coordinator/schemas/schema-store.ts';
+import type { Commands } from '../registry/commands.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeContext } from './node-context.ts';
 
@@ -42,6 +45,17 @@ export function createSchemas(
   };
 }
 
-function commandsOnFirstUse(_context: NodeContext): PrepareCommand {
-  return () => Promise.reject(new Error('the registry has no commands'));
+/** A broker that gets no command does not load the registry. */
+function commandsOnFirstUse({ clock, logger, lifecycle }: NodeContext): PrepareCommand {
+  let commands: Promise<Commands> | undefined;
+  let isStopped = false;
+  lifecycle.onStop(async () => {
+    isStopped = true;
+    await (await commands)?.close();
+  });
+  return async (command, state) => {
+    if (isStopped) throw new SluiceError('COORDINATOR_NOT_AVAILABLE', 'the broker is stopping', { retriable: true });
+    commands ??= import('../registry/commands.ts').then(({ createCommands }) => createCommands({ clock, logger }));
+    return (await commands).prepare(command, state);
+  };
 }

@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { JsonText } from '../http/responses.ts';
 import type { RegistryError } from './errors.ts';
 
-const REGISTRY_JSON = 'application/vnd.schemaregistry.v1+json';
+export const REGISTRY_JSON = 'application/vnd.schemaregistry.v1+json';
 const OTHER_TYPES = ['application/vnd.schemaregistry+json', 'application/json'];
 
 /** Undefined has the status 204. */

@@ -1,0 +1,152 @@
+/** The slow work on schemas, as pure functions of plain data, so that a thread can do it. */
+import { createHash } from 'node:crypto';
+import { compareText } from '../../base/compare-text.ts';
+import { messageOf, SluiceError } from '../../base/errors.ts';
+import { isJsonObject, type JsonValue, parseExactJson, stringifyExactJson } from '../../schemas/exact-json.ts';
+import type { Incompatibility, ParsedSchema, SchemaSource } from '../../schemas/format.ts';
+import { formatOf } from '../../schemas/formats.ts';
+
+export interface TypedSource extends SchemaSource {
+  readonly type: string;
+}
+
+/** Tells whether two texts are the same schema. */
+export interface Fingerprint {
+  readonly canonicalHash: string;
+  readonly normalizedHash: string;
+  /** Whether the text is one that Sluice stores itself. */
+  readonly isOwnForm: boolean;
+}
+
+export interface Spellings extends Fingerprint {
+  readonly canonical: string;
+  readonly normalized: string;
+  /** JSON with sorted keys, which Karapace stores. */
+  readonly sorted: string | undefined;
+}
+
+/** `backward`: the new schema reads data of the old one. */
+export type Direction = 'backward' | 'forward';
+
+export interface Finding extends Incompatibility {
+  readonly direction?: Direction;
+}
+
+export interface Comparison {
+  readonly proposed: TypedSource;
+  readonly earlier: readonly TypedSource[];
+  readonly directions: readonly Direction[];
+  readonly lenient: boolean;
+}
+
+const JOBS = {
+  spell(source: TypedSource): Spellings {
+    const schema = parse(source);
+    const canonical = schema.canonicalText();
+    const normalized = schema.normalizedText();
+    const sorted = source.type === 'PROTOBUF' ? undefined : withSortedKeys(source.text);
+    return { canonical, normalized, sorted, ...fingerprintOf(source.text, canonical, normalized) };
+  },
+
+  /** Null for a text that another registry has accepted and Sluice cannot parse. */
+  fingerprint(sources: readonly TypedSource[]): (Fingerprint | null)[] {
+    return sources.map((source) => {
+      try {
+        const schema = parse(source);
+        return fingerprintOf(source.text, schema.canonicalText(), schema.normalizedText());
+      } catch {
+        return null;
+      }
+    });
+  },
+
+  /** The findings for each earlier schema. */
+  compare(comparison: Comparison): Finding[][] {
+    const proposed = parse(comparison.proposed);
+    return comparison.earlier.map((source) => compareWith(proposed, source, comparison));
+  },
+
+  serialize(source: TypedSource): string {
+    const schema: ParsedSchema & { serializedText?(): string } = parse(source);
+    return schema.serializedText?.() ?? source.text;
+  },
+};
+
+export type JobName = keyof typeof JOBS;
+export type JobInput<Name extends JobName> = Parameters<(typeof JOBS)[Name]>[0];
+export type JobOutput<Name extends JobName> = ReturnType<(typeof JOBS)[Name]>;
+
+export interface Job {
+  readonly name: JobName;
+  readonly input: unknown;
+}
+
+export type JobResult = { readonly output: unknown } | { readonly problem: string };
+
+export function runJob({ name, input }: Job): JobResult {
+  try {
+    return { output: JOBS[name](input as never) };
+  } catch (error) {
+    return { problem: problemOf(error) };
+  }
+}
+
+function problemOf(error: unknown): string {
+  const remedy = error instanceof SluiceError ? error.remedy : undefined;
+  return remedy === undefined ? messageOf(error) : `${messageOf(error).replace(/\.$/, '')}. ${remedy}`;
+}
+
+function parse(source: TypedSource): ParsedSchema {
+  return formatOf(source.type).parse(source);
+}
+
+function compareWith(proposed: ParsedSchema, source: TypedSource, { directions, lenient }: Comparison): Finding[] {
+  const remedy = 'Use another subject, or set the compatibility of this one to NONE.';
+  if (source.type !== proposed.type) {
+    const message = `The new schema has the type ${proposed.type}, and the old one has ${source.type}.`;
+    return [{ path: '', rule: 'SCHEMA_TYPE_CHANGED', message, remedy }];
+  }
+  let earlier: ParsedSchema;
+  try {
+    earlier = parse(source);
+  } catch (error) {
+    const message = `The old schema cannot be parsed: ${messageOf(error)}.`;
+    return [{ path: '', rule: 'OLD_SCHEMA_INVALID', message, remedy }];
+  }
+  const format = formatOf(source.type);
+  return directions.flatMap((direction) => {
+    const found =
+      direction === 'backward'
+        ? format.compare(proposed, earlier, { proposed: 'reader', lenient })
+        : format.compare(earlier, proposed, { proposed: 'writer', lenient });
+    return found.map((each) => ({ ...each, direction }));
+  });
+}
+
+function fingerprintOf(text: string, canonical: string, normalized: string): Fingerprint {
+  return {
+    canonicalHash: hashOf(canonical),
+    normalizedHash: hashOf(normalized),
+    isOwnForm: text === canonical || text === normalized,
+  };
+}
+
+function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('base64');
+}
+
+function withSortedKeys(text: string): string | undefined {
+  try {
+    return printSorted(parseExactJson(text));
+  } catch {
+    // Avro allows comments.
+    return undefined;
+  }
+}
+
+function printSorted(value: JsonValue): string {
+  if (Array.isArray(value)) return `[${value.map(printSorted).join(',')}]`;
+  if (!isJsonObject(value)) return stringifyExactJson(value);
+  const keys = Object.keys(value).sort(compareText);
+  return `{${keys.map((key) => `${JSON.stringify(key)}:${printSorted(value[key]!)}`).join(',')}}`;
+}

@@ -1,0 +1,36 @@
+import type { RegistryState, SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
+import { effectiveConfig, type RegistryConfig } from './settings.ts';
+
+/** Reads the state while a command is prepared, and tells afterwards whether all that it has read still holds. */
+export class StateView {
+  readonly #state: RegistryState;
+  readonly #versions = new Map<string, readonly SchemaVersion[]>();
+  readonly #configs = new Map<string, RegistryConfig>();
+
+  constructor(state: RegistryState) {
+    this.#state = state;
+  }
+
+  versions(subject: string): readonly SchemaVersion[] {
+    const versions = this.#versions.get(subject) ?? this.#state.versions(subject);
+    this.#versions.set(subject, versions);
+    return versions;
+  }
+
+  config(subject: string): RegistryConfig {
+    const config = this.#configs.get(subject) ?? effectiveConfig(this.#state, subject);
+    this.#configs.set(subject, config);
+    return config;
+  }
+
+  holdsIn(state: RegistryState): boolean {
+    for (const [subject, read] of this.#versions) {
+      const now = state.versions(subject);
+      if (now !== read && now.length + read.length > 0) return false;
+    }
+    for (const [subject, read] of this.#configs) {
+      if (JSON.stringify(effectiveConfig(state, subject)) !== JSON.stringify(read)) return false;
+    }
+    return true;
+  }
+}

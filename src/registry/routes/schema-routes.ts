@@ -1,0 +1,115 @@
+/** `/schemas`. A client finds a schema if it may read one of the subjects that have it. */
+import { compareText } from '../../base/compare-text.ts';
+import type { SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
+import { contextOf, DEFAULT_CONTEXT, qualify } from '../../coordinator/schemas/subjects.ts';
+import { Download } from '../../http/responses.ts';
+import { Operation } from '../../security/operations.ts';
+import { schemaNotFound } from '../errors.ts';
+import { liveOf } from '../operations/versions.ts';
+import { REGISTRY_JSON } from '../responses.ts';
+import type { Right } from '../rights.ts';
+import { SCHEMA_TYPES } from './bodies.ts';
+import { bareSchema, formattedText, schemaEntity, versionEntity } from './entities.ts';
+import { flag, pageOf, prefixFilter } from './parameters.ts';
+import type { Call, Route } from './route.ts';
+
+const CHUNK_CHARACTERS = 64 * 1024;
+const right: Right = { operation: Operation.read, on: 'results' };
+
+export const SCHEMA_ROUTES: readonly Route[] = [
+  { method: 'GET', path: '/schemas/ids/:id', right, skipsCatchUp: true, handle: getSchema },
+  { method: 'GET', path: '/schemas/guids/:guid', right, skipsCatchUp: true, handle: getSchema },
+  { method: 'GET', path: '/schemas/ids/:id/schema', right, skipsCatchUp: true, handle: getText },
+  { method: 'GET', path: '/schemas/ids/:id/subjects', right, handle: listSubjects },
+  { method: 'GET', path: '/schemas/ids/:id/versions', right, handle: listVersions },
+  { method: 'GET', path: '/schemas/guids/:guid/ids', right, handle: listIds },
+  { method: 'GET', path: '/schemas/types', right: null, skipsCatchUp: true, handle: () => SCHEMA_TYPES },
+  { method: 'GET', path: '/schemas', right, handle: listSchemas },
+];
+
+async function getSchema(call: Call): Promise<object> {
+  const stored = firstUser(call) ?? (await afterCatchUp(call));
+  return schemaEntity(call, stored, await formattedText(call, stored));
+}
+
+async function getText(call: Call): Promise<unknown> {
+  return bareSchema(call, firstUser(call) ?? (await afterCatchUp(call)));
+}
+
+/** The schema of an id never changes, so only a miss needs the leader. */
+async function afterCatchUp(call: Call): Promise<SchemaVersion> {
+  await call.store.catchUp();
+  return usersOf(call)[0]!;
+}
+
+function firstUser(call: Call): SchemaVersion | undefined {
+  return candidatesOf(call).find(({ subject }) => call.allowed(subject));
+}
+
+/** The versions that have the schema and that the client may read. Throws if there are none. */
+function usersOf(call: Call): SchemaVersion[] {
+  const users = candidatesOf(call).filter(({ subject }) => call.allowed(subject));
+  if (users.length === 0) throw schemaNotFound(call.params.id ?? call.params.guid);
+  return users.sort((left, other) => compareText(left.subject, other.subject) || left.version - other.version);
+}
+
+/**
+ * The parameter `subject` names the context of an id. A subject that is not qualified may also be in another context, because
+ * a consumer derives it from the topic.
+ */
+function candidatesOf({ state, params, query, context }: Call): readonly SchemaVersion[] {
+  if (params.id === undefined) return state.versionsWithGuid(params.guid!.toLowerCase());
+  if (!/^\d+$/.test(params.id)) return [];
+  const id = Number(params.id);
+  const given = query.get('subject') ?? '';
+  const versions = state.versionsWithId(contextOf(qualify(context ?? DEFAULT_CONTEXT, given)), id);
+  const isContextKnown = context !== undefined || given === '' || given.startsWith(':.');
+  if (isContextKnown || versions.some(({ subject }) => subject === given)) return versions;
+  for (const other of state.contexts()) {
+    const found = state.versionsWithId(other, id);
+    if (found.some(({ subject }) => subject === qualify(other, given))) return found;
+  }
+  return versions;
+}
+
+function visibleUsersOf(call: Call): SchemaVersion[] {
+  return flag(call, 'deleted') ? usersOf(call) : liveOf(usersOf(call));
+}
+
+function listSubjects(call: Call): string[] {
+  return pageOf(call, [...new Set(visibleUsersOf(call).map(({ subject }) => subject))]);
+}
+
+function listVersions(call: Call): object[] {
+  return pageOf(call, visibleUsersOf(call)).map(({ subject, version }) => ({ subject, version }));
+}
+
+function listIds(call: Call): object[] {
+  const ids = new Map(usersOf(call).map(({ subject, id }) => [contextOf(subject), id]));
+  return [...ids].map(([context, id]) => ({ context, id }));
+}
+
+function listSchemas(call: Call): Download {
+  const { state, allowed } = call;
+  const hasPrefix = prefixFilter(call);
+  const withDeleted = flag(call, 'deleted');
+  const start = flag(call, 'latestOnly') ? -1 : 0;
+  const versions = [...state.subjects()]
+    .filter((subject) => hasPrefix(subject) && allowed(subject))
+    .sort(compareText)
+    .flatMap((subject) => (withDeleted ? state.versions(subject) : liveOf(state.versions(subject))).slice(start));
+  return new Download(REGISTRY_JSON, chunksOf(call, pageOf(call, versions)));
+}
+
+/** All schemas together can be too large for one string, and for one turn of the event loop. */
+async function* chunksOf(call: Call, versions: readonly SchemaVersion[]): AsyncGenerator<string> {
+  let chunk = '[';
+  for (const [index, version] of versions.entries()) {
+    chunk += (index === 0 ? '' : ',') + JSON.stringify(versionEntity(call, version));
+    if (chunk.length < CHUNK_CHARACTERS) continue;
+    yield chunk;
+    chunk = '';
+    await new Promise<void>((resolve) => call.clock.afterTurn(resolve));
+  }
+  yield `${chunk}]`;
+}
