@@ -34,6 +34,7 @@ import type { RequestStatistics } from './requests/request-statistics.ts';
 import type { ServingGate } from './requests/serving-gate.ts';
 import type { ShareSessions } from './requests/share-sessions.ts';
 import type { RegistryEndpoint } from './schemas/registry-endpoint.ts';
+import type { TopicSchemas } from './schemas/topic-schemas.ts';
 import type { StreamsTopicCreation } from './streams-topic-creation.ts';
 import type { TopicCreation } from './topic-creation.ts';
 import type { MarkerWriter } from './transactions/marker-writer.ts';
@@ -55,6 +56,7 @@ export interface BrokerServices {
   readonly saslAuthenticator: SaslAuthenticator;
   readonly addressTickets: AddressTickets;
   readonly registryEndpoint: RegistryEndpoint;
+  readonly topicSchemas: TopicSchemas;
   readonly quorum: MetadataQuorum;
   readonly controller: Controller;
   readonly balancer: Balancer;

@@ -14,6 +14,21 @@ const throttledReplicas = {
   allowed: '* or a list of partition:broker',
 };
 
+const STRATEGIES = ['TopicNameStrategy', 'RecordNameStrategy', 'TopicRecordNameStrategy'];
+const STRATEGY_PACKAGE = 'io.confluent.kafka.serializers.subject.';
+
+const nameStrategy = (field: string) =>
+  string(
+    {
+      default: `${STRATEGY_PACKAGE}TopicNameStrategy`,
+      check: {
+        accepts: (text) => STRATEGIES.some((name) => text === name || text === STRATEGY_PACKAGE + name),
+        allowed: `one of ${STRATEGIES.join(', ')}, with or without Confluent's package`,
+      },
+    },
+    `In which subject the schema of a ${field} must be registered.`,
+  );
+
 const MIB = 1024 * 1024;
 const DAY_MS = 86_400_000;
 
@@ -38,6 +53,10 @@ export const topicOptions = {
     { default: 3, min: -131072, max: 22 },
     'Compression level, if the broker compresses with zstd.',
   ),
+  'confluent.key.schema.validation': bool({ default: false }, 'Whether each key must name a registered schema.'),
+  'confluent.key.subject.name.strategy': nameStrategy('key'),
+  'confluent.value.schema.validation': bool({ default: false }, 'Whether each value must name a registered schema.'),
+  'confluent.value.subject.name.strategy': nameStrategy('value'),
   'delete.retention.ms': long({ default: DAY_MS, min: 0 }, 'Time that a compacted log keeps tombstones.'),
   'errors.deadletterqueue.group.enable': bool(
     { default: false },
@@ -138,6 +157,10 @@ export const topicOptions = {
     { default: false },
     'Whether share groups get a record with the header sluice-deliver-at only at that time. It cannot be turned off again, and the topic cannot be compacted.',
   ),
+  'sluice.key.schema.payload.validation': bool(
+    { default: false },
+    'Whether each key must name a registered schema and match it.',
+  ),
   'sluice.record.validation.enable': bool(
     { default: false },
     'Whether the broker decompresses each batch and checks every record, as Kafka does. Otherwise it checks the header and the checksum.',
@@ -145,6 +168,10 @@ export const topicOptions = {
   'sluice.restore.id': string(
     { default: null, internal: true },
     'The backup from which the topic is being restored. sluice backup restore sets and removes it. Meanwhile producers wait, and retention deletes nothing.',
+  ),
+  'sluice.value.schema.payload.validation': bool(
+    { default: false },
+    'Whether each value must name a registered schema and match it.',
   ),
   'unclean.leader.election.enable': bool(
     { default: false },

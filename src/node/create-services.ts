@@ -25,6 +25,7 @@ import { RequestStatistics } from '../broker/requests/request-statistics.ts';
 import { ServingGate } from '../broker/requests/serving-gate.ts';
 import { ShareSessions } from '../broker/requests/share-sessions.ts';
 import { RegistryEndpoint } from '../broker/schemas/registry-endpoint.ts';
+import { TopicSchemas } from '../broker/schemas/topic-schemas.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import { StreamsTopicCreation } from '../broker/streams-topic-creation.ts';
 import { TopicCreation } from '../broker/topic-creation.ts';
@@ -104,6 +105,7 @@ export function createServices(
     saslAuthenticator: createSaslAuthenticator(context, nodeQuorum),
     addressTickets: new AddressTickets(brokerId, { random, brokers: nodes.brokers }),
     registryEndpoint: new RegistryEndpoint(brokerId, context.staticConfig, { image }),
+    topicSchemas: new TopicSchemas({ clock, logger, config, image, store: () => services.schemas }),
     quorum,
     controller: role.controller,
     balancer: createBalancer(context, quorum, replication, gateway),

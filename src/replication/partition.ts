@@ -270,6 +270,10 @@ export class Partition implements ServedPartition {
     return outcome;
   }
 
+  expectRetry(batches: Buffer): void {
+    this.log.expectRetry(batches);
+  }
+
   restore(batches: Buffer, { restoreId, previousEndOffset }: RestoreOptions): AppendOutcome {
     const { log } = this;
     const leadership = this.#leadership;

@@ -36,6 +36,8 @@ export interface ServedPartition extends TopicPartition {
    * nothing else appends to it. `lastOffset` of the result is that of the log.
    */
   restore(batches: Buffer, options: RestoreOptions): AppendOutcome;
+  /** `batches` were refused for now, before `append`. No later ones of their producer may overtake them. */
+  expectRetry(batches: Buffer): void;
   /** The response to a producer with acks=1 for records below `requiredOffset`; undefined until they are written. */
   writeOutcome(requiredOffset: Offset): ErrorCode | undefined;
   /** Settles `wait` when `writeOutcome`, which must be undefined now, has a result. */

@@ -5,6 +5,7 @@
 import type { BrokerId } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
+import { schemaDemandsOf } from '../../config/schema-demand.ts';
 import { resolveTopicConfig } from '../../config/topic-config.ts';
 import { type MetadataImage, NO_LEADER, topicConfigsOf } from '../../metadata/image.ts';
 
@@ -45,6 +46,9 @@ export function findTarget(
   if (!config.get(ENABLE_CONFIG)) return refused(`the topic does not accept them. Set its ${ENABLE_CONFIG}=true.`);
   if (config.get('cleanup.policy').includes('compact')) {
     return refused('compaction would delete dead letters. Set cleanup.policy=delete for the topic.');
+  }
+  if (schemaDemandsOf(config).length > 0) {
+    return refused('the topic demands a schema, which a dead letter need not have. Turn its schema validation off.');
   }
   const partition = sourcePartition % found.partitions.length;
   const { leader } = found.partitions[partition]!;

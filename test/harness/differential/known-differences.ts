@@ -95,8 +95,8 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     area: 'Configs',
     description:
-      'Topics have two more configs, `sluice.record.validation.enable` and `sluice.delayed.delivery.enable`.',
-    path: /configs\[sluice\.(record\.validation|delayed\.delivery)\.enable\]$/,
+      "Topics have more configs: those that begin with `sluice.`, and Confluent's four for the validation of schemas.",
+    path: /configs\[(sluice\.(record\.validation|delayed\.delivery)\.enable|(sluice|confluent)\.(key|value)\.[a-z.]+)\]$/,
     kafka: /^absent$/,
   },
   {

@@ -1,7 +1,7 @@
 /**
  * Produce (0), versions 3-13. Every partition gets its records when the request arrives, so pipelined requests keep their
  * order. Only the response waits: for the write, the disk and other replicas. The first records of a transaction are an
- * exception, because the transaction coordinator is asked before.
+ * exception, because the transaction coordinator is asked before. So are records whose schema the broker must look up.
  */
 
 import { Deadlines } from '../../../base/deadlines.ts';
@@ -20,9 +20,10 @@ import { FULL_ACCESS } from '../../../security/access.ts';
 import { ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { AppendRefused } from '../../../storage/log/log.ts';
+import type { DemandedWrite } from '../../schemas/topic-schemas.ts';
 import type { BrokerServices } from '../../services.ts';
 import type { TransactionalWrite, Verification } from '../../transactions/transaction-verifier.ts';
-import { appendInOrder } from '../../transactions/transactional-order.ts';
+import { appendInOrder, hasWaitingAppend } from '../append-order.ts';
 import {
   CLOSE,
   handler,
@@ -46,7 +47,7 @@ type PendingTopicResponse = Omit<TopicResponse, 'name' | 'partitionResponses'> &
   readonly partitionResponses: PartitionResponse[];
 };
 type ProduceOutcome = Outcome<ProduceResponse>;
-/** Partitions without a transaction have no entry. */
+/** A partition has no entry if there is neither a transaction nor a refusal. */
 type Verifications = ReadonlyMap<PartitionData, Verification>;
 
 /** Kafka's admin client id, which may write to internal topics. */
@@ -62,9 +63,9 @@ export const handleProduce = (services: BrokerServices) => {
       const settled = produced.pending.settled(deadlines, request.timeoutMs);
       return settled === undefined ? produced.response() : settled.then(() => produced.response());
     };
-    if (request.transactionalId === null) return append();
+    if (isImmediate(services, request, context.connection, context.header)) return append();
     return appendInOrder<Verifications, ProduceOutcome>(context.connection.state, {
-      verify: () => verifyTransaction(services, request, context),
+      verify: () => verify(services, request, context),
       append,
       onDelayed: (response) => {
         context.needsRequestUntil = response;
@@ -73,8 +74,8 @@ export const handleProduce = (services: BrokerServices) => {
   };
   const inPlace = (body: Reader, header: InPlaceRequest): void => {
     const request = decoderFor(produce.request, header.apiVersion)(body) as ProduceRequest;
-    // A transaction may have to wait for its coordinator, and needs its records until then.
-    if (request.transactionalId !== null || !mayWriteAll(services, request, header)) return;
+    // A request that may have to wait needs its records until then.
+    if (!isImmediate(services, request, header.connection, header) || !mayWriteAll(services, request, header)) return;
     const slot = header.accept();
     const produced = new Produced(services, request, header, header.connection, undefined);
     produced.answer(slot, deadlines, request.timeoutMs, header.errors);
@@ -87,6 +88,20 @@ export const handleProduce = (services: BrokerServices) => {
   ];
   return handler(produce, rights, handle, { releasesRequest: true, inPlace });
 };
+
+/** Whether nothing must be verified before the append, and no earlier request waits. */
+function isImmediate(
+  services: BrokerServices,
+  request: ProduceRequest,
+  { state }: Connection,
+  { apiVersion }: RequestHeader,
+): boolean {
+  if (request.transactionalId !== null || hasWaitingAppend(state)) return false;
+  for (const topic of request.topicData) {
+    if (services.topicSchemas.demandOf(nameOf(services, topic, apiVersion)) !== null) return false;
+  }
+  return true;
+}
 
 function mayWriteAll(
   services: BrokerServices,
@@ -102,6 +117,49 @@ function mayWriteAll(
 
 function nameOf({ topics }: BrokerServices, topic: TopicData, version: number): string {
   return version < produce.since.topicIds ? topic.name : (topics.topicName(topic.topicId) ?? '');
+}
+
+/** The error of a transaction has precedence, because it may tell the producer that it is fenced. */
+function verify(
+  services: BrokerServices,
+  request: ProduceRequest,
+  context: RequestContext,
+): Verifications | Promise<Verifications> {
+  return andThen(verifySchemas(services, request, context), (refusals) => {
+    if (request.transactionalId === null) return refusals;
+    return andThen(verifyTransaction(services, request, context), (verified) => {
+      if (refusals.size === 0) return verified;
+      const failures = [...verified].filter(([, each]) => each !== undefined && 'errorCode' in each);
+      return new Map([...verified, ...refusals, ...failures]);
+    });
+  });
+}
+
+function andThen<T, U>(value: T | Promise<T>, next: (value: T) => U | Promise<U>): U | Promise<U> {
+  return value instanceof Promise ? value.then(next) : next(value);
+}
+
+function verifySchemas(
+  services: BrokerServices,
+  request: ProduceRequest,
+  { header: { apiVersion } }: RequestContext,
+): Verifications | Promise<Verifications> {
+  const refusals = new Map<PartitionData, Verification>();
+  const writes: (DemandedWrite & { readonly data: PartitionData })[] = [];
+  for (const topic of request.topicData) {
+    const demand = services.topicSchemas.demandOf(nameOf(services, topic, apiVersion));
+    for (const data of topic.partitionData) {
+      const target = findPartition(services, topic, data.index, apiVersion);
+      // The partition may arrive while the request waits, and its records would be unchecked.
+      if (typeof target === 'number') refusals.set(data, appendFailure(target));
+      else if (demand !== null && data.records !== null) writes.push({ data, target, demand, records: data.records });
+    }
+  }
+  if (writes.length === 0) return refusals;
+  return andThen(services.topicSchemas.check(writes), (all) => {
+    for (const [at, refusal] of all.entries()) if (refusal !== undefined) refusals.set(writes[at]!.data, refusal);
+    return refusals;
+  });
 }
 
 function verifyTransaction(

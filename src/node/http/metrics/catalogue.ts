@@ -252,6 +252,22 @@ export const METRICS = {
     GROUP_PARTITION,
   ),
 
+  registryResponses: counter(
+    'sluice_schema_registry_responses_total',
+    'Responses of the schema registry, by HTTP status.',
+    ['status'],
+  ),
+  registrySubjects: gauge(
+    'sluice_schema_registry_subjects',
+    "Subjects in this broker's copy of the schema registry, including soft-deleted ones.",
+  ),
+  registryVersions: gauge('sluice_schema_registry_versions', 'Versions of these subjects.'),
+  schemaRefusedBatches: counter(
+    'sluice_schema_refused_batches_total',
+    'Batches that a topic has refused because it demands a schema.',
+    TOPIC,
+  ),
+
   queueWorkers: gauge('sluice_queue_workers', 'Members of a share group.', QUEUE),
   queueUnmeasured: gauge(
     'sluice_queue_unmeasured_partitions',

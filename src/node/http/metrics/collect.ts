@@ -28,6 +28,7 @@ import { clusterFamilies } from './cluster-metrics.ts';
 import { type GroupLag, GroupLags } from './group-lag.ts';
 import { QueueMetrics } from './queue-metrics.ts';
 import { quorumFamilies } from './quorum-metrics.ts';
+import { schemaFamilies } from './schema-metrics.ts';
 import { StorageMetrics } from './storage-metrics.ts';
 
 const QUANTILES = [0.5, 0.95, 0.99, 0.999];
@@ -93,6 +94,7 @@ class MetricsCollector {
       ...this.#partitionFamilies(),
       this.#clientFamily(),
       ...groupFamilies(lags),
+      ...schemaFamilies(this.#services),
       ...queues,
     ];
   }

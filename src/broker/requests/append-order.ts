@@ -1,13 +1,17 @@
 /**
- * Keeps the transactional Produce requests of a connection in order. The first records of a transaction wait for the
- * transaction coordinator. A later request must not overtake them, because its sequence numbers would be refused.
+ * Keeps the Produce requests of a connection in order. The first records of a transaction wait for the transaction
+ * coordinator, and records with a new schema for the registry. A later request must not overtake them, because its sequence numbers would be refused.
  */
 import { type SessionSlots, sessionKey } from '../../network/session-slots.ts';
 
 /** Resolves when the last request of the connection that had to wait has appended its records. */
-const LAST_WAITING = sessionKey<Promise<unknown>>('transactional produce');
+const LAST_WAITING = sessionKey<Promise<unknown>>('waiting produce');
 
-export interface TransactionalRequest<Verified, Response> {
+export function hasWaitingAppend(connection: SessionSlots): boolean {
+  return connection.get(LAST_WAITING) !== undefined;
+}
+
+export interface OrderedRequest<Verified, Response> {
   verify(): Verified | Promise<Verified>;
   /** Appends before it returns. The next request does not wait for the response. */
   append(verified: Verified): Response | Promise<Response>;
@@ -17,7 +21,7 @@ export interface TransactionalRequest<Verified, Response> {
 
 export function appendInOrder<Verified, Response>(
   connection: SessionSlots,
-  { verify, append, onDelayed }: TransactionalRequest<Verified, Response>,
+  { verify, append, onDelayed }: OrderedRequest<Verified, Response>,
 ): Response | Promise<Response> {
   const verified = connection.get(LAST_WAITING)?.then(verify) ?? verify();
   if (!(verified instanceof Promise)) return append(verified);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SessionSlots } from '../../network/session-slots.ts';
-import { appendInOrder } from './transactional-order.ts';
+import { appendInOrder } from './append-order.ts';
 
 function connection() {
   const slots = new SessionSlots();

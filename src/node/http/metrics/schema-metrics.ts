@@ -1,0 +1,19 @@
+/** The schema registry, and the topics that demand a schema. */
+import type { BrokerServices } from '../../../broker/services.ts';
+import { type Family, family, single } from '../../../http/metrics/exposition.ts';
+import { METRICS } from './catalogue.ts';
+
+export function schemaFamilies({ registryEndpoint: { open }, topicSchemas, schemas }: BrokerServices): Family[] {
+  const refused = family(METRICS.schemaRefusedBatches, topicSchemas.refusedBatches, ([topic, count]) => [
+    [topic],
+    count,
+  ]);
+  // Reading the state would make a broker without a registry load it.
+  if (open === undefined) return [refused];
+  return [
+    family(METRICS.registryResponses, open.responses, ([status, count]) => [[status], count]),
+    single(METRICS.registrySubjects, schemas.state.subjectCount),
+    single(METRICS.registryVersions, schemas.state.versionCount),
+    refused,
+  ];
+}
