@@ -121,17 +121,22 @@ const isAboutGroups = ({ name }: Metric): boolean => name.startsWith('kafka_cons
 const isAboutQueues = ({ name }: Metric): boolean => name.startsWith('sluice_queue_');
 const isAboutQuorum = ({ name }: Metric): boolean => /^(sluice_quorum|kafka_server_raftmetrics)_/.test(name);
 const isAboutDisks = ({ name }: Metric): boolean => /^(sluice_log_|kafka_log_log(cleaner)?manager_)/.test(name);
-const isAboutTopics = ({ labels }: Metric): boolean => labels[0] === 'topic';
+const isAboutSchemas = ({ name }: Metric): boolean => name.startsWith('sluice_schema_');
+const isAboutTopics = (metric: Metric): boolean => metric.labels[0] === 'topic' && !isAboutSchemas(metric);
 
 const all: readonly Metric[] = Object.values(METRICS);
 const sections = {
   'Topics and partitions': all.filter(isAboutTopics),
   'Consumer groups': all.filter(isAboutGroups),
   Queues: all.filter(isAboutQueues),
+  Schemas: all.filter(isAboutSchemas),
   Controllers: all.filter(isAboutQuorum),
   'Disks and compaction': all.filter(isAboutDisks),
   Broker: all.filter(
-    (metric) => ![isAboutTopics, isAboutGroups, isAboutQueues, isAboutQuorum, isAboutDisks].some((is) => is(metric)),
+    (metric) =>
+      ![isAboutTopics, isAboutGroups, isAboutQueues, isAboutSchemas, isAboutQuorum, isAboutDisks].some((is) =>
+        is(metric),
+      ),
   ),
 };
 const text = [HEAD, ...Object.entries(sections).map(([title, metrics]) => `## ${title}\n\n${table(metrics)}\n`)].join(

@@ -16,6 +16,7 @@ import {
   interBrokerListener,
   SECURITY_PROTOCOL_IDS,
 } from '../config/listeners.ts';
+import { registryAddress } from '../config/schema-registry.ts';
 import { supportedFeatures } from '../controller/registration.ts';
 import { withHostFeature } from '../controller/replica-hosts.ts';
 import { type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
@@ -60,6 +61,8 @@ export class BrokerRole {
     lifecycle.check();
     // Listen before the recovery of logs, which may take minutes. Other brokers may need this node as their controller.
     await this.#listen();
+    lifecycle.check();
+    await this.#openRegistry();
     lifecycle.check();
     lifecycle.onCancel(() => logs.cancelLoad());
     await logs.load();
@@ -142,6 +145,19 @@ export class BrokerRole {
     // This runs before the listeners close. Group members that wait for a rebalance would delay them.
     for (const { coordinator } of coordinators) lifecycle.onStop(() => coordinator.close());
     this.advertised = endpointsOf(advertisedListeners(config(), hostname(), listeners.ports));
+  }
+
+  /** A broker without a registry loads none of its code. */
+  async #openRegistry(): Promise<void> {
+    const address = registryAddress(this.#node.staticConfig);
+    if (address === undefined) return;
+    const { openRegistryListener } = await import('./registry/registry-listener.ts');
+    await openRegistryListener(address, this.#node, this.#services);
+  }
+
+  /** The URL for programs on this machine. */
+  get schemaRegistryUrl(): string | undefined {
+    return this.#services.registryEndpoint.urlFor(this.advertised[0]?.listener ?? '');
   }
 
   /** Ends the wait of requests in flight, so that they do not delay the shutdown. */
@@ -305,7 +321,9 @@ export class BrokerRole {
   }
 
   certificateExpiries(): ReadonlyMap<string, number> {
-    return this.#listeners?.certificateExpiries() ?? new Map();
+    const expiries = new Map(this.#listeners?.certificateExpiries());
+    const ofRegistry = this.#services.registryEndpoint.open?.certificateExpiry?.();
+    return ofRegistry === undefined ? expiries : expiries.set('registry', ofRegistry);
   }
 
   logMoved(log: Log): void {

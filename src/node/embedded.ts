@@ -55,6 +55,8 @@ export interface EmbeddedBrokerOptions {
   readonly config?: EmbeddedBrokerConfig;
   /** Serves `/metrics` and `/health/…` at `httpUrl`: on a free port of localhost, or at `sluice.http.listener`. Default: false. */
   readonly http?: boolean;
+  /** Serves a schema registry at `schemaRegistryUrl`: on a free port of localhost, or at `sluice.schema.registry.listener`. Default: false. */
+  readonly schemaRegistry?: boolean;
   /** The minimum level of log messages on standard error. Default: no messages. */
   readonly logLevel?: LogLevel;
 }
@@ -78,6 +80,8 @@ export interface EmbeddedBroker extends AsyncDisposable {
   readonly dataDir: string;
   /** For example `http://localhost:41234`, if the option `http` is set. */
   readonly httpUrl?: string;
+  /** For example `http://localhost:41235`, if the option `schemaRegistry` is set. */
+  readonly schemaRegistryUrl?: string;
   /** Reads all records of a topic, sorted by partition and offset. Keys and values are strings unless you pass deserializers. */
   records(topic: string): Promise<ReceivedRecord<string, string>[]>;
   records<K = string, V = string>(
@@ -112,6 +116,7 @@ export async function startBroker(options: EmbeddedBrokerOptions = {}): Promise<
     topics: either('a list of names, or the number of partitions by name', listOf(text), anObject),
     config: anObject,
     http: flag,
+    schemaRegistry: flag,
     logLevel: oneOf('debug', 'info', 'warn', 'error', 'silent'),
   });
   const process = new EmbeddedBrokerProcess(options);
@@ -140,6 +145,8 @@ class EmbeddedBrokerProcess {
   #running = new AbortController();
   #address: { readonly host: string; readonly port: number } | undefined;
   #httpUrl: string | undefined;
+  /** With the port of the first start. */
+  #registryListener: string | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(options: EmbeddedBrokerOptions) {
@@ -150,11 +157,13 @@ class EmbeddedBrokerProcess {
   /** A plain object, so that programs can destructure it. */
   handle(): EmbeddedBroker {
     const close = (): Promise<void> => this.close();
+    const { schemaRegistryUrl } = this.#broker!;
     return {
       ...this.#address!,
       bootstrapServers: this.#bootstrapServers,
       dataDir: this.#dataDir,
       ...(this.#httpUrl === undefined ? {} : { httpUrl: this.#httpUrl }),
+      ...(schemaRegistryUrl === undefined ? {} : { schemaRegistryUrl }),
       // An implementation cannot repeat the two signatures of the interface.
       records: ((topic, deserializers) => this.#records(topic, deserializers)) as EmbeddedBroker['records'],
       waitForRecords: (topic, options) => this.#waitForRecords(topic, options),
@@ -181,13 +190,22 @@ class EmbeddedBrokerProcess {
         'group.initial.rebalance.delay.ms': '0',
         ...(dataDir === undefined ? TEMPORARY_CONFIG : {}),
         'sluice.http.listener': 'localhost:0',
+        ...(this.#options.schemaRegistry ? { 'sluice.schema.registry.enable': 'true' } : {}),
+        'sluice.schema.registry.listener': 'localhost:0',
         ...textsOf(config),
+        ...(this.#registryListener === undefined ? {} : { 'sluice.schema.registry.listener': this.#registryListener }),
         ...(this.#httpUrl === undefined ? {} : { 'sluice.http.listener': this.#httpUrl.split('//')[1]! }),
       },
     });
     const logger = logLevel === undefined ? silentLogger : createLogger(logLevel);
     const http = this.#options.http ? new (await import('./http/node-http.ts')).NodeHttp(loaded, logger) : undefined;
-    this.#broker = await startNode({ config: loaded }, { logger, interceptor: this.#faults, http });
+    let services: BrokerServices | undefined;
+    const onServices = (created: BrokerServices): void => {
+      services = created;
+    };
+    this.#broker = await startNode({ config: loaded }, { logger, interceptor: this.#faults, http, onServices });
+    const registry = services?.registryEndpoint.open;
+    this.#registryListener = registry && formatEndpoint(registry);
     this.#httpUrl = http?.url;
     this.#running = new AbortController();
     const { host: advertisedHost, port: openPort } = this.#broker.advertised[0]!;

@@ -60,6 +60,8 @@ export interface NodeDependencies {
 export interface RunningNode extends StartedNode {
   readonly brokerId: BrokerId;
   readonly clusterId: string;
+  /** Undefined if the node serves no schema registry. */
+  readonly schemaRegistryUrl: string | undefined;
   /** Moves leaderships to other brokers, finishes requests in flight, and writes everything to disk. */
   close(): Promise<void>;
   /** Makes `close` skip the controlled shutdown. Call it if the controller will not come back. */
@@ -168,6 +170,10 @@ class Node implements RunningNode {
 
   get advertised(): readonly Endpoint[] {
     return this.#broker?.advertised ?? this.#controller?.endpoints ?? [];
+  }
+
+  get schemaRegistryUrl(): string | undefined {
+    return this.#broker?.schemaRegistryUrl;
   }
 
   get dataDirectories(): readonly string[] {

@@ -145,6 +145,7 @@ export class TestBroker {
       logs: this.logs,
       replicas: this.replication.replicas,
       fetchSessions: this.sessions,
+      topicSchemas: { demandOf: () => null },
       servingGate: { isOpen: true },
       rolesOf: () => ({ broker: true, controller: false }),
     } as unknown as BrokerServices;

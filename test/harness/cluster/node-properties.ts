@@ -6,6 +6,7 @@ import type { Layout } from './layouts.ts';
 import { COMMON_SETTINGS, type PropertyChanges, type SystemOptions } from './system.ts';
 
 export const CONTROLLER_PORT = 19_093;
+export const REGISTRY_PORT = 18_081;
 export const CONTROLLERS = 3;
 
 /** What the operator has written into the files of all nodes. */
@@ -58,7 +59,15 @@ export function nodeProperties(environment: BrokerEnvironment, plan: Plan): Prop
     // A dedicated controller of this release does not start with the default address.
     'sluice.http.listener': layout.origin === 'release-78167f8' && !isBroker(layout, id) ? 'none' : undefined,
     ...plan.security?.nodeProperties(environment, listeners, { usesControllerListener }),
+    ...(plan.schemaRegistry === true ? registryProperties(environment) : {}),
     ...plan.settings,
+  };
+}
+
+function registryProperties({ host }: BrokerEnvironment): PropertyChanges {
+  return {
+    'sluice.schema.registry.enable': 'true',
+    'sluice.schema.registry.listener': `${host.address}:${REGISTRY_PORT}`,
   };
 }
 

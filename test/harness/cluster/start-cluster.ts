@@ -9,7 +9,7 @@ import { buildFaultyMachine, createFaultyMachine } from './faulty-machine.ts';
 import { startKafkaSystem } from './kafka-system.ts';
 import { type Layout, PLAIN_LAYOUT } from './layouts.ts';
 import { createNetwork } from './network.ts';
-import { CONTROLLERS, isBroker } from './node-properties.ts';
+import { CONTROLLERS, isBroker, REGISTRY_PORT } from './node-properties.ts';
 import { createCluster } from './origins.ts';
 import { SluiceSystem, startSluiceSystem } from './sluice-system.ts';
 import { mountSmallDisk } from './small-disk.ts';
@@ -40,6 +40,8 @@ export type ClusterOptions = ClusterSetup & {
   /** Allows disk and clock faults, if the machine has a C compiler. */
   readonly faultyMachines?: boolean;
   readonly settings?: Readonly<Record<string, string>>;
+  /** Each broker serves a schema registry, at `registryUrls`. In a secured cluster it has the users and the TLS of clients. */
+  readonly schemaRegistry?: boolean;
   /** Default 'tests'. */
   readonly flags?: SystemOptions['flags'];
   /** Only for Apache Kafka. Default: the current release with static voters. */
@@ -65,10 +67,10 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     const host = await network.addHost(`b${id}`);
     environments.push({ id, host, port: PORT, home: directory, dataDirectory, disk, machine });
   }
-  const { settings = {}, flags = 'tests', kafka } = options;
+  const { settings = {}, flags = 'tests', kafka, schemaRegistry } = options;
   const ofBrokers = environments.filter(({ id }) => isBroker(layout, id));
   const security = layout.security === 'secured' ? new ClusterSecurity(home, environments, ofBrokers) : undefined;
-  const parts = { network, home, environments, settings, flags, security, kafka };
+  const parts = { network, home, environments, settings, flags, security, kafka, schemaRegistry };
   const isKafka = 'system' in options && options.system === 'kafka';
   const system = await (isKafka ? startKafkaSystem(parts) : startSluiceSystem(parts, layout));
   const cluster = new Cluster({ ...parts, system, layout });
@@ -83,6 +85,13 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     throw error;
   }
   return cluster;
+}
+
+/** For a cluster with the option `schemaRegistry`. */
+export function registryUrls({ brokers, security }: Cluster): string[] {
+  return brokers.map(
+    ({ environment: { host } }) => `${security === undefined ? 'http' : 'https'}://${host.address}:${REGISTRY_PORT}`,
+  );
 }
 
 function layoutOf(setup: ClusterSetup): Layout {

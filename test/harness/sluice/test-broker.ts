@@ -24,6 +24,8 @@ export interface LogLine {
 export interface TestBrokerOptions {
   readonly dataDirectory?: string;
   readonly config?: Readonly<Record<string, string>>;
+  /** On a free port, at `schemaRegistryUrl`. */
+  readonly schemaRegistry?: boolean;
   readonly environment?: Readonly<Record<string, string>>;
   readonly fileSystem?: FileSystem;
   readonly clock?: Clock;
@@ -38,6 +40,7 @@ export interface TestBroker extends AsyncDisposable {
   /** By listener name. */
   readonly ports: ReadonlyMap<string, number>;
   readonly dataDirectory: string;
+  readonly schemaRegistryUrl: string | undefined;
   /** All log messages of level info and above, oldest first. */
   readonly lines: LogLine[];
   /** Returns a new connection. */
@@ -48,6 +51,12 @@ export interface TestBroker extends AsyncDisposable {
 
 /** Many tests write records with old timestamps. The first retention check, after 30 seconds, would delete them. */
 const KEEP_OLD_RECORDS = { 'log.retention.ms': '-1' } as const;
+
+/** Options for a registry on a free port. `findSchemaRegistry` tells its URL. */
+export const SCHEMA_REGISTRY = {
+  'sluice.schema.registry.enable': 'true',
+  'sluice.schema.registry.listener': '127.0.0.1:0',
+} as const;
 
 export async function startTestBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
   const dataDirectory = options.dataDirectory ?? makeTemporaryDirectory('sluice-test');
@@ -61,6 +70,7 @@ export async function startTestBroker(options: TestBrokerOptions = {}): Promise<
       listeners: 'PLAINTEXT://127.0.0.1:0',
       'log.dirs': dataDirectory,
       'node.id': '1',
+      ...(options.schemaRegistry === true ? SCHEMA_REGISTRY : {}),
       ...KEEP_OLD_RECORDS,
       ...options.config,
     },
@@ -77,6 +87,7 @@ export async function startTestBroker(options: TestBrokerOptions = {}): Promise<
       port,
       ports,
       dataDirectory,
+      schemaRegistryUrl: broker.schemaRegistryUrl,
       lines,
       connect: () => new TestConnection(port),
       close,

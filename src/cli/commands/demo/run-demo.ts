@@ -1,4 +1,5 @@
 /** Starts a broker, sends a file through it, and shows consumer groups. The broker then runs until it is stopped. */
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { disk } from '../../../base/disk.ts';
 import { SluiceError } from '../../../base/errors.ts';
@@ -24,11 +25,14 @@ export interface DemoOptions {
 const LOG_FILES = ['/var/log/syslog', '/var/log/dpkg.log', '/var/log/system.log', '/var/log/install.log'];
 const LICENSE = packageFile('LICENSE');
 
+const REGISTRY_PORT = 8081;
+
 /** Allows short sessions, so that the group notices the killed worker soon. */
 const BROKER_OPTIONS = [
   'group.min.session.timeout.ms=1000',
   'group.initial.rebalance.delay.ms=500',
   'sluice.audit.log=none',
+  'sluice.schema.registry.enable=true',
 ];
 
 export async function runDemo(givenFile: string | undefined, options: DemoOptions): Promise<void> {
@@ -55,17 +59,27 @@ export async function runDemo(givenFile: string | undefined, options: DemoOption
   else printNextSteps(addresses, consoleLine);
 }
 
-/** Uses a free port if another program uses the default one. */
+/** Uses free ports if other programs use the default ones. */
 async function startBroker(options: DemoOptions, beforeStop: () => Promise<void>): Promise<ForegroundBroker> {
   const { host, port, dataDir } = options;
-  const brokerOptions: RunBrokerOptions = { host, port, dataDir, set: BROKER_OPTIONS, logLevel: 'warn' };
+  const registryPort = port === '0' || (await isPortInUse(REGISTRY_PORT)) ? 0 : REGISTRY_PORT;
+  const set = [...BROKER_OPTIONS, `sluice.schema.registry.listener=localhost:${registryPort}`];
+  const brokerOptions: RunBrokerOptions = { host, port, dataDir, set, logLevel: 'warn' };
   try {
     return await runBroker(brokerOptions, beforeStop);
   } catch (error) {
-    const isPortInUse = error instanceof SluiceError && error.code === 'LISTENER_PORT_IN_USE';
-    if (!isPortInUse || port !== undefined) throw error;
-    return await runBroker({ ...brokerOptions, port: '0' }, beforeStop);
+    const isInUse = error instanceof SluiceError && error.code === 'LISTENER_PORT_IN_USE';
+    if (!isInUse) throw error;
+    const free = [...BROKER_OPTIONS, 'sluice.schema.registry.listener=localhost:0'];
+    return await runBroker({ ...brokerOptions, port: port ?? '0', set: free }, beforeStop);
   }
+}
+
+function isPortInUse(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer().once('error', () => resolve(true));
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(false)));
+  });
 }
 
 interface DemoContext {

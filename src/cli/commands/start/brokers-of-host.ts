@@ -13,7 +13,13 @@ import { logDirectories } from '../../../broker/log-options.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { controllerChoice, usesZooKeeper } from '../../../config/controller-quorum.ts';
 import { advertisedListeners, parseListeners } from '../../../config/listeners.ts';
-import { controllerAddress, httpListenerOptions, listenerOptions, portDistance } from './cluster-listeners.ts';
+import {
+  controllerAddress,
+  httpListenerOptions,
+  listenerOptions,
+  portDistance,
+  registryListenerOptions,
+} from './cluster-listeners.ts';
 
 /** The difference between the ids of consecutive brokers on a host. The configured `node.id` must be lower. */
 const ID_DISTANCE = 1000;
@@ -55,6 +61,7 @@ function brokerAt(config: BrokerConfig, index: number): BrokerOfHost {
     `broker.id=${brokerId}`,
     ...listenerOptions(config, distance),
     ...httpListenerOptions(config, distance),
+    ...registryListenerOptions(config, distance),
     directories,
     ...(metadataDirectory === null ? [] : [`metadata.log.dir=${own(metadataDirectory)}`]),
     'process.roles=broker',

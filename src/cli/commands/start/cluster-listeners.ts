@@ -10,6 +10,7 @@ import {
   type ListenersResult,
   parseListeners,
 } from '../../../config/listeners.ts';
+import { registryAddress } from '../../../config/schema-registry.ts';
 import { httpAddress } from '../../../node/http/http-address.ts';
 
 /**
@@ -35,6 +36,26 @@ export function httpListenerOptions(config: BrokerConfig, distance: number): str
   if (address === undefined || !address.isConfigured) return [];
   const { host, port } = address;
   return [`sluice.http.listener=${formatEndpoint({ host, port: port === 0 ? 0 : port + distance })}`];
+}
+
+/** Like `httpListenerOptions`. `taken` are ports that it passes over. */
+export function registryListenerOptions(
+  config: BrokerConfig,
+  distance: number,
+  taken: readonly number[] = [],
+): string[] {
+  const address = registryAddress(config);
+  if (address === undefined || address.port === 0) return [];
+  let { port } = address;
+  for (let left = distance; left > 0; ) if (!taken.includes(++port)) left--;
+  return [`sluice.schema.registry.listener=${formatEndpoint({ host: address.host, port })}`];
+}
+
+/** The ports of the HTTP listeners of `count` brokers whose other ports are `distance` apart. */
+export function httpPorts(config: BrokerConfig, count: number, distance: number): number[] {
+  const address = httpAddress(config);
+  if (address === undefined) return [];
+  return Array.from({ length: count }, (_, index) => address.port + index * (address.isConfigured ? 1 : distance));
 }
 
 /** The smallest multiple of `step` with which no two of `count` brokers have the same port. */

@@ -20,13 +20,21 @@ export interface ReadyBrokers {
   /** The time from the start of the process until the brokers were ready. */
   readonly readyMs: number;
   readonly dataDirectories: readonly string[];
+  /** Of the first broker, if it runs in this process and has one. */
+  readonly schemaRegistryUrl?: string | undefined;
 }
 
 export function processAgeMs(): number {
   return Math.round(process.uptime() * 1000);
 }
 
-export function printReady({ addresses, readyMs, dataDirectories, readyLine }: ReadyBrokers, json: boolean): void {
-  if (json) printJsonLine({ ready: true, addresses: addresses.split(','), dataDirectories, readyMs });
+export function registryNote({ schemaRegistryUrl }: Pick<ReadyBrokers, 'schemaRegistryUrl'>): string {
+  return schemaRegistryUrl === undefined ? '' : `, the schema registry is at ${schemaRegistryUrl}`;
+}
+
+export function printReady(ready: ReadyBrokers, json: boolean): void {
+  const { addresses, readyMs, dataDirectories, readyLine, schemaRegistryUrl } = ready;
+  if (json)
+    printJsonLine({ ready: true, addresses: addresses.split(','), dataDirectories, readyMs, schemaRegistryUrl });
   else printLine(readyLine);
 }

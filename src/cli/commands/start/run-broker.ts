@@ -18,7 +18,7 @@ import { BrokerConsole } from './broker-console.ts';
 import { STOP_MESSAGE } from './broker-process.ts';
 import { type ConfigurationOptions, loadConfiguration } from './configuration.ts';
 import { createInitialTopics } from './create-initial-topics.ts';
-import { processAgeMs, type ReadyBrokers } from './ready-brokers.ts';
+import { processAgeMs, type ReadyBrokers, registryNote } from './ready-brokers.ts';
 
 export interface RunBrokerOptions extends ConfigurationOptions {
   readonly logLevel: LogLevel;
@@ -97,14 +97,14 @@ export async function runBroker(
 
 function describeReady(broker: RunningNode, config: BrokerConfig): ReadyBrokers {
   const addresses = broker.advertised.map(formatEndpoint).join(',');
-  const { dataDirectories } = broker;
+  const { dataDirectories, schemaRegistryUrl } = broker;
   const readyMs = processAgeMs();
   const data = `data in ${dataDirectories.join(', ')}`;
   const isOnlyController = config.get('process.roles').join() === 'controller';
   const ports = [...new Set(broker.advertised.map(({ port }) => port))].join(', ');
   const role = isOnlyController ? `this controller serves brokers on port ${ports}` : `clients connect to ${addresses}`;
-  const readyLine = `Sluice is ready after ${readyMs} ms: ${role} (${data})`;
-  return { addresses, readyLine, readyMs, dataDirectories };
+  const readyLine = `Sluice is ready after ${readyMs} ms: ${role}${registryNote(broker)} (${data})`;
+  return { addresses, readyLine, readyMs, dataDirectories, schemaRegistryUrl };
 }
 
 /** A higher level must not end the audit log. */

@@ -6,9 +6,16 @@ import { systemClock } from '../../../base/clock.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { printMessage } from '../../output/output.ts';
 import { type BrokerProcess, startBrokerProcess } from './broker-process.ts';
-import { controllerAddress, httpListenerOptions, listenerOptions, portDistance } from './cluster-listeners.ts';
+import {
+  controllerAddress,
+  httpListenerOptions,
+  httpPorts,
+  listenerOptions,
+  portDistance,
+  registryListenerOptions,
+} from './cluster-listeners.ts';
 import { loadConfiguration } from './configuration.ts';
-import { processAgeMs } from './ready-brokers.ts';
+import { processAgeMs, registryNote } from './ready-brokers.ts';
 import { type ForegroundBroker, type RunBrokerOptions, runBroker } from './run-broker.ts';
 
 /** With three replicas and min.insync.replicas=2, producers can write while one broker is down. */
@@ -39,6 +46,7 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
       'process.roles=broker',
       `controller.quorum.voters=${first.broker.brokerId}@${controller}`,
       ...httpListenerOptions(config, index),
+      ...registryListenerOptions(config, index, httpPorts(config, count, distance)),
     ];
     const child = startBrokerProcess(brokerId, [...set, ...overrides], options);
     void child.ended.then((reason) => {
@@ -55,7 +63,7 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
   const dataDirectories = [dataDirectory, ...children.map(({ brokerId }) => `${dataDirectory}-${brokerId}`)];
   const data = `data in ${dataDirectory} and ${dataDirectory}-N`;
   const warning = `Broker ${first.broker.brokerId} is the only controller: if it stops, the cluster stops.`;
-  const readyLine = `${count} brokers are ready after ${readyMs} ms: clients connect to ${addresses} (${data}). ${warning}`;
+  const readyLine = `${count} brokers are ready after ${readyMs} ms: clients connect to ${addresses}${registryNote(first)} (${data}). ${warning}`;
   return { ...first, addresses, readyLine, readyMs, dataDirectories };
 }
 
