@@ -52,7 +52,7 @@ function merge(lower: unknown, upper: unknown): unknown {
     const replaced = new Set(upper.map(keyOf));
     return [...lower.filter((item) => !replaced.has(keyOf(item))), ...upper];
   }
-  if (!isObject(lower) || !isObject(upper)) return upper ?? lower;
+  if (!isObject(lower) || !isObject(upper)) return upper ?? lower ?? null;
   const merged = new Map(Object.entries(lower));
   for (const [key, value] of Object.entries(upper)) merged.set(key, merge(merged.get(key), value));
   return Object.fromEntries(merged);

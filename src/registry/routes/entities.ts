@@ -33,10 +33,11 @@ export function versionEntity(call: Call, stored: SchemaVersion, text = stored.s
 }
 
 /** With `format=serialized`, Protobuf is a FileDescriptorProto in base64. */
-export async function formattedText({ query, checker, state }: Call, stored: SchemaVersion): Promise<string> {
+export async function formattedText({ query, checker, store }: Call, stored: SchemaVersion): Promise<string> {
   if (stored.schemaType !== 'PROTOBUF' || query.get('format') !== 'serialized') return stored.schema;
   const { subject } = stored;
-  const text = descriptors.get(stored) ?? (await checker.run(subject, 'serialize', sourceOf(state, subject, stored)));
+  const text =
+    descriptors.get(stored) ?? (await checker.run(subject, 'serialize', sourceOf(store.state, subject, stored)));
   descriptors.set(stored, text);
   return text;
 }

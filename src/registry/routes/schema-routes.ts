@@ -28,22 +28,24 @@ export const SCHEMA_ROUTES: readonly Route[] = [
 ];
 
 async function getSchema(call: Call): Promise<object> {
-  const stored = firstUser(call) ?? (await afterCatchUp(call));
+  const stored = certainHit(call) ?? (await afterCatchUp(call));
   return schemaEntity(call, stored, await formattedText(call, stored));
 }
 
 async function getText(call: Call): Promise<unknown> {
-  return bareSchema(call, firstUser(call) ?? (await afterCatchUp(call)));
+  return bareSchema(call, certainHit(call) ?? (await afterCatchUp(call)));
 }
 
-/** The schema of an id never changes, so only a miss needs the leader. */
+/** The schema of an id never changes, so a hit needs no leader, unless the id could be meant in another context. */
+function certainHit(call: Call): SchemaVersion | undefined {
+  const versions = inNamedContext(call);
+  if (mayBeElsewhere(call, versions) && call.store.state.contexts().length > 1) return undefined;
+  return versions.find(({ subject }) => call.allowed(subject));
+}
+
 async function afterCatchUp(call: Call): Promise<SchemaVersion> {
   await call.store.catchUp();
   return usersOf(call)[0]!;
-}
-
-function firstUser(call: Call): SchemaVersion | undefined {
-  return candidatesOf(call).find(({ subject }) => call.allowed(subject));
 }
 
 /** The versions that have the schema and that the client may read. Throws if there are none. */
@@ -53,23 +55,32 @@ function usersOf(call: Call): SchemaVersion[] {
   return users.sort((left, other) => compareText(left.subject, other.subject) || left.version - other.version);
 }
 
-/**
- * The parameter `subject` names the context of an id. A subject that is not qualified may also be in another context, because
- * a consumer derives it from the topic.
- */
-function candidatesOf({ state, params, query, context }: Call): readonly SchemaVersion[] {
-  if (params.id === undefined) return state.versionsWithGuid(params.guid!.toLowerCase());
-  if (!/^\d+$/.test(params.id)) return [];
-  const id = Number(params.id);
-  const given = query.get('subject') ?? '';
-  const versions = state.versionsWithId(contextOf(qualify(context ?? DEFAULT_CONTEXT, given)), id);
-  const isContextKnown = context !== undefined || given === '' || given.startsWith(':.');
-  if (isContextKnown || versions.some(({ subject }) => subject === given)) return versions;
-  for (const other of state.contexts()) {
-    const found = state.versionsWithId(other, id);
-    if (found.some(({ subject }) => subject === qualify(other, given))) return found;
+function candidatesOf(call: Call): readonly SchemaVersion[] {
+  const { store, params, query } = call;
+  const versions = inNamedContext(call);
+  if (!mayBeElsewhere(call, versions)) return versions;
+  for (const other of store.state.contexts()) {
+    const found = store.state.versionsWithId(other, idOf(params.id!));
+    if (found.some(({ subject }) => subject === qualify(other, query.get('subject')!))) return found;
   }
   return versions;
+}
+
+/** The path or the parameter `subject` names the context of an id. A GUID needs none. */
+function inNamedContext({ store, params, query, context = DEFAULT_CONTEXT }: Call): readonly SchemaVersion[] {
+  if (params.id === undefined) return store.state.versionsWithGuid(params.guid!.toLowerCase());
+  return store.state.versionsWithId(contextOf(qualify(context, query.get('subject') ?? '')), idOf(params.id));
+}
+
+/** A consumer derives the subject from the topic, and does not know in which context the producer has registered it. */
+function mayBeElsewhere({ params, query, context }: Call, versions: readonly SchemaVersion[]): boolean {
+  const given = query.get('subject');
+  if (!given || given.startsWith(':.') || context !== undefined || params.id === undefined) return false;
+  return !versions.some(({ subject }) => subject === given);
+}
+
+function idOf(text: string): number {
+  return /^\d+$/.test(text) ? Number(text) : Number.NaN;
 }
 
 function visibleUsersOf(call: Call): SchemaVersion[] {

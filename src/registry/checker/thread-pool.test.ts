@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { systemClock } from '../../base/clock.ts';
+import { silentLogger } from '../../base/logger.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
+import { record, TestRegistry } from '../registry.test-support.ts';
+import { THREAD_LIMITS, ThreadPool } from './thread-pool.ts';
+
+function openPool(t: TestContext, limits: Partial<typeof THREAD_LIMITS> = {}) {
+  const clock = new SimulatedClock();
+  const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'));
+  const file = fileURLToPath(new URL(`./stubborn-worker.test-support${extension}`, import.meta.url));
+  const pool = new ThreadPool({ clock, logger: silentLogger, file, limits: { ...THREAD_LIMITS, ...limits } });
+  t.after(() => pool.close());
+  return { clock, pool, run: (input: string, subject = 's') => pool.run({ name: 'spell', input }, subject) };
+}
+
+describe('the threads that check schemas', () => {
+  it('parse and compare for the registry', async (t) => {
+    const registry = await TestRegistry.open(t, new ThreadPool({ clock: systemClock, logger: silentLogger }));
+    await registry.register('s', record('a'));
+    await registry.fails(409, 'POST /subjects/s/versions', record('b'));
+    await registry.fails(42201, 'POST /subjects/s/versions', { schema: '{' });
+  });
+
+  it('serve other subjects while one is stuck, stop it at the deadline, and end when idle', async (t) => {
+    const { clock, pool, run } = openPool(t);
+    assert.equal(pool.threadCount, 0);
+    await run('first');
+    const stuck = assert.rejects(run('hang'), { code: 42201, message: /takes more than 10 s/ });
+    const [same, other] = [run('same'), run('other', 'other')];
+    assert.equal(pool.threadCount, 1);
+    clock.advance(THREAD_LIMITS.slowMs);
+    assert.deepEqual(await Promise.race([same, other]), { output: 'other' });
+    clock.advance(THREAD_LIMITS.deadlineMs - THREAD_LIMITS.slowMs);
+    await stuck;
+    assert.deepEqual(await same, { output: 'same' });
+    clock.advance(THREAD_LIMITS.idleMs);
+    assert.equal(pool.threadCount, 0);
+  });
+
+  it('go on after a job has used up the memory or ended its thread', async (t) => {
+    const { run } = openPool(t, { maxHeapMiB: 16 });
+    await assert.rejects(run('grow'), { code: 42201, message: /more than 16 MiB/ });
+    await assert.rejects(run('exit'), { code: 50001 });
+    assert.deepEqual(await run('next'), { output: 'next' });
+  });
+
+  it('refuse jobs beyond the queue, and all that is left at the close', async (t) => {
+    const { pool, run } = openPool(t, { maxWaitingJobs: 1 });
+    const left = [run('hang'), run('waits')].map((each) => assert.rejects(each, /stopping/));
+    await assert.rejects(run('more'), { code: 50301, message: /Too many/ });
+    await pool.close();
+    await Promise.all(left);
+  });
+});
