@@ -1,6 +1,7 @@
 import { clipText } from '../base/clip-text.ts';
 import { avroFormat } from './avro/avro-format.ts';
 import { invalidSchema, type SchemaFormat, type SchemaType } from './format.ts';
+import { jsonSchemaFormat } from './json-schema/json-schema.ts';
 
 /** A format loads its library when it first needs it, not when it is imported. */
 const FORMATS: readonly SchemaFormat[] = [
@@ -8,6 +9,7 @@ const FORMATS: readonly SchemaFormat[] = [
   avroFormat,
   // Protobuf
   // JSON Schema
+  jsonSchemaFormat,
 ];
 
 export const SCHEMA_TYPES: readonly SchemaType[] = ['AVRO', 'JSON', 'PROTOBUF'];

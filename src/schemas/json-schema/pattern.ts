@@ -1,0 +1,133 @@
+/**
+ * The regular expressions of schemas. They run in RE2, whose time is linear in the text. RE2 has no lookarounds or
+ * backreferences. Lookaheads right after `^`, the usual place, run as patterns of their own. Other patterns that RE2
+ * cannot run are valid, but cannot be tested.
+ */
+import type * as Re2 from 're2js';
+import { clipText } from '../../base/clip-text.ts';
+import { loadPackage } from '../../base/load-package.ts';
+import { invalidSchema } from '../format.ts';
+
+/** Of one pattern, with its repetitions written out. */
+const MAX_PATTERN_SIZE = 20_000;
+const MAX_RE2_REPETITIONS = 1000;
+
+/** An escape, a class, a counted repetition, the start of a lookahead, or a character. */
+const TOKEN = /\\(?:[pPux]\{\w*(?:=\w+)?\}|.)|\[(?:\\.|[^\]\\])*\]|\{\d+(?:,\d*)?\}|\(\?[=!]|./gsu;
+const SPACES = String.raw`\t-\r \xa0\x{1680}\x{2000}-\x{200a}\x{2028}\x{2029}\x{202f}\x{205f}\x{3000}\x{feff}`;
+/** What has another meaning in RE2 than in JavaScript. */
+const IN_RE2 = new Map([
+  ['.', String.raw`[^\n\r\x{2028}\x{2029}]`],
+  ['\\s', `[${SPACES}]`],
+  ['\\S', `[^${SPACES}]`],
+  ['[^]', String.raw`[\s\S]`],
+  ['[]', String.raw`[^\s\S]`],
+]);
+
+interface Part {
+  readonly program: Re2.RE2JS;
+  readonly mustMatch: boolean;
+}
+
+export class Pattern {
+  readonly source: string;
+  /** About the number of instructions, and so the most work for each character of a text. */
+  readonly size: number;
+  /** What every matching text starts with. */
+  readonly prefix: string;
+  readonly #parts: readonly Part[] | undefined;
+
+  /** Throws INVALID_SCHEMA. */
+  constructor(source: string) {
+    const tokens = source.match(TOKEN) ?? [];
+    this.source = source;
+    this.size = sizeOf(tokens);
+    this.prefix = source.includes('|') ? '' : (/^\^((?:[\w-](?![?*{]))*)/.exec(source)?.[1] ?? '');
+    if (this.size > MAX_PATTERN_SIZE) {
+      throw invalidSchema(
+        `The pattern ${clipText(source)} is too large`,
+        'Use fewer or smaller repetitions, and limit the length with maxLength.',
+      );
+    }
+    this.#parts = compile(tokens);
+    if (this.#parts === undefined && !isJavaScriptPattern(source)) {
+      throw invalidSchema(`The pattern ${clipText(source)} is not a regular expression`);
+    }
+  }
+
+  /** Undefined if RE2 cannot run the pattern. */
+  test(text: string): boolean | undefined {
+    return this.#parts?.every(({ program, mustMatch }) => program.test(text) === mustMatch);
+  }
+}
+
+function compile(tokens: readonly string[]): Part[] | undefined {
+  if (tokens.some((token) => /^\\[1-9k]/.test(token))) return undefined;
+  const { RE2JS } = loadPackage('re2js') as typeof Re2;
+  const part = (inner: readonly string[], mustMatch: boolean): Part => ({
+    program: RE2JS.compile(RE2JS.translateRegExp(inner.map(forRe2).join('')), flagsOf(inner, RE2JS)),
+    mustMatch,
+  });
+  try {
+    if (tokens[0] !== '^' || endOfGroup(tokens, 0, '|') < tokens.length) return [part(tokens, true)];
+    const parts: Part[] = [];
+    let at = 1;
+    while (tokens[at] === '(?=' || tokens[at] === '(?!') {
+      const end = endOfGroup(tokens, at + 1, ')');
+      if (end === tokens.length || /^[?*+{]/.test(tokens[end + 1] ?? '')) return undefined;
+      parts.push(part(['^(?:', ...tokens.slice(at + 1, end), ')'], tokens[at] === '(?='));
+      at = end + 1;
+    }
+    return [...parts, part(['^', ...tokens.slice(at)], true)];
+  } catch {
+    return undefined;
+  }
+}
+
+/** Lookbehinds are linear too, but slower, so re2js wants to be asked for them. */
+function flagsOf(tokens: readonly string[], re2: typeof Re2.RE2JS): number {
+  return /\(\?<[=!]/.test(tokens.join('')) ? re2.LOOKBEHINDS : 0;
+}
+
+function forRe2(token: string): string {
+  const inClass = (each: string) => (each === '\\s' ? SPACES : each);
+  return IN_RE2.get(token) ?? (token.startsWith('[') ? token.replace(/\\./gs, inClass) : token);
+}
+
+/** The index of the first `wanted` token outside of inner groups, or the number of tokens. */
+function endOfGroup(tokens: readonly string[], from: number, wanted: string): number {
+  let depth = 0;
+  for (let at = from; at < tokens.length; at++) {
+    const token = tokens[at]!;
+    if (token === wanted && depth === 0) return at;
+    if (token.startsWith('(')) depth++;
+    if (token === ')') depth--;
+  }
+  return tokens.length;
+}
+
+/** Is known before compiling, which takes time in proportion to it. */
+function sizeOf(tokens: readonly string[]): number {
+  const groupStarts: number[] = [];
+  let size = 1;
+  let last = 0;
+  for (const token of tokens) {
+    const count = Number(/^\{(?:\d+,)?(\d+),?\}$/.exec(token)?.[1] ?? 0);
+    if (count > 0 && count <= MAX_RE2_REPETITIONS) size += last * count;
+    else size++;
+    if (token.startsWith('(')) groupStarts.push(size);
+    last = token === ')' ? size - (groupStarts.pop() ?? 0) : 1;
+  }
+  return size;
+}
+
+/** Only parses the pattern. */
+function isJavaScriptPattern(source: string): boolean {
+  return ['u', ''].some((flags) => {
+    try {
+      return new RegExp(source, flags) !== undefined;
+    } catch {
+      return false;
+    }
+  });
+}
