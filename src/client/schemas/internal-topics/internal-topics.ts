@@ -72,7 +72,7 @@ function decodeValue(schema: StoredRecord, bytes: Buffer): InternalField {
   if (version === undefined) return { problem: `The ${schema.name} has no version` };
   if (!includesVersion(schema.versions, version))
     return { problem: `Version ${version} of ${schema.name} is not known` };
-  return decode(schema, version, bytes, { version });
+  return decode(schema, version, bytes, { recordVersion: version });
 }
 
 type Struct = Record<string, unknown>;
