@@ -34,6 +34,8 @@ import { type CopyPlan, PartitionCopy } from './partition-copy.ts';
 import { describeAll, NO_SETTINGS, ownConfigs, saveGroups, saveSettings } from './save-settings.ts';
 import { verifyFiles } from './verify.ts';
 
+const SCHEMAS_TOPIC = '_schemas';
+
 export interface CreateOptions {
   /** Empty for the whole cluster. */
   readonly topics: readonly string[];
@@ -182,6 +184,9 @@ async function planCopies(
       await waitForMarkers(job, all);
       const starts = await offsetsAt(job, all, 'earliest');
       const ends = await offsetsAt(job, all, 'latest');
+      // Last, so that the backup has the schema of each of its records. A missing id would be given out again.
+      const schemas = all.findIndex(({ topic }) => topic === SCHEMAS_TOPIC);
+      if (schemas >= 0) ends[schemas] = (await offsetsAt(job, [all[schemas]!], 'latest'))[0]!;
       let index = 0;
       return topics.map((topic) => {
         const usable = usablePartitions(job, topic, earlier.get(topic.name));

@@ -31,7 +31,8 @@ export async function startCluster(run: ClusterRun): Promise<void> {
   run.startWorkload();
 }
 
-async function createCluster(run: ClusterRun): Promise<void> {
+/** Resolves when all nodes run and the topics exist. */
+export async function createCluster(run: ClusterRun): Promise<void> {
   const { world } = run;
   const { origin } = world.layout;
   if (origin === 'grown-lowest' || origin === 'grown-highest') return grow(run);

@@ -53,7 +53,11 @@ function mayHaveId({ subject, id, schema }: SchemaVersion, state: StoredSchemas)
 /** For each context in which no version keeps the highest id, because of these records or of another registry's. */
 function highestIdRecords(records: readonly SchemaRecord[], state: StoredSchemas): SchemaRecord[] {
   const replaced = new Set(
-    records.map((record) => (record.type === 'version' ? state.version(record.subject, record.version) : undefined)),
+    records.flatMap((record) => {
+      if (record.type !== 'version') return [];
+      const before = state.version(record.subject, record.version);
+      return before?.id === record.value?.id ? [] : [before];
+    }),
   );
   return state
     .unrecordedIds()

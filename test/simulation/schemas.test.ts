@@ -1,0 +1,41 @@
+/** Registrations that race while leaders fail; see schema-races.ts. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { atDepth, firstSeed } from '../../src/base/random-tests.test-support.ts';
+import { SchemaCopy } from '../../src/coordinator/schemas/schema-copy.ts';
+import { drawLayout, formatLayout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
+import { SIMULATED_LAYOUTS } from './node-properties.ts';
+import { simulateSchemaRaces } from './schema-races.ts';
+
+const SEEDS = atDepth({ quick: 6, thorough: 125 });
+const MAX_SEEDS_FOR_BUG = 20;
+
+test('registrations through all brokers lose nothing and share no id while leaders fail', async (context) => {
+  const total = { acknowledged: 0, leaderFaults: 0 };
+  for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
+    const layout = drawLayout(seed, SIMULATED_LAYOUTS);
+    const { acknowledged, leaderFaults } = await simulateSchemaRaces(seed, layout).catch((cause: unknown) => {
+      throw new Error(`SLUICE_SEED=${seed} repeats this: ${formatLayout(layout)}`, { cause });
+    });
+    total.acknowledged += acknowledged;
+    total.leaderFaults += leaderFaults;
+  }
+  context.diagnostic(JSON.stringify(total));
+  assert.ok(total.acknowledged > 10 * SEEDS && total.leaderFaults > 2 * SEEDS, JSON.stringify(total));
+});
+
+test('a seed finds the bug: a leader decides with a copy that lags', async (context) => {
+  context.mock.method(SchemaCopy.prototype, 'isAtEndOf', () => true);
+  context.mock.method(SchemaCopy.prototype, 'catchUp', oneInTwo(SchemaCopy.prototype.catchUp));
+  const layout = { ...PLAIN_LAYOUT, nodes: 'combined' } as const;
+  await assert.rejects(async () => {
+    for (let seed = 2; seed <= 2 * MAX_SEEDS_FOR_BUG; seed += 2) await simulateSchemaRaces(seed, layout);
+  }, /has two schemas|has lost version/);
+});
+
+function oneInTwo(catchUp: (this: SchemaCopy) => Promise<void>): (this: SchemaCopy) => Promise<void> {
+  let calls = 0;
+  return function () {
+    return calls++ % 2 === 0 ? catchUp.call(this) : Promise.resolve();
+  };
+}
