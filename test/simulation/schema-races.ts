@@ -4,10 +4,10 @@ import { SluiceError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
 import { sleep, withTimeout } from '../../src/base/waiting.ts';
 import { SCHEMAS_TOPIC } from '../../src/controller/topic-names.ts';
-import { change, register, testCommands } from '../../src/coordinator/schemas/commands.test-support.ts';
 import type { RegistryState, SchemaVersion } from '../../src/coordinator/schemas/registry-state.ts';
 import type { SchemaStore } from '../../src/coordinator/schemas/schema-store.ts';
 import { contextOf } from '../../src/coordinator/schemas/subjects.ts';
+import { createCommands, sendCommand } from '../../src/registry/commands.ts';
 import type { Layout } from '../harness/cluster/layouts.ts';
 import { createCluster } from './cluster-origins.ts';
 import { ClusterRun } from './cluster-run.ts';
@@ -62,7 +62,13 @@ class SchemaRaces {
     this.#hasCuts = world.seed % 2 === 0;
     world.onServices = (host, services) => {
       onServices(host, services);
-      services.schemaCoordinator.prepare = testCommands(() => sleep(services.clock, this.#random.below(10)));
+      const { prepare } = createCommands({ clock: services.clock, logger: world.trace.logger({ host: host.name }) });
+      // The pause stands for the thread that checks schemas.
+      services.schemaCoordinator.prepare = async (command, state) => {
+        const decide = await prepare(command, state);
+        await sleep(services.clock, this.#random.below(10));
+        return decide;
+      };
     };
   }
 
@@ -118,7 +124,7 @@ class SchemaRaces {
     while (this.#isRacing) {
       await sleep(this.#run.world.clock, 1 + this.#random.below(80));
       const subject = SUBJECTS[this.#random.below(SUBJECTS.length)]!;
-      const schema = `"${this.#attempts++}"`;
+      const schema = this.#newSchema();
       const registered = await this.#throughAnyBroker((store) => register(store, subject, schema));
       if (registered === undefined) continue;
       const stored = { subject, schema, ...registered };
@@ -131,11 +137,19 @@ class SchemaRaces {
       if (this.#random.below(3) > 0) this.#kept.push(stored);
       else {
         await this.#throughAnyBroker(async (store) => {
-          await change(store, { type: 'removeVersion', subject, version: stored.version });
+          for (const permanent of [false, true]) {
+            await sendCommand(store, { type: 'deleteVersion', subject, version: stored.version, permanent });
+          }
           this.#removed.add(schema);
         });
       }
     }
+  }
+
+  /** In canonical form, and compatible with all others. */
+  #newSchema(): string {
+    const fields = [{ name: `f${this.#attempts++}`, type: 'int', default: 0 }];
+    return JSON.stringify({ type: 'record', name: 'R', fields });
   }
 
   /** Undefined if the outcome is unknown, or the store is not available. */
@@ -168,7 +182,8 @@ class SchemaRaces {
   async #checkEnd(): Promise<void> {
     for (const { name, services } of this.#run.world.brokers) {
       const { schemas } = services!;
-      this.#see({ subject: 'last', schema: `"${name}"`, ...(await register(schemas, 'last', `"${name}"`)) });
+      const last = this.#newSchema();
+      this.#see({ subject: 'last', schema: last, ...(await register(schemas, 'last', last)) });
       await schemas.catchUp();
       for (const { subject, version, id, schema } of this.#kept) {
         const found = schemas.state.version(subject, version);
@@ -178,4 +193,10 @@ class SchemaRaces {
       assert.ok(!versions.some(({ schema }) => this.#removed.has(schema)), `${name} has a deleted version`);
     }
   }
+}
+
+async function register(store: SchemaStore, subject: string, schema: string) {
+  const content = { schemaType: 'AVRO', schema, references: [] };
+  const registered = await sendCommand(store, { type: 'register', subject, content, normalize: false });
+  return registered as Pick<SchemaVersion, 'id' | 'version'>;
 }
