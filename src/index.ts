@@ -129,6 +129,16 @@ export type {
   QueueCloseOptions,
   QueueOptions,
 } from './client/queue/queue.ts';
+export type { RegistryAuth, RegistryOptions } from './client/schemas/registry-options.ts';
+export type { SchemaReference } from './client/schemas/registry-types.ts';
+export {
+  avro,
+  type InlineReference,
+  jsonSchema,
+  type ProtobufOptions,
+  protobuf,
+  type SchemaOptions,
+} from './client/schemas/serdes.ts';
 export type { ReceiveSettings, ShareConsumer, ShareConsumerOptions } from './client/share/share-consumer.ts';
 export type { RejectOptions, ReleaseOptions, ShareRecord } from './client/share/share-record.ts';
 export type { BrokerOptionName, OtherOptionName } from './config/broker-options.ts';

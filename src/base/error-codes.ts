@@ -251,6 +251,7 @@ export type CommandErrorCode =
   | 'DEMO_FAILED'
   | 'FILE_NOT_FOUND'
   | 'FILE_UNREADABLE'
+  | 'IMPORT_CONFLICT'
   | 'INPUT_TOO_LONG'
   | 'INTERRUPTED'
   | 'KEY_SEPARATOR_MISSING'

@@ -49,6 +49,8 @@ export interface ClusterOptions {
 export interface ResolvedOptions {
   readonly bootstrap: readonly Endpoint[];
   readonly connection: ConnectionOptions;
+  /** For the cluster's own registry. A function, so that logging the options shows no secret. */
+  readonly credentials: () => SaslCredentials | undefined;
   readonly operationTimeoutMs: number;
   readonly metadataMaxAgeMs: number;
   readonly connectRetries: number;
@@ -86,6 +88,7 @@ export function resolveClusterOptions({ bootstrapServers, ...options }: ClusterO
       tls: options.tls,
       ...(options.sasl === undefined ? {} : { sasl: loginWith(options.sasl) }),
     },
+    credentials: () => options.sasl,
     operationTimeoutMs: options.operationTimeoutMs ?? 60_000,
     metadataMaxAgeMs: options.metadataMaxAgeMs ?? 300_000,
     connectRetries: options.connectRetries ?? Number.POSITIVE_INFINITY,

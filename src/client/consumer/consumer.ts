@@ -178,6 +178,11 @@ export class Consumer<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisp
     return this.#iterate(() => this.#delivery.takeRecord(), isStopped);
   }
 
+  /** Delivers a batch only when `isReady` returns true for it. Call `wakeLoop` when that may have changed. */
+  holdBatchesUntil(isReady: (batch: FetchedBatch) => boolean): void {
+    this.#delivery.isReady = isReady;
+  }
+
   /** Makes a waiting loop look again, because `isStopped` may have changed. */
   wakeLoop(): void {
     this.#fetcher.wakeReader();

@@ -27,6 +27,7 @@ export class FetchedBatch {
   readonly #at: number;
   readonly #window: OffsetWindow;
   readonly #maxUncompressedBytes: number | undefined;
+  #whole: FetchedBatch | undefined;
 
   constructor(source: TopicPartition & FetchedBytes, at: number, byteLength: number, window: OffsetWindow) {
     this.topic = source.topic;
@@ -82,7 +83,14 @@ export class FetchedBatch {
       maxUncompressedBytes: this.#maxUncompressedBytes,
     };
     const window = { from: Math.max(offset, this.#window.from), before: this.#window.before };
-    return new FetchedBatch({ topic, partition, highWatermark, ...rest }, this.#at, this.byteLength, window);
+    const part = new FetchedBatch({ topic, partition, highWatermark, ...rest }, this.#at, this.byteLength, window);
+    part.#whole = this.whole;
+    return part;
+  }
+
+  /** The batch as it was fetched, before any `from`. */
+  get whole(): FetchedBatch {
+    return this.#whole ?? this;
   }
 
   /** The same batch after a codec of the program has decompressed it. */

@@ -54,6 +54,8 @@ interface BatchInDelivery extends PartialBatch {
 export class RecordDelivery<R> {
   /** Whether the program waits for a record. */
   isWaiting = false;
+  /** Holds back all records while it returns false for the next batch. It may throw an error that ends the consumer. */
+  isReady: ((batch: FetchedBatch) => boolean) | undefined;
   readonly #clock: Clock;
   readonly #fetcher: Fetcher;
   readonly #assigned: AssignedPartitions;
@@ -286,7 +288,7 @@ export class RecordDelivery<R> {
       } else if (open.assigned.paused || open.position.isHeld) {
         this.#pausedBatches.push(open);
         this.#open = undefined;
-      } else return open;
+      } else return open.cursor !== undefined || this.isReady?.(open.batch) !== false ? open : undefined;
     }
   }
 

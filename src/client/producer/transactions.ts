@@ -70,11 +70,12 @@ export class Transactions {
 
   /** Call before a record is accepted. Throws NO_TRANSACTION. */
   onRecord(): void {
-    this.#checkOpen();
+    this.checkOpen();
     this.#isUsed = true;
   }
 
-  #checkOpen(): void {
+  /** Throws NO_TRANSACTION. */
+  checkOpen(): void {
     if (this.#state !== 'open') {
       throw new SluiceError('NO_TRANSACTION', 'this producer sends records only in transactions', {
         remedy: 'Send them in the function that you pass to transaction().',
@@ -190,7 +191,7 @@ export class Transactions {
 
   /** Commits the offsets of everything that the consumer has delivered, together with the records of the transaction. */
   async commitOffsets(consumer: TransactionalConsumer): Promise<void> {
-    this.#checkOpen();
+    this.checkOpen();
     const consumed = consumer.consumedOffsets();
     this.#consumed.set(consumer, consumed);
     // The coordinator refuses to end a transaction that it has not heard of.
@@ -201,7 +202,7 @@ export class Transactions {
 
   /** Like `commitOffsets`, but after a failure the transaction can only abort, because its input would be processed again. */
   async commitOffsetsOrFail(consumer: TransactionalConsumer): Promise<void> {
-    this.#checkOpen();
+    this.checkOpen();
     try {
       await this.commitOffsets(consumer);
     } catch (error) {

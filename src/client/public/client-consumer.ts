@@ -24,6 +24,7 @@ import type { ConsumerOptions } from '../consumer/consumer-options.ts';
 import type { CommitPoint } from '../consumer/group/committed-offsets.ts';
 import type { MakeRecord } from '../consumer/record-delivery.ts';
 import type { TransactionalConsumer } from '../producer/transactions.ts';
+import { SchemaReads } from '../schemas/schema-reads.ts';
 import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
 import { consumerMetrics } from '../telemetry/standard-metrics.ts';
 import { ConsumerTracing } from '../tracing/consumer-tracing.ts';
@@ -72,6 +73,7 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
   readonly #cluster: Cluster;
   readonly #consumer: Consumer<ReceivedRecord<K, V>>;
   readonly #deserializers: Deserializers<K, V>;
+  readonly #schemas: SchemaReads<K, V> | undefined;
   readonly #onClosed: () => void;
   readonly #groupId: string | undefined;
   readonly #pusher: MetricsPusher<ConsumerCounters> | undefined;
@@ -82,10 +84,13 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
     this.#deserializers = { key, value };
     this.#onClosed = onClosed;
     this.#cluster = cluster;
+    const schemas = SchemaReads.for(cluster, this.#deserializers, () => this.#consumer.wakeLoop());
+    this.#schemas = schemas;
     const makeRecord: MakeRecord<ReceivedRecord<K, V>> = (batch, cursor) => {
-      return new ReceivedRecord(batch, cursor, this.#deserializers);
+      return new ReceivedRecord(batch, cursor, schemas?.of(batch) ?? this.#deserializers);
     };
     this.#consumer = new Consumer(cluster, options, makeRecord);
+    if (schemas !== undefined) this.#consumer.holdBatchesUntil((batch) => schemas.isReady(batch));
     inner.set(this, this.#consumer);
     if (topics !== undefined) this.#consumer.subscribe(topics);
     this.#groupId = options.groupId;
@@ -164,7 +169,7 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
       next: async () => {
         const { done, value } = await batches.next();
         if (done === true) return { done: true, value: undefined };
-        return { done: false, value: new ReceivedBatch(value, this.#deserializers) };
+        return { done: false, value: new ReceivedBatch(value, this.#schemas?.of(value) ?? this.#deserializers) };
       },
       return: async () => {
         await batches.return?.();
@@ -243,7 +248,9 @@ export class ClientConsumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>
    * leaves the group. Ends a running loop. Inside the loop, use `break` instead and close afterwards.
    */
   async close(options?: CloseOptions): Promise<void> {
-    await this.#consumer.close(checked('options', options, closeOptions) ?? {});
+    const closed = this.#consumer.close(checked('options', options, closeOptions) ?? {});
+    this.#schemas?.close();
+    await closed;
     this.#tracing?.endCurrent();
     this.#pusher?.stop();
     this.#onClosed();

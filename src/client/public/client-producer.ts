@@ -23,6 +23,7 @@ import {
   type ProducerMetrics,
 } from '../producer/producer.ts';
 import { readProcessWrite } from '../producer/read-process-write.ts';
+import { SchemaSends } from '../schemas/schema-sends.ts';
 import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
 import { producerMetrics } from '../telemetry/standard-metrics.ts';
 import { type RecordSink, tracedProducer } from '../tracing/traced-producer.ts';
@@ -89,6 +90,8 @@ export class ClientProducer<K, V> implements AsyncDisposable {
   readonly #producer: Producer;
   readonly #key: Serializer<K>;
   readonly #value: Serializer<V>;
+  readonly #schemas: SchemaSends | undefined;
+  readonly #isTransactional: boolean;
   readonly #onClosed: () => void;
   readonly #pusher: MetricsPusher<ProducerMetrics> | undefined;
   #chosenSink: RecordSink | undefined;
@@ -97,8 +100,10 @@ export class ClientProducer<K, V> implements AsyncDisposable {
     checkOptions({ key, value }, { key: serializer, value: serializer });
     this.#producer = new Producer(cluster, options);
     this.#cluster = cluster;
-    this.#key = key;
-    this.#value = value;
+    this.#schemas = SchemaSends.for(cluster, key, value);
+    this.#key = this.#schemas?.key ?? key;
+    this.#value = this.#schemas?.value ?? value;
+    this.#isTransactional = options.transactionalId !== undefined;
     this.#onClosed = onClosed;
     const metrics = producerMetrics(() => this.metrics, this.#producer.bufferLimitBytes);
     this.#pusher = cluster.options.pushMetrics ? new MetricsPusher(cluster, metrics) : undefined;
@@ -124,7 +129,8 @@ export class ClientProducer<K, V> implements AsyncDisposable {
         if (receipt === undefined) reject(error);
         else resolve(toReceipt(receipt));
       };
-      this.#sink.deliver(this.#serialize(record), onDelivery, call);
+      if (this.#mayPass(record)) this.#sink.deliver(this.#serialize(record), onDelivery, call);
+      else this.#defer([record], ([copy]) => this.#sink.deliver(this.#serialize(copy!), onDelivery, call), reject);
     });
     return call?.unlessAborted(sent) ?? sent;
   }
@@ -135,11 +141,22 @@ export class ClientProducer<K, V> implements AsyncDisposable {
    */
   async sendAll(records: Iterable<OutgoingRecord<K, V>>, settings?: SendSettings): Promise<Receipt[]> {
     const call = abortable(settings);
-    // Serializes all records before it sends the first, so that it sends none if one cannot be serialized.
-    const list = checked('records', records, iterable, 'Use send for a single record.');
-    const serializedRecords: InnerRecord[] = [];
-    for (const record of list) serializedRecords.push(this.#serialize(record));
+    const given = checked('records', records, iterable, 'Use send for a single record.');
     const sent = new Promise<Receipt[]>((resolve, reject) => {
+      const send = (list: Iterable<OutgoingRecord<K, V>>): void => resolve(this.#deliverAll(list, call));
+      if (this.#schemas === undefined) return send(given);
+      const list = [...given];
+      if (list.every((record) => this.#mayPass(record))) send(list);
+      else this.#defer(list, send, reject);
+    });
+    return call?.unlessAborted(sent) ?? sent;
+  }
+
+  #deliverAll(records: Iterable<OutgoingRecord<K, V>>, call: AbortableSend | undefined): Promise<Receipt[]> {
+    // Serializes all records before it sends the first, so that it sends none if one cannot be serialized.
+    const serializedRecords: InnerRecord[] = [];
+    for (const record of records) serializedRecords.push(this.#serialize(record));
+    return new Promise<Receipt[]>((resolve, reject) => {
       const receipts: Receipt[] = new Array(serializedRecords.length);
       let left = serializedRecords.length;
       let failure: SluiceError | undefined;
@@ -154,7 +171,6 @@ export class ClientProducer<K, V> implements AsyncDisposable {
         this.#sink.deliver(record, onDelivery, call);
       }
     });
-    return call?.unlessAborted(sent) ?? sent;
   }
 
   /**
@@ -163,11 +179,52 @@ export class ClientProducer<K, V> implements AsyncDisposable {
    * RECORD_TOO_LARGE, BUFFER_FULL, PARTITIONER_FAILED, and UNKNOWN_TOPIC_OR_PARTITION if the partition does not exist.
    */
   write(record: OutgoingRecord<K, V>, callback?: DeliveryCallback): boolean {
+    if (callback !== undefined && callback !== null && typeof callback !== 'function')
+      checked('callback', callback, aFunction);
+    if (this.#mayPass(record)) return this.#write(record, callback);
+    const fail = (error: SluiceError): void => {
+      // The program cannot catch this error as it would one that `write` throws.
+      if (this.#isTransactional) this.#producer.transactions.onFailure(error);
+      if (callback === undefined || callback === null) this.#producer.reportAtFlush(error);
+      else queueMicrotask(() => callback(error, undefined));
+    };
+    this.#defer([record], ([copy]) => void this.#write(copy!, callback), fail);
+    return false;
+  }
+
+  #write(record: OutgoingRecord<K, V>, callback: DeliveryCallback | undefined): boolean {
     if (callback === undefined || callback === null) return this.#sink.write(this.#serialize(record));
-    if (typeof callback !== 'function') checked('callback', callback, aFunction);
     return this.#sink.write(this.#serialize(record), (error, receipt) =>
       callback(error, receipt === undefined ? undefined : toReceipt(receipt)),
     );
+  }
+
+  /** False while this record or an earlier one waits for the id of its schema. */
+  #mayPass(record: OutgoingRecord<K, V>): boolean {
+    return this.#schemas === undefined || this.#schemas.mayPass(checkedRecord(record));
+  }
+
+  #defer(
+    records: readonly OutgoingRecord<K, V>[],
+    send: (records: OutgoingRecord<K, V>[]) => void,
+    fail: (error: SluiceError) => void,
+  ): void {
+    const transactions = this.#isTransactional ? this.#producer.transactions : undefined;
+    // Otherwise the record could become a part of a later transaction.
+    transactions?.checkOpen();
+    this.#schemas!.defer(records.map(checkedRecord), send, (error) => {
+      if (error.code !== 'SERIALIZATION_FAILED') transactions?.onFailure(error);
+      fail(error);
+    });
+  }
+
+  /** A transaction must not end while records of it wait for a schema. */
+  async #withDeferred<T>(run: () => T): Promise<Awaited<T>> {
+    try {
+      return await run();
+    } finally {
+      while (this.#schemas?.waiting !== undefined) await this.#schemas.waiting;
+    }
   }
 
   /**
@@ -180,7 +237,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
    */
   async transaction<T>(run: (transaction: Transaction<K, V>) => Promise<T> | T): Promise<T> {
     checked('run', run, aFunction);
-    return this.#producer.transactions.run(() => run(this.#transactionMethods()));
+    return this.#producer.transactions.run(() => this.#withDeferred(() => run(this.#transactionMethods())));
   }
 
   /**
@@ -201,7 +258,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
       transactions: this.#producer.transactions,
       consumer: transactionalConsumer(consumer),
       batches: consumer.batches(),
-      handle: (batch) => consumer.withSpan(() => handle(batch, transaction)),
+      handle: (batch) => this.#withDeferred(() => consumer.withSpan(() => handle(batch, transaction))),
     });
   }
 
@@ -216,7 +273,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
 
   /** Resolves when the buffer has space. Rejects with BUFFER_FULL or CLIENT_CLOSED. */
   drained(): Promise<void> {
-    return this.#producer.drained();
+    return this.#schemas?.waiting?.then(() => this.#producer.drained()) ?? this.#producer.drained();
   }
 
   /**
@@ -225,7 +282,7 @@ export class ClientProducer<K, V> implements AsyncDisposable {
    * without a callback.
    */
   flush(): Promise<void> {
-    return this.#producer.flush();
+    return this.#schemas?.waiting?.then(() => this.#producer.flush()) ?? this.#producer.flush();
   }
 
   get metrics(): ProducerMetrics {
@@ -239,7 +296,8 @@ export class ClientProducer<K, V> implements AsyncDisposable {
   async close(options?: ProducerCloseOptions): Promise<void> {
     const timeoutMs = checked('options', options, closeOptions)?.timeoutMs ?? undefined;
     try {
-      await this.#producer.close({ timeoutMs });
+      const leftMs = this.#schemas === undefined ? timeoutMs : await this.#schemas.close(timeoutMs ?? Infinity);
+      await this.#producer.close({ timeoutMs: leftMs });
     } finally {
       this.#pusher?.stop();
       this.#onClosed();
@@ -251,18 +309,19 @@ export class ClientProducer<K, V> implements AsyncDisposable {
   }
 
   #serialize(record: OutgoingRecord<K, V>): InnerRecord {
-    if (typeof record !== 'object' || record === null || Array.isArray(record)) {
-      checked('record', record, anObject, 'Use sendAll for a list of records.');
+    const { topic, partition, headers: given, timestamp } = checkedRecord(record);
+    let headers = given === undefined || given === null ? undefined : headerList(given);
+    if (this.#schemas !== undefined) {
+      headers = this.#schemas.key?.headers(topic, record.key, headers) ?? headers;
+      headers = this.#schemas.value?.headers(topic, record.value, headers) ?? headers;
     }
-    const { topic, partition, headers, timestamp } = record;
-    if (record.value === undefined && 'messages' in record) throw recordWithMessages();
     return {
       topic,
       partition,
       key: serialized(this.#key, record.key, topic, 'key'),
       // The producer refuses a record without a value: it is a mistake more often than a tombstone.
       value: record.value === undefined ? (undefined as never) : serialized(this.#value, record.value, topic, 'value'),
-      headers: headers === undefined || headers === null ? undefined : headerList(headers),
+      headers,
       timestamp: timestamp instanceof Date ? timestamp.getTime() : timestamp,
     };
   }
@@ -275,6 +334,14 @@ function abortable(settings: SendSettings | undefined): AbortableSend | undefine
   // Programs in plain JavaScript may pass null.
   const signal = checked('settings', settings, sendSettings)?.signal ?? undefined;
   return signal === undefined ? undefined : new AbortableSend(signal);
+}
+
+function checkedRecord<R extends OutgoingRecord<unknown, unknown>>(record: R): R {
+  if (typeof record !== 'object' || record === null || Array.isArray(record)) {
+    checked('record', record, anObject, 'Use sendAll for a list of records.');
+  }
+  if (record.value === undefined && 'messages' in record) throw recordWithMessages();
+  return record;
 }
 
 function recordWithMessages(): SluiceError {

@@ -86,7 +86,7 @@ export class ReceivedRecord<K, V> {
   #deserialize(part: 'key' | 'value', raw: 'rawKey' | 'rawValue'): unknown {
     const bytes = this[raw];
     try {
-      return deserialized<unknown>(this.#deserializers[part], bytes, this.topic, part);
+      return deserialized<unknown>(this.#deserializers[part], bytes, this, part);
     } catch (error) {
       Object.defineProperty(this, part, { enumerable: false });
       Object.defineProperty(this, raw, { value: bytes, enumerable: true, configurable: true });

@@ -1,6 +1,7 @@
 /** Serializers translate between the values of a program and the bytes of keys and values. Null stays null. */
 import type { SluiceErrorCode } from '../../base/error-codes.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import type { RecordHeader } from '../../records/reader.ts';
 import { callback, checked, fields } from '../arguments.ts';
 
 /** The topic and the part of the record that a serializer or deserializer is called for. */
@@ -20,6 +21,11 @@ export interface Deserializer<T> {
    * the error as its cause.
    */
   deserialize(bytes: Buffer, place: ContentPlace): T;
+}
+
+/** A deserializer that finds its schema in the headers of the record. */
+export interface HeaderDeserializer<T> extends Deserializer<T> {
+  deserializeWithHeaders(bytes: Buffer, headers: readonly RecordHeader[]): T;
 }
 
 /** A serializer and a deserializer in one, for producers and consumers. */
@@ -84,15 +90,16 @@ export function serialized<T>(
 
 /** Throws a SluiceError DESERIALIZATION_FAILED. */
 export function deserialized<T>(
-  by: Deserializer<T>,
+  by: Deserializer<T> | HeaderDeserializer<T>,
   bytes: Buffer | null,
-  topic: string,
+  { topic, headers }: { readonly topic: string; readonly headers: readonly RecordHeader[] },
   part: ContentPlace['part'],
 ): T | null {
   if (bytes === null) return null;
   // Programs that read plain bytes do not pay for the call and its arguments.
   if ((by as unknown) === buffer) return bytes as T;
   try {
+    if ('deserializeWithHeaders' in by) return by.deserializeWithHeaders(bytes, headers);
     return by.deserialize(bytes, { topic, part });
   } catch (cause) {
     throw failed('DESERIALIZATION_FAILED', { topic, part }, cause);

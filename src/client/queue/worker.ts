@@ -5,6 +5,7 @@ import { withTimeout } from '../../base/waiting.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';
+import { type BatchSchemas, SchemaReads } from '../schemas/schema-reads.ts';
 import { DEFAULT_MAX_BYTES, DEFAULT_MAX_WAIT_MS } from '../share/limits.ts';
 import { findTracing } from '../share/share-consumer.ts';
 import { ShareFetcher } from '../share/share-fetcher.ts';
@@ -22,6 +23,7 @@ export interface WorkerSettings<V> extends ProcessOptions<V> {
 
 interface Entry<V> {
   readonly job: HeldJob<V>;
+  readonly schemas: BatchSchemas<string, V> | undefined;
   /** When the job arrived, and later when it started. */
   sinceMs: number;
 }
@@ -46,6 +48,7 @@ export class Worker<V> {
   readonly #prefetch: Prefetch;
   readonly #fetcher: ShareFetcher;
   readonly #timer: Timer;
+  readonly #schemas: SchemaReads<string, V> | undefined;
   readonly #running = new Set<Entry<V>>();
   /** Jobs before `#nextWaiting` have started. */
   #waiting: Entry<V>[] = [];
@@ -69,6 +72,7 @@ export class Worker<V> {
     this.#prefetch = new Prefetch(this.#concurrency, settings.prefetch ?? DEFAULT_PREFETCH);
     const tracing = findTracing(cluster, groupId);
     this.#handler = tracing === undefined ? handler : (job) => tracing.handler(() => handler(job))(job.record);
+    this.#schemas = SchemaReads.for(cluster, deserializers, () => this.#startJobs());
     const fetching = {
       groupId,
       topics: [topic],
@@ -81,8 +85,9 @@ export class Worker<V> {
       wanted: () => this.#concurrency + this.#prefetch.jobs - this.#running.size - this.#waitingCount,
       onRecord: (batch, cursor, lock) => {
         this.#arrivedMs ??= clock.monotonicMs();
-        const job = new HeldJob(new ReceivedRecord(batch, cursor, deserializers), lock);
-        this.#waiting.push({ job, sinceMs: this.#arrivedMs });
+        const schemas = this.#schemas?.of(batch);
+        const job = new HeldJob(new ReceivedRecord(batch, cursor, schemas ?? deserializers), lock);
+        this.#waiting.push({ job, schemas, sinceMs: this.#arrivedMs });
       },
       onRecordsEnd: () => {
         this.#arrivedMs = undefined;
@@ -126,6 +131,7 @@ export class Worker<V> {
   /** Takes no more jobs. After `timeoutMs` it gives up those that still run. A later call can shorten the time. */
   stop(timeoutMs: number): void {
     this.#isStopping = true;
+    this.#schemas?.close();
     void this.#fetcher.stopFetching(0);
     this.#handBack(Infinity);
     this.#onStopping();
@@ -139,6 +145,7 @@ export class Worker<V> {
   #startJobs(): void {
     const { clock } = this.#cluster.dependencies;
     while (this.#running.size < this.#concurrency && this.#nextWaiting < this.#waiting.length) {
+      if (this.#waiting[this.#nextWaiting]!.schemas?.isLoading) break;
       const nowMs = clock.monotonicMs();
       if (this.#turnStartMs === undefined) {
         this.#turnStartMs = nowMs;
@@ -146,7 +153,8 @@ export class Worker<V> {
       } else if (nowMs - this.#turnStartMs > MAX_TURN_MS) break;
       const entry = this.#waiting[this.#nextWaiting++]!;
       entry.sinceMs = nowMs;
-      if (HeldJob.lockOf(entry.job).isHeld && this.#decode(entry.job)) void this.#runJob(entry);
+      if (entry.schemas?.failure !== undefined) this.#stopWithoutSchema(entry.job, entry.schemas.failure);
+      else if (HeldJob.lockOf(entry.job).isHeld && this.#decode(entry.job)) void this.#runJob(entry);
     }
     if (this.#nextWaiting > this.#waitingCount) {
       this.#waiting = this.#waiting.slice(this.#nextWaiting);
@@ -160,6 +168,14 @@ export class Worker<V> {
     this.#turnStartMs = undefined;
     if (this.#waitingCount > 0 && this.#running.size < this.#concurrency) this.#startJobs();
   };
+
+  /** The job is not at fault, so it goes back to the queue. */
+  #stopWithoutSchema(job: HeldJob<V>, failure: SluiceError): void {
+    HeldJob.lockOf(job).handBack();
+    if (this.#isStopping) return;
+    this.#failure = failure;
+    this.stop(Infinity);
+  }
 
   /** Another attempt would fail in the same way, so a job that cannot be decoded is rejected. */
   #decode(job: HeldJob<V>): boolean {
@@ -239,7 +255,8 @@ export class Worker<V> {
         new SluiceError('JOB_TIMED_OUT', `the job has run for more than ${timeoutMs} ms`, { remedy }),
       );
     }
-    this.#handBack(nowMs);
+    // Another worker would wait for the registry too.
+    if (!this.#waiting[this.#nextWaiting]?.schemas?.isLoading) this.#handBack(nowMs);
     if (this.#waitingCount > 0 || this.#running.size < this.#concurrency) this.#startJobs();
   }
 

@@ -19,8 +19,8 @@ type Normalize = { readonly normalize?: boolean };
 type Permanent = { readonly permanent?: boolean };
 type Inherited = { readonly defaultToGlobal?: boolean };
 
-/** `id` and `version` need the mode IMPORT. */
-export type NewSchema = SchemaText & { readonly id?: number; readonly version?: number };
+/** `id`, `version` and `guid` need the mode IMPORT. */
+export type NewSchema = SchemaText & Partial<Registration>;
 export type Registration = { readonly id: number; readonly version?: number; readonly guid?: string };
 
 const number = wholeNumber();
@@ -90,10 +90,14 @@ export class RegistryClient implements SchemaLookup {
     return this.#call('GET', path(['subjects', subject, 'versions', version, 'referencedby']), listOf(number));
   }
 
-  /** Rejects with SCHEMA_INCOMPATIBLE or INVALID_SCHEMA. Older registries return only the id. */
-  register(subject: string, schema: NewSchema, { normalize }: Normalize = {}): Promise<Registration> {
-    const body = { ...toBody(schema), id: schema.id, version: schema.version };
-    return this.#call('POST', path(['subjects', subject, 'versions'], { normalize }), aRegistration, body);
+  /** Rejects with SCHEMA_INCOMPATIBLE or INVALID_SCHEMA. Older registries return only the id. `force` imports a schema unchecked. */
+  register(
+    subject: string,
+    schema: NewSchema,
+    query: Normalize & { readonly force?: boolean } = {},
+  ): Promise<Registration> {
+    const body = { ...toBody(schema), id: schema.id, version: schema.version, guid: schema.guid };
+    return this.#call('POST', path(['subjects', subject, 'versions'], query), aRegistration, body);
   }
 
   /** The version of the subject that has this schema. */

@@ -3,7 +3,7 @@ import type { RequestOptions } from 'node:https';
 import { type Clock, systemClock } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import { systemRandom } from '../../base/random.ts';
-import { backoffMs, onAbort, sleep } from '../../base/waiting.ts';
+import { backoffMs, onAbort, sleep, withTimeout } from '../../base/waiting.ts';
 import { unlessAborted } from '../abort.ts';
 import { aborted, mayRetry } from '../errors.ts';
 import { malformedResponse, responseError } from './registry-errors.ts';
@@ -21,6 +21,8 @@ export interface ConnectionSettings {
   readonly signal?: AbortSignal;
   /** Gives up once every URL has refused the connection, for a user who waits. */
   readonly failsFast?: boolean;
+  /** Asked for other URLs when all have failed. */
+  readonly findAgain?: () => Promise<RegistryOptions | undefined>;
   readonly clock?: Clock;
 }
 
@@ -38,7 +40,7 @@ const NOBODY_THERE = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EHOSTUNREACH', 'ENET
 const TLS_FAILURE = /CERT|^ERR_(SSL|TLS|OSSL)_|^UNABLE_TO_|^EPROTO$/;
 
 export class RegistryConnection {
-  readonly #addresses: readonly RegistryAddress[];
+  #addresses: readonly RegistryAddress[];
   readonly #options: RegistryOptions;
   readonly #settings: ConnectionSettings;
   readonly #clock: Clock;
@@ -64,8 +66,9 @@ export class RegistryConnection {
     const deadlineMs = this.#clock.monotonicMs() + operationTimeoutMs;
     const leftMs = (): number => deadlineMs - this.#clock.monotonicMs();
     const text = body === undefined ? undefined : JSON.stringify(body);
-    const count = this.#addresses.length;
     for (let round = 1; ; round++) {
+      const addresses = this.#addresses;
+      const count = addresses.length;
       const failures: unknown[] = [];
       for (let tried = 0, first = this.#preferred; tried < count; tried++) {
         if (signal?.aborted) throw aborted(signal);
@@ -73,7 +76,7 @@ export class RegistryConnection {
         // A registry that hangs must leave time for the others.
         const timeoutMs = Math.ceil(Math.min(requestTimeoutMs, Math.max(1, leftMs()) / Math.min(2, count - tried)));
         try {
-          const result = await this.#attempt(this.#addresses[at]!, { method, path, text, timeoutMs });
+          const result = await this.#attempt(addresses[at]!, { method, path, text, timeoutMs });
           this.#preferred = at;
           return result;
         } catch (error) {
@@ -84,7 +87,17 @@ export class RegistryConnection {
       const delayMs = backoffMs(BACKOFF, round, systemRandom);
       if (delayMs >= leftMs() || (failsFast && failures.every(isNobodyThere))) throw failures[0];
       await sleep(this.#clock, delayMs, { signals: [signal] });
+      await this.#findAgain(leftMs());
     }
+  }
+
+  async #findAgain(timeoutMs: number): Promise<void> {
+    const { findAgain, signal } = this.#settings;
+    if (findAgain === undefined) return;
+    const found = await withTimeout(this.#clock, timeoutMs, unlessAborted(findAgain(), [signal])).catch(
+      () => undefined,
+    );
+    if (found !== undefined) this.#addresses = registryAddresses(found);
   }
 
   async #attempt({ url, auth }: RegistryAddress, request: Attempt): Promise<unknown> {

@@ -18,6 +18,7 @@ import type { Cluster } from '../cluster.ts';
 import { aborted, invalidOption } from '../errors.ts';
 import type { Deserializers } from '../public/received-record.ts';
 import { buffer, type Deserializer, deserializer } from '../public/serializers.ts';
+import { type BatchSchemas, SchemaReads } from '../schemas/schema-reads.ts';
 import { ConsumerTracing } from '../tracing/consumer-tracing.ts';
 import { OpenTelemetry } from '../tracing/open-telemetry.ts';
 import { between, DEFAULT_MAX_BYTES, DEFAULT_MAX_WAIT_MS, MAX_RECORDS, MAX_WAIT_MS } from './limits.ts';
@@ -57,6 +58,12 @@ export interface ShareConsumer<K, V> extends AsyncIterable<ShareRecord<K, V>>, A
   close(): Promise<void>;
 }
 
+interface Buffered<K, V> {
+  readonly record: ShareRecord<K, V>;
+  readonly lock: RecordLock;
+  readonly schemas: BatchSchemas<K, V> | undefined;
+}
+
 const DEFAULT_MAX_RECORDS = 100;
 const receiveSettings = optional(fields<ReceiveSettings>({}, { signal: abortSignal }));
 
@@ -68,7 +75,8 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
   readonly #limitsRecords: boolean;
   /** Calls that wait for records. */
   readonly #waiting = new Set<() => void>();
-  #buffered: { readonly record: ShareRecord<K, V>; readonly lock: RecordLock }[] = [];
+  readonly #schemas: SchemaReads<K, V> | undefined;
+  #buffered: Buffered<K, V>[] = [];
   #fetcher: ShareFetcher | undefined;
   #tracing: ConsumerTracing | undefined;
   #failure: SluiceError | undefined;
@@ -106,6 +114,7 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
       key: options.key ?? (buffer as Deserializer<unknown> as Deserializer<K>),
       value: options.value ?? (buffer as Deserializer<unknown> as Deserializer<V>),
     };
+    this.#schemas = SchemaReads.for(cluster, this.#deserializers, () => this.#wakeAll());
   }
 
   async receive(settings?: ReceiveSettings): Promise<ShareRecord<K, V>[]> {
@@ -119,12 +128,26 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
       if (this.#failure !== undefined) throw this.#failure;
       if (this.#closing !== undefined) return [];
       if (signal?.aborted) throw aborted(signal);
-      if (this.#buffered.length === 0) await this.#wait(signal);
+      const schemas = this.#buffered[0]?.schemas;
+      if (schemas?.failure !== undefined) this.#fail(schemas.failure);
+      else if (this.#buffered.length === 0 || schemas?.isLoading) await this.#wait(signal);
       else {
-        const held = this.#buffered.splice(0, limit).filter(({ lock }) => lock.isHeld);
+        const held = this.#buffered.splice(0, this.#readyCount(limit)).filter(({ lock }) => lock.isHeld);
         if (held.length > 0) return held.map(({ record }) => record);
       }
     }
+  }
+
+  /** The number of records before the first one that lacks its schema. */
+  #readyCount(limit: number): number {
+    if (this.#schemas === undefined) return limit;
+    const at = this.#buffered.slice(0, limit).findIndex(({ schemas }) => schemas!.isLoading || schemas!.failure);
+    return at < 0 ? limit : at;
+  }
+
+  #fail(error: SluiceError): void {
+    this.#failure = error;
+    void this.close();
   }
 
   #wait(signal: AbortSignal | undefined): Promise<void> {
@@ -146,16 +169,20 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
   }
 
   #startFetcher(): ShareFetcher {
+    const isHeldUp = (): boolean => this.#buffered[0]?.schemas?.isLoading === true;
     return new ShareFetcher(this.#cluster, this.#settings, {
-      wanted: () => (this.#waiting.size > 0 ? this.#maxRecords : 0),
+      isHeldUp,
+      wanted: () => (this.#waiting.size > 0 && !isHeldUp() ? this.#maxRecords : 0),
       onRecord: (batch, cursor, lock) => {
-        this.#buffered.push({ record: new ShareRecord(batch, cursor, this.#deserializers, lock), lock });
+        const schemas = this.#schemas?.of(batch);
+        this.#buffered.push({
+          record: new ShareRecord(batch, cursor, schemas ?? this.#deserializers, lock),
+          lock,
+          schemas,
+        });
       },
       onRecordsEnd: () => this.#wakeAll(),
-      onFailure: (error) => {
-        this.#failure = error;
-        void this.close();
-      },
+      onFailure: (error) => this.#fail(error),
     });
   }
 
@@ -183,6 +210,7 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
   }
 
   async #close(): Promise<void> {
+    this.#schemas?.close();
     await this.#fetcher?.stopFetching();
     for (const { lock } of this.#buffered.splice(0)) lock.handBack();
     await this.#fetcher?.close();

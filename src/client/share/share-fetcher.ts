@@ -26,6 +26,8 @@ export interface FetcherSettings extends Omit<SessionSettings, 'memberId' | 'con
 }
 
 export interface RecordReceiver {
+  /** Whether records wait for something else than the program. Their locks are renewed meanwhile. */
+  isHeldUp?(): boolean;
   /** How many more records the program can take now. */
   wanted(): number;
   onRecord(batch: FetchedBatch, cursor: RecordCursor, lock: RecordLock): void;
@@ -133,7 +135,8 @@ export class ShareFetcher {
   #checkLocks(): void {
     if (this.#cluster.closing.aborted) this.#fail(clientClosed());
     const nowMs = this.#cluster.dependencies.clock.monotonicMs();
-    for (const session of this.#sessions.values()) session.checkLocks(nowMs, this.#settings.renewsLocks);
+    const renewsLocks = this.#settings.renewsLocks || this.#receiver.isHeldUp?.() === true;
+    for (const session of this.#sessions.values()) session.checkLocks(nowMs, renewsLocks);
     if (this.#waiters.length > 0) this.#resolveWaiters();
   }
 

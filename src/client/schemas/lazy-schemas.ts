@@ -1,0 +1,31 @@
+/** Loads the code for schemas, and finds the registry, when the first record needs them. */
+import { unlessAborted } from '../abort.ts';
+import type { SerdeContext, SerdeSchemas } from './serde-schemas.ts';
+import type { SerdeSettings } from './serdes.ts';
+
+export class LazySchemas {
+  /** Undefined until `open` has succeeded. */
+  opened: SerdeSchemas | undefined;
+  readonly #settings: SerdeSettings;
+  readonly #context: SerdeContext;
+  #opening: Promise<SerdeSchemas> | undefined;
+
+  constructor(settings: SerdeSettings, context: SerdeContext) {
+    this.#settings = settings;
+    this.#context = context;
+  }
+
+  /** After a failure, the next call tries again. */
+  async open(): Promise<SerdeSchemas> {
+    this.#opening ??= import('./serde-schemas.ts').then(({ SerdeSchemas }) =>
+      SerdeSchemas.open(this.#settings, this.#context),
+    );
+    try {
+      this.opened = await unlessAborted(this.#opening, [this.#context.signal]);
+      return this.opened;
+    } catch (error) {
+      this.#opening = undefined;
+      throw error;
+    }
+  }
+}

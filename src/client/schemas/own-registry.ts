@@ -1,0 +1,29 @@
+/** The registry that a cluster runs itself. */
+import { SluiceError } from '../../base/errors.ts';
+import type { Cluster } from '../cluster.ts';
+import { withClusterLogin } from './cluster-login.ts';
+import { findSchemaRegistry } from './find-registry.ts';
+import { RegistryClient } from './registry-client.ts';
+import type { ConnectionSettings } from './registry-connection.ts';
+
+/** Logs in as the cluster's client does, and moves to another broker if one fails. Undefined if there is no registry. */
+export async function ownRegistry(
+  cluster: Cluster,
+  settings: ConnectionSettings & { readonly operationTimeoutMs?: number } = {},
+): Promise<RegistryClient | undefined> {
+  const { connection, credentials } = cluster.options;
+  const { signal, operationTimeoutMs = cluster.options.operationTimeoutMs } = settings;
+  const find = async () => {
+    const url = await cluster.retrying({ signal, timeoutMs: operationTimeoutMs }, () => findSchemaRegistry(cluster));
+    if (url === undefined) return undefined;
+    return { ...withClusterLogin(url, { sasl: credentials(), tls: connection.tls }), operationTimeoutMs };
+  };
+  const options = await find();
+  return options && new RegistryClient(options, { ...settings, findAgain: find });
+}
+
+export function noRegistry(remedy: string): SluiceError {
+  return new SluiceError('NO_REGISTRY', 'the cluster has no schema registry', {
+    remedy: `Start the brokers with sluice.schema.registry.enable=true, or ${remedy}.`,
+  });
+}

@@ -1,0 +1,198 @@
+/**
+ * Fetches the schemas of a batch before a consumer delivers its records, so that reading a key or a value never waits.
+ * While the registry is away, the batch is held back: its records are neither skipped nor reported as invalid.
+ */
+import type { SluiceError } from '../../base/errors.ts';
+import { backoffMs, sleep } from '../../base/waiting.ts';
+import { CorruptRecords } from '../../records/corrupt-records.ts';
+import { type RecordHeader, viewHeaders } from '../../records/reader.ts';
+import { type Frame, readFrame, SCHEMA_ID_HEADERS, type SchemaId } from '../../schemas/framing.ts';
+import type { Cluster } from '../cluster.ts';
+import { warn } from '../consumer/consumer-events.ts';
+import type { FetchedBatch } from '../consumer/fetched-batch.ts';
+import { asSluiceError, mayRetry } from '../errors.ts';
+import type { Deserializers } from '../public/received-record.ts';
+import type { ContentPlace, Deserializer, HeaderDeserializer } from '../public/serializers.ts';
+import { LazySchemas } from './lazy-schemas.ts';
+import type { FrameDecoder } from './serde-schemas.ts';
+import { settingsOf } from './serdes.ts';
+
+/** The deserializers for the records of one batch. They keep its schemas, whatever the caches forget. */
+export interface BatchSchemas<K, V> extends Deserializers<K, V> {
+  isLoading: boolean;
+  /** Why the consumer cannot continue, for example because the registry denies access. */
+  failure: SluiceError | undefined;
+}
+
+type Part = ContentPlace['part'];
+
+export class SchemaReads<K, V> {
+  readonly #cluster: Cluster;
+  readonly #deserializers: Deserializers<K, V>;
+  readonly #schemas: Partial<Record<Part, LazySchemas>> = {};
+  readonly #batches = new WeakMap<FetchedBatch, BatchSchemas<K, V>>();
+  readonly #onLoaded: () => void;
+  readonly #stop = new AbortController();
+  #hasWarned = false;
+
+  /** Undefined if neither deserializer uses schemas. */
+  static for<K, V>(
+    cluster: Cluster,
+    deserializers: Deserializers<K, V>,
+    onLoaded: () => void,
+  ): SchemaReads<K, V> | undefined {
+    const usesSchemas = settingsOf(deserializers.key) ?? settingsOf(deserializers.value);
+    return usesSchemas && new SchemaReads(cluster, deserializers, onLoaded);
+  }
+
+  private constructor(cluster: Cluster, deserializers: Deserializers<K, V>, onLoaded: () => void) {
+    this.#cluster = cluster;
+    this.#deserializers = deserializers;
+    this.#onLoaded = onLoaded;
+    for (const part of ['key', 'value'] as const) {
+      const settings = settingsOf(deserializers[part]);
+      if (settings !== undefined)
+        this.#schemas[part] = new LazySchemas(settings, { cluster, part, signal: this.#stop.signal });
+    }
+  }
+
+  /** Throws the failure of the batch. */
+  isReady(batch: FetchedBatch): boolean {
+    const { isLoading, failure } = this.of(batch);
+    if (failure !== undefined) throw failure;
+    return !isLoading;
+  }
+
+  /** The first call for a batch starts to fetch what is missing. */
+  of({ whole: batch }: FetchedBatch): BatchSchemas<K, V> {
+    const known = this.#batches.get(batch);
+    if (known !== undefined) return known;
+    const [key, value] = (['key', 'value'] as const).map((part) => {
+      const schemas = this.#schemas[part];
+      return schemas && new BatchDeserializer(part, schemas);
+    });
+    const parts = [key, value].filter((each) => each !== undefined);
+    noteSchemaIds(batch, parts);
+    const schemas: BatchSchemas<K, V> = {
+      key: (key as Deserializer<K> | undefined) ?? this.#deserializers.key,
+      value: (value as Deserializer<V> | undefined) ?? this.#deserializers.value,
+      isLoading: !parts.every((each) => each.takeCached(batch.topic)),
+      failure: undefined,
+    };
+    this.#batches.set(batch, schemas);
+    if (schemas.isLoading) void this.#load(batch.topic, parts, schemas);
+    return schemas;
+  }
+
+  async #load(topic: string, parts: readonly BatchDeserializer[], schemas: BatchSchemas<K, V>): Promise<void> {
+    const { dependencies, options } = this.#cluster;
+    const { signal } = this.#stop;
+    for (let failures = 1; ; failures++) {
+      try {
+        for (const part of parts) await part.load(topic);
+        this.#hasWarned = false;
+        break;
+      } catch (thrown) {
+        const error = asSluiceError(thrown);
+        if (!mayRetry(error) || signal.aborted) {
+          schemas.failure = error;
+          break;
+        }
+        if (!this.#hasWarned) warn(`records of topic ${topic} wait for their schema: ${error.message}`);
+        this.#hasWarned = true;
+        await sleep(dependencies.clock, backoffMs(options.backoff, failures, dependencies.random), {
+          signals: [signal],
+        });
+      }
+    }
+    schemas.isLoading = false;
+    this.#onLoaded();
+  }
+
+  /** Batches that still wait get a failure. */
+  close(): void {
+    this.#stop.abort();
+  }
+}
+
+function noteSchemaIds(batch: FetchedBatch, parts: readonly BatchDeserializer[]): void {
+  try {
+    const cursor = batch.cursor();
+    while (cursor.next()) {
+      if (!batch.includes(cursor.offset)) continue;
+      const headers = viewHeaders(cursor);
+      for (const each of parts) {
+        const isKey = each.part === 'key';
+        const bytes = isKey
+          ? cursor.view(cursor.keyAt, cursor.keyLength)
+          : cursor.view(cursor.valueAt, cursor.valueLength);
+        if (bytes !== null) each.note(bytes, headers);
+      }
+    }
+  } catch (error) {
+    // The delivery reports it when it gets there.
+    if (!(error instanceof CorruptRecords)) throw error;
+  }
+}
+
+class BatchDeserializer implements HeaderDeserializer<unknown> {
+  readonly part: Part;
+  readonly #schemas: LazySchemas;
+  readonly #missing = new Map<number | string, SchemaId>();
+  readonly #decoders = new Map<number | string, FrameDecoder>();
+
+  constructor(part: Part, schemas: LazySchemas) {
+    this.part = part;
+    this.#schemas = schemas;
+  }
+
+  note(bytes: Buffer, headers: readonly RecordHeader[]): void {
+    const schemaId = this.#frameOf(bytes, headers)?.schemaId;
+    if (schemaId !== undefined) this.#missing.set(schemaId.id ?? schemaId.guid, schemaId);
+  }
+
+  /** Returns whether all schemas are known. Stops at the first that is not, so that requests follow each other. */
+  takeCached(topic: string): boolean {
+    for (const [key, schemaId] of this.#missing) {
+      let decoder: FrameDecoder | Promise<FrameDecoder> | undefined;
+      try {
+        decoder = this.#schemas.opened?.decoderFor(schemaId, topic);
+      } catch {
+        // `load` meets the same error, and reports it.
+      }
+      if (decoder instanceof Promise) decoder.catch(() => undefined);
+      if (typeof decoder !== 'function') return false;
+      this.#decoders.set(key, decoder);
+      this.#missing.delete(key);
+    }
+    return true;
+  }
+
+  async load(topic: string): Promise<void> {
+    for (const [key, schemaId] of this.#missing) {
+      const schemas = this.#schemas.opened ?? (await this.#schemas.open());
+      this.#decoders.set(key, await schemas.decoderFor(schemaId, topic));
+      this.#missing.delete(key);
+    }
+  }
+
+  deserialize(bytes: Buffer): unknown {
+    return this.deserializeWithHeaders(bytes, []);
+  }
+
+  deserializeWithHeaders(bytes: Buffer, headers: readonly RecordHeader[]): unknown {
+    const frame = this.#frameOf(bytes, headers);
+    if (frame === undefined) throw new Error('it names no schema, neither in a prefix nor in a header');
+    return this.#decoders.get(frame.schemaId.id ?? frame.schemaId.guid)!(frame);
+  }
+
+  /** Ids are positive, and a registry may answer a request for another number with an error that is not about the record. */
+  #frameOf(bytes: Buffer, headers: readonly RecordHeader[]): Frame | undefined {
+    const name = SCHEMA_ID_HEADERS[this.part];
+    const frame = readFrame(
+      bytes,
+      headers.length === 0 ? undefined : headers.findLast(({ key }) => key === name)?.value,
+    );
+    return (frame?.schemaId.id ?? 0) < 0 ? undefined : frame;
+  }
+}

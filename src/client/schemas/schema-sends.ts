@@ -1,0 +1,175 @@
+/**
+ * Holds back the records of a producer while the id of a schema is fetched. Later calls wait behind them, also those for
+ * other topics, so that the order stays. Once the id for a topic is known, its records pass without waiting.
+ */
+import { SluiceError } from '../../base/errors.ts';
+import { withTimeout } from '../../base/waiting.ts';
+import { checked, text } from '../arguments.ts';
+import type { Cluster } from '../cluster.ts';
+import { asSluiceError, clientClosed } from '../errors.ts';
+import { bufferFull } from '../producer/send-buffer.ts';
+import { notAcknowledged } from '../producer/sender.ts';
+import type { ContentPlace, Serializer } from '../public/serializers.ts';
+import { LazySchemas } from './lazy-schemas.ts';
+import type { PartEncoder } from './record-encoder.ts';
+import { settingsOf } from './serdes.ts';
+
+interface Contents {
+  readonly topic: string;
+  readonly key?: unknown;
+  readonly value: unknown;
+}
+
+type Part = ContentPlace['part'];
+
+/** For programs that ignore that `write` returns false. */
+const MAX_WAITING_RECORDS = 500_000;
+/** A program that repeats a refused record must not send a request each time. */
+const REFUSAL_MS = 1000;
+/** Deeper values are circular, and the encoder refuses them. */
+const MAX_COPY_DEPTH = 1000;
+
+export class SchemaSends {
+  readonly key: TopicEncoders | undefined;
+  readonly value: TopicEncoders | undefined;
+  /** Resolves when the calls so far have had their turn. Undefined if none waits. */
+  waiting: Promise<void> | undefined;
+  readonly #cluster: Cluster;
+  readonly #stop = new AbortController();
+  #waitingRecords = 0;
+  #isClosing = false;
+
+  /** Undefined if neither serializer uses schemas. */
+  static for(cluster: Cluster, key: object, value: object): SchemaSends | undefined {
+    return (settingsOf(key) ?? settingsOf(value)) && new SchemaSends(cluster, { key, value });
+  }
+
+  private constructor(cluster: Cluster, serializers: Record<Part, object>) {
+    this.#cluster = cluster;
+    [this.key, this.value] = (['key', 'value'] as const).map((part) => {
+      const settings = settingsOf(serializers[part]);
+      return (
+        settings && new TopicEncoders(cluster, new LazySchemas(settings, { cluster, part, signal: this.#stop.signal }))
+      );
+    });
+  }
+
+  /** Whether the record can be serialized now without passing another. */
+  mayPass({ topic, key, value }: Contents): boolean {
+    return this.waiting === undefined && !this.key?.lacks(topic, key) && !this.value?.lacks(topic, value);
+  }
+
+  /**
+   * Calls `send` in its turn with copies of the records, because the program may change them meanwhile. Calls `fail` if a
+   * schema is not available, or if `send` throws. Throws CLIENT_CLOSED or BUFFER_FULL.
+   */
+  defer<R extends Contents>(
+    records: readonly R[],
+    send: (records: R[]) => void,
+    fail: (error: SluiceError) => void,
+  ): void {
+    if (this.#isClosing) throw clientClosed();
+    if (this.#waitingRecords >= MAX_WAITING_RECORDS)
+      throw bufferFull(`${this.#waitingRecords} records wait for a schema`);
+    const loads = new Set<Promise<SluiceError | undefined>>();
+    for (const { topic, key, value } of records) {
+      checked('topic', topic, text);
+      if (this.key?.lacks(topic, key)) loads.add(this.key.load(topic));
+      if (this.value?.lacks(topic, value)) loads.add(this.value.load(topic));
+    }
+    const copies = records.map((record) => copyOf(record, 0, new Map()) as R);
+    this.#waitingRecords += copies.length;
+    const turn = Promise.all([this.waiting, ...loads]).then((failures) => {
+      this.#waitingRecords -= copies.length;
+      if (this.waiting === turn) this.waiting = undefined;
+      try {
+        const failure = this.#stop.signal.reason ?? failures.find((each) => each !== undefined);
+        if (failure !== undefined) throw failure;
+        send(copies);
+      } catch (error) {
+        fail(asSluiceError(error));
+      }
+    });
+    this.waiting = turn;
+  }
+
+  /** Refuses further records, and fails those that still wait after `timeoutMs`. Resolves with the time that is left. */
+  async close(timeoutMs: number): Promise<number> {
+    this.#isClosing = true;
+    const { clock } = this.#cluster.dependencies;
+    const startedMs = clock.monotonicMs();
+    if (this.waiting !== undefined) await withTimeout(clock, timeoutMs, this.waiting);
+    this.#stop.abort(
+      notAcknowledged(`records did not get their schema within ${timeoutMs} ms of closing the producer`, undefined),
+    );
+    await this.waiting;
+    return Math.max(0, Math.round(startedMs + timeoutMs - clock.monotonicMs()));
+  }
+}
+
+/** The serializer for the keys or the values of one producer. */
+class TopicEncoders implements Serializer<unknown> {
+  readonly #cluster: Cluster;
+  readonly #schemas: LazySchemas;
+  readonly #encoders = new Map<string, PartEncoder>();
+  readonly #loading = new Map<string, Promise<SluiceError | undefined>>();
+
+  constructor(cluster: Cluster, schemas: LazySchemas) {
+    this.#cluster = cluster;
+    this.#schemas = schemas;
+  }
+
+  /** Null needs no schema. */
+  lacks(topic: string, content: unknown): boolean {
+    return content !== null && content !== undefined && !this.#encoders.has(topic);
+  }
+
+  /** Resolves with the error, if there is one. */
+  load(topic: string): Promise<SluiceError | undefined> {
+    const loading = this.#loading.get(topic) ?? this.#load(topic);
+    this.#loading.set(topic, loading);
+    return loading;
+  }
+
+  async #load(topic: string): Promise<SluiceError | undefined> {
+    const forget = (): void => void this.#loading.delete(topic);
+    try {
+      this.#encoders.set(topic, await (await this.#schemas.open()).encoderFor(topic));
+      forget();
+      return undefined;
+    } catch (thrown) {
+      const { code, message, retriable, remedy } = asSluiceError(thrown);
+      if (retriable) forget();
+      else this.#cluster.dependencies.clock.after(REFUSAL_MS, forget, { keepsProcessAlive: false });
+      return new SluiceError(code, `the schema for topic ${topic}: ${message}`, { retriable, remedy, cause: thrown });
+    }
+  }
+
+  serialize(content: unknown, { topic }: ContentPlace): Uint8Array {
+    return this.#encoders.get(topic)!.encode(content);
+  }
+
+  /** The headers of a record with this content. */
+  headers<Header extends { readonly key: string }>(
+    topic: string,
+    content: unknown,
+    given: readonly Header[] | undefined,
+  ) {
+    return content === null || content === undefined ? given : this.#encoders.get(topic)!.headers(given);
+  }
+}
+
+/** Unlike `structuredClone`, keeps Buffers. Instances of classes can have private state, and are not copied. */
+function copyOf(value: unknown, depth: number, copies: Map<object, unknown>): unknown {
+  if (typeof value !== 'object' || value === null || depth > MAX_COPY_DEPTH) return value;
+  if (copies.has(value)) return copies.get(value);
+  if (value instanceof Uint8Array) return Buffer.from(value);
+  if (value instanceof Date) return new Date(value);
+  const prototype: unknown = Object.getPrototypeOf(value);
+  const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
+  if (!isPlain && !Array.isArray(value)) return value;
+  const copy = (Array.isArray(value) ? [...value] : { ...value }) as Record<string, unknown>;
+  copies.set(value, copy);
+  for (const name of Object.keys(copy)) copy[name] = copyOf(copy[name], depth + 1, copies);
+  return copy;
+}

@@ -1,0 +1,197 @@
+/** Finds the schemas for one serializer of one producer or consumer. */
+import { messageOf, SluiceError } from '../../base/errors.ts';
+import { stringifyExactJson } from '../../schemas/exact-json.ts';
+import { invalidSchema, type ResolvedReference, type SchemaCodec } from '../../schemas/format.ts';
+import { type Frame, payloadOf, type SchemaId } from '../../schemas/framing.ts';
+import type { Cluster } from '../cluster.ts';
+import { invalidOption } from '../errors.ts';
+import type { ContentPlace } from '../public/serializers.ts';
+import { contextPrefix, inContextOf, LoadedSchema, loadSchema, resolveReferences } from './load-schema.ts';
+import { noRegistry, ownRegistry } from './own-registry.ts';
+import { PartEncoder } from './record-encoder.ts';
+import { RegistryClient } from './registry-client.ts';
+import type { SchemaReference, SchemaText, SchemaVersion } from './registry-types.ts';
+import { type CachedSchema, SchemaCache } from './schema-cache.ts';
+import type { InlineReference, SerdeSettings } from './serdes.ts';
+
+/** Decodes the records that name one schema. */
+export type FrameDecoder = (frame: Frame) => unknown;
+
+type Definition = Pick<InlineReference, 'schema' | 'references'>;
+
+export interface SerdeContext {
+  readonly cluster: Cluster;
+  readonly part: ContentPlace['part'];
+  readonly signal: AbortSignal;
+}
+
+export class SerdeSchemas {
+  readonly #settings: SerdeSettings;
+  readonly #part: ContentPlace['part'];
+  readonly #registry: RegistryClient;
+  /** The option `schema`. */
+  readonly #own: LoadedSchema | undefined;
+  readonly #cache: SchemaCache;
+  readonly #decoders = new WeakMap<LoadedSchema, FrameDecoder>();
+
+  /** Rejects with NO_REGISTRY, INVALID_SCHEMA, or an error of the registry. */
+  static async open(settings: SerdeSettings, context: SerdeContext): Promise<SerdeSchemas> {
+    const { cluster, signal } = context;
+    const { operationTimeoutMs } = cluster.options;
+    const registry =
+      settings.registry === undefined
+        ? await ownRegistry(cluster, { signal })
+        : new RegistryClient({ operationTimeoutMs, ...settings.registry }, { signal });
+    if (registry === undefined) throw noRegistry('give the URL of another one as the option registry');
+    const { type, schema } = settings;
+    if (schema === undefined) return new SerdeSchemas(settings, context, registry, undefined);
+    const references = await referenceTexts(registry, settings);
+    return new SerdeSchemas(settings, context, registry, new LoadedSchema(type, { text: textOf(schema), references }));
+  }
+
+  private constructor(
+    settings: SerdeSettings,
+    context: SerdeContext,
+    registry: RegistryClient,
+    own: LoadedSchema | undefined,
+  ) {
+    this.#settings = settings;
+    this.#part = context.part;
+    this.#registry = registry;
+    this.#own = own;
+    this.#cache = new SchemaCache(registry, context.cluster.dependencies.clock);
+  }
+
+  /** Registers the schema, or looks it up. */
+  async encoderFor(topic: string): Promise<PartEncoder> {
+    const { type, schema, references, version, framing, message } = this.#settings;
+    // A wrong message must fail before anything is registered.
+    this.#own?.codec(message);
+    const subject = this.#subjectOf(topic);
+    if (schema !== undefined && version === undefined) {
+      const { id, guid } = await this.#register(subject, { schema, references }, framing === 'header');
+      return new PartEncoder(this.#part, this.#own!, { message, framing, id, guid });
+    }
+    const found = await this.#registry.version(subject, version ?? 'latest');
+    if (found.schemaType !== type)
+      throw invalidSchema(`${subject} has a schema of type ${found.schemaType}, not ${type}`);
+    const { id, guid } = found;
+    return new PartEncoder(this.#part, await loadSchema(this.#registry, found), { message, framing, id, guid });
+  }
+
+  /** Not every registry returns the version and the GUID of a registration. `isWhole` asks for them. */
+  async #register(subject: string, definition: Definition, isWhole: boolean): Promise<Partial<SchemaVersion>> {
+    const { type, register = true, normalize } = this.#settings;
+    const references: SchemaReference[] = [];
+    for (const each of definition.references ?? []) {
+      if (!('schema' in each)) references.push(each);
+      else {
+        const reference = { name: each.name, subject: each.subject ?? each.name, version: 0 };
+        const { version } = await this.#register(inContextOf(subject, reference).subject, each, true);
+        references.push({ ...reference, version: version! });
+      }
+    }
+    const text: SchemaText = { schemaType: type, schema: textOf(definition.schema), references };
+    if (register) {
+      const done = await this.#registry.register(subject, text, { normalize });
+      if (!isWhole || (done.version !== undefined && done.guid !== undefined)) return done;
+    }
+    return this.#registry.find(subject, text, { normalize });
+  }
+
+  #subjectOf(topic: string): string {
+    const { subject = 'topic', message } = this.#settings;
+    if (subject === 'topic') return `${topic}-${this.#part}`;
+    if (typeof subject === 'function') return calledForSubject(subject, { topic, part: this.#part });
+    const name = this.#own?.codec(message).name;
+    if (name === undefined) throw invalidSchema(`The subject "${subject}" needs a schema with a name or a title`);
+    return subject === 'record' ? name : `${topic}-${name}`;
+  }
+
+  /** Returns a promise only if it has to ask the registry. That rejects if the registry is away or denies access. */
+  decoderFor(schemaId: SchemaId, topic: string): FrameDecoder | Promise<FrameDecoder> {
+    // A topic with record names as its subjects holds schemas of many subjects, so only the context is taken over.
+    const context = typeof this.#settings.subject === 'function' ? contextPrefix(this.#subjectOf(topic)) : '';
+    const cached = this.#cache.get(schemaId, `${context}${topic}-${this.#part}`);
+    return cached instanceof Promise
+      ? cached.then((each) => this.#decoderOf(each, schemaId))
+      : this.#decoderOf(cached, schemaId);
+  }
+
+  #decoderOf({ schema, error }: CachedSchema, { id, guid }: SchemaId): FrameDecoder {
+    if (schema === undefined) {
+      return () => {
+        throw new SluiceError(error.code, `schema ${id ?? guid}: ${error.message}`, { cause: error });
+      };
+    }
+    const decoder = this.#decoders.get(schema) ?? this.#newDecoder(schema);
+    this.#decoders.set(schema, decoder);
+    return decoder;
+  }
+
+  #newDecoder(writer: LoadedSchema): FrameDecoder {
+    const { type, check } = this.#settings;
+    const codecs = new WeakMap<SchemaCodec, SchemaCodec>();
+    return (frame) => {
+      if (writer.parsed.type !== type) throw new Error(`its schema has the type ${writer.parsed.type}, not ${type}`);
+      const { payload, messageIndexes } = payloadOf(frame, type);
+      const written = writer.codec(messageIndexes);
+      let codec = codecs.get(written);
+      if (codec === undefined) {
+        codec = this.#readingCodec(writer, written);
+        codecs.set(written, codec);
+      }
+      const content = codec.decode(payload);
+      return check === undefined ? content : check(content);
+    };
+  }
+
+  /** Records of a type that the program's schema does not have keep the shape that they were written with. */
+  #readingCodec(writer: LoadedSchema, written: SchemaCodec): SchemaCodec {
+    const own = this.#own;
+    if (own === undefined || own.parsed.type === 'JSON') return written;
+    if (own.parsed.type === 'AVRO') {
+      const { subject } = this.#settings;
+      const isOther = (subject === 'record' || subject === 'topic-record') && own.parsed.name !== written.name;
+      return isOther ? written : writer.parsed.codec({ reader: own.parsed });
+    }
+    try {
+      return own.codec(written.name);
+    } catch {
+      return written;
+    }
+  }
+}
+
+function calledForSubject(subjectOf: (place: ContentPlace) => string, place: ContentPlace): string {
+  let subject: unknown;
+  try {
+    subject = subjectOf(place);
+  } catch (error) {
+    throw invalidOption(`the function subject has failed for topic ${place.topic}: ${messageOf(error)}`);
+  }
+  if (typeof subject === 'string' && subject !== '') return subject;
+  throw invalidOption(`the function subject has returned no name for topic ${place.topic}`);
+}
+
+function textOf(schema: string | object): string {
+  // Editors on Windows begin files with a byte-order mark, which `readFileSync` keeps.
+  return typeof schema === 'string' ? schema.replace(/^\ufeff/, '') : stringifyExactJson(schema);
+}
+
+/** Each reference once, and after those that it needs. */
+async function referenceTexts(
+  registry: RegistryClient,
+  { references = [] }: Partial<Definition>,
+): Promise<ResolvedReference[]> {
+  const texts: ResolvedReference[] = [];
+  for (const each of references) {
+    if ('schema' in each)
+      texts.push(...(await referenceTexts(registry, each)), { name: each.name, text: textOf(each.schema) });
+    else
+      texts.push(
+        ...(await resolveReferences(registry, { schemaType: 'AVRO', schema: '', references: [each] })).references!,
+      );
+  }
+  return texts.filter(({ name }, at) => texts.findIndex((other) => other.name === name) === at);
+}

@@ -1,0 +1,150 @@
+/**
+ * `avro()`, `protobuf()` and `jsonSchema()`. They only describe what to do: producers and consumers fetch the schemas
+ * before they convert records, and load the code for that on first use.
+ */
+import { SluiceError } from '../../base/errors.ts';
+import {
+  anObject,
+  type Check,
+  callback,
+  checked,
+  checkOptions,
+  either,
+  fields,
+  flag,
+  listOf,
+  must,
+  oneOf,
+  text,
+  wholeNumber,
+} from '../arguments.ts';
+import { invalidOption } from '../errors.ts';
+import type { ContentPlace, Serde } from '../public/serializers.ts';
+import { type RegistryOptions, registryAddresses } from './registry-options.ts';
+import type { SchemaReference, SchemaTypeName } from './registry-types.ts';
+
+export interface SchemaOptions<T = unknown> {
+  /** A URL, several, or options. Default: the registry of the cluster, with the login of the client. */
+  readonly registry?: string | readonly string[] | RegistryOptions;
+  /**
+   * The text of the schema; for Avro and JSON Schema also an object. Producers write with it, and consumers of Avro and
+   * Protobuf get values of its shape. Without it, producers use `version`, and consumers the schema of each record.
+   */
+  readonly schema?: string | object;
+  /** What `schema` refers to. */
+  readonly references?: readonly (SchemaReference | InlineReference)[];
+  /** Whether producers register `schema`. With false it must be registered already. Default true. */
+  readonly register?: boolean;
+  /** Producers write with this version of the subject instead of `schema`. Default without `schema`: `'latest'`. */
+  readonly version?: number | 'latest';
+  /** `'topic'` is TOPIC-key or TOPIC-value, `'record'` the full name of the record, `'topic-record'` both. Default `'topic'`. */
+  readonly subject?: 'topic' | 'record' | 'topic-record' | ((place: ContentPlace) => string);
+  /** Where producers name the schema. Consumers read both. Default `'prefix'`. */
+  readonly framing?: 'prefix' | 'header';
+  /** Whether the registry ignores differences in spelling when it looks for `schema`. Default false. */
+  readonly normalize?: boolean;
+  /** As in `json()`: gets received content, and returns it or throws. */
+  readonly check?: (content: unknown) => T;
+}
+
+export interface ProtobufOptions<T = unknown> extends SchemaOptions<T> {
+  readonly schema?: string;
+  /** The message that producers write. Default: the first one of the schema. */
+  readonly message?: string;
+}
+
+/** A schema that is registered, or looked up, together with the one that refers to it. */
+export interface InlineReference {
+  readonly name: string;
+  readonly schema: string | object;
+  /** Default: `name`. */
+  readonly subject?: string;
+  readonly references?: readonly (SchemaReference | InlineReference)[];
+}
+
+/** Avro. `sluice schemas types` writes `T`. Throws INVALID_OPTION. */
+export function avro<T>(options: SchemaOptions<T> = {}): Serde<T> {
+  return schemaSerde('AVRO', options);
+}
+
+/** Protobuf. `sluice schemas types` writes `T`. Throws INVALID_OPTION. */
+export function protobuf<T>(options: ProtobufOptions<T> = {}): Serde<T> {
+  return schemaSerde('PROTOBUF', options);
+}
+
+/** JSON that is checked against a JSON Schema. `sluice schemas types` writes `T`. Throws INVALID_OPTION. */
+export function jsonSchema<T>(options: SchemaOptions<T> = {}): Serde<T> {
+  return schemaSerde('JSON', options);
+}
+
+export interface SerdeSettings extends Omit<SchemaOptions, 'registry'> {
+  readonly type: SchemaTypeName;
+  readonly registry: RegistryOptions | undefined;
+  readonly message?: string;
+}
+
+/** A program can have this package both as ES modules and as CommonJS. */
+const SETTINGS = Symbol.for('sluice.schemaSettings');
+
+/** Undefined for other serializers. */
+export function settingsOf(serde: object): SerdeSettings | undefined {
+  return (serde as { readonly [SETTINGS]?: SerdeSettings })[SETTINGS];
+}
+
+const schemaObject = must(
+  'an object',
+  (value) => typeof value === 'object' && value !== null && !ArrayBuffer.isView(value),
+);
+const aSchema = either('the text of a schema, or an object', text, schemaObject);
+const registered = fields<SchemaReference>({ name: text, subject: text, version: wholeNumber(1) }, {});
+const aReference: Check = (value, name) =>
+  anObject(value, name) ?? ('schema' in (value as object) ? inline : registered)(value, name);
+const inline = fields<InlineReference>(
+  { name: text, schema: aSchema },
+  { subject: text, references: listOf(aReference) },
+);
+
+function schemaSerde<T>(type: SchemaTypeName, options: SchemaOptions<T>): Serde<T> {
+  checked('options', options, anObject, 'Pass the schema as { schema }.');
+  if ('type' in options || '$schema' in options) {
+    throw invalidOption('the options are a schema', 'Pass the schema as { schema }.');
+  }
+  checkOptions(options, {
+    registry: either('a URL, a list of URLs or an object', text, listOf(text), anObject),
+    schema: type === 'PROTOBUF' ? text : aSchema,
+    references: listOf(aReference),
+    register: flag,
+    version: either('"latest" or a whole number', oneOf('latest'), wholeNumber(1)),
+    subject: either(
+      '"topic", "record", "topic-record" or a function',
+      oneOf('topic', 'record', 'topic-record'),
+      callback,
+    ),
+    framing: oneOf('prefix', 'header'),
+    normalize: flag,
+    check: callback,
+    ...(type === 'PROTOBUF' && { message: text }),
+  });
+  const settings: SerdeSettings = { ...options, type, registry: registryOptionsOf(options.registry) };
+  const needsName = options.subject === 'record' || options.subject === 'topic-record';
+  if (options.schema === undefined && (needsName || options.references !== undefined || options.register === true)) {
+    throw invalidOption(`${needsName ? 'this subject' : options.register ? 'register' : 'references'} needs a schema`);
+  }
+  const serde = { serialize: unbound, deserialize: unbound, [SETTINGS]: settings };
+  // Logging the serializer must not show the credentials.
+  return Object.defineProperty(serde, SETTINGS, { enumerable: false });
+}
+
+function registryOptionsOf(registry: SchemaOptions['registry']): RegistryOptions | undefined {
+  if (registry === undefined) return undefined;
+  const options =
+    typeof registry === 'string' || Array.isArray(registry) ? { url: registry } : (registry as RegistryOptions);
+  registryAddresses(options);
+  return options;
+}
+
+function unbound(): never {
+  throw new SluiceError('INVALID_ARGUMENT', 'a serializer with a schema cannot be called directly', {
+    remedy: 'Pass it as key or value to a producer, a consumer or a queue, which fetch its schemas.',
+  });
+}
