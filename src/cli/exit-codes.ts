@@ -7,7 +7,7 @@ export const ExitCode = {
   FAILED: 1,
   /** The command line is invalid, and nothing was done. */
   USAGE: 2,
-  /** No broker responds. */
+  /** No broker responds, or the schema registry does not. */
   UNREACHABLE: 3,
   /** A bug in a broker that this command runs. */
   DEFECT: 70,
@@ -16,7 +16,12 @@ export const ExitCode = {
 } as const;
 
 const USAGE_ERRORS = new Set(['INVALID_ARGUMENT', 'INVALID_OPTION', 'INVALID_BOOTSTRAP_SERVERS', 'UNKNOWN_PROFILE']);
-const UNREACHABLE_ERRORS = new Set(['CLUSTER_UNREACHABLE', 'BROKER_UNREACHABLE', 'NOT_A_BROKER']);
+const UNREACHABLE_ERRORS = new Set([
+  'CLUSTER_UNREACHABLE',
+  'BROKER_UNREACHABLE',
+  'NOT_A_BROKER',
+  'REGISTRY_UNREACHABLE',
+]);
 
 export function exitCodeOf(error: unknown): number {
   if (!(error instanceof SluiceError)) return ExitCode.FAILED;

@@ -17,6 +17,7 @@ import { addProduceCommand } from './commands/produce/produce.ts';
 import { addProfileCommand } from './commands/profile/profile.ts';
 import { addQueuesCommand } from './commands/queues/queues.ts';
 import { addQuotasCommand } from './commands/quotas/quotas.ts';
+import { addSchemasCommand } from './commands/schemas/schemas.ts';
 import { addStartCommand } from './commands/start/start.ts';
 import { addStopCommand } from './commands/stop/stop.ts';
 import { addTokensCommand } from './commands/tokens/tokens.ts';
@@ -33,6 +34,7 @@ const GROUPS: readonly (readonly [string, readonly ((program: Command) => void)[
       addTopicsCommand,
       addGroupsCommand,
       addQueuesCommand,
+      addSchemasCommand,
       addTransactionsCommand,
       addClusterCommand,
       addConfigCommand,

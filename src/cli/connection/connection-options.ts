@@ -14,6 +14,10 @@ export interface JsonOptions {
 
 export type ClientOptions = ConnectionOptions & JsonOptions;
 
+export interface RegistryFlags extends ClientOptions {
+  readonly registry?: string;
+}
+
 /** Shorter than the client's default, because a user waits while the command tries the next broker. */
 const CONNECT_TIMEOUT_MS = 4000;
 
@@ -31,6 +35,10 @@ export function addClientOptions(command: Command): Command {
 
 export function jsonOption(): Option {
   return new Option('--json', 'print the result as JSON').default(false);
+}
+
+export function registryOption(): Option {
+  return new Option('--registry <url>', "URLs of a schema registry (default: SLUICE_REGISTRY, or the cluster's own)");
 }
 
 export function clusterOptionsOf(options: ConnectionOptions, clientId: string): ClusterOptions {

@@ -4,7 +4,7 @@
  */
 
 /**
- * `string?` is a string or null, `scalar` also a number, and `text` is the key or value of a record. In objects, the
+ * `string?` is a string or null, `scalar` also a number, and `text` is the key or value of a record, and `json` any value. In objects, the
  * field `name?` is optional.
  */
 export type Shape =
@@ -16,6 +16,7 @@ export type Shape =
   | 'string?'
   | 'number?'
   | 'text'
+  | 'json'
   | readonly [Shape]
   | Alternatives
   | { readonly [field: string]: Shape };
@@ -40,6 +41,15 @@ const value = (shape: Shape): JsonOutput => ({ kind: 'value', shape });
 const lines = (shape: Shape): JsonOutput => ({ kind: 'lines', shape });
 
 const BROKER_LOAD = { storedBytes: 'number', bytesPerSecond: 'number', requestsPerSecond: 'number' } as const;
+
+const SCHEMA_VERSION = { subject: 'string', version: 'number', id: 'number', guid: 'string?', type: 'string' } as const;
+const DECODED_PART = {
+  'type?': 'string',
+  'name?': 'string',
+  'id?': 'number',
+  'guid?': 'string',
+  'error?': 'string',
+} as const;
 
 const JOB_COUNTS = {
   unfinished: 'number?',
@@ -361,6 +371,49 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   'users list': value([{ name: 'string', mechanism: 'string', iterations: 'number' }]),
   'users create': value([{ name: 'string', mechanism: 'string', password: 'string?' }]),
   'users delete': value([{ name: 'string', mechanism: 'string', deleted: 'boolean' }]),
+  'consume --decode': lines({
+    topic: 'string',
+    partition: 'number',
+    offset: 'number',
+    timestamp: 'number',
+    key: 'json',
+    value: 'json',
+    headers: [{ key: 'string', value: 'text' }],
+    'decoded?': { 'key?': DECODED_PART, 'value?': DECODED_PART },
+  }),
+  'schemas list': value([{ ...SCHEMA_VERSION, deleted: 'boolean' }]),
+  'schemas versions': value([{ ...SCHEMA_VERSION, deleted: 'boolean' }]),
+  'schemas get': value({
+    subject: 'string?',
+    version: 'number?',
+    id: 'number?',
+    guid: 'string?',
+    type: 'string',
+    schema: 'string',
+    references: [{ name: 'string', subject: 'string', version: 'number' }],
+  }),
+  'schemas register': value([SCHEMA_VERSION]),
+  'schemas check': value({ subject: 'string', compatible: 'boolean', firstVersion: 'boolean', messages: ['string'] }),
+  'schemas diff': value({
+    subject: 'string',
+    from: 'number',
+    to: 'number?',
+    lines: [{ change: 'string', text: 'string' }],
+  }),
+  'schemas types': value({ types: 'string' }),
+  'schemas delete': value([{ subject: 'string', version: 'number', permanent: 'boolean' }]),
+  'schemas config': value([
+    { subject: 'string?', compatibility: 'string?', normalize: 'boolean', inherited: 'boolean' },
+  ]),
+  'schemas mode': value([{ subject: 'string?', mode: 'string?', inherited: 'boolean' }]),
+  'schemas import': value({
+    imported: 'number',
+    present: 'number',
+    deleted: 'number',
+    configs: 'number',
+    modes: 'number',
+    executed: 'boolean',
+  }),
   'tokens list': value([TOKEN]),
   'tokens create': value([{ ...TOKEN, hmac: 'string' }]),
   'tokens renew': value([{ id: 'string', expires: 'string' }]),
@@ -661,6 +714,8 @@ export function mismatch(found: unknown, shape: Shape, path = '$'): string | und
 
 function isOfKind(found: unknown, kind: string): boolean {
   switch (kind) {
+    case 'json':
+      return found !== undefined;
     case 'object':
       return typeof found === 'object' && found !== null && !Array.isArray(found);
     case 'scalar':

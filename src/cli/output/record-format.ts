@@ -1,7 +1,7 @@
 /** The formats of `consume`: value, key-value, json, and templates in the notation of kcat and rpk. */
 import { SluiceError } from '../../base/errors.ts';
 import type { ConsumedRecord } from '../../client/consumer/fetched-batch.ts';
-import { jsonHeaders, jsonLine, jsonValue } from '../../client/record-text/json-line.ts';
+import { decodedJsonLine, jsonHeaders, jsonLine, jsonText } from '../../client/record-text/json-line.ts';
 import type { UnpackedRecord } from './record-unpack.ts';
 
 /** Returns the output for a record, including the end of the line. `index` counts the printed records from 0. */
@@ -22,12 +22,12 @@ const text = (of: (record: UnpackedRecord, index: number) => string | number): R
   return (record, index) => Buffer.from(String(of(record, index)));
 };
 
-function bytesToken(meaning: string, of: (record: ConsumedRecord) => Buffer | null): Token {
+function bytesToken(meaning: 'key' | 'value', of: (record: ConsumedRecord) => Buffer | null): Token {
   const formatters = {
     '': (record: ConsumedRecord) => of(record) ?? NOTHING,
     hex: text((record) => of(record)?.toString('hex') ?? ''),
     base64: text((record) => of(record)?.toString('base64') ?? ''),
-    json: text((record) => JSON.stringify(jsonValue(of(record)))),
+    json: text((record) => jsonText(of(record), record.decoded?.[meaning])),
   };
   return { meaning, formatters };
 }
@@ -94,7 +94,7 @@ export function recordFormatter(format: string): RecordFormatter {
     case 'key-value':
       return ({ key, value }) => Buffer.concat([key ?? NOTHING, TAB, value ?? NOTHING, NEWLINE]);
     case 'json':
-      return jsonLine;
+      return (record) => (record.decoded === undefined ? jsonLine(record) : decodedJsonLine(record, record.decoded));
     default:
       return template(format);
   }

@@ -2,10 +2,11 @@
 import { SluiceError } from '../../base/errors.ts';
 import { partitionName } from '../../base/units.ts';
 import type { ConsumedRecord } from '../../client/consumer/fetched-batch.ts';
+import type { DecodedRecord } from '../../client/schemas/record-decoder.ts';
 import { invalidArgument } from '../input/arguments.ts';
 
 /** A record whose key and value are decoded. Lengths in the output are those of `packed`, the original record. */
-export type UnpackedRecord = ConsumedRecord & { readonly packed?: ConsumedRecord };
+export type UnpackedRecord = ConsumedRecord & { readonly packed?: ConsumedRecord; readonly decoded?: DecodedRecord };
 export type RecordUnpacker = (record: ConsumedRecord) => UnpackedRecord;
 
 interface Field {

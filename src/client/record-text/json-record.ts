@@ -33,7 +33,8 @@ export function parseJsonRecord(line: Buffer, encodingRemedy: string = ENCODING_
   }
   const fields = parsed(text, line);
   for (const name in fields) {
-    if (!FIELDS.has(name)) throw badInput(`unknown field "${name}": ${shownText(line)}`, FIELDS_REMEDY);
+    if (!FIELDS.has(name) && !isDecodedField(name, fields))
+      throw badInput(`unknown field "${name}": ${shownText(line)}`, FIELDS_REMEDY);
   }
   const { topic, partition, timestamp, key, value, headers } = fields;
   // Half of a surrogate pair cannot be encoded as UTF-8. It can only come from an escape.
@@ -42,11 +43,21 @@ export function parseJsonRecord(line: Buffer, encodingRemedy: string = ENCODING_
     key: typeof key === 'string' ? Buffer.from(key) : bytesOf(key, text, 'key'),
     value: typeof value === 'string' ? Buffer.from(value) : bytesOf(value, text, 'value'),
   };
+  for (const part of fields['decoded'] === undefined ? [] : (['key', 'value'] as const)) {
+    // A decoded part is JSON also if it is a string, null, or an object with the field base64.
+    const isDecoded = (fields['decoded'] as Record<string, Fields | undefined>)[part]?.['type'] !== undefined;
+    if (isDecoded && part in fields) record[part] = Buffer.from(memberOf(text, part));
+  }
   if (isGiven(topic)) record.topic = topicOf(topic);
   if (isGiven(partition)) record.partition = partitionOf(partition);
   if (isGiven(timestamp) && timestamp !== NO_TIMESTAMP) record.timestamp = timestampOf(timestamp);
   if (isGiven(headers)) record.headers = headersOf(headers, text);
   return record;
+}
+
+/** `consume --json --decode` adds it. */
+function isDecodedField(name: string, { decoded }: Fields): boolean {
+  return name === 'decoded' && typeof decoded === 'object' && decoded !== null;
 }
 
 const FIELDS_REMEDY = `Use only ${[...FIELDS].join(', ')}. To send whole lines as values, leave out --format json.`;

@@ -10,7 +10,9 @@ export interface Candidate {
 }
 
 /** Names that the caller must read from the cluster or the user's profiles. */
-export type NameKind = 'topics' | 'groups' | 'brokers' | 'profiles';
+export type NameKind = 'topics' | 'groups' | 'brokers' | 'profiles' | 'subjects';
+
+type Connection = ConnectionOptions & { readonly registry?: string };
 
 export interface Completion {
   /** The part of the word that is already typed. */
@@ -20,7 +22,7 @@ export interface Completion {
   /** Whether the shell should complete a path. */
   readonly files: boolean;
   /** The connection options of the command line, for reading names. */
-  readonly connection: ConnectionOptions;
+  readonly connection: Connection;
 }
 
 /** The keys of these tables are the placeholders that the help shows, such as `topic` for `<topic>`. */
@@ -33,11 +35,13 @@ const NAMES: Readonly<Record<string, NameKind>> = {
   broker: 'brokers',
   profile: 'profiles',
   profiles: 'profiles',
+  subject: 'subjects',
 };
 const PATHS = new Set(['file', 'files', 'dir', 'directories']);
 const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   offset: ['start', 'end', '-10', '+10', '@-1h', ':end'],
   time: ['now', '-1h', '-1d'],
+  schema: ['latest'],
   duration: ['5s', '1m', '1h'],
   format: ['value', 'key-value', 'json'],
   type: ['classic', 'consumer', 'streams'],
@@ -89,7 +93,7 @@ class ParsedLine {
   readonly args: string[] = [];
   /** Whether there was a `--`, after which everything is an argument. */
   onlyArguments = false;
-  connection: { -readonly [K in keyof ConnectionOptions]: string } = {};
+  connection: { -readonly [K in keyof Connection]: string } = {};
   readonly #given = new Set<string>();
 
   constructor(program: Command) {
@@ -121,7 +125,7 @@ class ParsedLine {
 
   #setConnection(option: Option, value: string): void {
     const name = option.attributeName();
-    if (name === 'brokers' || name === 'profile') this.connection[name] = value;
+    if (name === 'brokers' || name === 'profile' || name === 'registry') this.connection[name] = value;
   }
 
   option(flag: string): Option | undefined {

@@ -26,6 +26,11 @@ async function readNames(kind: NameKind, { connection, prefix }: Completion): Pr
     const { profiles } = readProfiles();
     return Object.entries(profiles).map(([word, { brokers }]) => ({ word, description: brokers }));
   }
+  if (kind === 'subjects') {
+    const { withRegistry } = await import('../../connection/open-registry.ts');
+    const flags = { ...connection, timeout: `${TIMEOUT_MS}ms`, json: false };
+    return (await withRegistry(flags, (registry) => registry.subjects())).map((word) => ({ word, description: '' }));
+  }
   const [{ Cluster }, { Admin }] = await Promise.all([
     import('../../../client/cluster.ts'),
     import('../../../client/admin/admin.ts'),

@@ -13,7 +13,7 @@ import type { OffsetReset } from '../../../client/consumer/consumer-options.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
 import { PartitionReader } from '../../../client/consumer/reader.ts';
 import type { Isolation } from '../../../client/list-offsets.ts';
-import type { ClientOptions } from '../../connection/connection-options.ts';
+import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { numberList, regularExpression, wholeNumber } from '../../input/arguments.ts';
 import { type OffsetRange, parseOffsetRange, resolveOffsetRange } from '../../input/offset-range.ts';
@@ -22,11 +22,12 @@ import { duration } from '../../input/times.ts';
 import { onOutputClosed, printMessage, reportError } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
 import { recordFormatter } from '../../output/record-format.ts';
-import { recordUnpacker } from '../../output/record-unpack.ts';
+import { recordUnpacker, type UnpackedRecord } from '../../output/record-unpack.ts';
 import { RecordWriter } from '../../output/record-writer.ts';
 import { onStopSignal } from '../../stop-signals.ts';
+import type { DecodedOutput, Decoding } from './decoding.ts';
 
-export interface ConsumeOptions extends ClientOptions, FilterOptions {
+export interface ConsumeOptions extends RegistryFlags, FilterOptions {
   readonly regex: boolean;
   readonly partition: readonly string[];
   readonly offset?: string;
@@ -43,10 +44,17 @@ export interface ConsumeOptions extends ClientOptions, FilterOptions {
   readonly instanceId?: string;
   readonly commit: boolean;
   readonly rack?: string;
+  readonly filter?: string;
+  readonly decode?: boolean;
+  readonly schemaFile: readonly string[];
+  readonly keySchemaFile: readonly string[];
+  readonly message?: string;
+  readonly keyMessage?: string;
 }
 
 export async function consumeRecords(topics: readonly string[], options: ConsumeOptions): Promise<void> {
-  const printer = new RecordPrinter(options);
+  const decoding = await openDecoding(options);
+  const printer = new RecordPrinter(options, decoding);
   const settings: ReadSettings = {
     options,
     range: parseRange(options),
@@ -57,6 +65,7 @@ export async function consumeRecords(topics: readonly string[], options: Consume
   const patterns = options.regex ? topics.map((text) => regularExpression('--regex', `^(?:${text})$`)) : undefined;
   if (printer.max === 0) return;
   await using cluster = await openCluster(options, 'sluice-consume');
+  decoding?.connect(cluster);
   if (options.group !== undefined) {
     await consumeAsMember(cluster, patterns === undefined ? topics : anyOf(patterns), settings, printer);
   } else {
@@ -65,6 +74,22 @@ export async function consumeRecords(topics: readonly string[], options: Consume
   }
   await printer.close();
   printMessage(formatCounted(printer.count, 'record'));
+}
+
+/** Undefined if nothing needs decoded records. */
+async function openDecoding(options: ConsumeOptions): Promise<Decoding | undefined> {
+  const output = decodedOutput(options, process.stdout.isTTY === true);
+  if (output === 'off' && options.filter === undefined) return undefined;
+  return (await import('./decoding.ts')).Decoding.open(options, output);
+}
+
+/** Programs read JSON, pipes and files, and they rely on the stored bytes. */
+export function decodedOutput(options: ConsumeOptions, isTerminal: boolean): DecodedOutput {
+  const { decode, registry, schemaFile, keySchemaFile, format } = options;
+  if (decode === false) return 'off';
+  if (decode || registry !== undefined || schemaFile.length + keySchemaFile.length > 0) return 'asked';
+  const wantsBytes = options.json || options.unpack.length > 0 || /^json$|\{(hex|base64|json|big32)\}|%R/.test(format);
+  return isTerminal && options.output === '-' && !wantsBytes ? 'offered' : 'off';
 }
 
 interface ReadSettings {
@@ -243,9 +268,11 @@ class RecordPrinter {
   readonly #format: ReturnType<typeof recordFormatter>;
   readonly #filter: ReturnType<typeof recordFilter>;
   readonly #unpack: ReturnType<typeof recordUnpacker>;
+  readonly #decoding: Decoding | undefined;
   readonly #writer: RecordWriter;
 
-  constructor(options: ConsumeOptions) {
+  constructor(options: ConsumeOptions, decoding: Decoding | undefined) {
+    this.#decoding = decoding;
     this.max = options.max === undefined ? Number.POSITIVE_INFINITY : wholeNumber('--max', options.max);
     this.#format = recordFormatter(options.json ? 'json' : options.format);
     this.#filter = recordFilter(options);
@@ -253,10 +280,16 @@ class RecordPrinter {
     this.#writer = new RecordWriter(options.output);
   }
 
-  /** Returns false if --max is reached. Returns a promise only if the caller must wait for the output. */
+  /** Returns false if --max is reached. Returns a promise only if the caller must wait for the output or a schema. */
   print(stored: ConsumedRecord): Promise<boolean> | boolean {
     const record = this.#unpack === undefined ? stored : this.#unpack(stored);
-    if (this.#filter !== undefined && !this.#filter(record)) return true;
+    if (this.#decoding === undefined) return this.#write(record);
+    const shown = this.#decoding.apply(record);
+    return shown instanceof Promise ? shown.then((each) => this.#write(each)) : this.#write(shown);
+  }
+
+  #write(record: UnpackedRecord | undefined): Promise<boolean> | boolean {
+    if (record === undefined || (this.#filter !== undefined && !this.#filter(record))) return true;
     const written = this.#writer.write(this.#format(record, this.count));
     const more = ++this.count < this.max;
     return written === undefined ? more : written.then(() => more);

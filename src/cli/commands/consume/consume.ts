@@ -1,6 +1,6 @@
 /** `sluice consume` */
 import { type Command, Option } from 'commander';
-import { addClientOptions } from '../../connection/connection-options.ts';
+import { addClientOptions, registryOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import type { ConsumeOptions } from './consume-records.ts';
 
@@ -22,9 +22,13 @@ Binary keys and values: --unpack 'key=i' --unpack 'value=>q s' decodes integers,
 of 1, 2, 4 and 8 bytes (uppercase: unsigned), c is a character, s the remaining bytes, $ the end, > big-endian (default),
 < little-endian, and a space is printed.
 
+Records with a schema and those of internal topics are shown as JSON at a terminal. Pipes, files and --json get the stored
+bytes, unless you give --decode, --registry or a schema file. --filter always sees decoded records.
+
 Examples:
   sluice consume orders --offset start --exit --json | jq .value
   sluice consume orders --offset @-1h:@-30m --grep-key '^eu-' --format '%T{iso} %k %v\\n'
+  sluice consume orders --offset start --decode --filter 'value.orderId == 4711'
   sluice consume 'eu-.*' --regex --group billing --max 100`;
 
 export function addConsumeCommand(program: Command): void {
@@ -52,6 +56,7 @@ export function addConsumeCommand(program: Command): void {
     .option('--grep-key <regex>', 'only records whose key matches')
     .option('--grep-value <regex>', 'only records whose value matches')
     .option('--invert-match', 'only records that do not match', false)
+    .option('--filter <expression>', 'only records for which this is true, such as value.orderId == 4711')
     .option('-r, --regex', 'read all topics whose whole name matches one of these regular expressions', false)
     .addOption(
       new Option('--isolation <level>', 'read_committed leaves out records of open and aborted transactions')
@@ -59,6 +64,22 @@ export function addConsumeCommand(program: Command): void {
         .default('read_uncommitted'),
     )
     .option('--rack <rack>', 'read from replicas in this rack, if the brokers have a rack-aware replica selector')
+    .optionsGroup('Schemas:')
+    .option('--decode', 'print records with a schema as JSON (default: only at a terminal)')
+    .option('--no-decode', 'print the stored bytes')
+    .addOption(registryOption())
+    .option(
+      '--schema-file <file>',
+      'decode values with this schema; repeat it for files that the first refers to',
+      collect,
+      [],
+    )
+    .option('--key-schema-file <file>', 'the same for keys', collect, [])
+    .option(
+      '--message <name>',
+      'with --schema-file, the Protobuf message of values that name none (default: the first)',
+    )
+    .option('--key-message <name>', 'the same for keys')
     .optionsGroup('Consumer group:')
     .option(
       '-g, --group <group>',

@@ -7,7 +7,7 @@ import type { Timestamp } from '../../../base/units.ts';
 import { Producer, type ProducerTotals, type Receipt } from '../../../client/producer/producer.ts';
 import type { ProducerRecord } from '../../../client/producer/producer-record.ts';
 import type { InputRecord } from '../../../client/record-text/input-record.ts';
-import type { ClientOptions } from '../../connection/connection-options.ts';
+import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { reportRetries } from '../../connection/retry-messages.ts';
 import { waitForTopic } from '../../connection/wait-for-topic.ts';
@@ -21,7 +21,7 @@ import { formatBytes, formatCount, formatCounted, type Progress, startProgress }
 import { RecordWriter } from '../../output/record-writer.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 
-export interface ProduceOptions extends ClientOptions, InputOptions, BatchOptions {
+export interface ProduceOptions extends RegistryFlags, InputOptions, BatchOptions {
   readonly partition?: string;
   readonly keepPartitions: boolean;
   readonly partitioner: 'default' | 'round-robin';
@@ -32,6 +32,13 @@ export interface ProduceOptions extends ClientOptions, InputOptions, BatchOption
   readonly report: boolean;
   readonly transactionalId?: string;
   readonly transactionTimeout: string;
+  readonly schema?: string;
+  readonly keySchema?: string;
+  readonly schemaFile: readonly string[];
+  readonly keySchemaFile: readonly string[];
+  readonly message?: string;
+  readonly keyMessage?: string;
+  readonly framing?: 'prefix' | 'header';
 }
 
 /** So high that max.message.bytes of the topic limits the size of a record, and the broker's error names that limit. */
@@ -52,14 +59,25 @@ export async function produceFiles(topic: string, files: readonly string[], opti
     );
   }
   const parser = createRecordParser(options);
-  const readRecord = recordReader(topic, parser, options);
+  const isEncoded = usesSchemas(options);
+  const readPlain = recordReader(topic, parser, options);
   const length = totalLength(paths);
   const hasFields = options.keySeparator !== undefined || (options.format ?? 'value') !== 'value';
-  if (length !== undefined && hasFields && !options.whole)
-    await checkPieces(readPieces(paths, parser, options), readRecord);
+  const isCheckable = length !== undefined && !options.whole;
+  if (isCheckable && hasFields && !isEncoded) await checkPieces(readPieces(paths, parser, options), readPlain);
   const progress = startProgress(length, systemClock);
   const timeoutMs = options.timeout === undefined ? undefined : duration('--timeout', options.timeout);
   await using cluster = await openCluster(options, 'sluice-produce');
+  let readRecord = readPlain;
+  if (isEncoded) {
+    const { openEncoding } = await import('./encoding.ts');
+    const encode = await openEncoding(cluster, topic, options);
+    readRecord = (piece) => {
+      const record = isBlank(piece) && !options.tombstones && !options.whole ? undefined : readPlain(piece);
+      return record && encode(record);
+    };
+    if (isCheckable) await checkPieces(readPieces(paths, parser, options), readRecord);
+  }
   // If the lines name their topics, this one need not exist.
   if (!parser.namesTopics) await waitForTopic(cluster, topic, options);
   const { transactionalId } = options;
@@ -100,6 +118,23 @@ export async function produceFiles(topic: string, files: readonly string[], opti
   if (options.json && !options.report) printJson({ topic, records, bytes, seconds, recordsPerSecond });
   const size = `${formatCounted(records, 'record')} (${formatBytes(bytes)})`;
   printMessage(`${size} sent to ${topic} in ${seconds.toFixed(2)} s, ${formatCount(recordsPerSecond)} records/s`);
+}
+
+/** Throws INVALID_ARGUMENT for an option that has no effect without a schema, because plain JSON would be sent. */
+function usesSchemas(options: ProduceOptions): boolean {
+  const isRegistered = options.schema !== undefined || options.keySchema !== undefined;
+  const hasValue = options.schema !== undefined || options.schemaFile.length > 0;
+  const hasKey = options.keySchema !== undefined || options.keySchemaFile.length > 0;
+  const needs = [
+    [options.registry, isRegistered, '--registry needs --schema or --key-schema'],
+    [options.framing, isRegistered, '--framing needs --schema or --key-schema'],
+    [options.message, hasValue, '--message needs --schema or --schema-file'],
+    [options.keyMessage, hasKey, '--key-message needs --key-schema or --key-schema-file'],
+  ] as const;
+  for (const [given, isMet, message] of needs) {
+    if (given !== undefined && !isMet) throw new SluiceError('INVALID_ARGUMENT', message);
+  }
+  return hasValue || hasKey;
 }
 
 /** Rejects at the first line that is no record, so that a wrong file is not sent by half. */

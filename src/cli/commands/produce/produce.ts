@@ -1,6 +1,6 @@
 /** `sluice produce` */
 import { type Command, Option } from 'commander';
-import { addClientOptions } from '../../connection/connection-options.ts';
+import { addClientOptions, registryOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { addBatchOptions } from '../../input/producer-options.ts';
 import type { ProduceOptions } from './produce-files.ts';
@@ -16,10 +16,14 @@ Lines end with LF or CRLF, or with CR if there is no LF. With --delimiter '\\n' 
 Files with keys, templates or JSON are checked to their end before anything is sent; standard input is sent as it arrives.
 Input is sent byte for byte, except that a byte-order mark is dropped and UTF-16 with such a mark is converted to UTF-8.
 
+With a schema, keys or values are JSON. --schema takes latest or 3 for a version of the subject TOPIC-value, SUBJECT or
+SUBJECT:3 for another subject, or id:17. Records that are encoded with --schema-file name no schema.
+
 Examples:
   sluice produce logs /var/log/syslog --compression zstd
   printf 'a:1\\nb:2\\n' | sluice produce orders --key-separator :
   sluice produce orders orders.csv --transactional-id import    consumers with read_committed see all lines or none
+  sluice produce orders orders.jsonl --schema latest
   sluice consume orders --offset :end --json | sluice produce orders-copy --format json`;
 
 export function addProduceCommand(program: Command): void {
@@ -52,6 +56,29 @@ export function addProduceCommand(program: Command): void {
     .option('--transactional-id <id>', 'send the whole input in one transaction, which commits at its end')
     .option('--transaction-timeout <duration>', 'the cluster aborts the transaction if it takes longer', '60s')
     .option('--report', 'print TOPIC PARTITION OFFSET TIMESTAMP of each acknowledged record', false)
+    .optionsGroup('Schemas:')
+    .addOption(
+      new Option('--schema <schema>', 'encode values from JSON with a registered schema, such as latest').conflicts(
+        'schemaFile',
+      ),
+    )
+    .addOption(new Option('--key-schema <schema>', 'the same for keys').conflicts('keySchemaFile'))
+    .option(
+      '--schema-file <file>',
+      'encode values with this schema; repeat it for files that the first refers to',
+      collect,
+      [],
+    )
+    .option('--key-schema-file <file>', 'the same for keys', collect, [])
+    .option('--message <name>', 'the Protobuf message of values (default: the first)')
+    .option('--key-message <name>', 'the same for keys')
+    .addOption(
+      new Option('--framing <place>', 'where records name their schema (default: prefix)').choices([
+        'prefix',
+        'header',
+      ]),
+    )
+    .addOption(registryOption())
     .addHelpText('after', HELP)
     .action(async (topic: string, files: readonly string[], options: ProduceOptions) => {
       const { produceFiles } = await import('./produce-files.ts');

@@ -1,0 +1,83 @@
+/** Encodes the JSON that `produce` reads with schemas. */
+import { isUtf8 } from 'node:buffer';
+import { SluiceError } from '../../../base/errors.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import type { ProducerRecord } from '../../../client/producer/producer-record.ts';
+import { PartEncoder } from '../../../client/schemas/record-encoder.ts';
+import { requireRegistry } from '../../connection/open-registry.ts';
+import { wholeNumber } from '../../input/arguments.ts';
+import { readSchemaFiles } from '../../input/schema-files.ts';
+import { parseVersion } from '../schemas/versions.ts';
+import type { ProduceOptions } from './produce-files.ts';
+
+type Part = 'key' | 'value';
+
+/** Returns a function that encodes a record, and throws SERIALIZATION_FAILED. */
+export async function openEncoding(
+  cluster: Cluster,
+  topic: string,
+  options: ProduceOptions,
+): Promise<(record: ProducerRecord) => ProducerRecord> {
+  const encoders = {
+    key: await openPart('key', cluster, topic, options),
+    value: await openPart('value', cluster, topic, options),
+  };
+  return (record) => {
+    const encoded = { ...record };
+    for (const part of ['key', 'value'] as const) {
+      const [encoder, content] = [encoders[part], record[part]];
+      if (encoder === undefined || content === null || content === undefined) continue;
+      encoded[part] = encodePart(encoder, part, content);
+      encoded.headers = encoder.headers(encoded.headers);
+    }
+    return encoded;
+  };
+}
+
+async function openPart(
+  part: Part,
+  cluster: Cluster,
+  topic: string,
+  options: ProduceOptions,
+): Promise<PartEncoder | undefined> {
+  const [flag, choice, paths, message] =
+    part === 'key'
+      ? (['--key-schema', options.keySchema, options.keySchemaFile, options.keyMessage] as const)
+      : (['--schema', options.schema, options.schemaFile, options.message] as const);
+  if (paths.length > 0) return PartEncoder.open(part, { files: await readSchemaFiles(`${flag}-file`, paths), message });
+  if (choice === undefined) return undefined;
+  const [, subject, version] = /^(?:(.+):)?(\d+|latest)$/s.exec(choice) ?? [choice, choice];
+  const isId = subject === 'id' && version !== undefined;
+  return PartEncoder.open(part, {
+    ...(isId ? { id: wholeNumber(flag, version, 1) } : { version: parseVersion(version, flag) }),
+    subject: subject === undefined || isId ? `${topic}-${part}` : subject,
+    lookup: await requireRegistry(cluster, options),
+    framing: options.framing,
+    message,
+  });
+}
+
+function encodePart(encoder: PartEncoder, part: Part, content: Uint8Array | string): Buffer {
+  if (typeof content !== 'string' && !isUtf8(content)) {
+    const remedy = 'Give the encoding, as in --encoding windows-1252. Records that are encoded already need no schema.';
+    throw new SluiceError('SERIALIZATION_FAILED', `the ${part} is not JSON in UTF-8`, { remedy });
+  }
+  const text = typeof content === 'string' ? content : Buffer.from(content).toString();
+  try {
+    return encoder.encodeText(text.replace(/^\ufeff/, ''));
+  } catch (cause) {
+    if (!(cause instanceof SluiceError)) throw cause;
+    const asString = /^\s*[[{"]/.test(text) ? undefined : encodedAsString(encoder, text);
+    if (asString !== undefined) return asString;
+    throw new SluiceError(cause.code, `the ${part}: ${cause.message}`, { cause, remedy: cause.remedy });
+  }
+}
+
+/** Keys are often strings, which nobody types with quotes. */
+function encodedAsString(encoder: PartEncoder, text: string): Buffer | undefined {
+  try {
+    return encoder.encodeText(JSON.stringify(text));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,187 @@
+/**
+ * Copies one registry into another with the same ids and versions. A plan is the difference between the two, so an
+ * import that was interrupted continues where it stopped.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { messageOf, SluiceError } from '../../base/errors.ts';
+import { contextPrefix, inContextOf } from './load-schema.ts';
+import type { RegistryClient } from './registry-client.ts';
+import type { RegistryContents, StoredVersion } from './registry-contents.ts';
+import type { RegistryConfig, SubjectVersion } from './registry-types.ts';
+import { readableSchema } from './schema-diff.ts';
+
+/** A subject, a context such as `:.eu:`, or undefined for the whole registry. */
+type Scope = string | undefined;
+
+export interface ImportPlan {
+  /** Each after the versions that it refers to. */
+  readonly versions: readonly StoredVersion[];
+  /** To delete softly, each before the versions that it refers to. */
+  readonly deletions: readonly StoredVersion[];
+  readonly configs: ReadonlyMap<Scope, RegistryConfig>;
+  readonly modes: ReadonlyMap<Scope, string>;
+  /** The scopes that are in the mode IMPORT meanwhile, with the mode that they get back, if they had one. */
+  readonly restoredModes: ReadonlyMap<Scope, string | undefined>;
+  /** How many versions the target has already. */
+  readonly present: number;
+  /** A plan with conflicts must not be applied. */
+  readonly conflicts: readonly string[];
+}
+
+export function planImport(source: RegistryContents, target: RegistryContents): ImportPlan {
+  const conflicts: string[] = [];
+  const ordered = inOrderOfReferences(source.versions, conflicts);
+  const byName = new Map(target.versions.map((each) => [nameOf(each), each]));
+  const byId = new Map(target.versions.map((each) => [idOf(each), each]));
+  for (const each of ordered) {
+    const conflict = conflictOf(each, byName.get(nameOf(each)), byId.get(idOf(each)));
+    if (conflict !== undefined) conflicts.push(`${nameOf(each)} (id ${each.id}): ${conflict}`);
+  }
+  const versions = ordered.filter((each) => !byName.has(nameOf(each)));
+  const deletions = ordered.filter((each) => each.deleted && byName.get(nameOf(each))?.deleted !== true).reverse();
+  const configs = new Map(
+    [...source.configs].filter(([scope, config]) => !includes(target.configs.get(scope), config)),
+  );
+  const changed = [...versions, ...deletions].map(({ subject }) => subject);
+  const restoredModes = modesToRestore(source, target, [...changed, ...configs.keys()]);
+  // People make the source read-only while they move, and some registries report that as the mode of each subject.
+  const modes = [...source.modes].filter(
+    ([scope, mode]) => mode !== source.modes.get(undefined) && mode !== 'IMPORT' && mode !== target.modes.get(scope),
+  );
+  const present = ordered.length - versions.length;
+  return { versions, deletions, configs, modes: new Map(modes), restoredModes, present, conflicts };
+}
+
+function conflictOf(wanted: StoredVersion, named: StoredVersion | undefined, withId: StoredVersion | undefined) {
+  if (named !== undefined && named.id !== wanted.id) return `the target has this version with id ${named.id}`;
+  if (withId !== undefined && !isSameSchema(wanted, withId))
+    return `the target has this id for another schema, ${nameOf(withId)}`;
+  return named?.deleted && !wanted.deleted ? 'the target has deleted this version' : undefined;
+}
+
+/**
+ * The whole registry is in the mode IMPORT, so that no client takes an id that the import needs. A scope that is in
+ * that mode already was left so by an import that was killed.
+ */
+function modesToRestore(source: RegistryContents, target: RegistryContents, changed: readonly Scope[]) {
+  const scopes = new Set<Scope>(changed.length === 0 ? [] : [undefined]);
+  const contextsOf = (subject: Scope): string[] => (contextPrefix(subject ?? '') ? [contextPrefix(subject!)] : []);
+  for (const scope of changed) {
+    for (const context of contextsOf(scope)) scopes.add(context);
+    if (target.modes.has(scope)) scopes.add(scope);
+  }
+  const ofSource = [undefined, ...source.versions.flatMap(({ subject }) => [...contextsOf(subject), subject])];
+  for (const scope of ofSource) if (target.modes.get(scope) === 'IMPORT') scopes.add(scope);
+  return new Map(
+    [...scopes].map((scope) => {
+      const mode = target.modes.get(scope);
+      return [scope, mode !== undefined && mode !== 'IMPORT' ? mode : scope === undefined ? 'READWRITE' : undefined];
+    }),
+  );
+}
+
+/** Also keeps the versions of each subject in their order. */
+function inOrderOfReferences(versions: readonly StoredVersion[], conflicts: string[]): StoredVersion[] {
+  const byName = new Map(versions.map((each) => [nameOf(each), each]));
+  const latest = new Map<string, StoredVersion>();
+  const needs = new Map<StoredVersion, StoredVersion[]>();
+  for (const each of versions) {
+    needs.set(each, latest.has(each.subject) ? [latest.get(each.subject)!] : []);
+    latest.set(each.subject, each);
+  }
+  for (const each of versions) {
+    for (const reference of each.references.map((one) => inContextOf(each.subject, one))) {
+      const subject = reference.subject.replace(/^:\.:/, '');
+      const found = reference.version === -1 ? latest.get(subject) : byName.get(nameOf({ ...reference, subject }));
+      if (found !== undefined) needs.get(each)!.push(found);
+      else conflicts.push(`${nameOf(each)} refers to ${nameOf(reference)}, which the source does not show`);
+    }
+  }
+  // No recursion, because a subject can have more versions than the stack has room for.
+  const ordered = new Set<StoredVersion>();
+  const stack = versions.toReversed();
+  while (stack.length > 0) {
+    const next = needs.get(stack.at(-1)!)!.pop();
+    if (next === undefined) ordered.add(stack.pop()!);
+    else if (!ordered.has(next)) stack.push(next);
+  }
+  return [...ordered];
+}
+
+function nameOf({ subject, version }: SubjectVersion): string {
+  return `${subject} version ${version}`;
+}
+
+function idOf({ subject, id }: StoredVersion): string {
+  return contextPrefix(subject) + id;
+}
+
+function isSameSchema(one: StoredVersion, other: StoredVersion): boolean {
+  const isSameText = one.schema === other.schema || readableSchema(one) === readableSchema(other);
+  return isSameText && one.schemaType === other.schemaType && isDeepStrictEqual(one.references, other.references);
+}
+
+function includes(config: RegistryConfig | undefined, part: RegistryConfig): boolean {
+  return Object.entries(part).every(([name, value]) => isDeepStrictEqual(config?.[name] ?? null, value));
+}
+
+export interface ImportSettings {
+  /** Stops the import after the current request, with its reason. */
+  readonly signal?: AbortSignal;
+  readonly onVersion?: (count: number) => void;
+}
+
+/** Restores the modes of the target also if it fails. */
+export async function applyImport(
+  target: RegistryClient,
+  plan: ImportPlan,
+  settings: ImportSettings = {},
+): Promise<void> {
+  const switched: Scope[] = [];
+  const restore = async (): Promise<void> => {
+    for (const scope of switched.reverse()) {
+      const mode = plan.restoredModes.get(scope);
+      await (mode === undefined ? target.deleteMode(scope!) : target.setMode(scope, mode));
+    }
+  };
+  try {
+    for (const scope of plan.restoredModes.keys()) {
+      switched.push(scope);
+      await target.setMode(scope, 'IMPORT', { force: true });
+    }
+    await copy(target, plan, settings);
+  } catch (error) {
+    // If the target is away, the next import restores them.
+    await restore().catch(() => undefined);
+    throw error;
+  }
+  await restore();
+  for (const [scope, mode] of plan.modes) await target.setMode(scope, mode);
+}
+
+async function copy(target: RegistryClient, plan: ImportPlan, { signal, onVersion }: ImportSettings): Promise<void> {
+  const step = async (what: string, request: () => Promise<unknown>): Promise<void> => {
+    signal?.throwIfAborted();
+    try {
+      await request();
+    } catch (cause) {
+      const code = cause instanceof SluiceError ? cause.code : 'UNEXPECTED';
+      const remedy = 'Remove the cause and run the import again. It continues where it stopped.';
+      throw new SluiceError(code, `${what}: ${messageOf(cause)}`, { cause, remedy });
+    }
+  };
+  for (const [index, each] of plan.versions.entries()) {
+    await step(nameOf(each), async () => {
+      // Records have this schema, also if the target would not accept it from a client.
+      const { id, version = each.version } = await target.register(each.subject, each, { force: true });
+      if (id === each.id && version === each.version) return;
+      throw new SluiceError('REGISTRY_REFUSED', `the target has stored it as version ${version} with id ${id}`);
+    });
+    onVersion?.(index + 1);
+  }
+  for (const each of plan.deletions) await step(nameOf(each), () => target.deleteVersion(each.subject, each.version));
+  // Last, because a registry drops the config of a subject with its last version.
+  for (const [scope, config] of plan.configs) {
+    await step(`the config of ${scope ?? 'the registry'}`, () => target.setConfig(scope, config));
+  }
+}
