@@ -56,10 +56,14 @@ export interface ParsedSchema {
   readonly type: SchemaType;
   /** The full name of the record, of the first message, or the title. The record name strategies use it. */
   readonly name: string | undefined;
+  /** Protobuf: the full names of the messages that `codec()` can have. */
+  readonly messageNames?: readonly string[];
   /** The text that a registry stores, and from which it computes the GUID. */
   canonicalText(): string;
   /** The text that a registry stores with `normalize=true`. Schemas that differ only in spelling have the same. */
   normalizedText(): string;
+  /** Protobuf: the FileDescriptorProto in base64, which `parse` accepts too. */
+  serializedText?(): string;
   /** Loads the library of the format. A codec is costly to make, so keep it. */
   codec(options?: CodecOptions): SchemaCodec;
   /** TypeScript declarations of the values of `codec()`. With `rootName`, the top type is also exported by that name. */

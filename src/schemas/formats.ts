@@ -2,12 +2,14 @@ import { clipText } from '../base/clip-text.ts';
 import { avroFormat } from './avro/avro-format.ts';
 import { invalidSchema, type SchemaFormat, type SchemaType } from './format.ts';
 import { jsonSchemaFormat } from './json-schema/json-schema.ts';
+import { protobufFormat } from './protobuf/protobuf-format.ts';
 
 /** A format loads its library when it first needs it, not when it is imported. */
 const FORMATS: readonly SchemaFormat[] = [
   // Avro
   avroFormat,
   // Protobuf
+  protobufFormat,
   // JSON Schema
   jsonSchemaFormat,
 ];

@@ -1,15 +1,8 @@
 /** TypeScript declarations of the values that the codec gives to programs. */
 
+import { RESERVED_TYPE_NAMES } from '../typescript-names.ts';
 import { type AvroType, branchName, isNamed, type NamedType } from './types.ts';
 import { layoutOf, shapeOfType } from './unions.ts';
-
-/** Names that a declaration cannot have, or that would hide a type that the declarations use. */
-const RESERVED = (
-  'Array Buffer Date Record any as await bigint boolean break case catch class const continue debugger default delete do ' +
-  'else enum export extends false finally for function if implements import in infer instanceof interface keyof let never ' +
-  'new null number object package private protected public readonly return static string super switch symbol this throw ' +
-  'true try typeof undefined unique unknown var void while with yield'
-).split(' ');
 
 export function avroTypeScript(root: AvroType, rootName: string | undefined): string {
   const isOwnName = isNamed(root) && (rootName ?? root.name) === root.name;
@@ -26,7 +19,7 @@ class Declarations {
   readonly #taken: Set<string | undefined>;
 
   constructor(alias: string | undefined) {
-    this.#taken = new Set([...RESERVED, alias]);
+    this.#taken = new Set([...RESERVED_TYPE_NAMES, alias]);
   }
 
   /** The loop also visits the types that it finds on its way. */

@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { seededRandom } from '../../base/random.ts';
+import { forEachSeed } from '../../base/random-tests.test-support.ts';
+import type { SchemaSource } from '../format.ts';
+import { DEFAULT_SCHEMA_LIMITS } from '../limits.ts';
+import { protobufFormat } from './protobuf-format.ts';
+import { INVALID_SCHEMAS, proto2, proto3, randomSchema, VALID_SCHEMAS } from './samples.test-support.ts';
+import { WELL_KNOWN_PATHS } from './well-known.ts';
+
+const parse = (text: string, references?: SchemaSource['references']) => protobufFormat.parse({ text, references });
+
+function assertStable({ text, references }: SchemaSource): void {
+  const schema = parse(text, references);
+  const serializedReferences = references?.map((each) => ({
+    ...each,
+    text: parse(each.text, references).serializedText(),
+  }));
+  for (const again of [
+    parse(schema.canonicalText(), references),
+    parse(schema.serializedText(), serializedReferences),
+  ]) {
+    assert.equal(again.canonicalText(), schema.canonicalText());
+    assert.equal(again.serializedText(), schema.serializedText());
+    assert.deepEqual(protobufFormat.compare(again, schema), []);
+  }
+  const normalized = parse(schema.normalizedText(), references);
+  assert.equal(normalized.normalizedText(), schema.normalizedText());
+  assert.deepEqual(protobufFormat.compare(schema, normalized), []);
+  for (const message of schema.messageNames) {
+    assert.deepEqual(normalized.codec({ message }).messageIndexes, schema.codec({ message }).messageIndexes);
+  }
+}
+
+for (const [name, source] of Object.entries(VALID_SCHEMAS)) {
+  test(`a schema is the same as text and as descriptor: ${name}`, () => assertStable(source));
+}
+
+test('random schemas are the same as text and as descriptor', () =>
+  forEachSeed({ quick: 30, thorough: 2000 }, (seed) => assertStable({ text: randomSchema(seed) })));
+
+test('what protoc refuses is refused with the reason', () => {
+  for (const [text, message] of INVALID_SCHEMAS)
+    assert.throws(() => parse(text), { code: 'INVALID_SCHEMA', message }, text);
+  assert.throws(() => parse(' \n'), /empty/);
+  assert.throws(() => parse('garbage'), /neither a .proto text nor a descriptor/);
+});
+
+test('the canonical text keeps the order, and the normalized text sorts all but messages', () => {
+  const schema = parse(
+    proto3('package p; message B{A a=2;/**/int32 x=1[deprecated=true];}message A{} option java_multiple_files=true;'),
+  );
+  const text = (fields: string[]) =>
+    `syntax = "proto3";\npackage p;\n\noption java_multiple_files = true;\n\nmessage B {\n${fields.join('')}}\n\nmessage A {\n}\n`;
+  const fields = ['  .p.A a = 2;\n', '  int32 x = 1 [deprecated = true];\n'];
+  assert.equal(schema.canonicalText(), text(fields));
+  assert.equal(schema.normalizedText(), text(fields.toReversed()));
+  assert.equal(schema.name, 'p.B');
+});
+
+test("the spellings of Confluent's tools mean the same as those of protoc", () => {
+  const entry = 'message TagsEntry { option map_entry = true; string key = 1; int32 value = 2; }';
+  assert.equal(
+    parse(proto3(`message M { repeated .M.TagsEntry tags = 1; ${entry} }`)).canonicalText(),
+    parse(proto3('message M { map<string, int32> tags = 1; }')).canonicalText(),
+  );
+  const tagged = 'message M { string a = 1 [(confluent.field_meta).tags = "PII"]; }';
+  assert.equal(
+    parse(proto3(tagged)).canonicalText(),
+    parse(proto3(`import "confluent/meta.proto"; ${tagged}`)).canonicalText(),
+  );
+});
+
+test('well-known files need no reference, and every other import does', () => {
+  parse(proto3(WELL_KNOWN_PATHS.map((path) => `import "${path}";`).join('')));
+  for (const path of ['package.json', '../a.proto', 'google/protobuf/other.proto', '__proto__']) {
+    assert.throws(() => parse(proto3(`import "${path}";`)), /no reference has that name/);
+  }
+  const importing = (name: string) => proto3(`import "${name}";`);
+  assert.throws(() => parse(importing('a'), [{ name: 'a', text: importing('a') }]), /imports itself/);
+  assert.throws(() => parse(importing('a'), [{ name: 'a', text: 'message {' }]), /In "a": Expected/);
+  assert.throws(
+    () => parse(`${importing('a')} message M {}`, [{ name: 'a', text: 'message M {}' }]),
+    /defined in "a" too/,
+  );
+});
+
+test('size, depth and names have limits', () => {
+  const refuses = (text: string, message: RegExp) =>
+    assert.throws(() => parse(text), { code: 'INVALID_SCHEMA', message });
+  refuses('message M {'.repeat(50_000), /levels of nesting/);
+  refuses(`option (a) = ${'{ a '.repeat(50_000)}`, /levels of nesting/);
+  refuses(`option ${'a.'.repeat(50_000)}`, /levels of nesting/);
+  refuses(`package ${'a.'.repeat(50_000)}a;`, /more than 512 characters/);
+  refuses(`// ${'x'.repeat(2 ** 20)}`, /the limit is/);
+  const text = proto2(`package ${'p'.repeat(100)}; message M { optional M a = 1; optional M b = 2; }`);
+  const schema = protobufFormat.parse({ text }, { ...DEFAULT_SCHEMA_LIMITS, maxSchemaBytes: 200 });
+  assert.throws(() => schema.canonicalText(), /With full type names/);
+});
+
+test('a damaged text or descriptor is refused, or is a schema that can be stored', () =>
+  forEachSeed({ quick: 300, thorough: 30_000 }, (seed) => {
+    const random = seededRandom(seed);
+    const sources = Object.values(VALID_SCHEMAS);
+    const { text, references } = sources[random.below(sources.length)]!;
+    const encoding = seed % 2 === 0 ? 'utf8' : 'base64';
+    const bytes = Buffer.from(encoding === 'utf8' ? text : parse(text, references).serializedText(), encoding);
+    bytes[random.below(bytes.length)] = random.below(2) ? random.below(128) : bytes[random.below(bytes.length)]!;
+    let canonical: string;
+    try {
+      canonical = parse(bytes.toString(encoding), references).canonicalText();
+    } catch (error) {
+      assert.equal((error as { code?: string }).code, 'INVALID_SCHEMA', (error as Error).stack);
+      return;
+    }
+    const stored = parse(canonical, references);
+    assert.equal(stored.canonicalText(), canonical);
+    assert.equal(parse(stored.serializedText(), references).canonicalText(), canonical);
+  }));

@@ -1,0 +1,7 @@
+/** Names that a declaration cannot have, or that would hide a type that the declarations use. */
+export const RESERVED_TYPE_NAMES = (
+  'Array Buffer Date Record any as await bigint boolean break case catch class const continue debugger default delete do ' +
+  'else enum export extends false finally for function if implements import in infer instanceof interface keyof let never ' +
+  'new null number object package private protected public readonly return static string super switch symbol this throw ' +
+  'true try typeof undefined unique unknown var void while with yield'
+).split(' ');
