@@ -35,7 +35,7 @@ RUN ln -s /opt/sluice/dist/bundle/cli/main.js /usr/local/bin/sluice \
 USER 1000:1000
 WORKDIR /var/lib/kafka
 VOLUME /var/lib/kafka/data
-EXPOSE 9092 8092
+EXPOSE 9092 8092 8081
 HEALTHCHECK --interval=10s --timeout=10s --start-period=120s CMD ["sluice", "wait", "--container", "--timeout", "5s"]
 ENTRYPOINT []
 CMD ["sluice", "start", "--container"]

@@ -2,6 +2,7 @@
 #   docker compose -f deploy/compose-cluster.yaml up --wait
 # Programs on the host connect to localhost:9092, 9093 and 9094, other services to sluice-1:19092 and so on.
 # The consoles are at http://localhost:8092 to 8094, Grafana at http://localhost:3000, alerts at http://localhost:9090/alerts.
+# The schema registry is at http://localhost:8081 to 8083, and for other services at http://sluice-1:8081, sluice-2:8082 and sluice-3:8083.
 name: sluice-cluster
 
 # Without `image`, each service gets a tag of its own. Builds that share one tag can fail when they run at the same time.
@@ -25,6 +26,7 @@ x-options: &options
   KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: 2
   KAFKA_SLUICE_HTTP_LISTENER: 0.0.0.0:8092
   KAFKA_SLUICE_CONSOLE_REMOTE_ENABLE: "true"
+  KAFKA_SLUICE_SCHEMA_REGISTRY_ENABLE: "true"
 
 services:
   sluice-1:
@@ -32,11 +34,13 @@ services:
     ports:
       - 127.0.0.1:9092:9092
       - 127.0.0.1:8092:8092
+      - 127.0.0.1:8081:8081
     environment:
       <<: *options
       KAFKA_NODE_ID: 1
       KAFKA_LISTENERS: INTERNAL://:19092,HOST://:9092,CONTROLLER://:19093
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://sluice-1:19092,HOST://localhost:9092
+      KAFKA_SLUICE_SCHEMA_REGISTRY_LISTENER: 0.0.0.0:8081
     volumes:
       - data-1:/var/lib/kafka/data
 
@@ -45,11 +49,13 @@ services:
     ports:
       - 127.0.0.1:9093:9093
       - 127.0.0.1:8093:8092
+      - 127.0.0.1:8082:8082
     environment:
       <<: *options
       KAFKA_NODE_ID: 2
       KAFKA_LISTENERS: INTERNAL://:19092,HOST://:9093,CONTROLLER://:19093
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://sluice-2:19092,HOST://localhost:9093
+      KAFKA_SLUICE_SCHEMA_REGISTRY_LISTENER: 0.0.0.0:8082
     volumes:
       - data-2:/var/lib/kafka/data
 
@@ -58,11 +64,13 @@ services:
     ports:
       - 127.0.0.1:9094:9094
       - 127.0.0.1:8094:8092
+      - 127.0.0.1:8083:8083
     environment:
       <<: *options
       KAFKA_NODE_ID: 3
       KAFKA_LISTENERS: INTERNAL://:19092,HOST://:9094,CONTROLLER://:19093
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://sluice-3:19092,HOST://localhost:9094
+      KAFKA_SLUICE_SCHEMA_REGISTRY_LISTENER: 0.0.0.0:8083
     volumes:
       - data-3:/var/lib/kafka/data
 

@@ -34,6 +34,10 @@ auth:
   # A secret with the keys admin-password and metrics-token.
   secretName: ""
 
+# Every broker serves a schema registry at port 8081, with the TLS and the logins of clients. It is not exposed outside of Kubernetes.
+schemaRegistry:
+  enabled: false
+
 # One service for each broker, for clients outside of Kubernetes. {id} stands for the number of the broker.
 external:
   enabled: false

@@ -33,6 +33,10 @@ it('the chart passes the linter, writes options as they are meant, and refuses m
   const config = { 'log.retention.bytes': 107374182400, 'auto.create.topics.enable': false, 'min.insync.replicas': 1 };
   const rendered = await run(['template'], { config });
   for (const pair of Object.entries(config)) assert.ok(rendered.includes(` ${pair.join('=')}\n`), rendered);
+  assert.doesNotMatch(rendered, /8081/);
+  const withRegistry = await run(['template'], { tls: { enabled: true }, schemaRegistry: { enabled: true } });
+  assert.match(withRegistry, / sluice\.schema\.registry\.security\.listener\.name=CLIENT\n/);
+  assert.equal(withRegistry.match(/\n +- \{ name: registry, \w+: 8081/g)?.length, 3, 'both services and the pod');
   const { version } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
   assert.ok(rendered.includes(`image: "sluice:${version}"`), 'appVersion in Chart.yaml is that of the package');
   for (const [values, message] of MISTAKES) await assert.rejects(run(['template'], values), message);

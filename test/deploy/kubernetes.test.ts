@@ -51,6 +51,10 @@ it('the recipes of docs/kubernetes.md work', { skip }, async (t) => {
     const page = consoleAt('https://sluice:8092', { ca: ca() });
     await page.call('POST', '/api/session', { user: 'admin', password: await secret('admin-password') });
     assert.match(JSON.stringify(await page.call('GET', '/api/topics')), /orders/);
+    const registry = consoleAt('https://sluice:8081', { ca: ca() });
+    const login = { authorization: `Basic ${btoa(`admin:${await secret('admin-password')}`)}` };
+    assert.equal((await registry.send('GET', '/subjects')).status, 401);
+    assert.equal((await registry.send('GET', '/subjects', login)).status, 200);
     assert.equal((await page.send('GET', '/metrics')).status, 401);
     const authorization = `Bearer ${await secret('metrics-token')}`;
     assert.equal((await page.send('GET', '/metrics', { authorization })).status, 200);

@@ -89,8 +89,9 @@ test('TypeScript programs and all fragments have the right types', () => {
 for (const { place, name, code } of examples.filter(({ isProgram }) => isProgram)) {
   test(`the program at ${place} ends, and prints what it says`, async () => {
     const path = join(project, name.replace('source/', 'run/').replace('.mts', '.mjs'));
-    await using broker = await startBroker();
-    writeFileSync(path, readFileSync(path, 'utf8').replaceAll('localhost:9092', broker.bootstrapServers));
+    await using broker = await startBroker({ schemaRegistry: true });
+    const program = readFileSync(path, 'utf8').replaceAll('localhost:9092', broker.bootstrapServers);
+    writeFileSync(path, program.replaceAll('http://localhost:8081', broker.schemaRegistryUrl!));
     const { stdout } = await node(path);
     for (const [, shown] of code.matchAll(SHOWN_OUTPUT)) assert.ok(stdout.includes(shown!), stdout);
   });

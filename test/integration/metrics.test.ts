@@ -16,6 +16,7 @@ import { BrokerStatus } from '../../src/node/http/broker-status.ts';
 import { METRICS } from '../../src/node/http/metrics/catalogue.ts';
 import { openHttpListener } from '../../src/node/http/routes.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
+import { SCHEMA_REGISTRY } from '../harness/sluice/test-broker.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 
 interface Answer {
@@ -68,6 +69,7 @@ describe('metrics of a broker', () => {
       'log.dirs': makeTemporaryDirectory('sluice-metrics'),
       'offsets.topic.num.partitions': '2',
       'group.initial.rebalance.delay.ms': '0',
+      ...SCHEMA_REGISTRY,
     };
     broker = await startNode(
       { config: loadBrokerConfig({ overrides }) },
@@ -89,6 +91,7 @@ describe('metrics of a broker', () => {
     await assert.rejects(client.admin().createTopic({ name: 'orders' }));
     await client.admin().createTopic({ name: 'small', configs: { 'max.message.bytes': '100' } });
     await assert.rejects(producer.send({ topic: 'small', value: 'x'.repeat(200) }));
+    await (await fetch(`${broker.schemaRegistryUrl}/schemas/ids/1`)).text();
     samples = parse((await get('/metrics')).text);
   });
 
@@ -109,6 +112,11 @@ describe('metrics of a broker', () => {
     assert.equal(value('kafka_network_requestmetrics_totaltimems_count', 'request="Produce"'), 4);
     assert.ok(value('kafka_network_requestmetrics_totaltimems_sum', 'request="Produce"')! > 0);
     assert.ok(value('kafka_network_requestmetrics_totaltimems', 'request="Produce",quantile="0.99"')! > 0);
+  });
+
+  it('counts the responses of the schema registry', () => {
+    assert.equal(value('sluice_schema_registry_responses_total', 'status="404"'), 1);
+    assert.equal(value('sluice_schema_registry_versions'), 0);
   });
 
   it('counts each error of a response once', () => {

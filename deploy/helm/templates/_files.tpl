@@ -26,6 +26,11 @@ sluice.http.ssl.keystore.location=/mnt/tls/tls-combined.pem
 {{- if and .Values.external.enabled .Values.external.issuerRef }}
 listener.name.external.ssl.keystore.location=/mnt/external-tls/tls-combined.pem
 {{- end }}
+{{- if .Values.schemaRegistry.enabled }}
+sluice.schema.registry.enable=true
+sluice.schema.registry.listener=0.0.0.0:8081
+sluice.schema.registry.security.listener.name=CLIENT
+{{- end }}
 {{- if .Values.auth.enabled }}
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 sluice.initial.scram.credentials=SCRAM-SHA-256=[name=admin,password="${env:ADMIN_PASSWORD}"]

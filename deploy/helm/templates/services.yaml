@@ -9,6 +9,9 @@ spec:
   selector: {{- include "sluice.selector" . | nindent 4 }}
   ports:
     - { name: client, port: 9092, targetPort: client }
+    {{- if .Values.schemaRegistry.enabled }}
+    - { name: registry, port: 8081, targetPort: registry }
+    {{- end }}
 ---
 # Gives each pod its name. Nodes need each other to become ready, and a broker leads partitions before it has caught up with all.
 apiVersion: v1
@@ -25,6 +28,9 @@ spec:
     - { name: controller, port: 9093, targetPort: controller }
     - { name: internal, port: 9094, targetPort: internal }
     - { name: http, port: 8092, targetPort: http }
+    {{- if .Values.schemaRegistry.enabled }}
+    - { name: registry, port: 8081, targetPort: registry }
+    {{- end }}
 {{- $external := .Values.external }}
 {{- range $id := until (ternary (int .Values.replicas) 0 $external.enabled) }}
 ---

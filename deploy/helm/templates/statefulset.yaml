@@ -82,6 +82,9 @@ spec:
             - { name: controller, containerPort: 9093 }
             - { name: internal, containerPort: 9094 }
             - { name: http, containerPort: 8092 }
+            {{- if .Values.schemaRegistry.enabled }}
+            - { name: registry, containerPort: 8081 }
+            {{- end }}
             {{- if .Values.external.enabled }}
             - { name: external, containerPort: 9095 }
             {{- end }}

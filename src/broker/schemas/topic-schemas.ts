@@ -18,7 +18,7 @@ import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-appe
 import type { BatchChecker, BatchVerdict, TopicDemand } from './batch-checker.ts';
 
 export interface DemandedWrite {
-  readonly target: Pick<ServedPartition, 'topic' | 'expectRetry'>;
+  readonly target: Pick<ServedPartition, 'expectRetry'>;
   readonly demand: TopicDemand;
   readonly records: Buffer;
 }
