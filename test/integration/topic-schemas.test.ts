@@ -27,7 +27,11 @@ let connection: TestConnection;
 let registry: ReturnType<typeof registryAt>;
 
 before(async () => {
-  const config = { 'transaction.state.log.num.partitions': '1' };
+  const config = {
+    'transaction.state.log.num.partitions': '1',
+    'offsets.topic.num.partitions': '1',
+    'group.initial.rebalance.delay.ms': '0',
+  };
   broker = await startTestBroker({ schemaRegistry: true, config, onServices: (each) => (services = each) });
   connection = broker.connect();
   registry = registryAt(broker.schemaRegistryUrl!);
@@ -184,7 +188,12 @@ test('a transaction with a refused record can be aborted, and the next one commi
   await assert.rejects(send(framed(id, '')), /does not match schema/);
   await send(framed(id));
   const values = [];
-  for await (const { value } of client.consumer({ topics: ['payments'], offsetReset: 'earliest', until: 'end' }))
+  for await (const { value } of client.consumer({
+    topics: ['payments'],
+    groupId: 'g',
+    offsetReset: 'earliest',
+    until: 'end',
+  }))
     values.push(value);
   assert.deepEqual(values, [framed(id)]);
 });

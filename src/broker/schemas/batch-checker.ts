@@ -146,6 +146,7 @@ export class BatchChecker {
 
 function isIntact(records: Buffer): boolean {
   return (
+    records.length >= batch.BATCH_HEADER_BYTES &&
     wholeBatchBytes(records, 0) === records.length &&
     batch.magic(records, 0) === batch.MAGIC_V2 &&
     matchesChecksum(records, 0)

@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadBrokerConfig } from '../../../config/load-broker-config.ts';
-import { controllerAddress, listenerOptions, portDistance } from './cluster-listeners.ts';
+import {
+  controllerAddress,
+  httpPorts,
+  listenerOptions,
+  portDistance,
+  registryListenerOptions,
+} from './cluster-listeners.ts';
 
 /** The listener options of the last of three brokers. */
 const optionsOf = (overrides: Record<string, string>): string[] => {
@@ -34,4 +40,15 @@ test('the other brokers use the controller listener, or else the inter-broker li
   assert.equal(addressFor({ listeners, 'inter.broker.listener.name': 'SSL' }), 'kafka:2');
   const names = { 'controller.listener.names': 'CONTROLLER' };
   assert.equal(addressFor({ ...names, listeners: `${listeners},CONTROLLER://:9093` }), 'kafka:9093');
+});
+
+test('each broker has its own port for the schema registry, which is not that of a console', () => {
+  const overrides = { listeners: 'PLAINTEXT://localhost:9092' };
+  assert.deepEqual(registryListenerOptions(loadBrokerConfig({ overrides }), 1), []);
+  const config = loadBrokerConfig({ overrides: { ...overrides, 'sluice.schema.registry.enable': 'true' } });
+  const options = [1, 10, 11].flatMap((index) => registryListenerOptions(config, index, httpPorts(config, 12, 1)));
+  assert.deepEqual(
+    options,
+    [8082, 8091, 8104].map((port) => `sluice.schema.registry.listener=localhost:${port}`),
+  );
 });
