@@ -31,6 +31,7 @@ it('shows a consumer group, independent groups, a killed worker and an offset re
   const expected = [
     /The web console is at http:\/\/localhost:\d+/,
     /consumed every line exactly once, in order and unchanged/,
+    /demo-orders has 30 orders in Avro, and refuses a record without a schema/,
     /group workers: two workers share the partitions/,
     /adding worker-3/,
     /worker-1 is killed/,
@@ -54,10 +55,12 @@ it('shows a consumer group, independent groups, a killed worker and an offset re
   );
 });
 
-it('takes another port if 9092 is in use, and exits cleanly at SIGINT', async () => {
-  const otherServer = createServer().listen(9092, 'localhost');
+it('takes other ports if 9092 and 8081 are in use, and exits cleanly at SIGINT', async () => {
+  const otherServers = [9092, 8081].map((port) => createServer().listen(port, '127.0.0.1'));
   // An error means that another process uses the port already, which is as good.
-  await new Promise((resolve) => otherServer.once('listening', resolve).once('error', resolve));
+  await Promise.all(
+    otherServers.map((server) => new Promise((resolve) => server.once('listening', resolve).once('error', resolve))),
+  );
   const demo = sluice.begin(['demo', INPUT, '--data-dir', join(home, 'interrupted')]);
   for await (const line of createInterface({ input: demo.stdout })) {
     if (line.includes('producing 1,000 lines')) demo.signal('SIGINT');
@@ -65,5 +68,6 @@ it('takes another port if 9092 is in use, and exits cleanly at SIGINT', async ()
   const { code, stdout, stderr } = await demo.ended;
   assert.deepEqual([code, stderr], [0, ''], stdout);
   assert.match(stdout, /clients connect to \S+:(?!9092)\d+/);
-  otherServer.close();
+  assert.match(stdout, /the schema registry is at \S+:(?!8081)\d+/);
+  for (const server of otherServers) server.close();
 });
