@@ -2,6 +2,7 @@ import { SluiceError } from '../../base/errors.ts';
 import type { JsonValue } from '../exact-json.ts';
 import { type CodecOptions, invalidSchema, type ParsedSchema, type SchemaCodec, type SchemaFormat } from '../format.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../limits.ts';
+import { ValueError } from '../value-error.ts';
 import { checkPayload } from './check-payload.ts';
 import { compareAvro } from './compare.ts';
 import { type AvroDocument, parseAvro } from './parse.ts';
@@ -9,7 +10,6 @@ import { printCanonical, printNormalized } from './print.ts';
 import { ValueReader } from './read-value.ts';
 import { type AvroType, isNamed } from './types.ts';
 import { avroTypeScript } from './typescript.ts';
-import { ValueError } from './value-error.ts';
 import { type WireCodec, wireCodec } from './wire.ts';
 import { ValueWriter } from './write-value.ts';
 

@@ -5,8 +5,8 @@
 
 import { isUtf8 } from 'node:buffer';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
+import { ValueError } from '../value-error.ts';
 import type { ArrayType, AvroType, MapType, RecordType } from './types.ts';
-import { ValueError } from './value-error.ts';
 
 /** Nulls and records take no bytes of their own, so a few bytes could stand for any number of values. */
 const MAX_VALUES_PER_BYTE = 16;

@@ -2,8 +2,8 @@
 
 import { ExactNumber, isJsonObject, type JsonValue } from '../exact-json.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
+import { ValueError } from '../value-error.ts';
 import { type AvroType, describeType, type Field, type RecordType } from './types.ts';
-import { ValueError } from './value-error.ts';
 import { fieldKey, wrapBranch } from './wire.ts';
 
 /** A default of a record includes those of its fields, so a short schema could have a huge or endless one. */

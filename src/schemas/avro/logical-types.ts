@@ -2,8 +2,8 @@
 
 import { ExactNumber } from '../exact-json.ts';
 import { formatGuid, parseGuid } from '../framing.ts';
+import { ValueError } from '../value-error.ts';
 import type { AvroType } from './types.ts';
-import { ValueError } from './value-error.ts';
 
 /** Whom a value is for: programs, or people who read JSON. */
 export type ValueStyle = 'program' | 'json';

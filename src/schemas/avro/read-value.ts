@@ -1,6 +1,7 @@
 /** Turns wire values into values for programs or JSON, in the shape of the reader's schema. */
 
 import { setProperty } from '../exact-json.ts';
+import { ValueError } from '../value-error.ts';
 import { isPromotable, matchingFields, namesMatch } from './compare.ts';
 import { defaultOf } from './defaults.ts';
 import { logicalTypeOf, type ValueStyle } from './logical-types.ts';
@@ -16,7 +17,6 @@ import {
   type UnionType,
 } from './types.ts';
 import { layoutOf } from './unions.ts';
-import { ValueError } from './value-error.ts';
 import { fieldKey, unwrapBranch, type WireEntry } from './wire.ts';
 
 const MAX_FLOAT_DIGITS = 9;

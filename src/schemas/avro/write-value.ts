@@ -3,6 +3,7 @@
 import { clipText } from '../../base/clip-text.ts';
 import { ExactNumber } from '../exact-json.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
+import { ValueError } from '../value-error.ts';
 import { defaultOf } from './defaults.ts';
 import { logicalTypeOf, type ValueStyle } from './logical-types.ts';
 import {
@@ -15,7 +16,6 @@ import {
   type UnionType,
 } from './types.ts';
 import { layoutOf, shapeOfValue } from './unions.ts';
-import { ValueError } from './value-error.ts';
 import { fieldKey, type WireEntry, wrapBranch } from './wire.ts';
 
 type Members = Readonly<Record<string, unknown>>;

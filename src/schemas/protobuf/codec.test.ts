@@ -116,10 +116,15 @@ test('a small payload cannot become a huge value', () => {
   assert.throws(() => codec.decode(hex('0a00'.repeat(1000))), /too many fields/);
 });
 
+test('fields of proto2 that share a JSON name keep their own names', () => {
+  const codec = parse(proto2('message M { optional int32 foo_bar = 1; optional int32 fooBar = 2; }')).codec();
+  assert.equal(throughBytes(codec, '{"foo_bar":1,"fooBar":2}'), '{"foo_bar":1,"fooBar":2}');
+});
+
 test('groups, extensions and delimited messages have values', () => {
   const old = protobufFormat.parse(VALID_SCHEMAS['proto2']!).codec();
-  const value = { name: '', packed: [], part: [{ x: 1 }], foo_bar: 1, fooBar: 2, '[more]': ['a'] };
-  assert.deepEqual(old.encode(value), hex('0a00 5b08015c 7001 7802 a2060161'));
+  const value = { name: '', packed: [], part: [{ x: 1 }], '[more]': ['a'] };
+  assert.deepEqual(old.encode(value), hex('0a00 5b08015c a2060161'));
   assert.deepEqual(old.decode(old.encode(value)), value);
   const modern = protobufFormat.parse(VALID_SCHEMAS['edition 2023']!).codec();
   assert.deepEqual(

@@ -1,7 +1,7 @@
 /** Converts between the model and the bytes of a FileDescriptorProto, which several serializers send in base64. */
 
-import { ValueError } from '../avro/value-error.ts';
 import { invalidSchema } from '../format.ts';
+import { ValueError } from '../value-error.ts';
 import { Linker } from './linker.ts';
 import { defaultText } from './literals.ts';
 import {

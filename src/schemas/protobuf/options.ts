@@ -1,8 +1,8 @@
 /** Gives options their meaning, so that two spellings of an option, and its bytes in a descriptor, become equal. */
 
 import { clipText } from '../../base/clip-text.ts';
-import { ValueError } from '../avro/value-error.ts';
 import { invalidSchema } from '../format.ts';
+import { ValueError } from '../value-error.ts';
 import { valueOfLiteral } from './literals.ts';
 import {
   allMessages,

@@ -2,7 +2,6 @@
 
 import { clipText } from '../../base/clip-text.ts';
 import { SluiceError } from '../../base/errors.ts';
-import { ValueError } from '../avro/value-error.ts';
 import type { JsonValue } from '../exact-json.ts';
 import {
   type CodecOptions,
@@ -13,6 +12,7 @@ import {
   type SchemaFormat,
 } from '../format.ts';
 import { DEFAULT_SCHEMA_LIMITS, type SchemaLimits } from '../limits.ts';
+import { ValueError } from '../value-error.ts';
 import { compareFiles } from './compare.ts';
 import { readDescriptor, writeDescriptor } from './descriptor.ts';
 import { Linker } from './linker.ts';

@@ -1,8 +1,8 @@
 /** Turns the fields of a decoded message into a value for programs, or into JSON. */
 
-import { ValueError } from '../avro/value-error.ts';
 import { setProperty } from '../exact-json.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
+import { ValueError } from '../value-error.ts';
 import { shortestFloat } from './literals.ts';
 import { type Field, type FieldValues, is64Bit, isMap, type Message, valueNamed } from './model.ts';
 import type { Symbols } from './symbols.ts';

@@ -54,7 +54,6 @@ export const VALID_SCHEMAS: Readonly<Record<string, SchemaSource>> = {
         optional string empty = 17 [default = ""]; repeated int32 packed = 10 [packed = true];
         message Before {} repeated group Part = 11 { optional int32 x = 1; } message Between {}
         oneof choice { group Left = 12 {} int32 right = 13; }
-        optional int32 foo_bar = 14; optional int32 fooBar = 15;
         enum Kind { option allow_alias = true; TWO = 2; ONE = 1; UNO = 1; }
         extensions 100 to 199, 1000 to max;
         extend Old { optional group Inside = 101 {} } message After {}

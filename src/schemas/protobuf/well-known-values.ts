@@ -1,7 +1,7 @@
 /** Well-known messages whose values are not objects of their fields, as in Protobuf's JSON mapping. */
 
-import { ValueError } from '../avro/value-error.ts';
 import { ExactNumber, isJsonObject } from '../exact-json.ts';
+import { ValueError } from '../value-error.ts';
 import { defaultJsonName, type Message } from './model.ts';
 import { WRAPPED_TYPES } from './well-known.ts';
 

@@ -29,7 +29,13 @@ export const WRAPPED_TYPES = ['Double', 'Float', 'Int64', 'UInt64', 'Int32', 'UI
 /** The content of proto3 files by their path. The folder is also the package. */
 const FILES: Readonly<Record<string, () => string>> = {
   'google/protobuf/any': () => message('Any', 'string type_url', 'bytes value'),
-  'google/protobuf/api': () => uses('source_context') + uses('type') + fromLibrary('api', ['Api', 'Method', 'Mixin']),
+  'google/protobuf/api': () => `${uses('source_context')} ${uses('type')}
+    message Api { string name = 1; repeated Method methods = 2; repeated Option options = 3; string version = 4;
+      SourceContext source_context = 5; repeated Mixin mixins = 6; Syntax syntax = 7; string edition = 8; }
+    message Method { string name = 1; string request_type_url = 2; bool request_streaming = 3;
+      string response_type_url = 4; bool response_streaming = 5; repeated Option options = 6; Syntax syntax = 7;
+      string edition = 8; }
+    ${message('Mixin', 'string name', 'string root')}`,
   'google/protobuf/duration': () => message('Duration', 'int64 seconds', 'int32 nanos'),
   'google/protobuf/empty': () => message('Empty'),
   'google/protobuf/field_mask': () => message('FieldMask', 'repeated string paths'),
@@ -39,10 +45,13 @@ const FILES: Readonly<Record<string, () => string>> = {
       bool bool_value = 4; Struct struct_value = 5; ListValue list_value = 6; } }
     ${enumOf('NullValue', 'NULL_VALUE')} ${message('ListValue', 'repeated Value values')}`,
   'google/protobuf/timestamp': () => message('Timestamp', 'int64 seconds', 'int32 nanos'),
-  'google/protobuf/type': () =>
-    uses('any') +
-    uses('source_context') +
-    fromLibrary('type', ['Type', 'Field', 'Enum', 'EnumValue', 'Option', 'Syntax']),
+  'google/protobuf/type': () => `${uses('any')} ${uses('source_context')}
+    message Type { string name = 1; repeated Field fields = 2; repeated string oneofs = 3; repeated Option options = 4;
+      SourceContext source_context = 5; Syntax syntax = 6; string edition = 7; }
+    message Enum { string name = 1; repeated EnumValue enumvalue = 2; repeated Option options = 3;
+      SourceContext source_context = 4; Syntax syntax = 5; string edition = 6; }
+    ${enumOf('Syntax', 'SYNTAX_PROTO2 SYNTAX_PROTO3 SYNTAX_EDITIONS')}
+    ${fromLibrary('type', ['Field', 'EnumValue', 'Option'])}`,
   'google/protobuf/wrappers': () =>
     WRAPPED_TYPES.map((name) => message(`${name}Value`, `${name.toLowerCase()} value`)).join(''),
 
@@ -120,7 +129,7 @@ interface LibraryType {
   readonly extensions?: [number, number][];
 }
 
-/** The larger files come with protobufjs. Their own options do not matter here. */
+/** Declarations that come with protobufjs. Their own options do not matter here. */
 function fromLibrary(file: string, names?: readonly string[]): string {
   const root = loadPackage(`protobufjs/google/protobuf/${file}.json`) as LibraryType;
   const singular = file === 'descriptor' ? 'optional' : '';

@@ -7,8 +7,8 @@ import { isUtf8 } from 'node:buffer';
 import type { Long, Reader, Writer } from 'protobufjs';
 import { messageOf } from '../../base/errors.ts';
 import { loadPackage } from '../../base/load-package.ts';
-import { ValueError } from '../avro/value-error.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
+import { ValueError } from '../value-error.ts';
 import {
   type Extensions,
   type Field,

@@ -1,8 +1,8 @@
 /** Checks a value of a program or of JSON, and turns it into the fields of a message. */
 
 import { clipText } from '../../base/clip-text.ts';
-import { ValueError } from '../avro/value-error.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
+import { ValueError } from '../value-error.ts';
 import {
   type Enum,
   type Field,

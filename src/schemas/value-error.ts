@@ -1,5 +1,5 @@
-import { clipText } from '../../base/clip-text.ts';
-import { ExactNumber } from '../exact-json.ts';
+import { clipText } from '../base/clip-text.ts';
+import { ExactNumber } from './exact-json.ts';
 
 const MAX_PATH_STEPS = 20;
 
