@@ -50,6 +50,7 @@ await writeEntry('program', join(source, 'cli', 'main.js'), [withBroker]);
 await writeEntry('write-worker', join(source, 'base', 'write-worker.js'));
 await writeEntry('cleaning-worker', join(source, 'storage', 'cleaner', 'cleaning-worker.js'));
 await writeEntry('schema-worker', join(source, 'registry', 'checker', 'schema-worker.js'));
+await writeEntry('console-worker', join(source, 'console', 'api', 'schemas', 'console-worker.js'));
 writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
 const program = join(directory, 'program.js');
 writeFileSync(program, toAscii(readFileSync(program, 'utf8')));

@@ -85,6 +85,15 @@ function hostAclsOf(services: BrokerServices): HostAcls {
         );
       });
     },
+    proofHeaders: (address, ended) =>
+      new Promise((resolve, reject) => {
+        services.addressTickets
+          .withTicket(address, ({ issuer, secret }) => {
+            resolve({ 'sluice-address-ticket': `${issuer}:${secret.toString('hex')}` });
+            return ended;
+          })
+          .catch(reject);
+      }),
     applyTo: (user) => {
       if (services.accessControl.authorizer === undefined) return false;
       if (user !== undefined && superUsers.includes(`User:${user}`)) return false;

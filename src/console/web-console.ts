@@ -11,6 +11,9 @@ import { ApiServer } from './api/api-server.ts';
 import { ConsoleConnection } from './api/console-connection.ts';
 import { recordRoutes } from './api/records/routes.ts';
 import type { Route } from './api/route.ts';
+import { schemaRoutes } from './api/schemas/routes.ts';
+import { SchemaThreads } from './api/schemas/schema-threads.ts';
+import type { SchemaSources } from './api/schemas/user-schemas.ts';
 import { brokerRoutes } from './api/views/brokers.ts';
 import { clusterClientRoutes } from './api/views/clients.ts';
 import { configRoutes } from './api/views/configs.ts';
@@ -32,6 +35,8 @@ export interface WebConsoleOptions extends LoginOptions {
   readonly pagesDirectory: string;
   /** Throughput and lag of the last 24 hours. */
   readonly history?: History | undefined;
+  /** Default: the registry of the cluster, if it has one. */
+  readonly schemaSources?: SchemaSources | undefined;
   /** Routes that this console has instead of others with the same path. */
   readonly routes?: readonly Route[];
 }
@@ -44,6 +49,7 @@ export const ROUTES: readonly Route[] = [
   ...brokerRoutes,
   ...topicRoutes,
   ...recordRoutes,
+  ...schemaRoutes,
   ...groupRoutes,
   ...queueRoutes,
   ...configRoutes,
@@ -56,6 +62,7 @@ export const ROUTES: readonly Route[] = [
 
 export class WebConsole {
   readonly #logins: Logins<ConsoleConnection>;
+  readonly #threads: SchemaThreads;
   readonly #pages: Pages;
   readonly #basePath: string;
   readonly #routes: readonly HttpRoute[];
@@ -64,8 +71,13 @@ export class WebConsole {
     const { pagesDirectory, history, routes = [], basePath = '' } = options;
     const logins = new Logins(options, ConsoleConnection, dependencies);
     const all = [...routes, ...ROUTES, ...(history === undefined ? [] : historyRoutes(history))];
-    const api = new ApiServer({ ...options, routes: all, hasHistory: history !== undefined, logins }, dependencies);
+    const threads = new SchemaThreads(dependencies.clock);
+    const api = new ApiServer(
+      { ...options, routes: all, hasHistory: history !== undefined, logins, threads },
+      dependencies,
+    );
     this.#logins = logins;
+    this.#threads = threads;
     this.#pages = new Pages(pagesDirectory, basePath, dependencies.fileSystem);
     this.#basePath = basePath;
     const table: HttpRoute[] = [
@@ -82,8 +94,8 @@ export class WebConsole {
     return serveRoutes(this.#routes, exchange);
   }
 
-  close(): Promise<void> {
-    return this.#logins.close();
+  async close(): Promise<void> {
+    await Promise.all([this.#logins.close(), this.#threads.close()]);
   }
 
   async #finishLogin(exchange: Exchange): Promise<void> {

@@ -8,7 +8,7 @@ import { disk } from '../../src/base/disk.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';
 import { readBrokerConfig } from '../../src/config/load-broker-config.ts';
-import type { OidcLoginResponse, Session } from '../../src/console/api/api-types.ts';
+import type { OidcLoginResponse, Session, SubjectList } from '../../src/console/api/api-types.ts';
 import { findAccess } from '../../src/http/login/access.ts';
 import { consoleSettings } from '../../src/http/settings.ts';
 import { type Answer, type ConsoleClient, consoleAt, openConsole } from '../harness/console/console-client.ts';
@@ -28,6 +28,7 @@ describe('a console with OpenID Connect', () => {
     provider = await openIdentityProvider(authority);
     writeFileSync(authority.path('keys.json'), provider.keys);
     broker = await startTestBroker({
+      schemaRegistry: true,
       config: {
         listeners: 'SASL_PLAINTEXT://localhost:0',
         'sasl.enabled.mechanisms': 'OAUTHBEARER',
@@ -104,6 +105,16 @@ describe('a console with OpenID Connect', () => {
     assert.equal(await user(), 'alice');
     assert.deepEqual(await page.call('GET', '/api/topics'), []);
     assert.equal(await page.failure('DELETE', '/api/topics/secret'), 'TOPIC_AUTHORIZATION_FAILED');
+  });
+
+  it('asks the schema registry with the token of the user', async () => {
+    const schema = { type: 'AVRO', schema: '"string"' };
+    await logIn('admin');
+    await page.call('POST', '/api/subjects/secret-value/versions', schema);
+    assert.equal((await page.call<SubjectList>('GET', '/api/subjects')).matching, 1);
+    await logIn('alice');
+    assert.equal((await page.call<SubjectList>('GET', '/api/subjects')).matching, 0);
+    assert.equal(await page.failure('POST', '/api/subjects/secret-value/versions', schema), 'REGISTRY_ACCESS_DENIED');
   });
 
   it('returns to the view, but never to another site', async () => {

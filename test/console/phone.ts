@@ -16,6 +16,7 @@ const VIEWS: Readonly<Record<string, readonly string[]>> = {
   [`/topics/${LONG}/partitions`]: [],
   [`/topics/${LONG}/consumers`]: [],
   [`/topics/${LONG}/config`]: ['retention.ms'],
+  '/schemas': [],
   '/groups': [],
   [`/groups/${LONG}`]: ['Reset offsets', 'Delete group'],
   [`/groups/${LONG}/members`]: [],

@@ -7,6 +7,7 @@ import { it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import type { Session, TopicSummary } from '../../src/console/api/api-types.ts';
 import { startBroker } from '../../src/node/embedded.ts';
+import { consoleAt } from '../harness/console/console-client.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
@@ -39,6 +40,29 @@ it('serves the console of a cluster until a signal', async () => {
     ['orders'],
   );
   command.signal('SIGTERM');
+  assert.equal((await command.ended).code, 0);
+});
+
+it('decodes with the schema files and the registry of its options', async (context) => {
+  await using broker = await startBroker({ topics: ['orders'], schemaRegistry: true });
+  const directory = makeTemporaryDirectory('sluice-console');
+  context.after(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, 'shop.proto');
+  writeFileSync(file, 'syntax = "proto3"; import "id.proto"; message Other {} message Order { Id id = 1; }');
+  writeFileSync(join(directory, 'id.proto'), 'syntax = "proto3"; message Id { int32 number = 1; }');
+  const sluice = new SluiceCommand({ brokers: broker.bootstrapServers });
+  assert.match((await sluice.run(['console', '--schema-file', file])).stderr, /orders=order.avsc/);
+  const options = ['--schema-file', `orders=${file}#Order`, '--registry', broker.schemaRegistryUrl!];
+  const { command, url } = await begin(sluice, ...options);
+  try {
+    const page = consoleAt(url);
+    assert.equal((await page.call<Session>('GET', '/api/session')).registry, broker.schemaRegistryUrl);
+    await page.call('POST', '/api/topics/orders/records', { records: [{ key: null, value: { base64: 'CgIIBw==' } }] });
+    const { text } = await page.send('GET', '/api/topics/orders/export?decode=1');
+    assert.deepEqual(JSON.parse(text).value, { id: { number: 7 } });
+  } finally {
+    command.signal('SIGTERM');
+  }
   assert.equal((await command.ended).code, 0);
 });
 

@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { after, before, describe, it } from 'node:test';
 import { Client } from '../../src/client/public/client.ts';
+import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
 import type { Acl } from '../../src/console/api/api-types.ts';
 import { EquivalentCommands } from '../../src/console/api/equivalent-commands.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
+import { EXACT_ORDER, orderSchema, SMALL_ORDER } from '../harness/console/schema-examples.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 
 /** Prints the input and the arguments that bash passes to each command. */
@@ -125,4 +127,35 @@ describe('equivalent commands', () => {
     await run(commands.cancelReassignments());
     assert.match(commands.saveUser({ name: 'bob' }), /^sluice users create bob --password-file - /);
   });
+});
+
+it('has equivalent commands for schemas and filters', async () => {
+  await using broker = await startBroker({ topics: { orders: 1 }, schemaRegistry: true });
+  const commands = new EquivalentCommands(broker.bootstrapServers, broker.schemaRegistryUrl);
+  const references = [{ name: 'shop.Order', subject: 'order', version: 1 }];
+  const valueSchema = { subject: 'orders-value', version: 1 };
+  const records = [EXACT_ORDER, SMALL_ORDER].map((order) => ({ key: null, value: `[${order}]`, valueSchema }));
+  const outputs: string[] = [];
+  for (const { args, input } of parsed([
+    commands.registerSchema('order', { type: 'AVRO', schema: orderSchema() }),
+    commands.registerSchema('orders-value', {
+      type: 'AVRO',
+      schema: '{"type":"array","items":"shop.Order"}',
+      references,
+    }),
+    commands.sendRecords('orders', records),
+    commands.changeSubject('order', 'compatibility', 'FULL'),
+    commands.changeSubject('order', 'mode', 'READONLY'),
+    commands.deleteSchema('orders-value', 1, {}),
+    commands.filterRecords('orders', { filter: 'value[0].orderId > 5000', partition: '0' }),
+  ])) {
+    outputs.push(String(await new SluiceCommand().output(args, { input })));
+  }
+  assert.equal(outputs.at(-1)?.trim(), `[${EXACT_ORDER}]`);
+  const registry = new RegistryClient({ url: broker.schemaRegistryUrl! });
+  assert.deepEqual(await registry.subjects(), ['order']);
+  assert.deepEqual(
+    [(await registry.config('order'))?.compatibilityLevel, await registry.mode('order')],
+    ['FULL', 'READONLY'],
+  );
 });

@@ -12,6 +12,8 @@ import { PartitionReader } from '../../src/client/consumer/reader.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
 import type { BrowsedRecord, RecordsEvent } from '../../src/console/api/api-types.ts';
 import { recordRoutes } from '../../src/console/api/records/routes.ts';
+import { SchemaThreads } from '../../src/console/api/schemas/schema-threads.ts';
+import { UserSchemas } from '../../src/console/api/schemas/user-schemas.ts';
 import { SnapshotReader } from '../../src/console/api/snapshot/snapshot-reader.ts';
 import { Snapshots } from '../../src/console/api/snapshot/snapshots.ts';
 import type { Download } from '../../src/http/responses.ts';
@@ -61,6 +63,10 @@ describe('the records of the console', () => {
       signal: abort.signal,
       clock: systemClock,
       logger: silentLogger,
+      schemas: new UserSchemas(
+        { cluster, target: { options: { bootstrapServers: broker.bootstrapServers } }, guard: undefined },
+        { sources: {}, threads: new SchemaThreads(systemClock), hasLoggedIn: false },
+      ),
       snapshots: new Snapshots(new SnapshotReader(cluster, admin), systemClock),
     });
     return { response, abort };

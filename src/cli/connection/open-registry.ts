@@ -3,7 +3,7 @@ import { SluiceError } from '../../base/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { noRegistry, ownRegistry } from '../../client/schemas/own-registry.ts';
 import { RegistryClient } from '../../client/schemas/registry-client.ts';
-import type { RegistryAuth } from '../../client/schemas/registry-options.ts';
+import type { RegistryAuth, RegistryOptions } from '../../client/schemas/registry-options.ts';
 import { readTextFile } from '../input/input-file.ts';
 import { duration } from '../input/times.ts';
 import type { RegistryFlags } from './connection-options.ts';
@@ -40,7 +40,7 @@ async function findRegistry(cluster: Cluster, options: RegistryFlags): Promise<R
 }
 
 /** As with the brokers, --profile comes before the variable. */
-function namedUrl({ registry, profile }: RegistryFlags): string | undefined {
+export function namedUrl({ registry, profile }: RegistryFlags): string | undefined {
   return registry ?? ((profile === undefined && process.env['SLUICE_REGISTRY']) || undefined);
 }
 
@@ -48,21 +48,25 @@ function timeoutOf({ timeout }: RegistryFlags): number {
   return timeout === undefined ? DEFAULT_TIMEOUT_MS : Math.max(1, duration('--timeout', timeout));
 }
 
-/** Takes the login and the files for TLS from the variables that begin with `prefix`. */
 export async function otherRegistry(
   url: string,
   prefix: 'SLUICE_REGISTRY' | 'SLUICE_SOURCE_REGISTRY',
   options: RegistryFlags,
   signal?: AbortSignal,
 ): Promise<RegistryClient> {
+  const login = await registryLogin(prefix);
+  return new RegistryClient({ url, ...login, operationTimeoutMs: timeoutOf(options) }, { signal, failsFast: true });
+}
+
+/** Takes the login and the files for TLS from the variables that begin with `prefix`. */
+export async function registryLogin(prefix: string): Promise<Pick<RegistryOptions, 'auth' | 'tls'>> {
   const tls: Record<string, string> = {};
   for (const name of ['ca', 'cert', 'key']) {
     const variable = `${prefix}_${name.toUpperCase()}`;
     const path = process.env[variable];
     if (path) tls[name] = await readTextFile(variable, path);
   }
-  const operationTimeoutMs = timeoutOf(options);
-  return new RegistryClient({ url, auth: authOf(prefix), tls, operationTimeoutMs }, { signal, failsFast: true });
+  return { auth: authOf(prefix), tls };
 }
 
 function authOf(prefix: string): RegistryAuth | undefined {

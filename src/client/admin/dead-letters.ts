@@ -74,17 +74,27 @@ export async function countDeadLetters(cluster: Cluster, group: string, topic: s
   return results.reduce((sum, { start, end, progress }) => sum + progress.countOthers(start, end), 0);
 }
 
+/** Gets the whole record of each letter that is read, also of those beyond the limit. */
+type LetterListener = (letter: ListedDeadLetter, record: RecordView) => void;
+
 export function listDeadLetters(
   cluster: Cluster,
   group: string,
   settings: ListDeadLettersSettings = {},
+  onLetter?: LetterListener,
 ): Promise<DeadLetterList> {
   const { limit = DEFAULT_LIMIT, all = false, signal } = settings;
   const list = async (): Promise<DeadLetterList> => {
     const topic = settings.topic ?? (await deadLetterTopicOf(cluster, group, signal));
     const extents = await extentsOf(cluster, group, topic);
     const { results, unavailable } = await fromLeaders(cluster, extents.results, async (own, stop) => {
-      const search = { group, limit, all, signal: signal === undefined ? stop : AbortSignal.any([signal, stop]) };
+      const search = {
+        group,
+        limit,
+        all,
+        onLetter,
+        signal: signal === undefined ? stop : AbortSignal.any([signal, stop]),
+      };
       const found = [];
       for (const extent of own) found.push({ ...extent, ...(await readNewest(cluster, extent, search)) });
       return found;
@@ -134,11 +144,12 @@ interface Search {
   readonly group: string;
   readonly limit: number;
   readonly all: boolean;
+  readonly onLetter: LetterListener | undefined;
   readonly signal: AbortSignal;
 }
 
 /** Reads pages of growing size from the end of the partition. */
-async function readNewest(cluster: Cluster, extent: Extent, { group, limit, all, signal }: Search) {
+async function readNewest(cluster: Cluster, extent: Extent, { group, limit, all, onLetter, signal }: Search) {
   const { topic, partition, start, end, progress } = extent;
   const first = all ? start : Math.max(start, progress.nextOffset);
   const letters: ListedDeadLetter[] = [];
@@ -156,7 +167,10 @@ async function readNewest(cluster: Cluster, extent: Extent, { group, limit, all,
     });
     const page: ListedDeadLetter[] = [];
     for await (const record of reader) {
-      if (all || !progress.has(record.offset)) page.push(...listed(record, group, extent));
+      const [letter] = all || !progress.has(record.offset) ? listed(record, group, extent) : [];
+      if (letter === undefined) continue;
+      page.push(letter);
+      onLetter?.(letter, record);
     }
     letters.push(...page.reverse());
     before = offset;

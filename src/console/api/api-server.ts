@@ -1,5 +1,6 @@
 /** Serves the API of the console: checks requests, finds the user's connection, calls the route and sends the response. */
 import { messageOf } from '../../base/errors.ts';
+import { registryAddresses } from '../../client/schemas/registry-options.ts';
 import { checkOrigin } from '../../http/guards.ts';
 import type { Exchange } from '../../http/listener.ts';
 import type { Logins } from '../../http/login/logins.ts';
@@ -12,12 +13,16 @@ import { readJson } from '../../http/validation.ts';
 import type { ErrorResponse, OidcLoginResponse, Session } from './api-types.ts';
 import type { ConsoleConnection } from './console-connection.ts';
 import type { Route } from './route.ts';
+import type { SchemaThreads } from './schemas/schema-threads.ts';
+import type { SchemaSources } from './schemas/user-schemas.ts';
 
 export interface ApiServerOptions extends ConsoleSettings {
   /** Version of the package. */
   readonly version: string;
   readonly routes: readonly Route[];
   readonly hasHistory: boolean;
+  readonly schemaSources?: SchemaSources | undefined;
+  readonly threads: SchemaThreads;
   readonly logins: Logins<ConsoleConnection>;
 }
 
@@ -89,6 +94,7 @@ export class ApiServer {
     const { bootstrapServers } = access.options;
     const bootstrap = typeof bootstrapServers === 'string' ? bootstrapServers : bootstrapServers.join(',');
     const connection = session?.connection;
+    const registry = this.#options.schemaSources?.registry;
     const features = await connection?.guarded(() => connection.features());
     // Prefetch the lists that the page requests next. If that fails, the next request reports it.
     connection?.snapshots.read().catch(() => undefined);
@@ -97,6 +103,12 @@ export class ApiServer {
       user: session?.user ?? null,
       mechanisms: access.mechanisms,
       cluster: { id: connection?.cluster.clusterId ?? null, bootstrap },
+      registry:
+        connection &&
+        registry &&
+        registryAddresses(registry)
+          .map(({ url }) => url)
+          .join(),
       version,
       isReadOnly: this.#options.isReadOnly === true,
       hasOidc: access.tokens !== undefined,
@@ -115,15 +127,29 @@ export class ApiServer {
       const remedy = 'Use the command line, or a console without sluice.console.read.only.';
       throw new RequestError(403, 'READ_ONLY', 'This console makes no changes.', remedy);
     }
-    const connection = (await this.#options.logins.sessionOf(exchange, { isChange }))?.connection;
-    if (connection === undefined)
-      throw new RequestError(401, 'LOGIN_REQUIRED', 'The session has ended.', 'Log in again.');
+    const { logins, schemaSources: sources = {}, threads } = this.#options;
+    const session = await logins.sessionOf(exchange, { isChange });
+    if (session === undefined) throw new RequestError(401, 'LOGIN_REQUIRED', 'The session has ended.', 'Log in again.');
+    const { connection, user } = session;
     const { cluster, admin, snapshots } = connection;
+    const schemas = connection.schemas({ sources, threads, hasLoggedIn: user !== null });
     exchange.keepConnection();
     const closed = new AbortController();
     response.once('close', () => closed.abort());
     const body = isChange && route.body !== 'stream' ? await readJson(stream, clock) : undefined;
-    const request = { params, query, body, stream, cluster, admin, snapshots, clock, logger, signal: closed.signal };
+    const request = {
+      params,
+      query,
+      body,
+      stream,
+      cluster,
+      admin,
+      snapshots,
+      schemas,
+      clock,
+      logger,
+      signal: closed.signal,
+    };
     return connection
       .guarded(() => route.handle(request))
       .finally(() => {

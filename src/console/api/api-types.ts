@@ -46,6 +46,8 @@ export interface Session {
     /** `host:port,...`, for the option --brokers of commands. */
     readonly bootstrap: string;
   };
+  /** The URL of the schema registry, if it is not the cluster's own. Missing before the login. */
+  readonly registry?: string;
   /** Version of the console. */
   readonly version: string;
   /** Whether the console refuses all changes, with 403 and the code `READ_ONLY`. */
@@ -276,6 +278,8 @@ export interface RecordsQuery {
   readonly key?: string;
   readonly value?: string;
   readonly header?: string;
+  /** An expression on fields, such as `value.orderId == 4711`. */
+  readonly filter?: string;
   /** `contains` (default), or `exact`: the key equals the text. */
   readonly keyMatch?: string;
   /** `match` (default), or `ignore`: upper and lower case are the same in all three texts. */
@@ -320,7 +324,7 @@ export interface BrowsedRecord {
 export type TransactionOutcome = 'committed' | 'aborted' | 'pending';
 
 // GET /api/topics/NAME/record?partition=P&offset=N&part=record|key|value responds with a file: the record as a JSON line, or the bytes
-// of its key or value.
+// of its key or value. With `decode=1`, a key or value that has a schema is JSON.
 
 /** A key or value. */
 export interface RecordData {
@@ -331,10 +335,37 @@ export interface RecordData {
   readonly bytes: number;
   /** Whether `text` has only the beginning. */
   readonly isTruncated: boolean;
+  /** Only if it has a schema, or belongs to an internal topic. The fields above still describe the bytes. */
+  readonly decoded?: DecodedData;
+}
+
+export interface DecodedData {
+  /** JSON as text, because parsing would round its numbers. Null if the bytes cannot be decoded. */
+  readonly json: string | null;
+  /** Whether `json` has only the beginning. */
+  readonly isTruncated: boolean;
+  /** Why the bytes cannot be decoded. */
+  readonly reason: string | null;
+  /** `INTERNAL` for Kafka's own records. Null if the bytes cannot be decoded. */
+  readonly type: SchemaType | 'INTERNAL' | null;
+  readonly id: number | null;
+  readonly subject: string | null;
+  readonly version: number | null;
+  /** The message type of Protobuf. */
+  readonly message: string | null;
 }
 
 /** Text, or bytes as base64. */
 export type DataInput = string | { readonly base64: string } | null;
+
+/** The schema that encodes a text of JSON. Without a subject, it is the schema file of the console. */
+export interface SchemaChoice {
+  readonly subject?: string;
+  /** Default: the latest. */
+  readonly version?: number;
+  /** The message type of Protobuf. Default: the first. */
+  readonly message?: string;
+}
 
 export interface NewRecord {
   /** Default: chosen by the key. */
@@ -342,6 +373,8 @@ export interface NewRecord {
   readonly key: DataInput;
   /** Null deletes the key from a compacted topic. */
   readonly value: DataInput;
+  readonly keySchema?: SchemaChoice;
+  readonly valueSchema?: SchemaChoice;
   readonly headers?: readonly { readonly key: string; readonly value: DataInput }[];
 }
 
@@ -361,7 +394,127 @@ export interface ImportResult {
   readonly bytes: number;
 }
 
-// GET /api/topics/NAME/export?format=jsonl|csv has the other parameters of RecordsQuery and responds with a file.
+// GET /api/topics/NAME/export?format=jsonl|csv has the other parameters of RecordsQuery and responds with a file. With
+// `decode=1`, keys and values that have a schema are JSON.
+
+// Schemas
+
+/** `GET /api/subjects?filter=TEXT&page=N&deleted=1`: one page of the subjects, sorted by name. The first page is 0. */
+export interface SubjectList {
+  /** False if the console knows no registry. The routes of subjects then respond with 404 and the code `NO_REGISTRY`. */
+  readonly hasRegistry: boolean;
+  readonly subjects: readonly SubjectSummary[];
+  /** The subjects that match the filter, on all pages. */
+  readonly matching: number;
+  readonly pageSize: number;
+}
+
+export interface SubjectSummary {
+  readonly name: string;
+  readonly isDeleted: boolean;
+  /** Null if the subject is deleted, or if the user may not read it. */
+  readonly latest: { readonly version: number; readonly id: number; readonly type: SchemaType } | null;
+}
+
+// GET /api/subject-names?filter=TEXT responds with the first names that contain the text.
+
+export type SchemaType = 'AVRO' | 'PROTOBUF' | 'JSON';
+
+/** `GET /api/subjects/NAME` */
+export interface SubjectDetails {
+  readonly name: string;
+  /** In ascending order. */
+  readonly versions: readonly number[];
+  /** Soft-deleted versions, whose records can still be read. */
+  readonly deletedVersions: readonly number[];
+  /** Null if the registry does not tell this user. */
+  readonly compatibility: SubjectSetting | null;
+  readonly mode: SubjectSetting | null;
+}
+
+export interface SubjectSetting {
+  readonly value: string;
+  /** Whether it is the default of the registry. */
+  readonly isInherited: boolean;
+}
+
+/** `PATCH /api/subjects/NAME`. `DEFAULT` removes the subject's own setting. */
+export interface ChangeSubjectRequest {
+  readonly compatibility?: string;
+  readonly mode?: string;
+}
+
+/** The body of `DELETE /api/subjects/NAME` and `DELETE /api/subjects/NAME/versions/VERSION`. */
+export interface DeleteSchemaRequest {
+  /** Only after a soft deletion. */
+  readonly permanent?: boolean;
+}
+
+export interface SubjectVersion {
+  readonly subject: string;
+  readonly version: number;
+}
+
+export interface SchemaReference extends SubjectVersion {
+  /** The type's name in Avro, the import in Protobuf, the `$ref` in JSON Schema. */
+  readonly name: string;
+}
+
+/** `POST /api/subjects/NAME/check` responds with a `SchemaCheck`, and `POST /api/subjects/NAME/versions` with a `RegisteredVersion`. */
+export interface NewSchema {
+  readonly type: SchemaType;
+  readonly schema: string;
+  readonly references?: readonly SchemaReference[];
+}
+
+export interface SchemaCheck {
+  readonly isCompatible: boolean;
+  readonly reasons: readonly string[];
+}
+
+export interface RegisteredVersion {
+  readonly id: number;
+  readonly version: number;
+}
+
+/** `GET /api/subjects/NAME/versions/VERSION`; the version can be `latest`. */
+export interface SchemaVersion extends SubjectVersion, Required<NewSchema> {
+  readonly id: number;
+  /** The first versions that refer to this one. */
+  readonly referencedBy: readonly SubjectVersion[];
+}
+
+/** `GET /api/subjects/NAME/differences?from=VERSION&to=VERSION` responds with a list. */
+export interface ChangedLine {
+  readonly change: 'same' | 'added' | 'removed';
+  readonly text: string;
+}
+
+/** `GET /api/topics/NAME/example?part=key|value` with the fields of a `SchemaChoice` as further parameters. */
+export interface SchemaExample {
+  /** Null for a schema file. */
+  readonly version: number | null;
+  /** The message types of Protobuf. */
+  readonly messages: readonly string[];
+  /** A value to start from. */
+  readonly json: string;
+}
+
+/** `GET /api/topics/NAME/schemas` */
+export interface TopicSchemas {
+  readonly hasRegistry: boolean;
+  readonly key: PartSchemas;
+  readonly value: PartSchemas;
+}
+
+export interface PartSchemas {
+  /** The subjects that are named after the topic. */
+  readonly subjects: readonly SubjectSummary[];
+  /** The name of the schema file that the console was started with. */
+  readonly file: string | null;
+  /** What brokers check. Null if the user may not describe the configs of the topic. */
+  readonly validation: 'none' | 'id' | 'payload' | null;
+}
 
 // Groups
 
@@ -808,6 +961,8 @@ export interface DeadLetters {
     readonly key: string | null;
     readonly value: string | null;
     readonly valueBytes: number;
+    readonly decodedKey?: DecodedData;
+    readonly decodedValue?: DecodedData;
     readonly isHandled: boolean;
   }[];
   readonly hasMore: boolean;

@@ -5,6 +5,7 @@ import { describeClientQuotas } from '../../protocol/apis/describe-client-quotas
 import { describeUserScramCredentials } from '../../protocol/apis/describe-user-scram-credentials.ts';
 import { listTransactions } from '../../protocol/apis/list-transactions.ts';
 import type { Session } from './api-types.ts';
+import { UserSchemas, type UserSchemasOptions } from './schemas/user-schemas.ts';
 import { SnapshotReader } from './snapshot/snapshot-reader.ts';
 import { Snapshots } from './snapshot/snapshots.ts';
 
@@ -16,6 +17,13 @@ export class ConsoleConnection extends UserConnection {
     this.cluster.dependencies.clock,
   );
   #features: Features | undefined;
+  #schemas: UserSchemas | undefined;
+
+  /** The options are the same for each call. */
+  schemas(options: UserSchemasOptions): UserSchemas {
+    this.#schemas ??= new UserSchemas(this, options);
+    return this.#schemas;
+  }
 
   /** Which optional features the cluster has. Rejects if it does not respond. */
   async features(): Promise<Features> {

@@ -10,23 +10,30 @@ import type {
   ConfigResourceType,
   CreateTopicRequest,
   DeleteQuotaRequest,
+  DeleteSchemaRequest,
   DeleteUserRequest,
   NewRecord,
+  NewSchema,
   Quota,
   QuotaEntity,
   ReassignRequest,
+  RecordsQuery,
   RedriveRequest,
   ResetOffsetsRequest,
+  SchemaChoice,
   SkipRecordRequest,
+  TopicSchemas,
 } from './api-types.ts';
 
 type Option = string | readonly [name: string, value: string | number];
 
 export class EquivalentCommands {
   readonly #brokers: string;
+  readonly #registry: readonly Option[];
 
-  /** `brokers` is `cluster.bootstrap` of the session. */
-  constructor(brokers: string) {
+  /** The session has both: `cluster.bootstrap` and `registry`. */
+  constructor(brokers: string, registry?: string) {
+    this.#registry = optionIfSet('--registry', registry);
     this.#brokers = brokers;
   }
 
@@ -55,14 +62,55 @@ export class EquivalentCommands {
     return this.#command(`config alter ${type}`, name, [...assignments('--set', set), ...resets]);
   }
 
-  /** Each record is a line of the input. */
-  sendRecords(topic: string, records: readonly NewRecord[]): string {
+  /** Each record is a line of the input. All have the schemas of the first. */
+  sendRecords(topic: string, records: readonly NewRecord[], schemas?: TopicSchemas): string {
     const lines = records.map(({ partition, key, value, headers = [] }) =>
       JSON.stringify({ ...(partition === undefined ? {} : { partition }), key, value, headers }),
     );
     const keepsPartitions = records.some(({ partition }) => partition !== undefined);
     const options: Option[] = [['--format', 'json'], ...(keepsPartitions ? ['--keep-partitions'] : [])];
+    const encoding = [
+      ...schemaOptions('--key-', records[0]?.keySchema, schemas?.key.file),
+      ...schemaOptions('--', records[0]?.valueSchema, schemas?.value.file),
+    ];
+    if (encoding.length > 0) options.push(...encoding, ...this.#registry);
     return `${input(lines)} | ${this.#command('produce', topic, options)}`;
+  }
+
+  /** The filter on fields, with the partitions. It reads from the oldest record, or follows the end. */
+  filterRecords(topic: string, { filter, partition, live }: RecordsQuery, schemas?: TopicSchemas): string {
+    return this.#command('consume', topic, [
+      ...optionIfSet('--filter', filter),
+      '--decode',
+      ...optionIfSet('--partition', partition),
+      ...(live === '1' ? [] : ['--from-beginning', '--exit']),
+      ...optionIfSet('--key-schema-file', schemas?.key.file ?? undefined),
+      ...optionIfSet('--schema-file', schemas?.value.file ?? undefined),
+      ...this.#registry,
+    ]);
+  }
+
+  registerSchema(subject: string, { type, schema, references = [] }: NewSchema): string {
+    const options = references.map((each): Option => ['--reference', `${each.name}=${each.subject}:${each.version}`]);
+    const command = this.#command(
+      'schemas register',
+      [subject, '-'],
+      [['--type', type], ...options, ...this.#registry],
+    );
+    return `${input([schema])} | ${command}`;
+  }
+
+  changeSubject(subject: string, setting: 'compatibility' | 'mode', value: string): string {
+    const [verb, option] = setting === 'mode' ? ['mode', '--set'] : ['config', '--compatibility'];
+    return this.#command(`schemas ${verb}`, subject, [
+      value === 'DEFAULT' ? '--reset' : [option, value],
+      ...this.#registry,
+    ]);
+  }
+
+  deleteSchema(subject: string, version: number | undefined, { permanent }: DeleteSchemaRequest): string {
+    const names = version === undefined ? [subject] : [subject, String(version)];
+    return this.#command('schemas delete', names, [...(permanent ? ['--permanent'] : []), ...this.#registry]);
   }
 
   /** Both the console and the command refuse to shift a partition that has no committed offset. */
@@ -156,7 +204,7 @@ export class EquivalentCommands {
     const texts = all.flatMap((option) => (typeof option === 'string' ? [option] : [option[0], quote(`${option[1]}`)]));
     const list = [names].flat();
     // After `--`, a name that begins with a dash is not taken for an option.
-    if (list.some((name) => name.startsWith('-')))
+    if (list.some((name) => name.startsWith('-') && name !== '-'))
       return ['sluice', verb, ...texts, '--', ...list.map(quote)].join(' ');
     return ['sluice', verb, ...list.map(quote), ...texts].join(' ');
   }
@@ -164,6 +212,15 @@ export class EquivalentCommands {
 
 function optionIfSet(name: string, value: string | number | undefined): Option[] {
   return value === undefined ? [] : [[name, value]];
+}
+
+function schemaOptions(prefix: string, choice: SchemaChoice | undefined, file: string | null | undefined): Option[] {
+  if (choice === undefined) return [];
+  const { subject, version = 'latest', message } = choice;
+  return [
+    subject === undefined ? [`${prefix}schema-file`, file ?? 'FILE'] : [`${prefix}schema`, `${subject}:${version}`],
+    ...optionIfSet(`${prefix}message`, message),
+  ];
 }
 
 function assignments(name: string, values: Readonly<Record<string, string>>): Option[] {

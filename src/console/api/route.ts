@@ -11,6 +11,7 @@ import type { Logger } from '../../base/logger.ts';
 import type { Admin } from '../../client/admin/admin.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { Params, RoutePattern } from '../../http/router.ts';
+import type { UserSchemas } from './schemas/user-schemas.ts';
 import type { Snapshots } from './snapshot/snapshots.ts';
 
 export interface ApiRequest {
@@ -25,6 +26,8 @@ export interface ApiRequest {
   readonly admin: Admin;
   /** What the console knows about the cluster, for lists. It is a few seconds old. */
   readonly snapshots: Snapshots;
+  /** The registry, asked as the same user, and the schema files. */
+  readonly schemas: UserSchemas;
   /** Fires when the browser closes the request. */
   readonly signal: AbortSignal;
   readonly clock: Clock;

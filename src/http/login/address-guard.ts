@@ -17,6 +17,8 @@ export type HostAcls =
       readonly kind: 'broker';
       /** False if the broker at the other end does not confirm the address. */
       prove(channel: Channel, address: string): Promise<boolean>;
+      /** Headers that prove the address in one request to the schema registry, which must be over when `ended` resolves. */
+      proofHeaders?(address: string, ended: Promise<void>): Promise<Record<string, string>>;
       applyTo(user: string | undefined): boolean;
     }
   | {
@@ -69,6 +71,12 @@ export class AddressGuard {
     }
     this.#unproven.add(channel);
     channel.onClose(() => this.#unproven.delete(channel));
+  }
+
+  /** For a request to the cluster's schema registry. */
+  async proofHeaders(ended: Promise<void>): Promise<Record<string, string>> {
+    if (this.#acls.kind !== 'broker') return {};
+    return (await this.#acls.proofHeaders?.(this.#address ?? this.#peer, ended)) ?? {};
   }
 
   /** Call it before each request of the browser, because ACLs change. Rejects with a RequestError. */

@@ -18,10 +18,14 @@ export type ConnectionClass<Connection> = new (
 export class UserConnection {
   readonly cluster: Cluster;
   readonly admin: Admin;
+  /** The listener, with the credentials of the user. */
+  readonly target: Target;
   readonly #connect: (guard?: AddressGuard) => Cluster;
-  readonly #guard: AddressGuard | undefined;
+  readonly guard: AddressGuard | undefined;
 
-  constructor({ options, currentTls }: Target, dependencies: ClientDependencies, guard?: AddressGuard) {
+  constructor(target: Target, dependencies: ClientDependencies, guard?: AddressGuard) {
+    const { options, currentTls } = target;
+    this.target = target;
     this.#connect = (admitting) => {
       const connect: ClientDependencies['connect'] = async (given) => {
         const channel = await dependencies.connect(currentTls === undefined ? given : { ...given, tls: currentTls() });
@@ -35,18 +39,18 @@ export class UserConnection {
       cluster.skipsSlowBrokers = true;
       return cluster;
     };
-    this.#guard = guard;
+    this.guard = guard;
     this.cluster = this.#connect(guard);
     this.admin = new Admin(this.cluster);
   }
 
   /** Runs the work of one request of the browser. Rejects with a RequestError if ACLs for hosts cannot be judged. */
   async guarded<T>(work: () => Promise<T>): Promise<T> {
-    await this.#guard?.check(this.admin);
+    await this.guard?.check(this.admin);
     try {
       return await work();
     } catch (error) {
-      throw this.#guard?.refusal ?? error;
+      throw this.guard?.refusal ?? error;
     }
   }
 

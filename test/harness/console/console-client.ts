@@ -31,10 +31,15 @@ export interface ConsoleClient extends AsyncDisposable {
   cookie: string;
 }
 
+type ConsoleOptions = Partial<WebConsoleOptions> & {
+  readonly clock?: Clock;
+  readonly trustedProxies?: readonly string[];
+};
+
 export async function openConsole(
   options: ClusterOptions,
   pagesDirectory = '/nowhere',
-  { clock = systemClock, ...more }: Partial<WebConsoleOptions> & { readonly clock?: Clock } = {},
+  { clock = systemClock, trustedProxies, ...more }: ConsoleOptions = {},
 ): Promise<ConsoleClient> {
   const dependencies = { ...systemDependencies, clock, logger: silentLogger, fileSystem: disk };
   const console = new WebConsole(
@@ -49,7 +54,7 @@ export async function openConsole(
     close: () => console.close(),
   };
   const listener = await openHttpListener(
-    { host: 'localhost', port: 0 },
+    { host: 'localhost', port: 0, trustedProxies },
     { clock: systemClock, logger: silentLogger, status: new BrokerStatus(), routes: [route] },
   );
   return Object.assign(consoleAt(listener.url), { [Symbol.asyncDispose]: () => listener.close() });

@@ -1,6 +1,6 @@
 /** `sluice console` */
 import type { Command } from 'commander';
-import { addClientOptions } from '../../connection/connection-options.ts';
+import { addClientOptions, registryOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import type { ConsoleOptions } from './run-console.ts';
 
@@ -33,6 +33,15 @@ export function addConsoleCommand(program: Command): void {
       'let ACLs for hosts see the address of this console for users on other machines',
       false,
     )
+    .addOption(registryOption())
+    .option('--registry-login', "send each user's password or token to that registry", false)
+    .option(
+      '--schema-file <topic=file>',
+      'schema of the values of a topic; FILE#MESSAGE chooses a message of Protobuf (repeatable)',
+      collect,
+      [],
+    )
+    .option('--key-schema-file <topic=file>', 'the same for keys (repeatable)', collect, [])
     .addHelpText('after', HELP)
     .action(async (options: ConsoleOptions) => {
       const { runConsole } = await import('./run-console.ts');

@@ -25,8 +25,9 @@ import { printJsonLine, printLine } from '../../output/output.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import { type ConsoleConfigOptions, loadConsoleConfig } from './console-config.ts';
 import { createConsole } from './create-console.ts';
+import { readSchemaSources, type SchemaSourceOptions } from './schema-sources.ts';
 
-export interface ConsoleOptions extends ClientOptions, ConsoleConfigOptions {
+export interface ConsoleOptions extends ClientOptions, ConsoleConfigOptions, SchemaSourceOptions {
   readonly host: string;
   readonly port: string;
   /** Requires a login even if the connection options name a user. */
@@ -39,6 +40,7 @@ export async function runConsole(options: ConsoleOptions): Promise<void> {
   const logger = createLogger('warn');
   const config = loadConsoleConfig(options);
   await checkHttpStores(config, disk);
+  const schemaSources = await readSchemaSources(options);
   const { access, clusterId } = await inspectCluster(options, config);
   const own = clusterOptionsOf(options, 'sluice-console');
   // It connects at its first request.
@@ -55,7 +57,11 @@ export async function runConsole(options: ConsoleOptions): Promise<void> {
         });
   keepPackage(logger);
   const settings = consoleSettings(config, disk);
-  const console = createConsole(() => Promise.resolve({ ...access, hostAcls }), { logger }, { ...settings, history });
+  const console = createConsole(
+    () => Promise.resolve({ ...access, hostAcls }),
+    { logger },
+    { ...settings, history, schemaSources },
+  );
   const handle = console.handle.bind(console);
   const remedy = 'Choose another port with --port.';
   const server = await openHttpServer({ host: options.host, port, ...httpSettings(config, disk), remedy }, handle, {

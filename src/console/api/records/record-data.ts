@@ -1,7 +1,10 @@
 /** Recognizes keys and values as JSON, text or binary, for people who look at them. */
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
-import type { BrowsedRecord, RecordData, TransactionOutcome } from '../api-types.ts';
+import { decodedJsonLine, jsonLine } from '../../../client/record-text/json-line.ts';
+import type { DecodedPart } from '../../../client/schemas/record-decoder.ts';
+import type { BrowsedRecord, DecodedData, RecordData, TransactionOutcome } from '../api-types.ts';
+import type { Decoded } from '../schemas/topic-decoder.ts';
 
 /** Longer values are called JSON if they begin and end like it. Parsing them would take too long. */
 const MAX_PARSED_BYTES = 64 * 1024;
@@ -18,6 +21,7 @@ export function browsedRecord(
   record: ConsumedRecord,
   transaction: TransactionOutcome | null,
   maxBytes: number,
+  decoded: Decoded = {},
 ): BrowsedRecord {
   const { partition, offset, timestamp, key, value, headers } = record;
   let bytes = (key?.length ?? 0) + (value?.length ?? 0);
@@ -26,12 +30,37 @@ export function browsedRecord(
     partition,
     offset: String(offset),
     timestamp,
-    key: recordData(key, maxBytes),
-    value: recordData(value, maxBytes),
+    key: withDecoded(recordData(key, maxBytes), decoded.key),
+    value: withDecoded(recordData(value, maxBytes), decoded.value),
     headers: headers.map((header) => ({ key: header.key, value: recordData(header.value, maxBytes) })),
     bytes,
     transaction,
   };
+}
+
+function withDecoded(data: RecordData | null, decoded: DecodedData | undefined): RecordData | null {
+  return data === null || decoded === undefined ? data : { ...data, decoded };
+}
+
+/** The record with JSON in the place of each key and value that is decoded. */
+export function decodedRecord(record: ConsumedRecord, { key, value }: Decoded = {}): ConsumedRecord {
+  const bytesOf = (data: DecodedData | undefined) =>
+    typeof data?.json === 'string' ? Buffer.from(data.json) : undefined;
+  return { ...record, key: bytesOf(key) ?? record.key, value: bytesOf(value) ?? record.value };
+}
+
+/** A line of `sluice consume --json`, with `--decode` if something is decoded. */
+export function recordLine(record: ConsumedRecord, { key, value }: Decoded = {}): Uint8Array {
+  if (key === undefined && value === undefined) return jsonLine(record);
+  return decodedJsonLine(record, { key: partOf(key, record.key), value: partOf(value, record.value) });
+}
+
+function partOf(data: DecodedData | undefined, bytes: Buffer | null): DecodedPart | undefined {
+  if (data === undefined || bytes === null) return undefined;
+  const { json, type, reason, message } = data;
+  const id = data.id ?? undefined;
+  if (json === null) return { kind: 'failed', reason: reason ?? '', bytes, id };
+  return { kind: 'decoded', json, type: type!, name: message ?? undefined, id };
 }
 
 export function recordData(data: Buffer | null, maxBytes: number): RecordData | null {

@@ -20,6 +20,11 @@ export interface FilterOptions {
   readonly ignoresCase?: boolean;
 }
 
+/** What a search demands of keys and values. */
+export type FieldTexts = Pick<FilterTexts, 'key' | 'value'> & FilterOptions;
+
+type Parts<T> = { readonly key?: T; readonly value?: T };
+
 /** Examines the field at a position. The length of a null field is negative. */
 type FieldTest = (bytes: Buffer, at: number, length: number) => boolean;
 type Condition = (record: RecordCursor) => boolean;
@@ -27,6 +32,7 @@ type Condition = (record: RecordCursor) => boolean;
 export class RecordFilter {
   readonly #searches: BytesSearch[] = [];
   readonly #conditions: Condition[] = [];
+  readonly #headerConditions: Condition[] = [];
   readonly #ignoresCase: boolean;
 
   /** A record has to match all texts. Null and an empty text match every record. */
@@ -44,7 +50,7 @@ export class RecordFilter {
   }
 
   get isEmpty(): boolean {
-    return this.#conditions.length === 0;
+    return this.#conditions.length === 0 && this.#headerConditions.length === 0;
   }
 
   /** The fields of a batch must be examined in their order, see `BytesSearch`. */
@@ -73,7 +79,7 @@ export class RecordFilter {
     const equals = header.indexOf('=');
     const isName = this.#contains(equals < 0 ? header : header.slice(0, equals));
     const isValue = equals < 0 ? () => true : this.#contains(header.slice(equals + 1));
-    this.#conditions.push((record) => {
+    this.#headerConditions.push((record) => {
       let isFound = false;
       record.forEachHeader((keyAt, keyLength, valueAt, valueLength) => {
         isFound ||= isName(record.bytes, keyAt, keyLength) && isValue(record.bytes, valueAt, valueLength);
@@ -82,18 +88,24 @@ export class RecordFilter {
     });
   }
 
-  /** Yields the cursor at each matching record. Throws CorruptRecords. */
-  *matches(batch: FetchedBatch): Generator<RecordCursor, void, void> {
+  /**
+   * Yields the cursor at each matching record. If `isEncoded` is true for a record, its key and value count as matching, and the
+   * caller examines them with `matchesTexts` once they are decoded. Throws CorruptRecords.
+   */
+  *matches(batch: FetchedBatch, isEncoded?: Condition): Generator<RecordCursor, void, void> {
+    const skipsRecords = isEncoded === undefined || this.#conditions.length === 0;
     const cursor = batch.cursor();
     const { bytes, recordEnd: start } = cursor;
     const end = batch.codec === 0 ? start + batch.byteLength - BATCH_HEADER_BYTES : bytes.length;
+    const isMet = (condition: Condition): boolean => condition(cursor);
     for (;;) {
-      const at = this.#firstPossible(bytes, cursor.recordEnd, end);
+      const at = skipsRecords ? this.#firstPossible(bytes, cursor.recordEnd, end) : 0;
       if (at < 0) return;
       do {
         if (!cursor.next()) return;
       } while (cursor.recordEnd <= at);
-      if (batch.includes(cursor.offset) && this.#conditions.every((isMet) => isMet(cursor))) yield cursor;
+      if (!batch.includes(cursor.offset) || !this.#headerConditions.every(isMet)) continue;
+      if (isEncoded?.(cursor) || this.#conditions.every(isMet)) yield cursor;
     }
   }
 
@@ -107,6 +119,25 @@ export class RecordFilter {
     }
     return latest;
   }
+}
+
+/** Whether key and value have their texts, each in its bytes or in its decoded JSON. */
+export function matchesTexts(
+  texts: FieldTexts,
+  record: Parts<Buffer | null>,
+  json: Parts<string | undefined>,
+): boolean {
+  const folded = (text: string): string => (texts.ignoresCase ? text.toUpperCase() : text);
+  return (['key', 'value'] as const).every((part) => {
+    const wanted = folded(texts[part] ?? '');
+    if (wanted === '') return true;
+    const forms = [json[part], record[part]?.toString('utf8')].flatMap((form) =>
+      form === undefined ? [] : folded(form),
+    );
+    if (part === 'value' || !texts.isKeyExact) return forms.some((form) => form.includes(wanted));
+    // The JSON of a string has quotes.
+    return forms.includes(wanted) || (json.key !== undefined && forms[0] === JSON.stringify(wanted));
+  });
 }
 
 /** Upper case does not depend on the place of a letter in its word. The lower case of the Greek sigma does. */

@@ -21,6 +21,7 @@ import { listOffsets } from '../../../client/list-offsets.ts';
 import type { OffsetRequest } from '../../../client/offset-request.ts';
 import { CorruptRecords } from '../../../records/corrupt-records.ts';
 import type { TransactionOutcome } from '../api-types.ts';
+import type { Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
 import { type Found, PartitionScan, takeInOrder } from './partition-scan.ts';
 import { type OffsetRange, RangeReader } from './range-reader.ts';
 import type { RecordFilter } from './record-filter.ts';
@@ -32,6 +33,8 @@ export interface RecordSearch<T> {
   readonly partitions: readonly number[];
   readonly start: SearchStart;
   readonly filter: RecordFilter;
+  /** Decodes the records that pass `filter`, and may leave out more. */
+  readonly decoder?: TopicDecoder | undefined;
   /** Leaves out the records of aborted transactions. */
   readonly hidesAborted: boolean;
   /** Infinity for all matching records. */
@@ -39,7 +42,7 @@ export interface RecordSearch<T> {
   /** Continues with new records until the signal fires. */
   readonly isLive: boolean;
   /** Called once for each matching record. Its buffers are valid only during the call. */
-  readonly render: (record: ConsumedRecord, transaction: TransactionOutcome | null) => T;
+  readonly render: (record: ConsumedRecord, transaction: TransactionOutcome | null, decoded: Decoded | undefined) => T;
   readonly signal: AbortSignal;
   readonly clock: Clock;
 }
@@ -59,6 +62,8 @@ export type SearchEvent<T> =
 /** Larger results are returned in the order of the partitions. */
 export const MAX_SORTED_RECORDS = 10_000;
 const MIN_WINDOW = 10;
+/** Records of one batch that wait to be decoded. */
+const MAX_CANDIDATES = 500;
 /** How many bytes of all partitions a search reads back at a time. */
 const WINDOW_BYTES = 64 * 1024 * 1024;
 const PROGRESS_INTERVAL_MS = 250;
@@ -100,6 +105,8 @@ class SearchRun<T> {
   readonly #reader: RangeReader;
   readonly #scans: readonly PartitionScan<T>[];
   readonly #totalRecords: number;
+  /** Whether every record matches. */
+  readonly #takesAll: boolean;
   #scannedRecords = 0;
   #scannedBytes = 0;
   #nextProgressMs: number;
@@ -110,31 +117,32 @@ class SearchRun<T> {
     this.#reader = reader;
     this.#scans = scans;
     this.#totalRecords = scans.reduce((sum, { remaining }) => sum + remaining, 0);
+    this.#takesAll = search.filter.isEmpty && !search.decoder?.hasFilter;
     this.#recordsLeft = search.limit;
     this.#nextProgressMs = search.clock.monotonicMs() + PROGRESS_INTERVAL_MS;
   }
 
   async *events(): AsyncGenerator<SearchEvent<T>, void, void> {
-    const { start, filter, limit, isLive } = this.#search;
-    const isSorted = start.base.at === 'newest' || (filter.isEmpty && limit <= MAX_SORTED_RECORDS);
-    if (!isLive || filter.isEmpty) yield* isSorted ? this.#readPages() : this.#readForward();
+    const { start, limit, isLive } = this.#search;
+    const isSorted = start.base.at === 'newest' || (this.#takesAll && limit <= MAX_SORTED_RECORDS);
+    if (!isLive || this.#takesAll) yield* isSorted ? this.#readPages() : this.#readForward();
     yield this.#progress();
     if (isLive) yield* this.#follow();
     else yield { type: 'end', next: this.#nextPage() };
   }
 
   async *#readPages(): AsyncGenerator<SearchEvent<T>, void, void> {
-    const { filter, limit } = this.#search;
+    const { limit } = this.#search;
     let size = Math.max(MIN_WINDOW, Math.ceil((2 * limit) / this.#scans.length));
     while (this.#recordsLeft > 0) {
       const open = this.#scans.filter(({ found, remaining }) => found.length === 0 && remaining > 0);
       if (open.length > 0) yield* this.#fill(open, size);
       // With a filter, a partition may have no other match for a long time.
-      const records = takeInOrder(this.#scans, this.#recordsLeft, filter.isEmpty);
+      const records = takeInOrder(this.#scans, this.#recordsLeft, this.#takesAll);
       this.#recordsLeft -= records.length;
       if (records.length > 0) yield { type: 'records', records };
       else if (open.length === 0) return;
-      if (!filter.isEmpty || records.length === 0) size = this.#largerWindow(size);
+      if (!this.#takesAll || records.length === 0) size = this.#largerWindow(size);
     }
   }
 
@@ -182,7 +190,7 @@ class SearchRun<T> {
   }
 
   async *#follow(): AsyncGenerator<SearchEvent<T>, void, void> {
-    const { cluster, topic, clock, signal, filter } = this.#search;
+    const { cluster, topic, clock, signal } = this.#search;
     const positions = new Map(this.#scans.map(({ partition, end }) => [partition, end]));
     for (;;) {
       await sleep(clock, LIVE_INTERVAL_MS, { signals: [signal] });
@@ -190,7 +198,7 @@ class SearchRun<T> {
       const ranges: OffsetRange[] = [];
       for (const { partition, offset: end } of await listOffsets(cluster, requests, { signal })) {
         const next = positions.get(partition)!;
-        const from = filter.isEmpty ? Math.max(next, end - MAX_LIVE_RECORDS) : next;
+        const from = this.#takesAll ? Math.max(next, end - MAX_LIVE_RECORDS) : next;
         if (end > from) ranges.push({ partition, from, before: end });
         this.#scannedRecords += Math.max(0, from - next);
         positions.set(partition, end);
@@ -221,7 +229,7 @@ class SearchRun<T> {
         continue;
       }
       const { partition, byteLength } = batch;
-      const { found, damage } = this.#matches(batch, room());
+      const { found, damage } = await this.#matches(batch, room());
       if (damage !== undefined) yield { type: 'damage', error: damage };
       const next =
         found.length === room() ? found.at(-1)!.offset + 1 : Math.min(batch.lastOffset + 1, ends.get(partition)!);
@@ -233,24 +241,33 @@ class SearchRun<T> {
     for (const [partition, end] of ends) advance(partition, end);
   }
 
-  #matches(batch: FetchedBatch, max: number): { found: Found<T>[]; damage?: PartitionError } {
-    const found: Found<T>[] = [];
+  async #matches(batch: FetchedBatch, max: number): Promise<{ found: Found<T>[]; damage?: PartitionError }> {
+    const { filter, decoder, render } = this.#search;
     const transaction = this.#reader.outcomeOf(batch);
+    const found: Found<T>[] = [];
+    const add = (record: ConsumedRecord, decoded?: Decoded): void => {
+      found.push({ offset: record.offset, timestamp: record.timestamp, item: render(record, transaction, decoded) });
+    };
+    let candidates: ConsumedRecord[] = [];
+    const decodeCandidates = async (): Promise<void> => {
+      const results = (await decoder?.decode(candidates, max - found.length)) ?? [];
+      for (const [index, decoded] of results.entries())
+        if (decoded && found.length < max) add(candidates[index]!, decoded);
+      candidates = [];
+    };
+    let damage: PartitionError | undefined;
     try {
-      for (const cursor of this.#search.filter.matches(batch)) {
-        const record = consumedRecord(batch, cursor);
-        found.push({
-          offset: record.offset,
-          timestamp: record.timestamp,
-          item: this.#search.render(record, transaction),
-        });
+      for (const cursor of filter.matches(batch, decoder && ((record) => decoder.mayHaveSchema(record)))) {
+        if (decoder === undefined) add(consumedRecord(batch, cursor));
+        else if (candidates.push(consumedRecord(batch, cursor)) >= MAX_CANDIDATES) await decodeCandidates();
         if (found.length >= max) break;
       }
     } catch (error) {
-      if (error instanceof CorruptRecords) return { found, damage: corruptBatchError(batch, error) };
-      throw error;
+      if (!(error instanceof CorruptRecords)) throw error;
+      damage = corruptBatchError(batch, error);
     }
-    return { found };
+    if (candidates.length > 0) await decodeCandidates();
+    return { found, damage };
   }
 
   #progress(): SearchEvent<T> {

@@ -3,16 +3,16 @@
 import { Readable } from 'node:stream';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
-import { jsonLine } from '../../../client/record-text/json-line.ts';
 import { invalidRequest, RequestError } from '../../../http/request-error.ts';
 import { Download } from '../../../http/responses.ts';
 import { choiceParameter, numberParameter } from '../../../http/validation.ts';
 import type { BrowsedRecord, ErrorResponse, RecordsEvent } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
+import { type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
 import { CSV_HEADER, csvLine } from './csv.ts';
 import { IMPORT_FORMATS, importRecords } from './import-records.ts';
 import { produceRecords } from './produce-records.ts';
-import { browsedRecord } from './record-data.ts';
+import { browsedRecord, decodedRecord, recordLine } from './record-data.ts';
 import { RecordFilter } from './record-filter.ts';
 import { MAX_SORTED_RECORDS, type RecordSearch, type SearchEvent, searchRecords } from './record-search.ts';
 import { parseStart } from './search-start.ts';
@@ -23,7 +23,7 @@ export const recordRoutes: readonly Route[] = [
   {
     method: 'POST',
     path: '/api/topics/:name/records',
-    handle: ({ cluster, params, body }) => produceRecords(cluster, params['name']!, body),
+    handle: produceRecords,
   },
   { method: 'POST', path: '/api/topics/:name/import', body: 'stream', handle: importFile },
   { method: 'GET', path: '/api/topics/:name/export', handle: exportRecords },
@@ -46,8 +46,8 @@ async function browseRecords(request: ApiRequest): Promise<Download> {
   const limit = numberParameter(query, 'limit', MAX_LIMIT) ?? DEFAULT_LIMIT;
   const maxBytes = limit === 1 ? MAX_SINGLE_BYTES : MAX_SHOWN_BYTES;
   const from = query.get('from') ?? 'newest';
-  const search = await searchOf(request, { limit, isLive, from }, (record, transaction) =>
-    browsedRecord(record, transaction, maxBytes),
+  const search = await searchOf(request, { limit, isLive, from, maxChars: maxBytes }, (record, transaction, decoded) =>
+    browsedRecord(record, transaction, maxBytes, decoded),
   );
   return new Download('application/x-ndjson; charset=utf-8', eventLines(search));
 }
@@ -84,8 +84,14 @@ async function exportRecords(request: ApiRequest): Promise<Download> {
       remedy: `Export at most ${MAX_SORTED_RECORDS}, or all records from a time on.`,
     });
   }
-  const render = format === 'csv' ? csvLine : (record: ConsumedRecord) => jsonLine(record).toString();
-  const search = await searchOf(request, { limit, isLive: false, from }, render);
+  const render = (record: ConsumedRecord, decoded: Decoded | undefined): string =>
+    format === 'csv' ? csvLine(decodedRecord(record, decoded)) : recordLine(record, decoded).toString();
+  const isDecoded = query.get('decode') === '1';
+  const search = await searchOf(
+    request,
+    { limit, isLive: false, from, maxChars: isDecoded ? Infinity : 0 },
+    (record, _, decoded) => render(record, isDecoded ? decoded : undefined),
+  );
   const contentType = format === 'csv' ? 'text/csv; charset=utf-8' : 'application/x-ndjson; charset=utf-8';
   return new Download(
     contentType,
@@ -109,9 +115,13 @@ async function downloadRecord(request: ApiRequest): Promise<Download> {
   const part = choiceParameter(query, 'part', ['record', 'key', 'value'], 'record');
   const [partition, offset] = [query.get('partition') ?? '', query.get('offset') ?? ''];
   if (!/^\d+$/.test(partition) || !/^\d+$/.test(offset)) throw invalidRequest('give a partition and an offset');
-  const search = await searchOf(request, { limit: 1, isLive: false, from: `offset:${offset}` }, (record) => {
+  const isDecoded = query.get('decode') === '1';
+  const settings = { limit: 1, isLive: false, from: `offset:${offset}`, maxChars: isDecoded ? Infinity : 0 };
+  const search = await searchOf(request, settings, (record, _, found) => {
+    const decoded = isDecoded ? found : undefined;
     // If the offset has no record, the search finds the next one.
-    const bytes = record.offset !== Number(offset) ? null : part === 'record' ? jsonLine(record) : record[part];
+    if (record.offset !== Number(offset)) return null;
+    const bytes = part === 'record' ? recordLine(record, decoded) : decodedRecord(record, decoded)[part];
     return bytes === null ? null : Buffer.from(bytes);
   });
   let content: Buffer | null = null;
@@ -123,7 +133,7 @@ async function downloadRecord(request: ApiRequest): Promise<Download> {
   if (content === null) {
     throw damage ?? new RequestError(404, 'NOT_FOUND', `Partition ${partition} has no ${part} at offset ${offset}.`);
   }
-  const name = `${params['name']}-${partition}-${offset}.${part === 'record' ? 'jsonl' : part}`;
+  const name = `${params['name']}-${partition}-${offset}.${part === 'record' ? 'jsonl' : isDecoded ? `${part}.json` : part}`;
   return new Download('application/octet-stream', Readable.from([content]), name);
 }
 
@@ -138,12 +148,14 @@ interface SearchSettings {
   readonly limit: number;
   readonly isLive: boolean;
   readonly from: string;
+  /** How much decoded JSON `render` needs: 0 for none, Infinity for a file. */
+  readonly maxChars: number;
 }
 
 /** Rejects if the topic does not exist, before the response begins. */
 async function searchOf<T>(
-  { cluster, params, query, signal, clock }: ApiRequest,
-  { limit, isLive, from }: SearchSettings,
+  { cluster, schemas, params, query, signal, clock }: ApiRequest,
+  { limit, isLive, from, maxChars }: SearchSettings,
   render: RecordSearch<T>['render'],
 ): Promise<RecordSearch<T>> {
   if (searches >= MAX_SEARCHES) {
@@ -155,15 +167,23 @@ async function searchOf<T>(
   const start = parseStart(from);
   const { partitions: all } = await cluster.topic(topic, { signal });
   const partitions = partitionsOf(query, all.length);
-  const filter = new RecordFilter(
-    { key: query.get('key'), value: query.get('value'), header: query.get('header') },
-    {
-      isKeyExact: choiceParameter(query, 'keyMatch', ['contains', 'exact'], 'contains') === 'exact',
-      ignoresCase: choiceParameter(query, 'case', ['match', 'ignore'], 'match') === 'ignore',
-    },
-  );
+  const texts = {
+    key: query.get('key'),
+    value: query.get('value'),
+    isKeyExact: choiceParameter(query, 'keyMatch', ['contains', 'exact'], 'contains') === 'exact',
+    ignoresCase: choiceParameter(query, 'case', ['match', 'ignore'], 'match') === 'ignore',
+  };
+  const filter = new RecordFilter({ ...texts, header: query.get('header') }, texts);
+  const decoding = {
+    filter: query.get('filter')?.trim() || undefined,
+    texts: texts.key || texts.value ? texts : undefined,
+    needsRegistry: maxChars === Infinity,
+  };
+  const needsDecoder = maxChars > 0 || decoding.filter !== undefined || decoding.texts !== undefined;
+  const opened = needsDecoder ? await TopicDecoder.open(schemas, { ...decoding, topic, maxChars, signal }) : undefined;
+  const decoder = opened?.hasWork ? opened : undefined;
   const hidesAborted = choiceParameter(query, 'aborted', ['show', 'hide'], 'show') === 'hide';
-  return { cluster, topic, partitions, start, filter, hidesAborted, limit, isLive, render, signal, clock };
+  return { cluster, topic, partitions, start, filter, decoder, hidesAborted, limit, isLive, render, signal, clock };
 }
 
 async function* runCountedSearch<T>(search: RecordSearch<T>): AsyncGenerator<SearchEvent<T>, void, void> {

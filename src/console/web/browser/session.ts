@@ -49,4 +49,6 @@ export function allowsChanges(): boolean {
 }
 
 /** Builds the commands that pages show before a change. */
-export const commands = computed(() => new EquivalentCommands(session.value?.cluster.bootstrap ?? ''));
+export const commands = computed(
+  () => new EquivalentCommands(session.value?.cluster.bootstrap ?? '', session.value?.registry),
+);

@@ -12,6 +12,13 @@ export function previewText({ kind, text }: RecordData): string {
   return `${kind === 'binary' ? hexOf(bytesOf(shown)) : visibleLine(shown)}${shown.length < text.length ? '…' : ''}`;
 }
 
+/** The decoded JSON in the place of the bytes, if there is any. */
+export function readableData(data: RecordData): RecordData {
+  const { decoded, bytes } = data;
+  if (decoded === undefined || decoded.json === null) return data;
+  return { kind: 'json', text: decoded.json, bytes, isTruncated: decoded.isTruncated };
+}
+
 /** Says how much of a key, value or header the details show; undefined if they show all of it. */
 export function cutNote({ kind, text, bytes, isTruncated }: RecordData): string | undefined {
   const isBinary = kind === 'binary';

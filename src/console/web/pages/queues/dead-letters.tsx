@@ -144,9 +144,12 @@ function columnsOf(topic: string, choose: (body: RedriveRequest) => void): Colum
       id: 'value',
       title: 'Value',
       from: 'tablet',
-      render: ({ value, content }) =>
+      render: ({ value, decodedValue, content }) =>
         content === null || content === 'copied' ? (
-          <Name>{value ?? UNKNOWN}</Name>
+          <>
+            {decodedValue?.json === null && <Tag>Not decoded</Tag>}{' '}
+            <Name>{decodedValue?.json ?? value ?? UNKNOWN}</Name>
+          </>
         ) : (
           <span class="quiet">No copy: {content}</span>
         ),

@@ -3,14 +3,17 @@ import type { BrowsedRecord, PartitionDetails, RecordData } from '../../../api/a
 import { location, setQuery } from '../../browser/location.ts';
 import { RecordSearch, type SearchState } from '../../browser/record-search.ts';
 import { changes } from '../../browser/resource.ts';
+import { commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
+import { CopyBox } from '../../components/dialog.tsx';
 import { Empty, ErrorMessage, Message, Progress } from '../../components/messages.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Badge } from '../../components/text.tsx';
 import { formatBytes, formatCount, formatTimestamp, plural } from '../../model/format.ts';
 import { outsideLogNotes } from '../../model/log-bounds.ts';
-import { previewText } from '../../model/record-text.ts';
+import { previewText, readableData } from '../../model/record-text.ts';
 import type { Query } from '../../model/url.ts';
+import { useTopicSchemas } from '../topics/schemas.tsx';
 import { RecordDetail } from './detail.tsx';
 import { Filters } from './filters.tsx';
 import { recordsQuery, startOf } from './query.ts';
@@ -41,6 +44,9 @@ export function RecordBrowser({ topic, partitions }: RecordsProps) {
   return (
     <>
       <Filters query={query} partitions={partitions.length} />
+      {searchQuery['filter'] !== undefined && state.error?.status !== 400 && (
+        <FilterCommand topic={topic} query={searchQuery} />
+      )}
       <StartNotes query={searchQuery} partitions={partitions} />
       <Status search={search} onRepeat={() => setRuns(runs + 1)} />
       {state.error !== undefined && <ErrorMessage error={state.error} onRetry={() => setRuns(runs + 1)} />}
@@ -61,6 +67,11 @@ export function RecordBrowser({ topic, partitions }: RecordsProps) {
       </div>
     </>
   );
+}
+
+function FilterCommand({ topic, query }: { topic: string; query: Query }) {
+  const command = commands.value.filterRecords(topic, query, useTopicSchemas(topic).data);
+  return <CopyBox label="Command with this filter" text={command} />;
 }
 
 /** The search begins at the nearest offset that exists, so say if that is not the requested one. */
@@ -141,11 +152,19 @@ function Status({ search, onRepeat }: { search: RecordSearch; onRepeat: () => vo
 /** One line of a key or value. */
 export function Preview({ data }: { data: RecordData | null }) {
   if (data === null) return <span class="quiet">null</span>;
-  if (data.bytes === 0) return <span class="quiet">empty</span>;
+  const shown = readableData(data);
+  if (shown.text === '') return <span class="quiet">empty</span>;
   return (
-    <bdi class={`mono ${data.kind === 'binary' ? 'quiet' : ''}`} dir="auto">
-      {previewText(data)}
-    </bdi>
+    <>
+      {data.decoded?.json === null && (
+        <>
+          <Badge tone="warning">Not decoded</Badge>{' '}
+        </>
+      )}
+      <bdi class={`mono ${shown.kind === 'binary' ? 'quiet' : ''}`} dir="auto">
+        {previewText(shown)}
+      </bdi>
+    </>
   );
 }
 

@@ -1,19 +1,29 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { BrowsedRecord, PartitionDetails, RecordData, TransactionOutcome } from '../../../api/api-types.ts';
+import type {
+  BrowsedRecord,
+  DecodedData,
+  PartitionDetails,
+  RecordData,
+  TransactionOutcome,
+} from '../../../api/api-types.ts';
 import { asApiError, open } from '../../browser/api.ts';
 import { fullPath } from '../../browser/base-path.ts';
 import { copy } from '../../browser/clipboard.ts';
 import { notify } from '../../browser/notices.ts';
 import { RecordSearch } from '../../browser/record-search.ts';
 import { allowsChanges } from '../../browser/session.ts';
+import { JsonText, PlainText } from '../../components/code.tsx';
 import { Button } from '../../components/controls.tsx';
 import { ErrorMessage, Loading, Message } from '../../components/messages.tsx';
 import { Facts } from '../../components/page.tsx';
+import { Name } from '../../components/text.tsx';
 import { formatBytes, formatTimestamp } from '../../model/format.ts';
 import { whyMissing } from '../../model/log-bounds.ts';
-import { cutNote, hexDump, indentJson } from '../../model/record-text.ts';
+import { cutNote, hexDump, readableData } from '../../model/record-text.ts';
+import { typeName } from '../../model/schema-text.ts';
 import { buildUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
+import { SubjectLink } from '../schemas/link.tsx';
 import { SendDialog } from './send.tsx';
 
 interface DetailProps {
@@ -27,7 +37,9 @@ interface DetailProps {
 }
 
 function isComplete({ key, value, headers }: BrowsedRecord): boolean {
-  return ![key, value, ...headers.map((header) => header.value)].some((data) => data?.isTruncated);
+  return ![key, value, ...headers.map((header) => header.value)].some(
+    (data) => data?.isTruncated || data?.decoded?.isTruncated,
+  );
 }
 
 /** Loads one record with all of its value. */
@@ -182,29 +194,71 @@ function Parts({ topic, record }: { topic: string; record: BrowsedRecord }) {
 const KINDS: Readonly<Record<RecordData['kind'], string>> = { text: 'Text', json: 'JSON', binary: 'Binary' };
 
 function Data({ title, data, url }: { title: string; data: RecordData | null; url: string }) {
+  const [showsBytes, setShowsBytes] = useState(false);
   const name = title.toLowerCase();
+  const isDecodable = typeof data?.decoded?.json === 'string';
+  const isDecoded = isDecodable && !showsBytes;
+  const shown = data !== null && isDecoded ? readableData(data) : data;
   return (
     <section class="data">
       <h3>
         {title}
         {data !== null && (
           <span class="quiet">
-            {KINDS[data.kind]}, {formatBytes(data.bytes)}
+            {isDecoded ? typeName(data.decoded?.type ?? '') : KINDS[data.kind]}, {formatBytes(data.bytes)}
           </span>
         )}
-        {data !== null && !data.isTruncated && (
-          <CopyButton class="text-button" label={`Copy ${name}`} text={async () => data.text}>
-            {data.kind === 'binary' ? 'Copy base64' : 'Copy'}
+        {isDecodable && (
+          <button type="button" class="text-button" onClick={() => setShowsBytes(!showsBytes)}>
+            {showsBytes ? 'Show JSON' : 'Show bytes'}
+          </button>
+        )}
+        {shown !== null && !shown.isTruncated && (
+          <CopyButton class="text-button" label={`Copy ${name}`} text={async () => shown.text}>
+            {shown.kind === 'binary' ? 'Copy base64' : 'Copy'}
           </CopyButton>
         )}
         {data !== null && (
-          <a class="text-button" aria-label={`Save ${name}`} href={fullPath(url)} download="">
+          <a
+            class="text-button"
+            aria-label={`Save ${name}`}
+            href={fullPath(isDecoded ? `${url}&decode=1` : url)}
+            download=""
+          >
             Save
           </a>
         )}
       </h3>
-      <Content data={data} />
+      {data?.decoded !== undefined && <SchemaOf decoded={data.decoded} />}
+      {isDecoded && shown?.isTruncated ? (
+        <>
+          <p class="quiet">Cut: this is the beginning. A saved file has all of it.</p>
+          <Payload data={shown} />
+        </>
+      ) : (
+        <Content data={shown} />
+      )}
     </section>
+  );
+}
+
+function SchemaOf({ decoded: { id, subject, version, message, reason } }: { decoded: DecodedData }) {
+  return (
+    <>
+      {(id !== null || subject !== null) && (
+        <p>
+          {subject !== null && <SubjectLink subject={subject} version={version} />}{' '}
+          <span class="quiet">
+            {id !== null && `Id ${id}`} {message !== null && <Name>{message}</Name>}
+          </span>
+        </p>
+      )}
+      {reason !== null && (
+        <Message tone="warning">
+          <p>{visibleText(reason)}</p>
+        </Message>
+      )}
+    </>
   );
 }
 
@@ -222,16 +276,5 @@ function Content({ data }: { data: RecordData | null }) {
 
 function Payload({ data }: { data: RecordData }) {
   if (data.kind === 'binary') return <pre class="payload">{hexDump(data.text)}</pre>;
-  if (data.kind === 'text' || data.isTruncated) {
-    return (
-      <pre class="payload wraps" dir="auto">
-        {visibleText(data.text)}
-      </pre>
-    );
-  }
-  return (
-    <pre class="payload wraps">
-      {indentJson(data.text).map(({ text, isKey }) => (isKey ? <b>{visibleText(text)}</b> : visibleText(text)))}
-    </pre>
-  );
+  return data.kind === 'text' || data.isTruncated ? <PlainText text={data.text} /> : <JsonText json={data.text} />;
 }

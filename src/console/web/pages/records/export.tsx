@@ -15,9 +15,11 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
   const [isFiltered, setFiltered] = useState(hasFilters);
   // A file does not mark them, so an import would turn them into ordinary records.
   const [hasAborted, setAborted] = useState(false);
+  const [isDecoded, setDecoded] = useState(false);
   const url = buildUrl(['api', 'topics', topic, 'export'], {
     ...(isFiltered ? filters : {}),
     format,
+    decode: isDecoded ? '1' : undefined,
     aborted: hasAborted ? 'show' : 'hide',
   });
   return (
@@ -37,6 +39,8 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
           <Check label="Only what the filters of the page match" isChecked={isFiltered} onChange={setFiltered} />
         )}
         <Check label="Include records of aborted transactions" isChecked={hasAborted} onChange={setAborted} />
+        <Check label="Decode keys and values that have a schema" isChecked={isDecoded} onChange={setDecoded} />
+        {isDecoded && <p class="quiet">An import of this file would send JSON, and not the original bytes.</p>}
         <div class="actions">
           <Button onClick={onClose}>Cancel</Button>
           <a class="button primary" href={fullPath(url)} download="" onClick={() => setTimeout(onClose)}>

@@ -23,6 +23,7 @@ export function Filters({ query, partitions }: FiltersProps) {
     key: query['key'] ?? '',
     value: query['value'] ?? '',
     header: query['header'] ?? '',
+    filter: query['filter'] ?? '',
   };
   const [texts, setTexts] = useState(applied);
   const [{ start, position }, setStart] = useState(() => startOf(query['from']));
@@ -69,6 +70,14 @@ export function Filters({ query, partitions }: FiltersProps) {
         onInput={(header) => setTexts({ ...texts, header })}
       />
       <Button type="submit">Search</Button>
+      <div class="expression">
+        <TextField
+          label="Filter on fields"
+          placeholder="value.orderId == 4711 && value.country in ['DE', 'FR']"
+          value={texts.filter}
+          onInput={(filter) => setTexts({ ...texts, filter })}
+        />
+      </div>
       <div class="switches">
         {SWITCHES.map(([label, name, on]) => (
           <Check

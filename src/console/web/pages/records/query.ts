@@ -8,6 +8,7 @@ const PARAMETERS = [
   'key',
   'value',
   'header',
+  'filter',
   'keyMatch',
   'case',
   'aborted',

@@ -1,16 +1,29 @@
-import { useState } from 'preact/hooks';
-import type { BrowsedRecord, DataInput, NewRecord, ProducedRecord, RecordData } from '../../../api/api-types.ts';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type {
+  BrowsedRecord,
+  DataInput,
+  NewRecord,
+  ProducedRecord,
+  RecordData,
+  SchemaChoice,
+  TopicSchemas,
+} from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { commands } from '../../browser/session.ts';
 import { Button, Select, TextArea, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { keepLineEnds } from '../../model/record-text.ts';
+import { indentedJson } from '../../model/schema-text.ts';
 import { buildUrl } from '../../model/url.ts';
+import { useTopicSchemas } from '../topics/schemas.tsx';
+import { SchemaFields } from './schema-fields.tsx';
 
 /** A key or value while it is being edited. The keys of new records are null if they have no text. */
 interface Draft {
-  readonly form: 'text' | 'base64' | 'null';
+  readonly form: 'text' | 'base64' | 'null' | 'schema';
   readonly text: string;
+  /** Counts only in the form `schema`. */
+  readonly schema?: SchemaChoice;
 }
 
 interface HeaderDraft extends Draft {
@@ -23,9 +36,30 @@ function draftOf(data: RecordData | null | undefined): Draft {
   return { form: data.kind === 'binary' ? 'base64' : 'text', text: data.text };
 }
 
+/** A record is edited as JSON if its schema can be chosen again: by its subject, or as the console's file. */
+function decodedDraftOf(data: RecordData | null | undefined): Draft {
+  if (typeof data?.decoded?.json !== 'string') return draftOf(data);
+  const { json, type, id, subject, version, message } = data.decoded;
+  if (type === 'INTERNAL' || (id !== null && subject === null)) return draftOf(data);
+  const schema = { subject: subject ?? undefined, version: version ?? undefined, message: message ?? undefined };
+  return { form: 'schema', text: indentedJson(json), schema };
+}
+
+function schemaOf({ form, schema = {} }: Draft): SchemaChoice | undefined {
+  return form === 'schema' ? schema : undefined;
+}
+
+/** The headers that name the schemas of the old record. A newly encoded key or value has its id in front. */
+function isOutdated(header: string, key: Draft, value: Draft): boolean {
+  return (
+    (header === '__key_schema_id' && key.form === 'schema') ||
+    (header === '__value_schema_id' && value.form === 'schema')
+  );
+}
+
 function inputOf({ form, text }: Draft): DataInput {
   if (form === 'null') return null;
-  return form === 'text' ? text : { base64: text.trim() };
+  return form === 'base64' ? { base64: text.trim() } : text;
 }
 
 function faultOf({ form, text }: Draft): string | undefined {
@@ -59,16 +93,22 @@ interface SendDialogProps {
 
 export function SendDialog({ topic, partitions, record, onClose }: SendDialogProps) {
   const [partition, setPartition] = useState('');
-  const [key, setKey] = useState(() => draftOf(record?.key));
-  const [value, setValue] = useState(() => draftOf(record?.value));
+  const [key, setKey] = useState(() => decodedDraftOf(record?.key));
+  const [value, setValue] = useState(() => decodedDraftOf(record?.value));
   const [headers, setHeaders] = useState<readonly HeaderDraft[]>(() =>
-    (record?.headers ?? []).map((header) => ({ key: header.key, ...draftOf(header.value) })),
+    (record?.headers ?? [])
+      .filter((header) => !isOutdated(header.key, key, value))
+      .map((header) => ({ key: header.key, ...draftOf(header.value) })),
   );
+  const schemas = useTopicSchemas(topic).data;
+  const hasKey = record !== undefined || key.text !== '';
   const draft: NewRecord = {
     partition: partition === '' ? undefined : Number(partition),
     // An empty field means a null key, because users rarely want a zero-length key.
-    key: record === undefined && key.text === '' ? null : inputOf(key),
+    key: hasKey ? inputOf(key) : null,
     value: inputOf(value),
+    keySchema: hasKey ? schemaOf(key) : undefined,
+    valueSchema: schemaOf(value),
     headers: headers.map((header) => ({ key: header.key, value: inputOf(header) })),
   };
   const isValid = [key, value, ...headers].every((each) => faultOf(each) === undefined);
@@ -77,7 +117,7 @@ export function SendDialog({ topic, partitions, record, onClose }: SendDialogPro
       title={record === undefined ? `Send a record to ${topic}` : `Send record ${record.offset} again`}
       action="Send"
       isWide
-      command={isValid ? commands.value.sendRecords(topic, [draft]) : undefined}
+      command={isValid ? commands.value.sendRecords(topic, [draft], schemas) : undefined}
       onApply={() =>
         request<ProducedRecord[]>(buildUrl(['api', 'topics', topic, 'records']), {
           method: 'POST',
@@ -88,13 +128,25 @@ export function SendDialog({ topic, partitions, record, onClose }: SendDialogPro
       onClose={onClose}
     >
       <DataFields
-        label="Key"
+        topic={topic}
+        part="key"
+        schemas={schemas}
+        isNew={record === undefined}
         rows={1}
         draft={key}
         onChange={setKey}
-        hint={record === undefined && key.text === '' ? 'Optional' : undefined}
+        hint={hasKey ? undefined : 'Optional'}
       />
-      <DataFields label="Value" rows={8} draft={value} onChange={setValue} hint={jsonHint(value)} />
+      <DataFields
+        topic={topic}
+        part="value"
+        schemas={schemas}
+        isNew={record === undefined}
+        rows={8}
+        draft={value}
+        onChange={setValue}
+        hint={jsonHint(value)}
+      />
       <HeaderFields headers={headers} onChange={setHeaders} />
       <Select
         label="Partition"
@@ -110,38 +162,68 @@ export function SendDialog({ topic, partitions, record, onClose }: SendDialogPro
 }
 
 interface DataFieldsProps {
-  readonly label: string;
+  readonly topic: string;
+  readonly part: 'key' | 'value';
+  readonly schemas: TopicSchemas | undefined;
+  readonly isNew: boolean;
   readonly rows: number;
   readonly draft: Draft;
   readonly hint?: string;
   readonly onChange: (draft: Draft) => void;
 }
 
-function DataFields({ label, rows, draft, hint, onChange }: DataFieldsProps) {
+function DataFields({ topic, part, schemas, isNew, rows, draft, hint, onChange }: DataFieldsProps) {
   const isNull = draft.form === 'null';
+  const file = schemas?.[part].file ?? null;
+  const usual = { subject: file === null ? schemas?.[part].subjects[0]?.name : undefined };
+  const hasSchema = file !== null || usual.subject !== undefined;
+  useLayoutEffect(() => {
+    if (isNew && hasSchema && draft.form === 'text' && draft.text === '')
+      onChange({ form: 'schema', text: '', schema: usual });
+  }, [hasSchema]);
+  const lastExample = useRef('');
+  const takeExample = (text: string): void => {
+    // What the user has written stays.
+    if (draft.text === '' || draft.text === lastExample.current) onChange({ ...draft, text });
+    lastExample.current = text;
+  };
+  const offersSchema = schemas?.hasRegistry || file !== null || draft.form === 'schema';
   return (
-    <div class="data-fields">
-      <TextArea
-        label={label}
-        rows={rows}
-        value={isNull ? '' : draft.text}
-        placeholder={isNull ? 'null' : undefined}
-        isDisabled={isNull}
-        hint={hint}
-        fault={faultOf(draft)}
-        onInput={(text) => onChange({ ...draft, text: keepLineEnds(draft.text, text) })}
-      />
-      <Select
-        label="Form"
-        value={draft.form}
-        options={[
-          ['text', 'Text'],
-          ['base64', 'Base64'],
-          ['null', 'Null'],
-        ]}
-        onChange={(form) => onChange({ ...draft, form })}
-      />
-    </div>
+    <>
+      <div class="data-fields">
+        <TextArea
+          label={part === 'key' ? 'Key' : 'Value'}
+          rows={rows}
+          value={isNull ? '' : draft.text}
+          placeholder={isNull ? 'null' : undefined}
+          isDisabled={isNull}
+          hint={hint}
+          fault={faultOf(draft)}
+          onInput={(text) => onChange({ ...draft, text: keepLineEnds(draft.text, text) })}
+        />
+        <Select
+          label="Form"
+          value={draft.form}
+          options={[
+            ['text', 'Text'],
+            ['base64', 'Base64'],
+            ['null', 'Null'],
+            ...(offersSchema ? [['schema', 'Schema'] as const] : []),
+          ]}
+          onChange={(form) => onChange({ schema: usual, ...draft, form })}
+        />
+      </div>
+      {draft.form === 'schema' && (
+        <SchemaFields
+          topic={topic}
+          part={part}
+          choice={draft.schema ?? {}}
+          file={file}
+          onChange={(schema) => onChange({ ...draft, schema })}
+          onExample={takeExample}
+        />
+      )}
+    </>
   );
 }
 

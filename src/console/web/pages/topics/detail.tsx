@@ -13,6 +13,7 @@ import { ConfigView } from '../config-view.tsx';
 import { LAG_COLUMN, LAG_TIME_COLUMN, STATE_COLUMN } from '../groups/columns.tsx';
 import { RecordBrowser } from '../records/browser.tsx';
 import { TopicActions } from './actions.tsx';
+import { useSchemaFacts } from './schemas.tsx';
 
 const TABS = [
   ['', 'Overview'],
@@ -64,6 +65,7 @@ function TabContent({ topic, tab }: { topic: TopicDetails; tab: string }) {
 
 function TopicOverview({ topic }: { topic: TopicDetails }) {
   const { name, underReplicated } = topic;
+  const schemaFacts = useSchemaFacts(name);
   return (
     <>
       <Figures
@@ -97,6 +99,7 @@ function TopicOverview({ topic }: { topic: TopicDetails }) {
             ),
           ],
           ['Retention', topic.retention === null ? UNKNOWN : retentionText(topic.retention)],
+          ...schemaFacts,
           ['Id', <span class="mono">{topic.id}</span>],
         ]}
       />

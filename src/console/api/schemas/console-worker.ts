@@ -1,0 +1,166 @@
+/** The thread that decodes, filters, encodes and compares for the console. See schema-threads.ts. */
+import { parentPort } from 'node:worker_threads';
+import { SluiceError } from '../../../base/errors.ts';
+import { keepInstallationInThread } from '../../../base/installation.ts';
+import { compileFieldFilter, type FieldFilter } from '../../../client/field-filter/field-filter.ts';
+import { BoundedCache } from '../../../client/schemas/bounded-cache.ts';
+import { loadSchema, loadSchemaFiles } from '../../../client/schemas/load-schema.ts';
+import { type DecodedPart, RecordDecoder } from '../../../client/schemas/record-decoder.ts';
+import { PartEncoder } from '../../../client/schemas/record-encoder.ts';
+import type { SchemaLookup } from '../../../client/schemas/registry-types.ts';
+import { diffSchemas } from '../../../client/schemas/schema-diff.ts';
+import { stringifyExactJson } from '../../../schemas/exact-json.ts';
+import type { SchemaExample } from '../api-types.ts';
+import { matchesTexts } from '../records/record-filter.ts';
+import { exampleValue } from './example-value.ts';
+import {
+  type DecodedParts,
+  type DecodeJob,
+  errorData,
+  errorFrom,
+  type FromThread,
+  type Job,
+  type Lookup,
+  type Outcome,
+  type Part,
+  type SchemaJob,
+  type SentRecord,
+  type ToThread,
+} from './thread-messages.ts';
+
+const MAX_DECODERS = 16;
+const MAX_FILTERS = 16;
+/** A few bytes can decode to much JSON, which the console's own thread would have to hold. */
+const MAX_RESULT_CHARS = 64 * 1024 * 1024;
+
+keepInstallationInThread();
+const decoders = new BoundedCache<RecordDecoder>(MAX_DECODERS);
+const filters = new BoundedCache<FieldFilter>(MAX_FILTERS);
+const openLookups = new Map<number, (outcome: Outcome) => void>();
+let lookups = 0;
+
+parentPort!.on('message', (message: ToThread) => {
+  if ('job' in message) {
+    run(message.job).then(
+      (result) => send({ result }),
+      (error: unknown) => send({ error: errorData(error) }),
+    );
+    return;
+  }
+  openLookups.get(message.number)?.(message);
+  openLookups.delete(message.number);
+});
+
+function send(message: FromThread): void {
+  parentPort!.postMessage(message);
+}
+
+function ask<Result>(call: Lookup): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    openLookups.set(++lookups, ({ result, error }) => (error ? reject(errorFrom(error)) : resolve(result as Result)));
+    send({ lookup: call, number: lookups });
+  });
+}
+
+const lookup: SchemaLookup = {
+  schemaById: (...parameters) => ask({ method: 'schemaById', parameters }),
+  schemaByGuid: (...parameters) => ask({ method: 'schemaByGuid', parameters }),
+  version: (...parameters) => ask({ method: 'version', parameters }),
+};
+
+async function run({ name, input }: Job): Promise<unknown> {
+  switch (name) {
+    case 'decode':
+      return decode(input);
+    case 'encode':
+      // A copy, because a message would carry the whole pool that a small buffer is a part of.
+      return new Uint8Array((await openEncoder(input)).encoder.encodeText(input.json));
+    case 'example':
+      return example(input);
+    case 'compare':
+      return diffSchemas(input.from, input.to);
+  }
+}
+
+function cached<Value>(cache: BoundedCache<Value>, key: string, create: () => Value): Value {
+  const value = cache.get(key) ?? create();
+  cache.set(key, value);
+  return value;
+}
+
+async function decode(job: DecodeJob): Promise<(DecodedParts | null)[]> {
+  const { scope, topic, hasRegistry, files, filter: expression, texts, maxChars, needsRegistry } = job;
+  const filter =
+    expression === undefined ? undefined : cached(filters, expression, () => compileFieldFilter(expression));
+  const decoder = cached(
+    decoders,
+    `${scope} ${hasRegistry} ${topic}`,
+    () => new RecordDecoder({ lookup: hasRegistry ? lookup : undefined, ...files }),
+  );
+  const isNeeded = (part: Part): boolean => Boolean(needsRegistry || filter?.uses(part) || texts?.[part]);
+  const results: (DecodedParts | null)[] = [];
+  let chars = 0;
+  for (const sent of job.records) {
+    const record = withBuffers(sent);
+    const decoded = await decoder.decode({ ...record, topic });
+    const jsonOf = (part: Part): { readonly json: string } | undefined => {
+      const content = decoded[part];
+      // Without the schema, a search would miss records and not say so.
+      if (content?.kind === 'failed' && content.registryError && isNeeded(part)) throw content.registryError;
+      return content?.kind === 'decoded' ? content : undefined;
+    };
+    const [key, value] = [jsonOf('key'), jsonOf('value')];
+    const isMatch =
+      (texts === undefined || matchesTexts(texts, record, { key: key?.json, value: value?.json })) &&
+      (filter?.matches({ ...record, key: key ?? record.key, value: value ?? record.value }) ?? true);
+    results.push(isMatch ? { key: shown(decoded.key, maxChars), value: shown(decoded.value, maxChars) } : null);
+    if (isMatch) chars += Math.min(maxChars, key?.json.length ?? 0) + Math.min(maxChars, value?.json.length ?? 0);
+    // The console sends the other records again.
+    if (chars > MAX_RESULT_CHARS) break;
+  }
+  return results;
+}
+
+function withBuffers(record: SentRecord) {
+  const buffer = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const headers = record.headers.map(({ key, value }) => ({ key, value: buffer(value) }));
+  return { ...record, key: buffer(record.key), value: buffer(record.value), headers };
+}
+
+function shown(part: DecodedPart | undefined, maxChars: number): DecodedParts[Part] {
+  if (part === undefined) return undefined;
+  const origin = { id: part.id ?? null, guid: part.guid, subject: null, version: null };
+  if (part.kind === 'failed') {
+    const isRegistryAway = part.registryError !== undefined;
+    return {
+      ...origin,
+      isRegistryAway,
+      json: null,
+      isTruncated: false,
+      reason: part.reason,
+      type: null,
+      message: null,
+    };
+  }
+  const { json, type, name = null } = part;
+  const message = type === 'PROTOBUF' ? name : null;
+  return { ...origin, json: json.slice(0, maxChars), isTruncated: json.length > maxChars, reason: null, type, message };
+}
+
+async function openEncoder({ part, choice: { subject, version, message }, file }: SchemaJob) {
+  if (subject !== undefined) {
+    const found = await lookup.version(subject, version ?? 'latest', { deleted: version !== undefined });
+    const encoder = new PartEncoder(part, await loadSchema(lookup, found), { message, id: found.id });
+    return { encoder, version: found.version };
+  }
+  if (file === undefined) throw new SluiceError('INVALID_ARGUMENT', 'name the subject of the schema');
+  const encoder = new PartEncoder(part, loadSchemaFiles(file.files), { message: message ?? file.message });
+  return { encoder, version: null };
+}
+
+async function example(job: SchemaJob): Promise<SchemaExample> {
+  const { encoder, version } = await openEncoder(job);
+  const { schema, codec } = encoder;
+  const { messageNames = [] } = schema.parsed;
+  return { version, messages: messageNames, json: stringifyExactJson(exampleValue(schema.parsed, codec)) };
+}
