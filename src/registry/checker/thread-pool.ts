@@ -115,6 +115,8 @@ export class ThreadPool implements JobRunner {
     openInstallation();
     const worker = new Worker(installedPath(file), {
       resourceLimits: { maxOldGenerationSizeMb: this.#limits.maxHeapMiB },
+      // Some options of a program, such as --input-type, make a thread fail. Source files may need theirs.
+      ...(extension === '.ts' ? {} : { execArgv: [] }),
     });
     const thread: Thread = { worker, isReady: false, isSlow: false, task: undefined, timer: undefined };
     worker.on('message', (message: JobResult | 'ready') => {

@@ -9,6 +9,8 @@ const IDS = [1, 2, 3];
 const JAAS =
   'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret" user_admin="secret" user_shop="secret";';
 
+type Options = Readonly<Record<string, string>>;
+
 export interface SecuredNodes {
   readonly nodes: NodeProcesses;
   readonly addresses: string[];
@@ -18,14 +20,17 @@ export interface SecuredNodes {
 
 export async function startSecuredNodes(
   context: TestContext,
-  options: Readonly<Record<string, string>>,
+  options: Options | ((id: number, nodes: NodeProcesses) => Options),
 ): Promise<SecuredNodes> {
   const directory = makeTemporaryDirectory('sluice-certificates');
   context.after(() => rmSync(directory, { recursive: true, force: true }));
   const authority = new TestAuthority(directory);
   authority.certify('broker', { hosts: ['127.0.0.1'] });
   const nodes = await NodeProcesses.create(context);
-  for (const id of IDS) nodes.configureMember(id, IDS, { ...securedOptions(nodes, authority, id), ...options });
+  for (const id of IDS) {
+    const own = typeof options === 'function' ? options(id, nodes) : options;
+    nodes.configureMember(id, IDS, { ...securedOptions(nodes, authority, id), ...own });
+  }
   await nodes.start(...IDS);
   return { nodes, addresses: IDS.map((id) => nodes.address(id)), caFile: authority.path('ca.crt') };
 }
