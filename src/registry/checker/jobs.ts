@@ -67,8 +67,7 @@ const JOBS = {
   },
 
   serialize(source: TypedSource): string {
-    const schema: ParsedSchema & { serializedText?(): string } = parse(source);
-    return schema.serializedText?.() ?? source.text;
+    return parse(source).serializedText?.() ?? source.text;
   },
 };
 

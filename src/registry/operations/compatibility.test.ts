@@ -59,4 +59,17 @@ describe('compatibility', () => {
     await registry.fails(409, 'POST /subjects/s/versions', inGroup('1', record('z')));
     await registry.register('s', inGroup('2', record('z')));
   });
+
+  it('lets a JSON schema add a property to an open object only with the lenient policy', async (t) => {
+    const registry = await TestRegistry.open(t);
+    const json = (properties: object) => ({
+      schemaType: 'JSON',
+      schema: JSON.stringify({ type: 'object', properties }),
+    });
+    await registry.register('s', json({}));
+    assert.match(await registry.fails(409, 'POST /subjects/s/versions', json({ a: { type: 'string' } })), /LENIENT/);
+    await registry.ok('PUT /config/s', { compatibilityPolicy: 'LENIENT' });
+    await registry.register('s', json({ a: { type: 'string' } }));
+    assert.match(await registry.fails(409, 'POST /subjects/s/versions', record('a')), /SCHEMA_TYPE_CHANGED/);
+  });
 });

@@ -72,6 +72,31 @@ describe('registration', () => {
     );
   });
 
+  it('takes and gives Protobuf as text and as a descriptor', async (t) => {
+    const registry = await TestRegistry.open(t);
+    const schemaType = 'PROTOBUF';
+    await registry.register('shop/money.proto', {
+      schemaType,
+      schema: 'syntax = "proto3"; package shop; message Money { int64 cents = 1; }',
+    });
+    const references = [{ name: 'shop/money.proto', subject: 'shop/money.proto', version: 1 }];
+    const text =
+      'syntax = "proto3"; import "shop/money.proto"; message Order { shop.Money total = 1; map<string, int32> n = 2; }';
+    const id = await registry.register('s', { schemaType, schema: text, references });
+    const { schema } = await registry.ok(`GET /schemas/ids/${id}?format=serialized`);
+    assert.match(Buffer.from(schema, 'base64').toString(), /NEntry/);
+    assert.equal(await registry.register('s', { schemaType, schema, references }), id);
+    assert.equal(
+      (await registry.ok('POST /subjects/s?format=serialized', { schemaType, schema, references })).schema,
+      schema,
+    );
+    assert.match(await (await fetch(`${registry.url}/subjects/s/versions/1/schema`)).text(), /^syntax = "proto3";/);
+    assert.match(
+      await registry.fails(42201, 'POST /subjects/t/versions', { ...record('a'), references }),
+      /is PROTOBUF/,
+    );
+  });
+
   it('checks again if another version arrives while a schema is compared', async (t) => {
     let onCompare: (() => Promise<unknown>) | undefined;
     const registry = await TestRegistry.open(t, {
