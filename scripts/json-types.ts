@@ -9,6 +9,7 @@ const SCALARS: Readonly<Record<string, string>> = {
   scalar: 'string | number | null',
   'string?': 'string | null',
   'number?': 'number | null',
+  json: 'unknown',
   text: 'string | null | { base64: string }',
 };
 
@@ -17,13 +18,16 @@ export const NAMED_TYPES: Readonly<Record<string, Fields>> = {
   BrokerLoad: objectAt('cluster balancer', 'brokers', 'now'),
   BackupResult: objectAt('backup create'),
   ConfigValue: objectAt('topics describe', 'configs'),
+  DecodedPart: objectAt('consume --decode', 'decoded?', 'key?'),
   Deletion: objectAt('topics delete'),
+  Header: objectAt('consume', 'headers'),
   Latency: objectAt('perf latency', 'latencyMs'),
   MovePlan: objectAt('cluster rebalance'),
   PartitionLag: objectAt('groups describe'),
   Profile: objectAt('profile list'),
   QuorumReplica: objectAt('cluster describe', 'quorum', 'voters?'),
   Quota: objectAt('quotas list'),
+  SchemaVersion: objectAt('schemas list'),
   TokenExpiry: objectAt('tokens renew'),
 };
 

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { Client, type EmbeddedBroker, json, SluiceError, startBroker, string } from 'sluice';
+import { avro, Client, type EmbeddedBroker, json, SluiceError, startBroker, string } from 'sluice';
 import { Kafka, KafkaJSError, logLevel } from 'sluice/kafkajs';
 
 const WRONG: readonly unknown[] = [
@@ -205,6 +205,9 @@ test('every option rejects wrong values', async () => {
   defects.push(...(await misuse('producer', client.producer.bind(client) as Call, [{}])));
   defects.push(...(await misuse('consumer', client.consumer.bind(client) as Call, [{}])));
   defects.push(...(await misuse('json', json as Call, [(content: unknown) => content])));
+  const references = [{ name: 'a', subject: 'a', version: 1 }];
+  const registry = { url: 'http://localhost', auth: { token: 'a' } };
+  defects.push(...(await misuse('avro', avro as Call, [{ schema: '"int"', references, registry }])));
   assert.deepEqual(defects, []);
 });
 

@@ -25,7 +25,7 @@ export interface RunOptions extends CommandOptions {
   readonly onError?: (text: string) => void;
 }
 
-const CONNECTION_VARIABLE = /^SLUICE_(BROKERS|PROFILE|COMMAND_CONFIG|SECURITY|SSL|SASL)/;
+const CONNECTION_VARIABLE = /^SLUICE_(BROKERS|PROFILE|COMMAND_CONFIG|SECURITY|SSL|SASL|REGISTRY|SOURCE_REGISTRY)/;
 
 /** A command in this process that runs until a signal. */
 export interface RunningCommand {
