@@ -97,18 +97,21 @@ test('registrations through three secured brokers lose nothing and share no id w
 
 test('while Apache Kafka leads _schemas, the registry says so, and works when Sluice takes over', async (context) => {
   if (requireToolchain(context, await kafkaClassPath()) === undefined) return;
-  const cluster = await startCluster({ system: 'kafka', schemaRegistry: true });
+  const cluster = await startCluster({ system: 'kafka' });
   context.after(() => cluster.close());
   const [kafka, sluice] = [cluster.brokers[0]!, cluster.brokers[2]!];
   await sluice.stop();
-  sluice.command = sluiceCommand(sluice.environment);
+  const registry = new URL(registryUrls(cluster)[2]!);
+  const { command, parameters } = sluiceCommand(sluice.environment);
+  const listener = `sluice.schema.registry.listener=${registry.host}`;
+  sluice.command = { command, parameters: [...parameters, '--schema-registry', '--set', listener] };
   await cluster.startBroker(sluice);
   await cluster.waitUntilRegistered();
   await using client = new Client({ brokers: cluster.bootstrap });
   const configs = { 'cleanup.policy': 'compact', 'min.insync.replicas': '1' };
   await client.admin().createTopic({ name: topic, assignments: [[kafka.id, sluice.id]], configs });
   await cluster.waitUntilInSync(topic, TIMEOUT_MS);
-  const url = `${registryUrls(cluster)[2]}/subjects/orders-value/versions`;
+  const url = new URL('/subjects/orders-value/versions', registry);
   const register = () =>
     fetch(url, { method: 'POST', headers: CONTENT_TYPE, body: JSON.stringify({ schema: '"int"' }) });
   const refused = await register();

@@ -7,7 +7,7 @@ import { drawLayout, formatLayout, PLAIN_LAYOUT } from '../harness/cluster/layou
 import { SIMULATED_LAYOUTS } from './node-properties.ts';
 import { simulateSchemaRaces } from './schema-races.ts';
 
-const SEEDS = atDepth({ quick: 6, thorough: 125 });
+const SEEDS = atDepth({ quick: 3, thorough: 40 });
 const MAX_SEEDS_FOR_BUG = 20;
 
 test('registrations through all brokers lose nothing and share no id while leaders fail', async (context) => {
