@@ -21,7 +21,7 @@ const VERSIONS = Number(process.argv[2] ?? 50_000);
 const VERSIONS_PER_SUBJECT = 10;
 const FIELDS = 12;
 const ROUNDS = 5;
-const START_ROUNDS = 15;
+const START_ROUNDS = 31;
 const REQUESTS = 4000;
 const CONNECTIONS = 4;
 
@@ -116,8 +116,9 @@ async function compareStarts(commit: string): Promise<void> {
   const own: number[] = [];
   const others: number[] = [];
   for (let round = 0; round < START_ROUNDS; round++) {
-    own.push(await startMs(MAIN));
+    if (round % 2 === 0) own.push(await startMs(MAIN));
     others.push(await startMs(other.value));
+    if (round % 2 === 1) own.push(await startMs(MAIN));
   }
   report('start without a registry', own, commit, others, 'ms');
 }

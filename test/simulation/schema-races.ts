@@ -7,6 +7,7 @@ import { SCHEMAS_TOPIC } from '../../src/controller/topic-names.ts';
 import type { RegistryState, SchemaVersion } from '../../src/coordinator/schemas/registry-state.ts';
 import type { SchemaStore } from '../../src/coordinator/schemas/schema-store.ts';
 import { contextOf } from '../../src/coordinator/schemas/subjects.ts';
+import { runJob } from '../../src/registry/checker/jobs.ts';
 import { createCommands, sendCommand } from '../../src/registry/commands.ts';
 import type { Layout } from '../harness/cluster/layouts.ts';
 import { createCluster } from './cluster-origins.ts';
@@ -25,6 +26,9 @@ const END_TIMEOUT_MS = 60_000;
 const CRASHES: readonly StepKind[] = ['wait', 'kill', 'killAll', 'electPreferred', 'reset'];
 /** With these, a broker can lead or follow a former leader without knowing it, and its reads can be old. */
 const CUTS: readonly StepKind[] = ['suspend', 'isolate', 'disconnectOneWay', 'slow', 'stop', 'expireSession'];
+
+/** The default loads its code on first use, and simulated time would run on meanwhile. */
+const RUNNER = { run: async (job: Parameters<typeof runJob>[0]) => runJob(job), close: () => Promise.resolve() };
 
 export interface RaceOutcome {
   readonly acknowledged: number;
@@ -62,7 +66,11 @@ class SchemaRaces {
     this.#hasCuts = world.seed % 2 === 0;
     world.onServices = (host, services) => {
       onServices(host, services);
-      const { prepare } = createCommands({ clock: services.clock, logger: world.trace.logger({ host: host.name }) });
+      const { prepare } = createCommands({
+        clock: services.clock,
+        logger: world.trace.logger({ host: host.name }),
+        runner: RUNNER,
+      });
       // The pause stands for the thread that checks schemas.
       services.schemaCoordinator.prepare = async (command, state) => {
         const decide = await prepare(command, state);
