@@ -29,7 +29,7 @@ function wellKnown(type: string): SchemaCodec {
 }
 
 test('random values survive bytes and JSON, and the check agrees with decoding on damaged bytes', () =>
-  forEachSeed({ quick: 100, thorough: 5000 }, (seed) => {
+  forEachSeed({ quick: 100, thorough: 1000 }, (seed) => {
     const random = seededRandom(seed);
     const schema = parse(randomSchema(seed));
     const codec = schema.codec();

@@ -248,7 +248,9 @@ export function newDeclaration(name: string): Declaration {
 
 export function newMessage(name: string, file: ProtoFile): Message {
   return {
-    ...newDeclaration(name),
+    name,
+    fullName: name,
+    options: { statements: [] },
     kind: 'message',
     file,
     fields: [],
@@ -268,7 +270,15 @@ export function newMessage(name: string, file: ProtoFile): Message {
 
 export function newField(name: string, number: number, type: string): Field {
   const jsonName = defaultJsonName(name);
-  const field: Field = { ...newDeclaration(name), kind: 'field', number, jsonName, key: jsonName };
+  const field: Field = {
+    name,
+    fullName: name,
+    options: { statements: [] },
+    kind: 'field',
+    number,
+    jsonName,
+    key: jsonName,
+  };
   if (isScalar(type)) field.scalar = type;
   else field.typeName = type;
   return field;
@@ -276,7 +286,9 @@ export function newField(name: string, number: number, type: string): Field {
 
 export function newEnum(name: string, file: ProtoFile): Enum {
   return {
-    ...newDeclaration(name),
+    name,
+    fullName: name,
+    options: { statements: [] },
     kind: 'enum',
     file,
     values: [],

@@ -237,7 +237,7 @@ class Parser {
     do ranges.push(this.#range(MAX_FIELD_NUMBER));
     while (this.#tokens.skip(','));
     const options = { statements: this.#optionsInBrackets() };
-    for (const range of ranges) message.extensionRanges.push({ ...range, options });
+    for (const { from, to } of ranges) message.extensionRanges.push({ from, to, options });
     this.#tokens.expect(';');
   }
 

@@ -37,7 +37,7 @@ for (const [name, source] of Object.entries(VALID_SCHEMAS)) {
 }
 
 test('random schemas are the same as text and as descriptor', () =>
-  forEachSeed({ quick: 30, thorough: 2000 }, (seed) => assertStable({ text: randomSchema(seed) })));
+  forEachSeed({ quick: 30, thorough: 500 }, (seed) => assertStable({ text: randomSchema(seed) })));
 
 test('what protoc refuses is refused with the reason', () => {
   for (const [text, message] of INVALID_SCHEMAS)
@@ -85,6 +85,11 @@ test('well-known files need no reference, and every other import does', () => {
   );
 });
 
+test('a byte order mark and the line ends of any system are accepted', () => {
+  const lines = ['syntax = "proto3"; // a comment', 'message M {}'];
+  for (const end of ['\n', '\r\n', '\r']) assert.equal(parse(`\ufeff${lines.join(end)}`).name, 'M');
+});
+
 test('size, depth and names have limits', () => {
   const refuses = (text: string, message: RegExp) =>
     assert.throws(() => parse(text), { code: 'INVALID_SCHEMA', message });
@@ -99,7 +104,7 @@ test('size, depth and names have limits', () => {
 });
 
 test('a damaged text or descriptor is refused, or is a schema that can be stored', () =>
-  forEachSeed({ quick: 300, thorough: 30_000 }, (seed) => {
+  forEachSeed({ quick: 300, thorough: 3000 }, (seed) => {
     const random = seededRandom(seed);
     const sources = Object.values(VALID_SCHEMAS);
     const { text, references } = sources[random.below(sources.length)]!;

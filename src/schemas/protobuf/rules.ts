@@ -181,7 +181,7 @@ function mapProblem(field: Field): string | undefined {
 
 function extensionProblem(field: Field, file: ProtoFile): string | undefined {
   const extendee = field.extendee!;
-  if (!extendee.extensionRanges.some(({ from, to }) => field.number >= from && field.number <= to)) {
+  if (!isForExtensions(extendee, field.number)) {
     return `has the number ${field.number}, which ${extendee.fullName} does not declare for extensions`;
   }
   if (field.isRequired) return 'is an extension, which cannot be required';
@@ -190,6 +190,21 @@ function extensionProblem(field: Field, file: ProtoFile): string | undefined {
     return 'is an extension, which proto3 allows only for options';
   }
   return undefined;
+}
+
+const sortedExtensionRanges = new WeakMap<Message, readonly Range[]>();
+
+/** A binary search, because a file can have many thousands of ranges and of extensions. */
+function isForExtensions(message: Message, number: number): boolean {
+  const ranges = sortedExtensionRanges.get(message) ?? message.extensionRanges.toSorted((a, b) => a.from - b.from);
+  sortedExtensionRanges.set(message, ranges);
+  let low = 0;
+  for (let high = ranges.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if (ranges[middle]!.to < number) low = middle + 1;
+    else high = middle;
+  }
+  return low < ranges.length && ranges[low]!.from <= number;
 }
 
 function checkEnum(type: Enum): void {
@@ -213,7 +228,7 @@ function checkEnum(type: Enum): void {
     const problem = `${type.names.get(number)} and ${name} of the enum ${fullName} both have the number ${number}`;
     throw invalidSchema(problem, 'Give each value its own number, or add: option allow_alias = true;');
   }
-  if (needsDistinctJsonNames(type.file, type.options)) checkShortNames(type);
+  if (values.length > 1 && needsDistinctJsonNames(type.file, type.options)) checkShortNames(type);
 }
 
 /** Code generators drop the enum's name from the front of its values, and change their case. */

@@ -10,7 +10,7 @@ interface Token {
   readonly start: number;
 }
 
-const SPACE = /[ \t\r\n\f\v]+|\/\/[^\n]*/y;
+const SPACE = /[ \t\r\n\f\v]+|\/\/[^\r\n]*/y;
 const WORD = /[A-Za-z_]\w*/y;
 const NUMBER = /0[xX][0-9A-Fa-f]+|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?[fF]?/y;
 const SIGNS = '=;{}[]()<>,.:-/';
