@@ -7,6 +7,7 @@ import { until } from '../../src/base/until.test-support.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';
 import { Client } from '../../src/client/public/client.ts';
+import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
 import type {
   BrowsedRecord,
   ChangedLine,
@@ -24,6 +25,7 @@ import { MAX_WORK_MS } from '../../src/console/api/schemas/schema-threads.ts';
 import { brokerAccess } from '../../src/console/broker-access.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
 import type { BrokerStatus } from '../../src/node/http/broker-status.ts';
+import { writeSchemaId } from '../../src/schemas/framing.ts';
 import { type ConsoleClient, consoleAt, openConsole } from '../harness/console/console-client.ts';
 import { EXACT_ORDER, orderSchema, SMALL_ORDER } from '../harness/console/schema-examples.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
@@ -74,7 +76,7 @@ describe('schemas in the console', () => {
     (await browse(page, 'orders', query)).map(({ offset }) => offset);
 
   before(async () => {
-    const topics = { orders: 1, bare: 1, shapes: 1, many: 1, live: 1 };
+    const topics = { orders: 1, bare: 1, shapes: 1, many: 1, live: 1, guid: 1 };
     broker = await startBroker({ topics, schemaRegistry: true });
     client = new Client({ brokers: broker.bootstrapServers });
     page = await openConsole({ bootstrapServers: broker.bootstrapServers });
@@ -186,6 +188,29 @@ describe('schemas in the console', () => {
     }
   });
 
+  it('finds the subject of a GUID in a header, and leaves the header out when it encodes again', async () => {
+    const { guid } = await new RegistryClient({ url: broker.schemaRegistryUrl! }).register('guid-value', {
+      schemaType: 'AVRO',
+      schema: '"int"',
+      references: [],
+    });
+    const name = '__value_schema_id';
+    const header = { key: name, value: { base64: writeSchemaId({ guid: guid! }).toString('base64') } };
+    const records = [
+      { key: null, value: { base64: 'VA==' }, headers: [header] },
+      { key: null, value: '42', headers: [header], valueSchema: { subject: 'guid-value' } },
+    ];
+    await page.call('POST', '/api/topics/guid/records', { records });
+    const found = await browse(page, 'guid', { value: '42' });
+    assert.deepEqual(
+      found.map(({ value, headers }) => [value?.decoded?.json, value?.decoded?.subject, headers.length]),
+      [
+        ['42', 'guid-value', 1],
+        ['42', 'guid-value', 0],
+      ],
+    );
+  });
+
   it('decodes dead letters, and the topics of Kafka', async () => {
     await using queue = client.queue('jobs', {
       value: { serialize: (bytes: Buffer) => bytes, deserialize: (bytes: Buffer) => bytes },
@@ -256,6 +281,10 @@ describe('schemas in the console', () => {
     await gone.close();
     await send(other, 'bare', [EXACT_ORDER], {});
     assert.equal((await browse(other, 'bare'))[0]?.value?.decoded?.json, EXACT_ORDER);
+    const payload = Buffer.from((await browse(other, 'bare'))[0]!.value!.text, 'base64');
+    await client.producer().send({ topic: 'bare', value: Buffer.concat([writeSchemaId({ id: 7 }), payload]) });
+    const framed = (await browse(other, 'bare'))[1]!.value!.decoded!;
+    assert.deepEqual([framed.json, framed.id, framed.subject], [EXACT_ORDER, 7, null]);
     assert.match((await browse(other, 'orders'))[0]!.value!.decoded!.reason!, /cannot reach the registry/);
     assert.match(
       JSON.stringify(await events(other, 'orders', { filter: 'value.orderId == 1' })),

@@ -120,8 +120,7 @@ export class UserSchemas {
   async withSubject(topic: string, part: Part, decoded: DecodedParts[Part]): Promise<DecodedData | undefined> {
     if (decoded === undefined) return undefined;
     const { guid, isRegistryAway, ...data } = decoded;
-    if ((data.id === null && guid === undefined) || this.filesOf(topic)[part] !== undefined)
-      return { ...data, id: null };
+    if ((data.id === null && guid === undefined) || this.filesOf(topic)[part] !== undefined) return data;
     if (isRegistryAway) return data;
     const subject = `${topic}-${part}`;
     const find = async (registry: RegistryClient): Promise<(SubjectVersion & { id?: number }) | undefined> => {

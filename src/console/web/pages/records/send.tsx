@@ -36,7 +36,7 @@ function draftOf(data: RecordData | null | undefined): Draft {
   return { form: data.kind === 'binary' ? 'base64' : 'text', text: data.text };
 }
 
-/** A record is edited as JSON if its schema can be chosen again: by its subject, or as the console's file. */
+/** A record is edited as JSON if its schema can be chosen again: by its subject, or as the console's file, which writes no id. */
 function decodedDraftOf(data: RecordData | null | undefined): Draft {
   if (typeof data?.decoded?.json !== 'string') return draftOf(data);
   const { json, type, id, subject, version, message } = data.decoded;
