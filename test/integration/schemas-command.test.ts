@@ -25,6 +25,7 @@ const FILES = {
   'v1.avsc': order(),
   'v2.json': order({ name: 'note', type: 'string', default: '' }),
   'strict.avsc': order({ name: 'count', type: 'int' }),
+  'commented.json': `\ufeff// An order\r\n${order()}`,
   'key.avsc': '"string"',
   'broken.avsc': '{"type":',
   'protos/money.proto': 'syntax = "proto3";\nmessage Money { int64 cents = 1; }\n',
@@ -97,6 +98,7 @@ test('the types of all formats compile, and fit the serializers', async () => {
   for (const name of ['avro', 'proto', 'json'])
     writeFileSync(join(cwd, `${name}.ts`), await output(`schemas types t-${name} --name Top`));
   assert.match((await schemas<{ types: string }>('types --schema-file protos/bill.proto')).types, /Money/);
+  assert.match(await output('schemas types --schema-file commented.json'), /id: bigint/);
   const program = `
     export const order: import('./avro.ts').Top = { id: 1n, note: '' };
     export const cents = (bill: import('./proto.ts').Top): bigint | undefined => bill.total?.cents;

@@ -99,7 +99,8 @@ const AVRO_ONLY = /"type"\s*:\s*"(record|enum|fixed|long|int|bytes|double|float|
 export function schemaTypeOf({ name, text }: SchemaFile): SchemaTypeName {
   if (/\.avsc$/i.test(name)) return 'AVRO';
   if (/\.proto$/i.test(name)) return 'PROTOBUF';
-  if (/^\s*["[]/.test(text)) return 'AVRO';
-  if (!/^\s*\{/.test(text)) return /\.json$/i.test(name) ? 'JSON' : 'PROTOBUF';
+  const first = text.replace(/\/\/.*|\/\*[\s\S]*?(?:\*\/|$)/g, '').trimStart()[0];
+  if (first === '"' || first === '[') return 'AVRO';
+  if (first !== '{') return /\.json$/i.test(name) ? 'JSON' : 'PROTOBUF';
   return AVRO_ONLY.test(text) && !/"(\$schema|properties)"\s*:/.test(text) ? 'AVRO' : 'JSON';
 }

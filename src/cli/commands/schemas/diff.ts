@@ -38,6 +38,8 @@ export async function diffVersions(subject: string, range: Range, options: DiffO
   const lines = diffSchemas(older, newer);
   if (options.json) return printJson({ subject, from: older.version, to: newer.version ?? null, lines });
   const names = [`${subject} version ${older.version}`, schemaFile ?? `${subject} version ${newer.version}`];
+  if (older.version === newer.version && range.from === undefined)
+    return printMessage(`${subject} has only one version`);
   if (lines.every(({ change }) => change === 'same')) return printMessage(`${names.join(' and ')} are the same`);
   printLine(`--- ${names[0]}\n+++ ${names[1]}\n${shownLines(lines).join('\n')}`);
 }
