@@ -1,6 +1,6 @@
 /** Reads the schema files that a command line names. */
-import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { knownLength } from '../../base/byte-source.ts';
 import { schemaTypeOf } from '../../client/schemas/load-schema.ts';
 import type { SchemaFile } from '../../client/schemas/registry-types.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
@@ -38,8 +38,7 @@ export async function readSchemaFiles(option: string, [path, ...others]: readonl
       const given = others.find(
         (other) => `/${other}`.endsWith(`/${name}`) || name.endsWith(`/${other.split('/').at(-1)}`),
       );
-      const found =
-        given ?? [dirname(file.name), dirname(main.name), '.'].map((from) => join(from, name)).find(existsSync);
+      const found = given ?? [dirname(file.name), dirname(main.name), '.'].map((from) => join(from, name)).find(isFile);
       // The format knows some names itself, and reports the others.
       if (found === undefined) continue;
       const reference = await readSchemaFile(option, found);
@@ -49,4 +48,13 @@ export async function readSchemaFiles(option: string, [path, ...others]: readonl
   };
   await visit(main);
   return [main, ...references];
+}
+
+/** A name in a schema must not make the command read a device or wait for a pipe. */
+function isFile(path: string): boolean {
+  try {
+    return knownLength(path) !== undefined;
+  } catch {
+    return false;
+  }
 }

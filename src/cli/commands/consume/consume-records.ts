@@ -13,7 +13,6 @@ import type { OffsetReset } from '../../../client/consumer/consumer-options.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
 import { PartitionReader } from '../../../client/consumer/reader.ts';
 import type { Isolation } from '../../../client/list-offsets.ts';
-import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { numberList, regularExpression, wholeNumber } from '../../input/arguments.ts';
 import { type OffsetRange, parseOffsetRange, resolveOffsetRange } from '../../input/offset-range.ts';
@@ -25,9 +24,9 @@ import { recordFormatter } from '../../output/record-format.ts';
 import { recordUnpacker, type UnpackedRecord } from '../../output/record-unpack.ts';
 import { RecordWriter } from '../../output/record-writer.ts';
 import { onStopSignal } from '../../stop-signals.ts';
-import type { DecodedOutput, Decoding } from './decoding.ts';
+import type { DecodedOutput, Decoding, DecodingOptions } from './decoding.ts';
 
-export interface ConsumeOptions extends RegistryFlags, FilterOptions {
+export interface ConsumeOptions extends DecodingOptions, FilterOptions {
   readonly regex: boolean;
   readonly partition: readonly string[];
   readonly offset?: string;
@@ -44,12 +43,6 @@ export interface ConsumeOptions extends RegistryFlags, FilterOptions {
   readonly instanceId?: string;
   readonly commit: boolean;
   readonly rack?: string;
-  readonly filter?: string;
-  readonly decode?: boolean;
-  readonly schemaFile: readonly string[];
-  readonly keySchemaFile: readonly string[];
-  readonly message?: string;
-  readonly keyMessage?: string;
 }
 
 export async function consumeRecords(topics: readonly string[], options: ConsumeOptions): Promise<void> {

@@ -8,11 +8,20 @@ import { type DecodedPart, type DecodedRecord, RecordDecoder } from '../../../cl
 import type { RegistryClient } from '../../../client/schemas/registry-client.ts';
 import type { SchemaLookup } from '../../../client/schemas/registry-types.ts';
 import { SCHEMA_ID_HEADERS } from '../../../schemas/framing.ts';
+import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { requireRegistry } from '../../connection/open-registry.ts';
 import { readSchemaFiles } from '../../input/schema-files.ts';
 import { printMessage } from '../../output/output.ts';
 import type { UnpackedRecord } from '../../output/record-unpack.ts';
-import type { ConsumeOptions } from './consume-records.ts';
+
+export interface DecodingOptions extends RegistryFlags {
+  readonly filter?: string;
+  readonly decode?: boolean;
+  readonly schemaFile: readonly string[];
+  readonly keySchemaFile: readonly string[];
+  readonly message?: string;
+  readonly keyMessage?: string;
+}
 
 /** `asked` by an option, `offered` to a person at a terminal, or `off` if only the filter needs decoded records. */
 export type DecodedOutput = 'asked' | 'offered' | 'off';
@@ -23,7 +32,7 @@ type Shown = UnpackedRecord | undefined;
 const SCHEMA_HEADERS: readonly string[] = Object.values(SCHEMA_ID_HEADERS);
 
 export class Decoding {
-  readonly #options: ConsumeOptions;
+  readonly #options: DecodingOptions;
   readonly #output: DecodedOutput;
   readonly #filter: FieldFilter | undefined;
   #decoder!: RecordDecoder;
@@ -32,7 +41,7 @@ export class Decoding {
   #reportedRegistry: string | undefined;
 
   /** Throws INVALID_ARGUMENT or INVALID_SCHEMA. */
-  static async open(options: ConsumeOptions, output: DecodedOutput): Promise<Decoding> {
+  static async open(options: DecodingOptions, output: DecodedOutput): Promise<Decoding> {
     const decoding = new Decoding(options, output);
     const read = async (option: string, paths: readonly string[], message: string | undefined) =>
       paths.length === 0 ? undefined : { files: await readSchemaFiles(option, paths), message };
@@ -44,7 +53,7 @@ export class Decoding {
     return decoding;
   }
 
-  private constructor(options: ConsumeOptions, output: DecodedOutput) {
+  private constructor(options: DecodingOptions, output: DecodedOutput) {
     this.#options = options;
     this.#output = output;
     this.#filter = options.filter === undefined ? undefined : compileFieldFilter(options.filter);

@@ -4,11 +4,21 @@ import { SluiceError } from '../../../base/errors.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { ProducerRecord } from '../../../client/producer/producer-record.ts';
 import { PartEncoder } from '../../../client/schemas/record-encoder.ts';
+import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { requireRegistry } from '../../connection/open-registry.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { readSchemaFiles } from '../../input/schema-files.ts';
 import { parseVersion } from '../schemas/versions.ts';
-import type { ProduceOptions } from './produce-files.ts';
+
+export interface EncodingOptions extends RegistryFlags {
+  readonly schema?: string;
+  readonly keySchema?: string;
+  readonly schemaFile: readonly string[];
+  readonly keySchemaFile: readonly string[];
+  readonly message?: string;
+  readonly keyMessage?: string;
+  readonly framing?: 'prefix' | 'header';
+}
 
 type Part = 'key' | 'value';
 
@@ -16,7 +26,7 @@ type Part = 'key' | 'value';
 export async function openEncoding(
   cluster: Cluster,
   topic: string,
-  options: ProduceOptions,
+  options: EncodingOptions,
 ): Promise<(record: ProducerRecord) => ProducerRecord> {
   const encoders = {
     key: await openPart('key', cluster, topic, options),
@@ -38,7 +48,7 @@ async function openPart(
   part: Part,
   cluster: Cluster,
   topic: string,
-  options: ProduceOptions,
+  options: EncodingOptions,
 ): Promise<PartEncoder | undefined> {
   const [flag, choice, paths, message] =
     part === 'key'

@@ -7,7 +7,6 @@ import type { Timestamp } from '../../../base/units.ts';
 import { Producer, type ProducerTotals, type Receipt } from '../../../client/producer/producer.ts';
 import type { ProducerRecord } from '../../../client/producer/producer-record.ts';
 import type { InputRecord } from '../../../client/record-text/input-record.ts';
-import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { reportRetries } from '../../connection/retry-messages.ts';
 import { waitForTopic } from '../../connection/wait-for-topic.ts';
@@ -20,8 +19,9 @@ import { printJson, printMessage } from '../../output/output.ts';
 import { formatBytes, formatCount, formatCounted, type Progress, startProgress } from '../../output/progress.ts';
 import { RecordWriter } from '../../output/record-writer.ts';
 import { onStopSignal } from '../../stop-signals.ts';
+import type { EncodingOptions } from './encoding.ts';
 
-export interface ProduceOptions extends RegistryFlags, InputOptions, BatchOptions {
+export interface ProduceOptions extends EncodingOptions, InputOptions, BatchOptions {
   readonly partition?: string;
   readonly keepPartitions: boolean;
   readonly partitioner: 'default' | 'round-robin';
@@ -32,13 +32,6 @@ export interface ProduceOptions extends RegistryFlags, InputOptions, BatchOption
   readonly report: boolean;
   readonly transactionalId?: string;
   readonly transactionTimeout: string;
-  readonly schema?: string;
-  readonly keySchema?: string;
-  readonly schemaFile: readonly string[];
-  readonly keySchemaFile: readonly string[];
-  readonly message?: string;
-  readonly keyMessage?: string;
-  readonly framing?: 'prefix' | 'header';
 }
 
 /** So high that max.message.bytes of the topic limits the size of a record, and the broker's error names that limit. */
