@@ -47,7 +47,7 @@ also needs smaller values of \`replication.factor\`, \`checkpoints.topic.replica
 \`heartbeats.topic.replication.factor\` and \`offset-syncs.topic.replication.factor\`.
 
 These programs have also been run against Sluice without changes: Spark 4.1, Quix Streams, Faust,
-Confluent's Avro serializers, OpenTelemetry Collector (with \`sending_queue.block_on_overflow: true\`), Telegraf (to read, with
+OpenTelemetry Collector (with \`sending_queue.block_on_overflow: true\`), Telegraf (to read, with
 \`version = "2.8.0"\`), rsyslog, syslog-ng and collectd. So have the old clients kafka-python 1.4 and Java 0.11.
 `;
 
@@ -101,6 +101,31 @@ function clients(): string {
       ['franz-go', 'Go', franzGo],
       ['KafkaJS', 'Node', node.dependencies['kafkajs']!],
       ['@platformatic/kafka', 'Node', node.dependencies['@platformatic/kafka']!],
+    ],
+  );
+}
+
+function serializers(): string {
+  const { dependencies } = JSON.parse(readFileSync(join(clientsDirectory, 'schemas-node', 'package.json'), 'utf8')) as {
+    readonly dependencies: Readonly<Record<string, string>>;
+  };
+  const sr = /pkg\/sr v(\S+)/.exec(readFileSync(join(clientsDirectory, 'schemas-go', 'go.mod'), 'utf8'))?.[1];
+  if (sr === undefined) throw new Error('go.mod does not contain the version of sr');
+  const node = (name: string, limits: string) => [name, dependencies[name]!, limits];
+  return table(
+    ['Serializers', 'Version', 'Limits of the client'],
+    [
+      [
+        'confluent-kafka for Python',
+        CONFLUENT_KAFKA_VERSION,
+        '`use.latest.version` fails for nested Protobuf messages',
+      ],
+      node('@confluentinc/schemaregistry', ''),
+      node(
+        '@kafkajs/confluent-schema-registry',
+        'no schema ids in headers. It reads only the first message of a Protobuf file, and writes no message indexes',
+      ),
+      ["franz-go's `sr`", sr, ''],
     ],
   );
 }
@@ -176,6 +201,7 @@ function page(): string {
   return [
     HEAD,
     `## Tested clients\n\n\`npm run test:compat\` runs these clients, unmodified, against a broker:\n\n${clients()}`,
+    `These use the [schema registry](schemas.md) with Avro, Protobuf and JSON Schema, together with Sluice's client:\n\n${serializers()}`,
     `## Tested programs\n\n\`npm run test:ecosystem\` runs these programs, unmodified, and compares their results:\n\n${programs()}`,
     PROGRAMS,
     `## APIs\n\nVersions are those that ApiVersions advertises. \`sluice cluster api-versions\` prints them for any cluster.\n\n${served}`,

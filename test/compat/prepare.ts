@@ -2,8 +2,6 @@
  * Downloads and builds all clients for the compatibility tests, and lists those that are not available. With CI=true it then
  * fails. Run: node dist/test/compat/prepare.js
  */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { runAll } from '../harness/clients/client.ts';
 import { type ClientName, findClient } from '../harness/clients/clients.ts';
 import { KAFKA_TARGETS, targetClassPath } from '../harness/clients/target.ts';
@@ -12,22 +10,9 @@ import { archiveClasses } from '../harness/kafka/class-archives.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
 import { findZooKeeper } from '../harness/kafka/zookeeper.ts';
 import { startSluice } from '../harness/sluice/sluice-process.ts';
-import { clientsDirectory } from '../harness/system/paths.ts';
-import { runSuccessfully } from '../harness/system/program.ts';
-import { findJavaClient } from '../harness/system/toolchain.ts';
+import { findJavaClient, installPackages } from '../harness/system/toolchain.ts';
 
 const CLIENTS: readonly ClientName[] = ['kcat', 'confluent-kafka', 'franz-go', 'java', 'kafkajs', 'platformatic'];
-const INSTALL_TIMEOUT_MS = 300_000;
-
-async function installPackages(folder: string, lastPackage: string): Promise<void> {
-  const directory = join(clientsDirectory, folder);
-  if (existsSync(join(directory, 'node_modules', lastPackage))) return;
-  // The packages work without their install scripts.
-  await runSuccessfully('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], {
-    workingDirectory: directory,
-    timeoutMs: INSTALL_TIMEOUT_MS,
-  });
-}
 
 /** Runs Apache Kafka and its Java client once, so that the tests start them faster. */
 async function archiveJavaClasses(): Promise<void> {

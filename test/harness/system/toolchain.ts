@@ -56,18 +56,20 @@ export interface Invocation {
   readonly environment?: Readonly<Record<string, string>>;
 }
 
-/** Finds Python and installs confluent-kafka into the cache. */
-export async function findPythonClient(): Promise<Available<Invocation>> {
+/** Finds Python and installs confluent-kafka into the cache, with the optional parts that a program needs. */
+export async function findPythonClient(
+  program = 'client.py',
+  extras: readonly string[] = [],
+): Promise<Available<Invocation>> {
   const python = findCommand('python3');
   if (python === undefined) return absent('no python3');
-  const modules = join(cacheDirectory(), `confluent-kafka-${CONFLUENT_KAFKA_VERSION}`);
+  const modules = join(cacheDirectory(), ['confluent-kafka', ...extras, CONFLUENT_KAFKA_VERSION].join('-'));
+  const requirement = `confluent-kafka${extras.length === 0 ? '' : `[${extras}]`}==${CONFLUENT_KAFKA_VERSION}`;
   try {
     await buildOnce(modules, (temporaryDirectory) =>
-      runSuccessfully(
-        python,
-        ['-m', 'pip', 'install', '-q', '--target', temporaryDirectory, `confluent-kafka==${CONFLUENT_KAFKA_VERSION}`],
-        { timeoutMs: BUILD_TIMEOUT_MS },
-      ),
+      runSuccessfully(python, ['-m', 'pip', 'install', '-q', '--target', temporaryDirectory, requirement], {
+        timeoutMs: BUILD_TIMEOUT_MS,
+      }),
     );
   } catch (error) {
     return absent(`confluent-kafka cannot be installed: ${(error as Error).message}`);
@@ -75,18 +77,18 @@ export async function findPythonClient(): Promise<Available<Invocation>> {
   return {
     value: {
       command: python,
-      parameters: [join(clientsDirectory, 'python', 'client.py')],
+      parameters: [join(clientsDirectory, 'python', program)],
       environment: { PYTHONPATH: modules },
     },
   };
 }
 
-/** Builds the franz-go program into the cache, and again if its sources change. */
-export async function findFranzGo(): Promise<Available<Invocation>> {
+/** Builds a franz-go program into the cache, and again if its sources change. */
+export async function findFranzGo(folder = 'franz-go'): Promise<Available<Invocation>> {
   const go = findCommand('go');
   if (go === undefined) return absent('no go');
-  const sources = join(clientsDirectory, 'franz-go');
-  const directory = join(cacheDirectory(), `franz-go-${digestOf(sources)}`);
+  const sources = join(clientsDirectory, folder);
+  const directory = join(cacheDirectory(), `${folder}-${digestOf(sources)}`);
   try {
     await buildOnce(directory, (temporaryDirectory) =>
       runSuccessfully(go, ['build', '-o', join(temporaryDirectory, 'client'), '.'], {
@@ -144,6 +146,17 @@ export async function findNodeClient(name: 'kafkajs' | 'platformatic'): Promise<
     return absent(`no ${packageName}: npm ci --prefix test/compat/clients/node`);
   }
   return { value: { command: process.execPath, parameters: [join(directory, `${name}.js`)] } };
+}
+
+/** Installs the packages of a folder in clients/, unless `lastPackage` is there. */
+export async function installPackages(folder: string, lastPackage: string): Promise<void> {
+  const directory = join(clientsDirectory, folder);
+  if (existsSync(join(directory, 'node_modules', lastPackage))) return;
+  // The packages work without their install scripts.
+  await runSuccessfully('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], {
+    workingDirectory: directory,
+    timeoutMs: BUILD_TIMEOUT_MS,
+  });
 }
 
 /** Builds `directory` unless it exists. The build writes to a temporary directory, so that an interrupted one is never used. */
