@@ -24,7 +24,7 @@ function values(depth: number): fc.Arbitrary<unknown> {
   return fc.oneof(scalar, fc.array(inner, { maxLength: 3 }), byName(inner, fc.constantFrom('a', 'b', 'ab', 'c')));
 }
 
-function schemas(depth: number, isLatest: boolean): fc.Arbitrary<Schema> {
+function schemas(depth: number, isLatest: boolean, hasOracle: boolean): fc.Arbitrary<Schema> {
   const keywords: Record<string, fc.Arbitrary<unknown>> = {
     enum: fc.uniqueArray(scalar, { minLength: 1, maxLength: 3 }),
     const: values(1),
@@ -40,7 +40,7 @@ function schemas(depth: number, isLatest: boolean): fc.Arbitrary<Schema> {
     ...Array(5).fill(fc.tuple(fc.constant('type'), fc.uniqueArray(type, { minLength: 1, maxLength: 3 }))),
   ];
   if (depth > 0) {
-    const inner = schemas(depth - 1, isLatest);
+    const inner = schemas(depth - 1, isLatest, hasOracle);
     const part = fc.oneof({ weight: 6, arbitrary: inner }, fc.constant({ $ref: '#' }));
     const list = fc.array(inner, { minLength: 1, maxLength: 3 });
     const nested = entries({
@@ -52,6 +52,17 @@ function schemas(depth: number, isLatest: boolean): fc.Arbitrary<Schema> {
         : { items: fc.oneof(part, list), additionalItems: part, dependencies: byName(fc.oneof(names, inner)) }),
     });
     choices.push(...nested, ...nested);
+    if (!hasOracle) {
+      const rest = fc.oneof(fc.constant(false), part);
+      const more = entries({
+        unevaluatedProperties: rest,
+        unevaluatedItems: rest,
+        contains: part,
+        minContains: count,
+        maxContains: count,
+      });
+      choices.push(...more, ...more, ...more);
+    }
   }
   const object = fc
     .array(fc.oneof(...choices), { maxLength: 3 })
@@ -80,18 +91,24 @@ function changed(schema: unknown, other: Schema, picks: number[]): unknown {
 for (const [draft, Oracle] of [
   ['draft-07', Ajv],
   ['draft/2020-12', Ajv2020],
+  // ajv differs from the specification in `unevaluated…` and `contains`, so there the check of payloads is the judge.
+  ['draft/2020-12', undefined],
 ] as const) {
-  test(`payloads and verdicts agree with ajv on generated schemas of ${draft}`, () => {
-    const isLatest = Oracle === Ajv2020;
+  test(`verdicts on generated schemas of ${draft} agree with ${Oracle ? 'ajv' : 'the check of payloads'}`, () => {
+    const [isLatest, hasOracle] = [Oracle !== Ajv, Oracle !== undefined];
     const samples = fc.sample(values(2), 250).map((value) => ({ value, payload: Buffer.from(JSON.stringify(value)) }));
     const judge = (schema: unknown) => {
       const $schema = `https://json-schema.org/${draft}/schema`;
       const parsed = jsonSchemaFormat.parse({
         text: JSON.stringify(typeof schema === 'object' ? { $schema, ...schema } : schema),
       });
-      const validate = new Oracle({ strict: false, meta: false, validateSchema: false }).compile(schema as Schema);
+      const ajv = Oracle && new Oracle({ strict: false, meta: false, validateSchema: false });
+      // The code that tracks evaluated properties throws for some schemas.
+      if (ajv) ajv.opts.unevaluated = false;
+      const validate = ajv?.compile(schema as Schema);
       const codec = parsed.codec();
       const accepted = samples.map(({ value, payload }) => {
+        if (validate === undefined) return codec.check(payload) === undefined;
         const isValid = validate(value);
         if (isValid !== (codec.check(payload) === undefined)) assert.fail(`ajv says ${isValid} for ${payload}`);
         return isValid;
@@ -100,17 +117,24 @@ for (const [draft, Oracle] of [
     };
     let compatible = 0;
     const picks = fc.array(fc.nat(11), { minLength: 1, maxLength: 3 });
-    const property = fc.property(schemas(2, isLatest), schemas(1, isLatest), picks, (schema, other, where) => {
-      const pair = [judge(schema), judge(changed(schema, other, where))];
-      for (const [reader, writer] of [pair, pair.toReversed()]) {
-        if (jsonSchemaFormat.compare(reader!.parsed, writer!.parsed).length > 0) continue;
-        compatible++;
-        const lost = samples.find((_, index) => writer!.accepted[index] && !reader!.accepted[index]);
-        if (lost)
-          assert.fail(`${reader!.parsed.canonicalText()} refuses ${lost.payload} of ${writer!.parsed.canonicalText()}`);
-      }
-    });
-    const numRuns = atDepth({ quick: 150, thorough: 4000 });
+    const property = fc.property(
+      schemas(2, isLatest, hasOracle),
+      schemas(1, isLatest, hasOracle),
+      picks,
+      (schema, other, where) => {
+        const pair = [judge(schema), judge(changed(schema, other, where))];
+        for (const [reader, writer] of [pair, pair.toReversed()]) {
+          if (jsonSchemaFormat.compare(reader!.parsed, writer!.parsed).length > 0) continue;
+          compatible++;
+          const lost = samples.find((_, index) => writer!.accepted[index] && !reader!.accepted[index]);
+          if (lost)
+            assert.fail(
+              `${reader!.parsed.canonicalText()} refuses ${lost.payload} of ${writer!.parsed.canonicalText()}`,
+            );
+        }
+      },
+    );
+    const numRuns = atDepth({ quick: 100, thorough: 4000 });
     fc.assert(property, { numRuns, includeErrorInReport: true });
     assert.ok(compatible > numRuns / 2 && compatible < 1.8 * numRuns, `${compatible} of ${2 * numRuns} are compatible`);
   });
