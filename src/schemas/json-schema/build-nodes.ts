@@ -11,8 +11,8 @@ import { decimalOf, isNumber, KINDS, normalizedJson, propertyStep } from './valu
 
 const MAX_NODES = 50_000;
 const MAX_PATTERNS = 500;
-/** Of all patterns together, in the unit of `Pattern.size`. */
-const MAX_PATTERNS_SIZE = 100_000;
+/** Of all patterns together, in the unit of `Pattern.cost`. */
+const MAX_PATTERNS_COST = 50_000;
 const MAX_MULTIPLE_LENGTH = 100;
 
 const TYPES = ['null', 'boolean', 'integer', 'number', 'string', 'array', 'object'];
@@ -32,7 +32,7 @@ class Builder {
   readonly #limits: SchemaLimits;
   readonly #nodes = new Map<JsonObject, { node: SchemaNode; resource: Resource; path: string }>();
   readonly #patterns = new Map<string, Pattern>();
-  #patternsSize = 0;
+  #patternsCost = 0;
 
   constructor(documents: Documents, limits: SchemaLimits) {
     this.documents = documents;
@@ -70,8 +70,8 @@ class Builder {
     }
     const pattern = new Pattern(source);
     this.#patterns.set(source, pattern);
-    this.#patternsSize += pattern.size;
-    if (this.#patterns.size > MAX_PATTERNS || this.#patternsSize > MAX_PATTERNS_SIZE) {
+    this.#patternsCost += pattern.cost;
+    if (this.#patterns.size > MAX_PATTERNS || this.#patternsCost > MAX_PATTERNS_COST) {
       throw invalidSchema(
         'The schema has too many or too large patterns',
         'Use fewer patterns or smaller repetitions.',

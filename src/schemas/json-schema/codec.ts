@@ -12,7 +12,7 @@ import { Budget, TooMuchWork, Validator } from './validator.ts';
 const BASE_STEPS = 10_000;
 const STEPS_PER_NODE = 10;
 const STEPS_PER_BYTE = 50;
-const MAX_STEPS = 5_000_000;
+const MAX_STEPS = 2_000_000;
 
 export class JsonSchemaCodec implements SchemaCodec {
   readonly name: string | undefined;

@@ -70,6 +70,7 @@ test('a wrong schema is refused with the place and the reason', () => {
     [{ pattern: 'a'.repeat(2001) }, /the limit is 2000/],
     [{ pattern: `(${'a'.repeat(1000)}){1000}` }, /too large/],
     [{ anyOf: Array.from({ length: 501 }, (_, index) => ({ pattern: `a${index}` })) }, /too many/],
+    [{ anyOf: Array.from({ length: 9 }, (_, index) => ({ pattern: '\\p{L}'.repeat(300) + index })) }, /too many/],
     [{ $ref: '#/definitions/a' }, /points to nothing/],
     [{ $ref: 'https://example.com/a.json' }, /not among the references/],
     [{ anyOf: [{ $ref: '#' }] }, /refers to itself/],
@@ -122,7 +123,8 @@ test('patterns run in linear time, and those that RE2 cannot run refuse nothing'
   separates({ pattern: '^(a+)+$' }, '"aa"', `"${'a'.repeat(10_000)}!"`);
   separates({ pattern: '^(?!\\.)(?!.*\\.\\.)(?=.*\\d)[a-z.\\d]+$' }, '"a.1"', '"a..1"');
   separates({ pattern: '^[\\s\\u00e9]\\s\\p{L}(?<!x)[^]$' }, '"é\u00a0ü\\n"', '"é xa"');
-  for (const pattern of ['a(?=b)', '(a)\\1', '^(?=a)b|c', '^a{2000}$']) {
+  separates({ pattern: '^\\p{Letter}\\p{Script=Greek}$' }, '"éα"', '"éa"');
+  for (const pattern of ['(?i)[a-\\uffff]!', 'a(?=b)', '(a)\\1', '^(?=a)b|c', '^a{2000}$']) {
     assert.equal(problemOf({ pattern }, '"x"'), undefined, pattern);
     assert.equal(problemOf({ not: { pattern } }, '"x"'), undefined, pattern);
   }

@@ -11,6 +11,8 @@ import { invalidSchema } from '../format.ts';
 /** Of one pattern, with its repetitions written out. */
 const MAX_PATTERN_SIZE = 20_000;
 const MAX_RE2_REPETITIONS = 1000;
+/** Compiling a class such as `\p{L}` takes as long as so many instructions. */
+const UNICODE_CLASS_COST = 50;
 
 /** An escape, a class, a counted repetition, the start of a lookahead, or a character. */
 const TOKEN = /\\(?:[pPux]\{\w*(?:=\w+)?\}|.)|\[(?:\\.|[^\]\\])*\]|\{\d+(?:,\d*)?\}|\(\?[=!]|./gsu;
@@ -33,6 +35,8 @@ export class Pattern {
   readonly source: string;
   /** About the number of instructions, and so the most work for each character of a text. */
   readonly size: number;
+  /** The work of compiling, in instructions. */
+  readonly cost: number;
   /** What every matching text starts with. */
   readonly prefix: string;
   readonly #parts: readonly Part[] | undefined;
@@ -42,13 +46,16 @@ export class Pattern {
     const tokens = source.match(TOKEN) ?? [];
     this.source = source;
     this.size = sizeOf(tokens);
+    this.cost = this.size + UNICODE_CLASS_COST * (source.match(/\\p/gi)?.length ?? 0);
     this.prefix = source.includes('|') ? '' : (/^\^((?:[\w-](?![?*{]))*)/.exec(source)?.[1] ?? '');
-    if (this.size > MAX_PATTERN_SIZE) {
+    if (this.cost > MAX_PATTERN_SIZE) {
       throw invalidSchema(
         `The pattern ${clipText(source)} is too large`,
         'Use fewer or smaller repetitions, and limit the length with maxLength.',
       );
     }
+    // To ignore case, RE2 visits each character of a range, and a range of Unicode can have a hundred thousand.
+    if (/\(\?[a-zA-Z]*i/.test(source) && /\\[pPux]|[^ -~]/.test(source)) return;
     this.#parts = compile(tokens);
     if (this.#parts === undefined && !isJavaScriptPattern(source)) {
       throw invalidSchema(`The pattern ${clipText(source)} is not a regular expression`);
@@ -91,6 +98,8 @@ function flagsOf(tokens: readonly string[], re2: typeof Re2.RE2JS): number {
 
 function forRe2(token: string): string {
   const inClass = (each: string) => (each === '\\s' ? SPACES : each);
+  if (/^\\p\{/i.test(token))
+    return token.replace(/\{(?:Script|sc|General_Category|gc)=/, '{').replace('{Letter}', '{L}');
   return IN_RE2.get(token) ?? (token.startsWith('[') ? token.replace(/\\./gs, inClass) : token);
 }
 

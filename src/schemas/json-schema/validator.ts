@@ -12,7 +12,7 @@ import { decimalOf, describeKinds, isNumber, type JsonNumber, kindOf, normalized
 /** Of schemas in schemas while one value is checked. It keeps the stack from overflowing. */
 const MAX_NESTING = 1200;
 /** The lengths of the texts times the sizes of their patterns. */
-const MAX_PATTERN_WORK = 50_000_000;
+const MAX_PATTERN_WORK = 20_000_000;
 const CHARACTERS_PER_STEP = 8;
 const LISTED_VALUES = 10;
 

@@ -180,5 +180,5 @@ test('shared references and wide objects are compared, and a very long chain giv
   const wide = (length: number) => closed({ ...Array.from({ length }, () => STRING) });
   assert.deepEqual(rulesOf(wide(3001), wide(3000)), []);
   const events = (length: number) => ({ oneOf: Array.from({ length }, (_, index) => event(`e${index}`)) });
-  assert.deepEqual(rulesOf(events(151), events(150)), []);
+  assert.deepEqual(rulesOf(events(61), events(60)), []);
 });
