@@ -14,6 +14,8 @@ interface Entry {
   readonly textLength: number;
 }
 
+/** With its references. Parsing stops the event loop, and would take seconds for the largest schemas that a registry accepts. */
+const MAX_PARSED_LENGTH = 128 * 1024;
 const MAX_SCHEMAS = 2000;
 const MAX_TEXT_LENGTH = 16 * 1024 * 1024;
 const MAX_CODECS_PER_SCHEMA = 256;
@@ -50,16 +52,21 @@ export class SchemaCodecs {
     const known = this.#entries.get(version);
     if (known !== undefined) return known;
     const references = this.#referencesOf(version);
+    const textLength = references.reduce((sum, { text }) => sum + text.length, version.schema.length);
+    if (textLength > MAX_PARSED_LENGTH)
+      throw invalidSchema(
+        `It has ${textLength} characters with its references; a topic can check ${MAX_PARSED_LENGTH}`,
+      );
     const entry = {
       parsed: attempt(() => formatOf(version.schemaType).parse({ text: version.schema, references })),
       codecs: new Map(),
-      textLength: references.reduce((sum, { text }) => sum + text.length, version.schema.length),
+      textLength,
     };
     this.#textLength += entry.textLength;
-    for (const [oldest, { textLength }] of this.#entries) {
+    for (const [oldest, kept] of this.#entries) {
       if (this.#entries.size < MAX_SCHEMAS && this.#textLength <= MAX_TEXT_LENGTH) break;
       this.#entries.delete(oldest);
-      this.#textLength -= textLength;
+      this.#textLength -= kept.textLength;
     }
     this.#entries.set(version, entry);
     return entry;
