@@ -29,9 +29,19 @@ function schemas(depth: number, isLatest: boolean, hasOracle: boolean): fc.Arbit
     enum: fc.uniqueArray(scalar, { minLength: 1, maxLength: 3 }),
     const: values(1),
     multipleOf: fc.constantFrom(0.5, 1, 2, 4),
-    ...{ minimum: number, maximum: number, exclusiveMinimum: number, exclusiveMaximum: number },
-    ...{ minLength: count, maxLength: count, pattern, minItems: count, maxItems: count, uniqueItems: fc.boolean() },
-    ...{ minProperties: count, maxProperties: count, required: names },
+    minimum: number,
+    maximum: number,
+    exclusiveMinimum: number,
+    exclusiveMaximum: number,
+    minLength: count,
+    maxLength: count,
+    pattern,
+    minItems: count,
+    maxItems: count,
+    uniqueItems: fc.boolean(),
+    minProperties: count,
+    maxProperties: count,
+    required: names,
   };
   const entries = (all: typeof keywords) =>
     Object.entries(all).map(([key, value]) => fc.tuple(fc.constant(key), value));
@@ -44,9 +54,15 @@ function schemas(depth: number, isLatest: boolean, hasOracle: boolean): fc.Arbit
     const part = fc.oneof({ weight: 6, arbitrary: inner }, fc.constant({ $ref: '#' }));
     const list = fc.array(inner, { minLength: 1, maxLength: 3 });
     const nested = entries({
-      ...{ allOf: list, anyOf: list, oneOf: list, not: inner, propertyNames: inner },
+      allOf: list,
+      anyOf: list,
+      oneOf: list,
+      not: inner,
+      propertyNames: inner,
       ...Object.fromEntries(['if', 'then', 'else'].map((keyword) => [keyword, inner])),
-      ...{ properties: byName(part), patternProperties: byName(part, pattern), additionalProperties: part },
+      properties: byName(part),
+      patternProperties: byName(part, pattern),
+      additionalProperties: part,
       ...(isLatest
         ? { prefixItems: list, items: part, dependentRequired: byName(names), dependentSchemas: byName(inner) }
         : { items: fc.oneof(part, list), additionalItems: part, dependencies: byName(fc.oneof(names, inner)) }),

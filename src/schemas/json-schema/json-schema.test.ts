@@ -133,7 +133,7 @@ test('patterns run in linear time, and those that RE2 cannot run refuse nothing'
 test('shared references, long unique arrays and deep values need little work, and more work is refused', () => {
   const next = (index: number) => ({ $ref: `#/definitions/${index + 1}` });
   const doubling = Array.from({ length: 40 }, (_, index) => ({ allOf: [next(index), next(index)] }));
-  separates({ definitions: { ...[...doubling, STRING] }, ...next(-1) }, '"a"', 1);
+  separates({ definitions: Object.fromEntries([...doubling, STRING].entries()), ...next(-1) }, '"a"', 1);
   const items = Array.from({ length: 20_000 }, (_, id) => ({ id }));
   separates({ uniqueItems: true }, items, [...items, { id: 0 }]);
   const nested = (inner: string) => `${'['.repeat(300)}${inner}${']'.repeat(300)}`;

@@ -172,7 +172,7 @@ test('shared references and wide objects are compared, and a very long chain giv
   const chain = (length: number, last: object) => {
     const next = (index: number) => ({ $ref: `#/definitions/${index + 1}` });
     const links = Array.from({ length }, (_, index) => open({ a: next(index), b: next(index) }));
-    return { definitions: { ...[...links, last] }, ...next(-1) };
+    return { definitions: Object.fromEntries([...links, last].entries()), ...next(-1) };
   };
   assert.deepEqual(rulesOf(chain(60, NUMBER), chain(60, INTEGER)), []);
   assert.equal(rulesOf(chain(60, INTEGER), chain(60, NUMBER)).length, 50);
