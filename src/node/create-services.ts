@@ -42,6 +42,7 @@ import { Replication } from '../replication/replication.ts';
 import { SharePartitions } from '../replication/share/share-partitions.ts';
 import { createCoordinators } from './coordinators.ts';
 import type { NodeContext } from './node-context.ts';
+import { PayloadThreads } from './payload-threads.ts';
 import type { NodeQuorum } from './quorum/node-quorum.ts';
 import { createSchemas } from './schemas.ts';
 
@@ -87,6 +88,8 @@ export function createServices(
     createTopics,
   });
   context.lifecycle.onStop(() => deadLetters.close());
+  const payloadThreads = new PayloadThreads(clock, logger);
+  context.lifecycle.onStop(() => payloadThreads.close());
   const internalTopics = new InternalTopics({ createTopics, quorum });
   const coordinators = createCoordinators(context, { quorum, replicas, producerIds, internalTopics });
   const servingGate = new ServingGate({ clock });
@@ -105,7 +108,14 @@ export function createServices(
     saslAuthenticator: createSaslAuthenticator(context, nodeQuorum),
     addressTickets: new AddressTickets(brokerId, { random, brokers: nodes.brokers }),
     registryEndpoint: new RegistryEndpoint(brokerId, context.staticConfig, { image }),
-    topicSchemas: new TopicSchemas({ clock, logger, config, image, store: () => services.schemas }),
+    topicSchemas: new TopicSchemas({
+      clock,
+      logger,
+      config,
+      image,
+      store: () => services.schemas,
+      checkInThread: payloadThreads.check,
+    }),
     quorum,
     controller: role.controller,
     balancer: createBalancer(context, quorum, replication, gateway),

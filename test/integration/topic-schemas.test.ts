@@ -145,13 +145,19 @@ test('payloads must match their schema in all formats, also through references',
   assert.match(found[1]!, /the value does not match schema \d+: .*count/);
 });
 
-test('a very large schema can be demanded by its id, but is not parsed', async () => {
+test('a very large schema can be demanded by its id, and a thread checks its payloads', async () => {
   const { id } = await registry.register('large-value', { ...recordSchema('Large'), doc: 'x'.repeat(200_000) });
   await makeTopic(connection, 'large', { configs: BY_ID });
   assert.deepEqual(await refusals('large', [{ value: framed(id) }]), []);
   await using client = new Client({ brokers: `127.0.0.1:${broker.port}` });
   await client.admin().alterConfigs([{ type: 'topic', name: 'large', set: BY_PAYLOAD }]);
-  assert.match((await refusals('large', [{ value: framed(id) }])).join(), /a topic can check 131072/);
+  for (const codec of Object.values(CODECS)) {
+    const found = await refusals('large', [{ value: framed(id) }, { value: framed(id, '') }, { value: framed(id) }], {
+      codec,
+    });
+    assert.match(found.join('\n'), /^1.*the value does not match schema[^\n]*$/);
+    assert.deepEqual(await refusals('large', [{ value: framed(id) }], { codec }), []);
+  }
 });
 
 test('a batch that is damaged or expands too far is refused, and a config applies at once', async () => {

@@ -13,7 +13,7 @@ import type { RecordCursor } from '../../records/record-cursor.ts';
 import type { RecordError } from '../../records/validate.ts';
 import { type Frame, payloadOf, readFrame, SCHEMA_ID_HEADERS } from '../../schemas/framing.ts';
 import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
-import { SchemaCodecs } from './schema-codecs.ts';
+import { type CheckInThread, SchemaCodecs, ThreadUnavailable } from './schema-codecs.ts';
 
 export interface TopicDemand {
   readonly topic: string;
@@ -24,11 +24,38 @@ export interface TopicDemand {
 /** Undefined if the batch is accepted. With `hasUnknownSchema`, a newer state of the registry may accept it. */
 export type BatchVerdict = (AppendRefused & { readonly hasUnknownSchema?: boolean }) | undefined;
 
+/** A check pauses until the next turn, to announce that it needs the thread, or until the thread has responded. */
+export type Pause = 'turn' | 'thread' | Promise<unknown>;
+
 interface Problem {
   readonly message: string;
   readonly isUnknownSchema?: boolean;
+  /** The record must be checked again after this work of the thread. */
+  readonly resolve?: () => Promise<void>;
 }
 
+/** A payload that the thread checks. */
+interface SlowPayload {
+  readonly index: number;
+  readonly field: FieldDemand['field'];
+  readonly frame: Frame;
+  readonly version: SchemaVersion;
+  readonly messageIndexes: readonly number[] | undefined;
+  readonly payload: Buffer;
+}
+
+interface Progress {
+  /** Of the current record. */
+  index: number;
+  slowPayloads: SlowPayload[];
+  slowBytes: number;
+  /** By index. */
+  readonly errors: Map<number, string>;
+}
+
+/** A job of the thread has a deadline, so a large batch needs several. */
+const MAX_JOB_BYTES = 1024 * 1024;
+const MAX_JOB_PAYLOADS = 2000;
 /** Or `max.message.bytes`, if that is more. */
 export const MAX_CHECKED_BYTES = 16 * 1024 * 1024;
 /** The check of a batch ends here. */
@@ -41,42 +68,85 @@ export class BatchChecker {
   /** The last version that was found. Most records have the schema of the one before. */
   readonly #last: Partial<Record<FieldDemand['field'], { id: string | number; found: SchemaVersion }>> = {};
 
-  constructor(state: () => RegistryState) {
+  constructor(state: () => RegistryState, checkInThread: CheckInThread) {
     this.#state = state;
-    this.#codecs = new SchemaCodecs(state);
+    this.#codecs = new SchemaCodecs(state, checkInThread);
   }
 
-  /** Yields between two records if `isLate`. */
-  *check(records: Buffer, demand: TopicDemand, isLate: () => boolean): Generator<void, BatchVerdict, void> {
+  /** Yields between two records if `isLate`. The caller throws the rejection of a pause into the generator. */
+  *check(records: Buffer, demand: TopicDemand, isLate: () => boolean): Generator<Pause, BatchVerdict, void> {
     // The log refuses these, with Kafka's error.
     if (!isIntact(records)) return undefined;
     if (records.length > demand.maxMessageBytes) {
       const message = `the batch has ${records.length} bytes, more than max.message.bytes (${demand.maxMessageBytes})`;
       return refuseAppend(ErrorCode.MESSAGE_TOO_LARGE, message);
     }
-    const recordErrors: RecordError[] = [];
+    const progress: Progress = { index: 0, slowPayloads: [], slowBytes: 0, errors: new Map() };
+    const { errors } = progress;
     let hasUnknownSchema = false;
     try {
       const cursor = openRecords(records, 0, {
         maxUncompressedBytes: Math.max(MAX_CHECKED_BYTES, demand.maxMessageBytes),
       });
-      for (let index = 0; recordErrors.length < MAX_RECORD_ERRORS && cursor.next(); index++) {
-        if (index > 0 && isLate()) yield;
-        const problem = this.#checkRecord(cursor, demand);
-        if (problem === undefined) continue;
-        hasUnknownSchema ||= problem.isUnknownSchema === true;
-        recordErrors.push({ index, message: problem.message });
+      for (; errors.size < MAX_RECORD_ERRORS && cursor.next(); progress.index++) {
+        if (progress.index > 0 && isLate()) yield 'turn';
+        const hadSlowPayloads = progress.slowPayloads.length > 0;
+        let problem = this.#checkRecord(cursor, demand, progress);
+        while (problem?.resolve !== undefined) {
+          yield 'thread';
+          yield problem.resolve();
+          problem = this.#checkRecord(cursor, demand, progress);
+        }
+        if (problem !== undefined) {
+          hasUnknownSchema ||= problem.isUnknownSchema === true;
+          errors.set(progress.index, problem.message);
+        }
+        if (!hadSlowPayloads && progress.slowPayloads.length > 0) yield 'thread';
+        if (progress.slowBytes >= MAX_JOB_BYTES || progress.slowPayloads.length >= MAX_JOB_PAYLOADS)
+          yield this.#checkSlowPayloads(progress);
       }
+      if (progress.slowPayloads.length > 0) yield this.#checkSlowPayloads(progress);
     } catch (error) {
+      if (error instanceof ThreadUnavailable)
+        return refuseAppend(ErrorCode.REQUEST_TIMED_OUT, 'the topic demands a schema, and it cannot be checked now');
       if (!(error instanceof CorruptRecords)) throw error;
       return refuseAppend(ErrorCode.INVALID_RECORD, `the records cannot be read: ${error.message}`);
     }
-    if (recordErrors.length === 0) return undefined;
+    if (errors.size === 0) return undefined;
+    const recordErrors = [...errors]
+      .map(([index, message]): RecordError => ({ index, message }))
+      .sort((a, b) => a.index - b.index)
+      .slice(0, MAX_RECORD_ERRORS);
     const { message } = recordErrors[0]!;
     return { ok: false, errorCode: ErrorCode.INVALID_RECORD, message, recordErrors, hasUnknownSchema };
   }
 
-  #checkRecord(cursor: RecordCursor, { topic, fields }: TopicDemand): Problem | undefined {
+  async #checkSlowPayloads(progress: Progress): Promise<void> {
+    const jobs = new Map<string, SlowPayload[]>();
+    for (const each of progress.slowPayloads) {
+      const key = `${each.messageIndexes?.join()} ${each.version.version} ${each.version.subject}`;
+      if (jobs.get(key)?.push(each) === undefined) jobs.set(key, [each]);
+    }
+    progress.slowPayloads = [];
+    progress.slowBytes = 0;
+    for (const job of jobs.values()) {
+      const { version, messageIndexes } = job[0]!;
+      const result = await this.#codecs.checkInThread(
+        version,
+        messageIndexes,
+        job.map(({ payload }) => payload),
+      );
+      for (const [at, { index, field, frame }] of job.entries()) {
+        const message =
+          result instanceof SluiceError
+            ? uncheckable(field, frame, result)
+            : mismatch(field, frame, result.reasons[at]);
+        if (message !== undefined) progress.errors.set(index, message);
+      }
+    }
+  }
+
+  #checkRecord(cursor: RecordCursor, { topic, fields }: TopicDemand, progress: Progress): Problem | undefined {
     for (const demand of fields) {
       const { field } = demand;
       const at = field === 'key' ? cursor.keyAt : cursor.valueAt;
@@ -85,20 +155,21 @@ export class BatchChecker {
       const frame = readFrame(cursor.bytes.subarray(at, at + length), lastHeader(cursor, HEADER_KEYS[field]));
       if (frame === undefined) return { message: `the topic demands a schema, and the ${field} has no schema id` };
       try {
-        const problem = this.#checkField(frame, topic, demand);
+        const problem = this.#checkField(frame, topic, demand, progress);
         if (problem !== undefined) return problem;
       } catch (error) {
         if (!(error instanceof SluiceError)) throw error;
-        return { message: `the ${field} cannot be checked against ${nameOf(frame)}: ${clipText(error.message)}` };
+        return { message: uncheckable(field, frame, error) };
       }
     }
     return undefined;
   }
 
-  #checkField(frame: Frame, topic: string, demand: FieldDemand): Problem | undefined {
+  #checkField(frame: Frame, topic: string, demand: FieldDemand, progress: Progress): Problem | undefined {
     const { field, strategy, checksPayload } = demand;
     const version =
       strategy === 'topic' ? this.#inSubject(frame, field, `${topic}-${field}`) : this.#byRecord(frame, topic, demand);
+    if (typeof version === 'function') return { message: 'the name of the record is unknown', resolve: version };
     if (version === undefined) {
       // The name of the record is left out, because the producer may not be allowed to see the schema.
       const subject = {
@@ -113,10 +184,13 @@ export class BatchChecker {
     }
     if (!checksPayload) return undefined;
     const { payload, messageIndexes } = payloadOf(frame, version.schemaType);
-    const reason = this.#codecs.codecOf(version, messageIndexes).check(payload);
-    return reason === undefined
-      ? undefined
-      : { message: `the ${field} does not match ${nameOf(frame)}: ${clipText(reason)}` };
+    if (this.#codecs.needsThread(version, payload)) {
+      progress.slowPayloads.push({ index: progress.index, field, frame, version, messageIndexes, payload });
+      progress.slowBytes += payload.length;
+      return undefined;
+    }
+    const message = mismatch(field, frame, this.#codecs.codecOf(version, messageIndexes).check(payload));
+    return message === undefined ? undefined : { message };
   }
 
   #inSubject(frame: Frame, field: FieldDemand['field'], subject: string): SchemaVersion | undefined {
@@ -128,11 +202,14 @@ export class BatchChecker {
     return found;
   }
 
-  #byRecord(frame: Frame, topic: string, { field, strategy }: FieldDemand): SchemaVersion | undefined {
+  /** Returns a function if the thread must find the name of the record first. */
+  #byRecord(frame: Frame, topic: string, { field, strategy }: FieldDemand): SchemaVersion | Problem['resolve'] {
     const prefix = strategy === 'record' ? '' : `${topic}-`;
     const candidate = this.#versionsOf(frame).find((each) => each.subject.startsWith(prefix) && !each.deleted);
     if (candidate === undefined) return undefined;
-    const name = this.#codecs.recordName(candidate, payloadOf(frame, candidate.schemaType).messageIndexes);
+    const { messageIndexes } = payloadOf(frame, candidate.schemaType);
+    const name = this.#codecs.recordName(candidate, messageIndexes);
+    if (name === null) return () => this.#codecs.learnName(candidate, messageIndexes);
     return name === undefined ? undefined : this.#inSubject(frame, field, prefix + name);
   }
 
@@ -162,6 +239,14 @@ function lastHeader(cursor: RecordCursor, key: Buffer): Buffer | null {
     value = valueLength < 0 ? null : bytes.subarray(valueAt, valueAt + valueLength);
   });
   return value;
+}
+
+function mismatch(field: string, frame: Frame, reason: string | undefined): string | undefined {
+  return reason === undefined ? undefined : `the ${field} does not match ${nameOf(frame)}: ${clipText(reason)}`;
+}
+
+function uncheckable(field: string, frame: Frame, error: SluiceError): string {
+  return `the ${field} cannot be checked against ${nameOf(frame)}: ${clipText(error.message)}`;
 }
 
 function nameOf({ schemaId }: Frame): string {

@@ -1,47 +1,119 @@
-/** Parses the schemas that records name, and keeps them. */
+/** Parses the schemas that records name, and keeps them. A thread parses those that would hold up the event loop. */
 import { SluiceError } from '../../base/errors.ts';
 import type { RegistryState, SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
 import { contextOf, qualify } from '../../coordinator/schemas/subjects.ts';
-import { invalidSchema, type ParsedSchema, type ResolvedReference, type SchemaCodec } from '../../schemas/format.ts';
+import { type PayloadJob, type PayloadVerdicts, textLengthOf } from '../../schemas/check-payloads.ts';
+import {
+  invalidSchema,
+  type ParsedSchema,
+  type ResolvedReference,
+  type SchemaCodec,
+  type SchemaSource,
+} from '../../schemas/format.ts';
 import { formatOf } from '../../schemas/formats.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
 
+/** Resolves with a problem if the schema is to blame, and with undefined if the thread has failed or the broker stops. */
+export type CheckInThread = (
+  job: PayloadJob,
+  subject: string,
+) => Promise<PayloadVerdicts | { readonly problem: string } | undefined>;
+
+/** The same check may succeed later. */
+export class ThreadUnavailable extends Error {}
+
+type MessageIndexes = readonly number[] | undefined;
+
 interface Entry {
-  /** A failure is kept too, so that records cannot make the broker parse again and again. */
-  readonly parsed: ParsedSchema | SluiceError;
+  readonly key: number;
+  readonly source: SchemaSource;
+  /**
+   * Undefined if only the thread parses the schema. A failure is kept too, so that records cannot make the broker parse again
+   * and again.
+   */
+  readonly parsed: ParsedSchema | SluiceError | undefined;
   /** By message indexes. */
   readonly codecs: Map<string, SchemaCodec | SluiceError>;
+  /** What the thread has found, by message indexes. */
+  readonly names: Map<string, string | undefined | SluiceError>;
   readonly textLength: number;
 }
 
-/** With its references. Parsing stops the event loop, and would take seconds for the largest schemas that a registry accepts. */
-const MAX_PARSED_LENGTH = 128 * 1024;
+/** With its references. Parsing takes up to 2.5 ms for each KiB. */
+const MAX_LOOP_SCHEMA_LENGTH = 8 * 1024;
+const MAX_LOOP_PAYLOAD_BYTES = 64 * 1024;
+/** JSON Schema may take 50 steps for each byte. */
+const MAX_LOOP_JSON_BYTES = 2 * 1024;
 const MAX_SCHEMAS = 2000;
 const MAX_TEXT_LENGTH = 16 * 1024 * 1024;
 const MAX_CODECS_PER_SCHEMA = 256;
 
+let nextKey = 0;
+
 /** Its methods throw a SluiceError if the schema or the indexes are invalid. */
 export class SchemaCodecs {
   readonly #state: () => RegistryState;
+  readonly #checkInThread: CheckInThread;
   /** The oldest comes first. */
   readonly #entries = new Map<SchemaVersion, Entry>();
   #textLength = 0;
 
-  constructor(state: () => RegistryState) {
+  constructor(state: () => RegistryState, checkInThread: CheckInThread) {
     this.#state = state;
+    this.#checkInThread = checkInThread;
   }
 
-  recordName(version: SchemaVersion, messageIndexes: readonly number[] | undefined): string | undefined {
-    if (messageIndexes !== undefined) return this.codecOf(version, messageIndexes).name;
-    return orThrow(this.#entryOf(version).parsed).name;
+  /** Null until `learnName` has found it. */
+  recordName(version: SchemaVersion, message: MessageIndexes): string | undefined | null {
+    const { parsed, names } = this.#entryOf(version);
+    if (parsed !== undefined) return (message === undefined ? orThrow(parsed) : this.codecOf(version, message)).name;
+    const key = message?.join() ?? '';
+    return names.has(key) ? orThrow(names.get(key)) : null;
   }
 
-  codecOf(version: SchemaVersion, message: readonly number[] | undefined): SchemaCodec {
+  async learnName(version: SchemaVersion, message: MessageIndexes): Promise<void> {
+    const entry = attempt(() => this.#entryOf(version));
+    // `recordName` throws the same.
+    if (entry instanceof SluiceError) return;
+    const result = await this.checkInThread(version, message, []);
+    if (entry.names.size >= MAX_CODECS_PER_SCHEMA) entry.names.clear();
+    entry.names.set(message?.join() ?? '', result instanceof SluiceError ? result : result.name);
+  }
+
+  needsThread(version: SchemaVersion, payload: Buffer): boolean {
+    const maxBytes = version.schemaType === 'JSON' ? MAX_LOOP_JSON_BYTES : MAX_LOOP_PAYLOAD_BYTES;
+    return payload.length > maxBytes || this.#entryOf(version).parsed === undefined;
+  }
+
+  /** Resolves with the error if the schema is invalid or too slow. Rejects with ThreadUnavailable. */
+  async checkInThread(
+    version: SchemaVersion,
+    message: MessageIndexes,
+    payloads: readonly Buffer[],
+  ): Promise<PayloadVerdicts | SluiceError> {
+    const entry = attempt(() => this.#entryOf(version));
+    if (entry instanceof SluiceError) return entry;
+    const lengths = payloads.map(({ length }) => length);
+    // A message to a thread copies all memory behind a view, so the payloads get their own.
+    const bytes = new Uint8Array(lengths.reduce((sum, length) => sum + length, 0));
+    let at = 0;
+    for (const payload of payloads) {
+      bytes.set(payload, at);
+      at += payload.length;
+    }
+    const job = { key: entry.key, type: version.schemaType, source: entry.source, message, bytes, lengths };
+    const result = await this.#checkInThread(job, version.subject);
+    if (result === undefined) throw new ThreadUnavailable();
+    return 'problem' in result ? invalidSchema(result.problem) : result;
+  }
+
+  /** Only for a schema that needs no thread. */
+  codecOf(version: SchemaVersion, message: MessageIndexes): SchemaCodec {
     const { parsed, codecs } = this.#entryOf(version);
     const key = message?.join() ?? '';
     let codec = codecs.get(key);
     if (codec === undefined) {
-      codec = attempt(() => orThrow(parsed).codec(message === undefined ? {} : { message }));
+      codec = attempt(() => orThrow(parsed!).codec(message === undefined ? {} : { message }));
       if (codecs.size >= MAX_CODECS_PER_SCHEMA) codecs.delete(codecs.keys().next().value!);
       codecs.set(key, codec);
     }
@@ -51,15 +123,15 @@ export class SchemaCodecs {
   #entryOf(version: SchemaVersion): Entry {
     const known = this.#entries.get(version);
     if (known !== undefined) return known;
-    const references = this.#referencesOf(version);
-    const textLength = references.reduce((sum, { text }) => sum + text.length, version.schema.length);
-    if (textLength > MAX_PARSED_LENGTH)
-      throw invalidSchema(
-        `It has ${textLength} characters with its references; a topic can check ${MAX_PARSED_LENGTH}`,
-      );
+    const source = { text: version.schema, references: this.#referencesOf(version) };
+    const textLength = textLengthOf(source);
+    const isSlow = textLength > MAX_LOOP_SCHEMA_LENGTH || (version.schemaType === 'JSON' && mayHavePattern(source));
     const entry = {
-      parsed: attempt(() => formatOf(version.schemaType).parse({ text: version.schema, references })),
+      key: nextKey++,
+      source,
+      parsed: isSlow ? undefined : attempt(() => formatOf(version.schemaType).parse(source)),
       codecs: new Map(),
+      names: new Map(),
       textLength,
     };
     this.#textLength += entry.textLength;
@@ -90,6 +162,11 @@ export class SchemaCodecs {
     visit(root);
     return resolved;
   }
+}
+
+/** A short pattern can be slow, both to compile and on a short text. An escape could hide the keyword. */
+function mayHavePattern({ text, references = [] }: SchemaSource): boolean {
+  return [text, ...references.map((each) => each.text)].some((each) => /"pattern|\\u00[4-7]/.test(each));
 }
 
 function attempt<T>(create: () => T): T | SluiceError {

@@ -7,18 +7,24 @@ import { MemoryStore } from '../../coordinator/schemas/memory-store.test-support
 import { emptyImage } from '../../metadata/image.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { buildBatch } from '../../records/builder.ts';
+import { checkPayloads } from '../../schemas/check-payloads.ts';
 import { writeSchemaId } from '../../schemas/framing.ts';
+import type { CheckInThread } from './schema-codecs.ts';
 import { CATCH_UP_INTERVAL_MS, type DemandedWrite, TopicSchemas } from './topic-schemas.ts';
 
-function setUp(catchUp: () => Promise<void>, clock: Clock = systemClock) {
+function setUp(
+  catchUp: () => Promise<void>,
+  clock: Clock = systemClock,
+  checkInThread: CheckInThread = () => assert.fail('no thread is needed'),
+) {
   const memory = new MemoryStore(() => assert.fail('nothing is written'));
-  const register = (id: number): void => {
+  const register = (id: number, schema = '"null"', schemaType = 'AVRO', subject = 't-value'): void => {
     const version = {
-      subject: 't-value',
+      subject,
       version: id,
       id,
-      schemaType: 'AVRO',
-      schema: '"null"',
+      schemaType,
+      schema,
       references: [],
       deleted: false,
     };
@@ -31,6 +37,7 @@ function setUp(catchUp: () => Promise<void>, clock: Clock = systemClock) {
     config: () => loadBrokerConfig({}),
     image: () => emptyImage(''),
     store: () => ({ state: memory.state, catchUp }),
+    checkInThread,
   });
   const retried: Buffer[] = [];
   const write = (id: number, count = 1): DemandedWrite => ({
@@ -84,4 +91,71 @@ test('a long check lets other work run', async () => {
   await check(write(1));
   assert.deepEqual(await check(write(1, 600)), [undefined]);
   assert.ok(turns >= 100, `${turns} turns`);
+});
+
+function withPayloads(write: DemandedWrite, ...payloads: [id: number, text: string][]): DemandedWrite {
+  const values = payloads.map(([id, text]) => Buffer.concat([writeSchemaId({ id }), Buffer.from(text)]));
+  return { ...write, records: buildBatch({ records: values.map((value) => ({ key: null, value, timestamp: 0 })) }) };
+}
+
+test('a thread checks patterns and large payloads, and the errors keep the order of the records', async () => {
+  const jobs: number[] = [];
+  const { schemas, register, write } = setUp(
+    async () => undefined,
+    systemClock,
+    async (job) => {
+      jobs.push(job.lengths.length);
+      return checkPayloads(job);
+    },
+  );
+  register(2, '{"pattern":"^a"}', 'JSON');
+  register(3, '{"type":"string"}', 'JSON');
+  const large = JSON.stringify(Array(5000).fill(1));
+  const [refusal] = await schemas.check([
+    withPayloads(write(1), [2, '"a"'], [3, large], [2, '"b"'], [3, '1'], [3, '""']),
+  ]);
+  assert.deepEqual(
+    refusal?.recordErrors?.map(({ index }) => index),
+    [1, 2, 3],
+  );
+  assert.deepEqual(jobs, [2, 1]);
+});
+
+test('a thread finds the name of a record in a large schema, once', async () => {
+  let jobs = 0;
+  const { register, write, check } = setUp(
+    async () => undefined,
+    systemClock,
+    async (job) => {
+      jobs++;
+      return checkPayloads(job);
+    },
+  );
+  const schema = JSON.stringify({ type: 'record', name: 'Big', doc: 'x'.repeat(200_000), fields: [] });
+  register(2, schema, 'AVRO', 'Big');
+  register(3, schema, 'AVRO', 'Other');
+  const demand = {
+    ...write(1).demand,
+    fields: [{ field: 'value', strategy: 'record', checksPayload: false }],
+  } as const;
+  const verdicts = await check({ ...write(2, 3), demand }, { ...write(3), demand }, { ...write(2), demand });
+  assert.deepEqual(verdicts, [undefined, ErrorCode.INVALID_RECORD, undefined]);
+  assert.equal(jobs, 2);
+});
+
+test('a busy thread holds up no other batch, and producers retry if it fails', async () => {
+  let fail = (): void => undefined;
+  const failed = new Promise<undefined>((resolve) => (fail = () => resolve(undefined)));
+  const { register, retried, write, check } = setUp(
+    async () => undefined,
+    systemClock,
+    () => failed,
+  );
+  register(2, '{"pattern":"^a"}', 'JSON');
+  const slow = withPayloads(write(1), [2, '"a"']);
+  const waiting = check(slow);
+  assert.deepEqual(await check(write(1), write(9)), [undefined, ErrorCode.INVALID_RECORD]);
+  fail();
+  assert.deepEqual(await waiting, [ErrorCode.REQUEST_TIMED_OUT]);
+  assert.deepEqual(retried, [slow.records]);
 });

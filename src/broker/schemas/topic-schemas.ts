@@ -15,7 +15,8 @@ import { type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
 import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
-import type { BatchChecker, BatchVerdict, TopicDemand } from './batch-checker.ts';
+import type { BatchChecker, BatchVerdict, Pause, TopicDemand } from './batch-checker.ts';
+import type { CheckInThread } from './schema-codecs.ts';
 
 export interface DemandedWrite {
   readonly target: Pick<ServedPartition, 'expectRetry'>;
@@ -29,16 +30,20 @@ export interface TopicSchemasDependencies {
   readonly config: () => BrokerConfig;
   readonly image: () => MetadataImage;
   readonly store: () => Pick<SchemaStore, 'state' | 'catchUp'>;
+  readonly checkInThread: CheckInThread;
 }
 
 /** Undefined if the batch may be appended. */
 type Refusal = AppendRefused | undefined;
+
+type Queue = 'loop' | 'thread';
 
 /** After this time, other requests get their turn. */
 const SLICE_MS = 5;
 /** Records with made-up ids cause at most one request to the leader of `_schemas` in this time. */
 export const CATCH_UP_INTERVAL_MS = 25;
 export const MAX_CATCH_UP_WAIT_MS = 5000;
+const UNREADABLE = 'the topic demands a schema, and the topic _schemas cannot be read';
 
 export class TopicSchemas {
   /** By topic. */
@@ -50,7 +55,8 @@ export class TopicSchemas {
   #configs: MetadataImage['configs'] | undefined;
   #config: BrokerConfig | undefined;
   #checker: BatchChecker | undefined;
-  #lastSlowCheck: Promise<unknown> = Promise.resolve();
+  /** The last check of each queue. Batches that need the thread have their own, so that a slow schema holds up no others. */
+  readonly #queues: Record<Queue, Promise<unknown>> = { loop: Promise.resolve(), thread: Promise.resolve() };
   #nextCatchUp: Promise<boolean> | undefined;
   #lastCatchUpMs = Number.NEGATIVE_INFINITY;
 
@@ -92,46 +98,63 @@ export class TopicSchemas {
     const isLate = (): boolean => clock.monotonicMs() > deadlineMs;
     for (const write of writes) {
       const step = isLate() ? undefined : this.#checker?.check(write.records, write.demand, isLate).next();
-      if (step?.done !== true || step.value?.hasUnknownSchema === true) return this.#checkLater(writes, refusals);
+      if (step?.done !== true || step.value?.hasUnknownSchema === true)
+        return this.#checkLater(writes, refusals, step?.value === 'thread' ? write.demand : undefined);
       refusals.push(this.#count(write, step.value));
     }
     return refusals;
   }
 
   /** Continues after the writes that have `refusals`. One catch-up serves them all, because it begins after their arrival. */
-  async #checkLater(writes: readonly DemandedWrite[], refusals: Refusal[]): Promise<Refusal[]> {
+  async #checkLater(
+    writes: readonly DemandedWrite[],
+    refusals: Refusal[],
+    threadDemand: TopicDemand | undefined,
+  ): Promise<Refusal[]> {
     if (this.#checker === undefined) {
       const { BatchChecker } = await import('./batch-checker.ts');
-      this.#checker ??= new BatchChecker(() => this.#dependencies.store().state);
+      this.#checker ??= new BatchChecker(() => this.#dependencies.store().state, this.#dependencies.checkInThread);
     }
     let isCaughtUp: boolean | undefined;
     for (const write of writes.slice(refusals.length)) {
-      let verdict = await this.#checkInSlices(write);
+      // The other batches of a topic probably need the thread too, and each attempt decompresses.
+      const queue = write.demand === threadDemand ? 'thread' : 'loop';
+      let verdict = await this.#checkInSlices(write, queue);
       if (verdict?.hasUnknownSchema === true && isCaughtUp === undefined) {
         isCaughtUp = await this.#catchUp();
-        verdict = await this.#checkInSlices(write);
+        verdict = await this.#checkInSlices(write, queue);
       }
       const isUndecided = verdict?.hasUnknownSchema === true && isCaughtUp === false;
-      refusals.push(isUndecided ? askForRetry(write) : this.#count(write, verdict));
+      if (isUndecided) verdict = refuseAppend(ErrorCode.REQUEST_TIMED_OUT, UNREADABLE);
+      // All producers retry after this error, and none concludes from it that an earlier attempt has not been written.
+      const isRetried = verdict?.errorCode === ErrorCode.REQUEST_TIMED_OUT;
+      if (isRetried) write.target.expectRetry(write.records);
+      refusals.push(isRetried ? verdict : this.#count(write, verdict));
     }
     return refusals;
   }
 
-  /** One batch at a time, so that only one stays decompressed between turns of the event loop. */
-  #checkInSlices({ records, demand }: DemandedWrite): Promise<BatchVerdict> {
+  /** One batch at a time in each queue, so that only two stay decompressed between turns of the event loop. */
+  async #checkInSlices(write: DemandedWrite, queue: Queue): Promise<BatchVerdict> {
     const { clock } = this.#dependencies;
-    const check = this.#lastSlowCheck.then(async () => {
+    const check = this.#queues[queue].then(async () => {
       let deadlineMs = 0;
-      const steps = this.#checker!.check(records, demand, () => clock.monotonicMs() > deadlineMs);
+      const steps = this.#checker!.check(write.records, write.demand, () => clock.monotonicMs() > deadlineMs);
+      let pause: Pause = 'turn';
       for (;;) {
-        await new Promise<void>((resolve) => clock.afterTurn(resolve));
-        deadlineMs = clock.monotonicMs() + SLICE_MS;
-        const step = steps.next();
+        if (pause === 'thread' && queue === 'loop') return pause;
+        let failure: unknown;
+        if (pause === 'turn') await new Promise<void>((resolve) => clock.afterTurn(resolve));
+        else if (pause !== 'thread') await pause.catch((error: unknown) => (failure = error));
+        if (pause === 'turn') deadlineMs = clock.monotonicMs() + SLICE_MS;
+        const step: IteratorResult<Pause, BatchVerdict> = failure === undefined ? steps.next() : steps.throw(failure);
         if (step.done === true) return step.value;
+        pause = step.value;
       }
     });
-    this.#lastSlowCheck = check.catch(() => undefined);
-    return check;
+    this.#queues[queue] = check.catch(() => undefined);
+    const verdict = await check;
+    return verdict === 'thread' ? this.#checkInSlices(write, 'thread') : verdict;
   }
 
   /** Resolves with whether the copy has everything that was registered before the call. */
@@ -160,10 +183,4 @@ export class TopicSchemas {
     if (verdict !== undefined) this.refusedBatches.set(topic, (this.refusedBatches.get(topic) ?? 0) + 1);
     return verdict;
   }
-}
-
-/** All producers retry after this error, and none concludes from it that an earlier attempt has not been written. */
-function askForRetry({ target, records }: DemandedWrite): AppendRefused {
-  target.expectRetry(records);
-  return refuseAppend(ErrorCode.REQUEST_TIMED_OUT, 'the topic demands a schema, and the topic _schemas cannot be read');
 }

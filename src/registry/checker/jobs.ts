@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { compareText } from '../../base/compare-text.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { checkPayloads } from '../../schemas/check-payloads.ts';
 import { isJsonObject, type JsonValue, parseExactJson, stringifyExactJson } from '../../schemas/exact-json.ts';
 import type { Incompatibility, ParsedSchema, SchemaSource } from '../../schemas/format.ts';
 import { formatOf } from '../../schemas/formats.ts';
@@ -65,6 +66,8 @@ const JOBS = {
     const proposed = parse(comparison.proposed);
     return comparison.earlier.map((source) => compareWith(proposed, source, comparison));
   },
+
+  checkPayloads,
 
   serialize(source: TypedSource): string {
     return parse(source).serializedText?.() ?? source.text;
