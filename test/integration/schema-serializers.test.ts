@@ -230,6 +230,22 @@ test('jobs and shared records wait for the registry without losing an attempt', 
   assert.deepEqual(jobs, [[{ id: 2n }, 1]]);
 });
 
+test('a job whose schema the worker does not see uses all its attempts, and the error names the causes', async () => {
+  await using queue = client.queue('hidden', { value: avro<Order>({ schema: ORDER }), attempts: 2, backoff: 1 });
+  await using raw = client.queue('hidden', { value: buffer });
+  await raw.addAll([{ value: Buffer.from([0, 0, 9, 9, 9, 2]) }, { value: Buffer.from('text') }]);
+  const stop = new AbortController();
+  const failures: string[] = [];
+  await queue.process(() => assert.fail('no job can be read'), {
+    signal: stop.signal,
+    onError: (error, job) => {
+      const cause = /may not read its subject|names no schema/.exec((error as Error).message)?.[0];
+      if (failures.push(`${job.attempt} ${cause}`) === 3) stop.abort();
+    },
+  });
+  assert.deepEqual(failures.sort(), ['1 may not read its subject', '1 names no schema', '2 may not read its subject']);
+});
+
 test('the HTTP client tries all URLs, keeps credentials with theirs, and refuses what no registry answers', async () => {
   await using one = await startRegistryProxy(url);
   await using other = await startRegistryProxy(url);

@@ -5,6 +5,7 @@ import { withTimeout } from '../../base/waiting.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';
+import { isNotFound } from '../schemas/registry-errors.ts';
 import { type BatchSchemas, SchemaReads } from '../schemas/schema-reads.ts';
 import { DEFAULT_MAX_BYTES, DEFAULT_MAX_WAIT_MS } from '../share/limits.ts';
 import { findTracing } from '../share/share-consumer.ts';
@@ -58,6 +59,7 @@ export class Worker<V> {
   #turnStartMs: number | undefined;
   #isStopping = false;
   #hasWarned = false;
+  #hasWarnedOfSchema = false;
   #failure: SluiceError | undefined;
   #onStopping!: () => void;
   #onIdle: (() => void) | undefined;
@@ -187,10 +189,21 @@ export class Worker<V> {
       job.value = value as V;
       return true;
     } catch (error) {
-      HeldJob.lockOf(job).reject(reasonOf(error));
+      if (error instanceof SluiceError && isNotFound(error.cause)) this.#retryUnknownSchema(job, error);
+      else HeldJob.lockOf(job).reject(reasonOf(error));
       this.#report(error, job);
       return false;
     }
+  }
+
+  /**
+   * The fault may be in this worker's rights or registry, so the job keeps its other attempts. The worker continues,
+   * because one job with a wrong id must not stop the queue.
+   */
+  #retryUnknownSchema(job: HeldJob<V>, error: SluiceError): void {
+    HeldJob.lockOf(job).release(undefined, reasonOf(error));
+    if (!this.#hasWarnedOfSchema) warn(`a job of queue ${this.#settings.topic} has failed: ${error.message}`);
+    this.#hasWarnedOfSchema = true;
   }
 
   async #runJob(entry: Entry<V>): Promise<void> {

@@ -1,11 +1,11 @@
 /** The schemas that records name, each fetched and parsed once. */
 import { type Clock, systemClock } from '../../base/clock.ts';
-import type { SluiceError } from '../../base/errors.ts';
+import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { SchemaId } from '../../schemas/framing.ts';
 import { asSluiceError } from '../errors.ts';
 import { BoundedCache } from './bounded-cache.ts';
 import { contextPrefix, type LoadedSchema, loadSchema } from './load-schema.ts';
-import { unlessNotFound } from './registry-errors.ts';
+import { isNotFound, unlessNotFound } from './registry-errors.ts';
 import type { SchemaLookup, SchemaText } from './registry-types.ts';
 
 export type CachedSchema =
@@ -54,7 +54,7 @@ export class SchemaCache {
 
   async #load(key: string, schemaId: SchemaId, subject: string): Promise<CachedSchema> {
     try {
-      const inContext = { ...(await this.#fetch(schemaId, subject)), subject };
+      const inContext = { ...(await this.#fetch(schemaId, subject).catch(explainMiss)), subject };
       const schema = await loadSchema(this.#lookup, inContext);
       this.#schemas.set(key, { schema }, schema.size);
       return { schema };
@@ -73,4 +73,11 @@ export class SchemaCache {
     const found = await this.#lookup.schemaById(id, subject).catch(unlessNotFound);
     return found ?? this.#lookup.schemaById(id, contextPrefix(subject) || undefined);
   }
+}
+
+/** A registry with ACLs responds in the same way for a schema that the user may not read. */
+function explainMiss(cause: unknown): never {
+  if (!isNotFound(cause)) throw cause;
+  const hint = 'either this user may not read its subject, or this registry does not have it';
+  throw new SluiceError('SCHEMA_NOT_FOUND', `${messageOf(cause)} (${hint})`, { cause });
 }
