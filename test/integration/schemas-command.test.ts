@@ -119,6 +119,20 @@ test('the types of all formats compile, and fit the serializers', async () => {
   });
 });
 
+test('ordinary mistakes get a remedy that fits', async () => {
+  await schemas('register slips-value v1.avsc');
+  await fails('produce slips --schema v1.avsc', 1, /try: .*sluice schemas register/, '{"id":1}\n');
+  await fails('produce slips --schema latest', 1, /try: .*one line/, '{\r\n  "id": 1\r\n}\r\n');
+  await fails('produce slips --schema latest', 1, /nothing was sent\)\n$/, '{"id":"x"}\n');
+  await fails(`schemas import --from ${broker.schemaRegistryUrl}/subjects`, 1, /\/subjects does not know.*path/s);
+});
+
+test('a byte-order mark does not reach the registry', async () => {
+  const registry = new RegistryClient({ url: broker.schemaRegistryUrl! });
+  await registry.register('marked', { schemaType: 'AVRO', schema: `\ufeff${order()}`, references: [] });
+  assert.equal((await registry.version('marked', 1)).schema, order());
+});
+
 const ORDER = '{"id":9007199254740993}';
 
 test('produce encodes JSON, and consume decodes it only if it is asked to', async () => {

@@ -192,7 +192,8 @@ function toVersion(body: SchemaVersion): SchemaVersion {
 /** Leaves out the defaults, which the oldest registries do not know. */
 function toBody({ schemaType, schema, references, metadata, ruleSet }: SchemaText): object {
   return {
-    schema,
+    // Editors on Windows begin files with a byte-order mark.
+    schema: schema.replace(/^\ufeff/, ''),
     ...(schemaType !== 'AVRO' && { schemaType }),
     ...(references.length > 0 && { references }),
     metadata,

@@ -47,7 +47,12 @@ export function responseError(url: string, status: number, body: unknown): Regis
       remedy: 'Check the port and the path of the URL.',
     });
   }
-  if (status === 404 && errorCode !== 404) return error('SCHEMA_NOT_FOUND', said);
+  if (errorCode === 404 || errorCode === 405) {
+    return error('REGISTRY_REFUSED', `the registry at ${url} does not know this request: ${said}`, {
+      remedy: 'Check the path of the URL. Most registries have none.',
+    });
+  }
+  if (status === 404) return error('SCHEMA_NOT_FOUND', said);
   if (status === 409) return error('SCHEMA_INCOMPATIBLE', said);
   return error(errorCode === INVALID_SCHEMA ? 'INVALID_SCHEMA' : 'REGISTRY_REFUSED', said);
 }

@@ -1,9 +1,10 @@
 /** Encodes the JSON that `produce` reads with schemas. */
 import { isUtf8 } from 'node:buffer';
-import { SluiceError } from '../../../base/errors.ts';
+import { messageOf, SluiceError } from '../../../base/errors.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { ProducerRecord } from '../../../client/producer/producer-record.ts';
 import { PartEncoder } from '../../../client/schemas/record-encoder.ts';
+import { isNotFound } from '../../../client/schemas/registry-errors.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { requireRegistry } from '../../connection/open-registry.ts';
 import { wholeNumber } from '../../input/arguments.ts';
@@ -64,6 +65,10 @@ async function openPart(
     lookup: await requireRegistry(cluster, options),
     framing: options.framing,
     message,
+  }).catch((cause: unknown) => {
+    if (!isNotFound(cause)) throw cause;
+    const remedy = `${flag} takes a schema of the registry. See sluice schemas list, or add one with sluice schemas register.`;
+    throw new SluiceError('SCHEMA_NOT_FOUND', messageOf(cause), { cause, remedy });
   });
 }
 
@@ -79,7 +84,8 @@ function encodePart(encoder: PartEncoder, part: Part, content: Uint8Array | stri
     if (!(cause instanceof SluiceError)) throw cause;
     const asString = /^\s*[[{"]/.test(text) ? undefined : encodedAsString(encoder, text);
     if (asString !== undefined) return asString;
-    throw new SluiceError(cause.code, `the ${part}: ${cause.message}`, { cause, remedy: cause.remedy });
+    const remedy = /[[{,]\s*$/.test(text) ? 'Write each record on one line, as jq -c does.' : cause.remedy;
+    throw new SluiceError(cause.code, `the ${part}: ${cause.message}`, { cause, remedy });
   }
 }
 

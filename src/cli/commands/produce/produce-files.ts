@@ -221,7 +221,7 @@ async function settled(promise: Promise<void> | undefined): Promise<unknown> {
 function withLineNumber(position: InputPosition, error: unknown, isTransactional: boolean): SluiceError {
   const { line } = position;
   const next = line === 1 || isTransactional ? '' : ` Then start with line ${line}: the lines before it are sent.`;
-  const remedy = error instanceof SluiceError ? `${error.remedy ?? ''}${next}`.trim() : undefined;
+  const remedy = error instanceof SluiceError ? `${error.remedy ?? ''}${next}`.trim() || undefined : undefined;
   return withMessage(error, `${locationOf(position)}: ${messageOf(error)}`, remedy);
 }
 
