@@ -7,7 +7,7 @@ import { newRecord } from '../metadata/records.ts';
 import { errorName } from '../protocol/error-codes.ts';
 import { creation, type NewTopic } from './controller.test-support.ts';
 import { after, type ImageSpec, imageOf, TOPIC_ID } from './image.test-support.ts';
-import { repairInternalTopics } from './internal-topics.ts';
+import { newTopic, repairInternalTopics, withInternalSettings } from './internal-topics.ts';
 import { partitionRecords } from './new-partitions.ts';
 import { createPartitions } from './partitions.ts';
 import { createTopics } from './topics.ts';
@@ -138,5 +138,33 @@ describe('the controller', () => {
     }
     const few = withOrdinaryTopic({ brokers: [1, 2, 3], fenced: [2], stopping: [3] });
     assert.deepEqual(replicasOf(repair(few)), [[1]]);
+  });
+});
+
+describe('the topic of the schema registry', () => {
+  const ofBroker = loadBrokerConfig({ overrides: { 'sluice.schema.registry.enable': 'true' } });
+  const alone = imageOf({ brokers: [1] });
+  const own = create(alone, withInternalSettings(newTopic('_schemas'), alone, ofBroker));
+  const foreign = create(alone, { ...newTopic('_schemas'), configs: [{ name: 'cleanup.policy', value: 'compact' }] });
+
+  it('gets its replicas from a controller that has no registry itself', () => {
+    const { brokers } = imageOf({ brokers: [1, 2, 3] });
+    const replicas = (image: MetadataImage) =>
+      repair({ ...image, brokers })
+        .topics.byName.get('_schemas')!
+        .partitions[0]!.replicas.toSorted();
+    assert.deepEqual(replicas(own), [1, 2, 3]);
+    assert.deepEqual(replicas(foreign), [1]);
+  });
+
+  it('gets no second partition, unless it belongs to another registry', () => {
+    const request = { topics: [{ name: '_schemas', count: 2, assignments: null }], timeoutMs: 0, validateOnly: false };
+    const increase = (image: MetadataImage, ofController = config) =>
+      errorName(
+        createPartitions(image, request, { ...policies, config: ofController }).result.results[0]!.errorCode ?? 0,
+      );
+    assert.equal(increase(own), 'INVALID_PARTITIONS');
+    assert.equal(increase(foreign, ofBroker), 'INVALID_PARTITIONS');
+    assert.equal(increase(foreign), 'NONE');
   });
 });

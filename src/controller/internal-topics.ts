@@ -27,7 +27,13 @@ import { incrementalAlterConfigs } from './configs.ts';
 import { countHosts, placeReplicas, type UsableBroker } from './placement.ts';
 import { alterPartitionReassignments } from './reassignments.ts';
 import { withHost } from './replica-hosts.ts';
-import { INTERNAL_TOPICS, type InternalTopicSettings, SCHEMAS_TOPIC, schemasTopicSettings } from './topic-names.ts';
+import {
+  INTERNAL_TOPICS,
+  type InternalTopicSettings,
+  SCHEMAS_TOPIC,
+  SCHEMAS_TOPIC_CONFIGS,
+  schemasTopicSettings,
+} from './topic-names.ts';
 
 type NewTopic = CreateTopicsRequest['topics'][number];
 
@@ -35,6 +41,17 @@ type NewTopic = CreateTopicsRequest['topics'][number];
 export function internalTopicSettings(name: string, config: BrokerConfig): InternalTopicSettings | undefined {
   if (name === SCHEMAS_TOPIC && config.get('sluice.schema.registry.enable')) return schemasTopicSettings(config);
   return INTERNAL_TOPICS.get(name)?.(config);
+}
+
+/**
+ * Whether this is the topic of Sluice's schema registry. The controller may lack the option, because it is a node of its own or a
+ * broker without the registry. It then recognizes the topic by the configs with which a broker has created it.
+ */
+export function isRegistryTopic(name: string, image: MetadataImage, config: BrokerConfig): boolean {
+  if (name !== SCHEMAS_TOPIC) return false;
+  if (config.get('sluice.schema.registry.enable')) return true;
+  const configs = topicConfigsOf(image, name);
+  return Object.entries(SCHEMAS_TOPIC_CONFIGS).every(([key, value]) => configs.get(key) === value);
 }
 
 /** What a broker asks for to create a topic on first use. */
@@ -85,7 +102,9 @@ export function repairInternalTopics(image: MetadataImage, config: BrokerConfig,
   const records: MetadataRecord[] = [];
   for (const name of [...INTERNAL_TOPICS.keys(), SCHEMAS_TOPIC]) {
     const topic = image.topics.byName.get(name);
-    const settings = internalTopicSettings(name, config);
+    const settings = isRegistryTopic(name, image, config)
+      ? schemasTopicSettings(config)
+      : internalTopicSettings(name, config);
     if (topic === undefined || settings === undefined) continue;
     // Another registry may have created its topic, with the configs that its operator chose.
     if (name !== SCHEMAS_TOPIC) pushAll(records, missingConfigs(image, name, settings, config));

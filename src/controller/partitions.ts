@@ -8,6 +8,7 @@ import type { CreatePartitionsRequest, CreatePartitionsResponse } from '../proto
 import { ErrorCode, errorMessage } from '../protocol/error-codes.ts';
 import { type ApiError, apiError, isApiError } from './api-error.ts';
 import { findDuplicates } from './duplicates.ts';
+import { isRegistryTopic } from './internal-topics.ts';
 import { checkAssignments, checkReplicaLimit, partitionRecords, placePartitions } from './new-partitions.ts';
 import { checkPartitionQuota } from './partition-quota.ts';
 import type { Decision } from './pending-image.ts';
@@ -68,6 +69,10 @@ function increase(
   }
   if (isInternalTopic(name)) {
     const why = `The number of partitions of ${name} cannot change: it decides which partition has the state of a group.`;
+    return apiError(ErrorCode.INVALID_PARTITIONS, why);
+  }
+  if (isRegistryTopic(name, image, config)) {
+    const why = `The schema registry needs ${name} to have one partition, and partitions cannot be removed again.`;
     return apiError(ErrorCode.INVALID_PARTITIONS, why);
   }
   const additional = count - now;

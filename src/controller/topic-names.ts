@@ -62,17 +62,18 @@ export const INTERNAL_TOPICS = new Map<string, (config: BrokerConfig) => Interna
   ],
 ]);
 
+export const SCHEMAS_TOPIC_CONFIGS = {
+  'cleanup.policy': 'compact',
+  'unclean.leader.election.enable': 'false',
+  'flush.messages': '1',
+} as const;
+
 /** An id that is lost would be given to another schema, so the topic is as safe as the transaction log, and is flushed. */
 export function schemasTopicSettings(config: BrokerConfig): InternalTopicSettings {
   return {
     partitions: 1,
     replicationFactor: config.get('transaction.state.log.replication.factor'),
-    configs: {
-      'cleanup.policy': 'compact',
-      'min.insync.replicas': String(config.get('transaction.state.log.min.isr')),
-      'unclean.leader.election.enable': 'false',
-      'flush.messages': '1',
-    },
+    configs: { ...SCHEMAS_TOPIC_CONFIGS, 'min.insync.replicas': String(config.get('transaction.state.log.min.isr')) },
   };
 }
 
