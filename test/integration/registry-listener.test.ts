@@ -48,6 +48,19 @@ test('startBroker() serves a registry that clients find, at the same URL after a
   assert.equal(await foundAt(plain.bootstrapServers), undefined);
 });
 
+test('clients find the registry through a broker that has none', async () => {
+  await using plain = await startTestBroker();
+  const address = `127.0.0.1:${plain.port}`;
+  const config = { 'node.id': '2', 'process.roles': 'broker', 'controller.quorum.voters': `1@${address}` };
+  {
+    await using _other = await startTestBroker({ config: { ...config, 'node.id': '3' } });
+    assert.equal(await foundAt(address), undefined);
+  }
+  await using serving = await startTestBroker({ config, schemaRegistry: true });
+  assert.match((await foundAt(address))!, /^http:/);
+  assert.equal(await foundAt(address), serving.schemaRegistryUrl);
+});
+
 test('web pages and foreign host names are refused, and other machines get no URL on the loopback interface', async () => {
   let services!: BrokerServices;
   await using broker = await startTestBroker({ schemaRegistry: true, onServices: (each) => (services = each) });
