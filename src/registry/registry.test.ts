@@ -30,8 +30,16 @@ describe('the HTTP side of the registry', () => {
     await registry.register('shop/order ü+.proto', record('a'));
     assert.deepEqual(await registry.ok('GET //subjects/'), ['shop/order ü+.proto']);
     assert.deepEqual(await registry.ok('GET /subjects/shop%2Forder%20%C3%BC+.proto/versions/'), [1]);
-    for (const subject of ['a%00b', '__GLOBAL', ':.ctx:', ':.a%20b:c', ':.:', 'x'.repeat(1025)]) {
+    for (const subject of ['a%00b', '__GLOBAL', ':.ctx:', ':.a%20b:c', ':.:', ':.::.:a', 'x'.repeat(1025)]) {
       await registry.fails(42208, `POST /subjects/${subject}/versions`, record('a'));
+    }
+  });
+
+  it('refuses an alias where it would have no effect', async (t) => {
+    const registry = await TestRegistry.open(t);
+    for (const path of ['/config', '/config/:.test:', '/contexts/.test/config']) {
+      await registry.fails(42203, `PUT ${path}`, { alias: 'orders-value' });
+      await registry.ok(`PUT ${path}`, { alias: null });
     }
   });
 

@@ -64,7 +64,10 @@ export function scopeOf(context: string | undefined, subject = ''): Scope {
 export function checkScope(scope: Scope): void {
   if (scope === null) return;
   const isValid =
-    scope.length <= MAX_SUBJECT_LENGTH && !/\p{Cc}|\p{Cs}/u.test(scope) && !scope.startsWith(ALL_CONTEXTS);
+    scope.length <= MAX_SUBJECT_LENGTH &&
+    !/\p{Cc}|\p{Cs}/u.test(scope) &&
+    !scope.startsWith(ALL_CONTEXTS) &&
+    !scope.startsWith(':.:');
   if (!isValid || !/^[\w.-]+$/.test(contextOf(scope)) || nameOf(scope).startsWith(':.')) throw invalidSubject(scope);
 }
 

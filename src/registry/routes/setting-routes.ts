@@ -49,6 +49,12 @@ async function updateConfig(call: Call): Promise<object> {
   const { store, scope } = call;
   checkScope(scope);
   const update = configUpdateOf(call);
+  if (update.alias && (scope === null || scope === `:${contextOf(scope)}:`)) {
+    throw new RegistryError(
+      RegistryCode.invalidConfig,
+      'Only a subject can have an alias. Send it to /config/SUBJECT.',
+    );
+  }
   await sendCommand(store, { type: 'updateConfig', subject: scope, update });
   const { compatibilityLevel, ...others } = update;
   return { compatibility: compatibilityLevel, ...others };
