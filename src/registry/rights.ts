@@ -1,5 +1,5 @@
 /** What the client of a request may do. The node that opens the listener knows the user and the ACLs. */
-import type { Operation } from '../security/operations.ts';
+import { Operation } from '../security/operations.ts';
 
 /** A subject outside the default context is qualified, as in `:.test:orders-value`. Undefined is the whole registry. */
 export interface RegistryAccess {
@@ -7,6 +7,8 @@ export interface RegistryAccess {
   allows(operation: Operation, subject: string | undefined): boolean;
   /** Like `allows`, but reports no denial. It filters responses. */
   has(operation: Operation, subject: string | undefined): boolean;
+  /** The ACL that gives a right, as in `Write on the topic orders`. */
+  aclFor?(operation: Operation, subject: string | undefined): string;
 }
 
 /** Without access control. */
@@ -20,4 +22,10 @@ export interface Right {
    * what belongs to subjects on which the client has the right.
    */
   readonly on: 'target' | 'results';
+}
+
+/** As Kafka's tools write it, for example `AlterConfigs`. */
+export function titleOf(operation: Operation): string {
+  const [name] = Object.entries(Operation).find(([, code]) => code === operation)!;
+  return name[0]!.toUpperCase() + name.slice(1);
 }

@@ -1,5 +1,6 @@
 /** Turns rights on subjects into rights on topics and the cluster, so that Kafka's ACLs and tools serve the registry too. */
-import { OPEN_ACCESS, type RegistryAccess } from '../../registry/rights.ts';
+import { clipText } from '../../base/clip-text.ts';
+import { OPEN_ACCESS, type RegistryAccess, titleOf } from '../../registry/rights.ts';
 import { type Access, FULL_ACCESS } from '../../security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../security/acl-types.ts';
 import { Operation } from '../../security/operations.ts';
@@ -13,6 +14,10 @@ export function subjectAccess(access: Access): RegistryAccess {
   return {
     allows: (operation, subject) => access.allows(...rightFor(operation, subject)),
     has: (operation, subject) => access.has(...rightFor(operation, subject)),
+    aclFor(operation, subject) {
+      const [needed, type, name] = rightFor(operation, subject);
+      return `${titleOf(needed)} on the ${type === ResourceType.cluster ? 'cluster' : `topic ${clipText(name)}`}`;
+    },
   };
 }
 

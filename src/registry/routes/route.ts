@@ -5,11 +5,11 @@ import type { Clock } from '../../base/clock.ts';
 import type { OtherFields, RegistryState } from '../../coordinator/schemas/registry-state.ts';
 import type { SchemaStore } from '../../coordinator/schemas/schema-store.ts';
 import type { Params, RoutePattern } from '../../http/router.ts';
-import { Operation } from '../../security/operations.ts';
+import type { Operation } from '../../security/operations.ts';
 import type { SchemaChecker } from '../checker/schema-checker.ts';
 import { RegistryCode, RegistryError } from '../errors.ts';
 import type { Scope } from '../operations/settings.ts';
-import type { RegistryAccess, Right } from '../rights.ts';
+import { type RegistryAccess, type Right, titleOf } from '../rights.ts';
 
 export interface Route extends RoutePattern {
   /** Null if every user may use the route. */
@@ -46,8 +46,11 @@ export interface Call {
 
 export function checkRight(access: RegistryAccess, operation: Operation, scope: Scope): void {
   if (access.allows(operation, scope ?? undefined)) return;
-  const name = Object.entries(Operation).find(([, code]) => code === operation)![0];
   const target = scope === null ? 'the registry' : `Subject: ${clipText(scope)}`;
-  const title = name[0]!.toUpperCase() + name.slice(1);
-  throw new RegistryError(RegistryCode.forbidden, `User is denied operation ${title} on ${target}`);
+  const acl = access.aclFor?.(operation, scope ?? undefined);
+  const remedy = acl === undefined ? '' : `. It needs ${acl}.`;
+  throw new RegistryError(
+    RegistryCode.forbidden,
+    `User is denied operation ${titleOf(operation)} on ${target}${remedy}`,
+  );
 }
