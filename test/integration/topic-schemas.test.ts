@@ -233,3 +233,28 @@ test('with the registry off, the schemas of another registry count', async () =>
   assert.deepEqual(await refusals('orders', records, {}, to), []);
   to.close();
 });
+
+test('an idempotent producer keeps its order around refusals by the thread, and shows the reason once', async () => {
+  const schema = JSON.stringify({ type: 'string', pattern: '^[0-9]+$' });
+  const { id } = await registry.register('digits-value', schema, { schemaType: 'JSON' });
+  await makeTopic(connection, 'digits', { configs: BY_PAYLOAD });
+  await using client = new Client({ brokers: `127.0.0.1:${broker.port}` });
+  const producer = client.producer();
+  const sends = [];
+  for (const text of ['x', '1', '2', 'x', '3', '4']) {
+    const sent = producer.send({ topic: 'digits', value: framed(id, `"${text}"`) });
+    sends.push(
+      sent.then(
+        ({ offset }) => Number(offset),
+        (error: Error) => error.message,
+      ),
+    );
+    if (text === 'x' || text === '2') await sends.at(-1);
+  }
+  const results = await Promise.all(sends);
+  assert.deepEqual(
+    results.filter((each) => typeof each === 'number'),
+    [0, 1, 2, 3],
+  );
+  assert.equal(String(results[0]).split('does not match').length, 2, String(results[0]));
+});

@@ -59,7 +59,9 @@ export function responseFor(entry: ProduceEntry, response: ProduceResponse): Par
 export function errorTextOf(response: PartitionProduceResponse): string | null {
   const [first] = response.recordErrors;
   if (first === undefined) return response.errorMessage;
-  return `${response.errorMessage ?? ''} record ${first.batchIndex}: ${first.batchIndexErrorMessage ?? ''}`.trim();
+  // The message of the batch may be that of its first invalid record.
+  const summary = response.errorMessage === first.batchIndexErrorMessage ? null : response.errorMessage;
+  return `${summary ?? ''} record ${first.batchIndex}: ${first.batchIndexErrorMessage ?? ''}`.trim();
 }
 
 /** Whether the broker lacks the state of this producer, or a batch before this one. */
