@@ -39,6 +39,12 @@ test('CR ends lines if there is no LF, and is reported otherwise', async () => {
 });
 
 test('produce refuses a file with a wrong line before it connects', async () => {
-  const options = { keySeparator: ':', header: [], brokers: 'no address' } as unknown as ProduceOptions;
+  const options = {
+    keySeparator: ':',
+    header: [],
+    schemaFile: [],
+    keySchemaFile: [],
+    brokers: 'no address',
+  } as unknown as ProduceOptions;
   await assert.rejects(produceFiles('orders', [file('a:1\nb\n')], options), /input:2: .*\(nothing was sent\)/);
 });

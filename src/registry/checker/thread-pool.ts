@@ -7,6 +7,7 @@ import { Worker } from 'node:worker_threads';
 import { clipText } from '../../base/clip-text.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, systemErrorCode } from '../../base/errors.ts';
+import { heapLimits } from '../../base/heap-limits.ts';
 import { installedPath, openInstallation } from '../../base/installation.ts';
 import type { Logger } from '../../base/logger.ts';
 import { invalidSchema, RegistryCode, RegistryError } from '../errors.ts';
@@ -114,7 +115,7 @@ export class ThreadPool implements JobRunner {
     const { file = fileURLToPath(new URL(`./schema-worker${extension}`, import.meta.url)) } = this.#options;
     openInstallation();
     const worker = new Worker(installedPath(file), {
-      resourceLimits: { maxOldGenerationSizeMb: this.#limits.maxHeapMiB },
+      resourceLimits: heapLimits(this.#limits.maxHeapMiB),
       // Some options of a program, such as --input-type, make a thread fail. Source files may need theirs.
       ...(extension === '.ts' ? {} : { execArgv: [] }),
     });

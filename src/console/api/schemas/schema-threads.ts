@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import type { Clock, Timer } from '../../../base/clock.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
+import { heapLimits } from '../../../base/heap-limits.ts';
 import { installedPath, openInstallation } from '../../../base/installation.ts';
 import { aborted } from '../../../client/errors.ts';
 import { errorData, errorFrom, type FromThread, type Job, type Lookup, type ToThread } from './thread-messages.ts';
@@ -103,7 +104,7 @@ class SchemaThread {
     const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'));
     openInstallation();
     const file = installedPath(fileURLToPath(new URL(`./console-worker${extension}`, import.meta.url)));
-    const worker = new Worker(file, { resourceLimits: { maxOldGenerationSizeMb: MAX_HEAP_MIB } });
+    const worker = new Worker(file, { resourceLimits: heapLimits(MAX_HEAP_MIB) });
     const isCurrent = (): boolean => this.#worker === worker;
     worker.on('message', (message: FromThread) => isCurrent() && this.#receive(message));
     worker.on('error', (error) => isCurrent() && void this.end(messageOf(error)));
