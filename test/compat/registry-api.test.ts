@@ -51,6 +51,6 @@ test('concurrent clients read their own writes through any broker', async (conte
 
   const stranger = clientFrom(0, 'shop');
   assert.deepEqual(await stranger('GET /schemas'), []);
-  assert.equal((await stranger('GET /schemas/ids/1')).error_code, 40403);
+  assert.equal((await stranger('GET /schemas/ids/1')).error_code, 40301);
   assert.equal((await stranger('POST /subjects/shared/versions', record())).error_code, 40301);
 });

@@ -123,10 +123,10 @@ test('the rights on a topic are enough for its subjects, and for no others', asy
     ['writer', 'PUT', '/config/:.:', 403, { compatibility: 'NONE' }],
     ['writer', 'PUT', '/mode', 403, { mode: 'READONLY' }],
     ['stranger', 'GET', '/subjects/orders-value/versions', 403],
-    ['stranger', 'GET', `/schemas/ids/${id}`, 404],
-    ['reader', 'GET', `/schemas/ids/${secret.id}?subject=orders-value`, 404],
-    ['reader', 'GET', `/schemas/ids/${secret.id}/schema`, 404],
-    ['reader', 'GET', `/schemas/guids/${secret.guid}`, 404],
+    ['stranger', 'GET', `/schemas/ids/${id}`, 403],
+    ['reader', 'GET', `/schemas/ids/${secret.id}?subject=orders-value`, 403],
+    ['reader', 'GET', `/schemas/ids/${secret.id}/schema`, 403],
+    ['reader', 'GET', `/schemas/guids/${secret.guid}`, 403],
   ] as const;
   for (const [user, method, path, expected, body] of cases)
     assert.equal(await as(user).status(method, path, body), expected, `${user}: ${method} ${path}`);

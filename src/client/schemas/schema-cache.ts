@@ -75,7 +75,7 @@ export class SchemaCache {
   }
 }
 
-/** A registry with ACLs responds in the same way for a schema that the user may not read. */
+/** Another registry may respond in the same way for a schema that the user may not read. */
 function explainMiss(cause: unknown): never {
   if (!isNotFound(cause)) throw cause;
   const hint = 'either this user may not read its subject, or this registry does not have it';

@@ -4,7 +4,7 @@ import type { SchemaVersion } from '../../coordinator/schemas/registry-state.ts'
 import { contextOf, DEFAULT_CONTEXT, qualify } from '../../coordinator/schemas/subjects.ts';
 import { Download } from '../../http/responses.ts';
 import { Operation } from '../../security/operations.ts';
-import { schemaNotFound } from '../errors.ts';
+import { RegistryCode, RegistryError, schemaNotFound } from '../errors.ts';
 import { liveOf } from '../operations/versions.ts';
 import { REGISTRY_JSON } from '../responses.ts';
 import type { Right } from '../rights.ts';
@@ -48,10 +48,18 @@ async function afterCatchUp(call: Call): Promise<SchemaVersion> {
   return usersOf(call)[0]!;
 }
 
-/** The versions that have the schema and that the client may read. Throws if there are none. */
+/**
+ * The versions that have the schema and that the client may read. Throws if there are none. A missing right must not look like
+ * a missing schema, or consumers would give up good records. Ids are counted, so it is no secret that one exists.
+ */
 function usersOf(call: Call): SchemaVersion[] {
-  const users = candidatesOf(call).filter(({ subject }) => call.allowed(subject));
-  if (users.length === 0) throw schemaNotFound(call.params.id ?? call.params.guid);
+  const name = call.params.id ?? call.params.guid;
+  const candidates = candidatesOf(call);
+  if (candidates.length === 0) throw schemaNotFound(name);
+  const users = candidates.filter(({ subject }) => call.allowed(subject));
+  if (users.length === 0) {
+    throw new RegistryError(RegistryCode.forbidden, `User is denied operation Read on every subject of schema ${name}`);
+  }
   return users.sort((left, other) => compareText(left.subject, other.subject) || left.version - other.version);
 }
 
