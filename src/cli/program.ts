@@ -20,6 +20,7 @@ import { addQuotasCommand } from './commands/quotas/quotas.ts';
 import { addSchemasCommand } from './commands/schemas/schemas.ts';
 import { addStartCommand } from './commands/start/start.ts';
 import { addStopCommand } from './commands/stop/stop.ts';
+import { addTierCommand } from './commands/tier/tier.ts';
 import { addTokensCommand } from './commands/tokens/tokens.ts';
 import { addTopicsCommand } from './commands/topics/topics.ts';
 import { addTransactionsCommand } from './commands/transactions/transactions.ts';
@@ -38,6 +39,7 @@ const GROUPS: readonly (readonly [string, readonly ((program: Command) => void)[
       addTransactionsCommand,
       addClusterCommand,
       addConfigCommand,
+      addTierCommand,
       addBackupCommand,
     ],
   ],
