@@ -8,6 +8,7 @@ import { releasedCommitOf } from '../harness/cluster/layouts.ts';
 import { migrationsUnderTest } from '../harness/cluster/migrations.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
 import { findZooKeeper } from '../harness/kafka/zookeeper.ts';
+import { findS3Program, S3_SERVERS } from '../harness/object-store/s3-server.ts';
 import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
 import { sandboxPrefix } from '../harness/system/sandbox.ts';
 import { findWorkloadClient, WORKLOAD_CLIENTS } from './workload/programs.ts';
@@ -26,6 +27,7 @@ async function main(): Promise<number> {
     if (commit !== undefined) report(`Sluice ${commit}`, (await findReleasedSluice(commit)).reason);
   }
   for (const name of WORKLOAD_CLIENTS) report(name, (await findWorkloadClient(name)).reason);
+  for (const name of S3_SERVERS) report(name, (await findS3Program(name)).reason);
   const permitted = sandboxPrefix() !== undefined;
   console.log(`namespaces: ${permitted ? 'permitted' : 'not permitted, so there are no network and disk-full faults'}`);
   return missing > 0 && process.env['CI'] === 'true' ? 1 : 0;
