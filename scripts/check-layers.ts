@@ -14,7 +14,7 @@ import { readSourceFiles, type SourceFile } from './source-files.ts';
 /** The lowest layer comes first. Modules import only from lower layers, not from the same one. */
 const LAYERS: readonly (readonly string[])[] = [
   ['base'],
-  ['protocol', 'config'],
+  ['protocol', 'config', 'object-store'],
   ['records', 'security', 'schemas'],
   ['storage', 'network'],
   ['client', 'zookeeper'],

@@ -1,0 +1,33 @@
+import type { Clock } from '../base/clock.ts';
+import { type Random, systemRandom } from '../base/random.ts';
+import { DirectoryObjectStore } from './directory-object-store.ts';
+import { type ObjectStore, storeMisconfigured } from './object-store.ts';
+import { parseStoreUrl } from './store-url.ts';
+
+export interface ObjectStoreOptions {
+  /** The URL of a store other than AWS's. Default: as for AWS's tools. */
+  readonly endpoint?: string | undefined;
+  /** Default: as for AWS's tools. */
+  readonly region?: string | undefined;
+  /** Where the variables of AWS's tools are read. Default: the environment of the process. */
+  readonly env?: Readonly<Record<string, string | undefined>>;
+  /**
+   * Whether the caller knows of objects in this store. An empty directory is then taken for a missing mount, and nothing
+   * is written to it.
+   */
+  readonly hasObjects?: () => boolean;
+  /** How often a request to a bucket is sent before its failure is reported. Default 5. */
+  readonly maxAttempts?: number;
+  /** How long a request to a bucket may make no progress. Default 30,000. */
+  readonly stallTimeoutMs?: number;
+  readonly clock?: Clock;
+  readonly random?: Random;
+}
+
+/** Does no I/O, so a store in trouble delays no start. Throws OBJECT_STORE_MISCONFIGURED if the URL is malformed. */
+export function openObjectStore(url: string, options: ObjectStoreOptions = {}): ObjectStore {
+  const parsed = parseStoreUrl(url);
+  const { random = systemRandom, hasObjects } = options;
+  if (parsed.kind === 'file') return new DirectoryObjectStore(url, parsed, { random, hasObjects });
+  throw storeMisconfigured(`${url} is not supported`, 'Use a file:// URL.');
+}
