@@ -5,6 +5,7 @@
 import { runAll } from '../harness/clients/client.ts';
 import { type ClientName, findClient } from '../harness/clients/clients.ts';
 import { KAFKA_TARGETS, targetClassPath } from '../harness/clients/target.ts';
+import { findAivenPlugIn } from '../harness/kafka/aiven-plug-in.ts';
 import { startApacheKafka } from '../harness/kafka/apache-kafka.ts';
 import { archiveClasses } from '../harness/kafka/class-archives.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
@@ -52,6 +53,7 @@ async function main(): Promise<number> {
   await installPackages('formats', 'vitest').catch((error: Error) => console.log(`npm: ${error.message}`));
   for (const target of KAFKA_TARGETS) report(`Apache ${target}`, (await targetClassPath(target)).reason);
   report('ZooKeeper', (await findZooKeeper()).reason);
+  report("Aiven's plug-in", (await findAivenPlugIn()).reason);
   for (const name of CLIENTS) report(name, (await findClient(name)).reason);
   await archiveJavaClasses();
   await tracing;
