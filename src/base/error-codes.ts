@@ -237,6 +237,7 @@ export type BrokerErrorCode =
   | 'START_FAILED'
   | 'STORAGE_FAILED'
   | 'UNSUPPORTED_METADATA'
+  | 'UNSUPPORTED_REMOTE_SEGMENT'
   | `ZOOKEEPER_${string}`;
 
 /** Codes of errors that only the command line reports. */

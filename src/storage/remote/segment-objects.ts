@@ -1,0 +1,84 @@
+/** Writes, reads and deletes the three objects of a remote segment. Every function rejects with the store's errors. */
+import type { FileHandle } from '../../base/file-system.ts';
+import type { ObjectStore, PutOptions } from '../../object-store/object-store.ts';
+import { crc32c } from '../../records/crc32c.ts';
+import {
+  corruptObject,
+  decodeManifest,
+  encodeManifest,
+  type IndexKind,
+  joinIndexes,
+  MAX_MANIFEST_BYTES,
+  type Manifest,
+  type SegmentIndexes,
+} from './manifest.ts';
+import { OBJECT_KINDS, objectName } from './object-names.ts';
+import type { RemoteSegment, RemoteSegmentName } from './remote-segment.ts';
+
+export interface SegmentContent {
+  /** The `.log` file. Its first `sizeBytes` are uploaded. */
+  readonly file: FileHandle;
+  readonly indexes: SegmentIndexes;
+}
+
+/** The manifest comes last, so a segment that has one is complete. */
+export async function uploadSegment(
+  store: ObjectStore,
+  segment: RemoteSegment,
+  { file, indexes }: SegmentContent,
+  options: PutOptions = {},
+): Promise<void> {
+  await store.put(objectName(segment, 'log'), { file, position: 0, length: segment.sizeBytes }, options);
+  await store.put(objectName(segment, 'indexes'), joinIndexes(indexes), options);
+  await store.put(objectName(segment, 'rsm-manifest'), encodeManifest(segment, indexes), options);
+}
+
+/** Also rejects with OBJECT_DAMAGED or UNSUPPORTED_REMOTE_SEGMENT. */
+export async function loadManifest(
+  store: ObjectStore,
+  name: RemoteSegmentName,
+  signal?: AbortSignal,
+): Promise<Manifest> {
+  return decodeManifest(name, await store.get(objectName(name, 'rsm-manifest'), MAX_MANIFEST_BYTES, signal));
+}
+
+/** An index that the segment does not have is empty. Rejects with OBJECT_DAMAGED if its checksum is wrong. */
+export async function loadIndex(
+  store: ObjectStore,
+  manifest: Manifest,
+  kind: IndexKind,
+  signal?: AbortSignal,
+): Promise<Buffer> {
+  const key = objectName(manifest.segment, 'indexes');
+  const { position, size, crc32c: expected } = manifest.indexes[kind];
+  const bytes = size === 0 ? Buffer.alloc(0) : await store.read(key, { position, length: size }, signal);
+  if (expected !== undefined && crc32c(bytes, 0, bytes.length) !== expected) {
+    throw corruptObject(key, `the checksum of its ${kind} index is wrong`);
+  }
+  return bytes;
+}
+
+/**
+ * Whether this store has all objects of the segment, with the right sizes. Rejects like `loadManifest` if this broker could
+ * not read them.
+ */
+export async function hasSegmentObjects(
+  store: ObjectStore,
+  segment: RemoteSegment,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  const heads = OBJECT_KINDS.map((kind) => store.head(objectName(segment, kind), signal));
+  const [log, indexes, manifest] = await Promise.all(heads);
+  if (log === undefined || indexes === undefined || manifest === undefined) return false;
+  const ranges = Object.values((await loadManifest(store, segment, signal)).indexes);
+  return log.size === segment.sizeBytes && ranges.every(({ position, size }) => position + size <= indexes.size);
+}
+
+/** The manifest goes first, so that what a failure leaves is not taken for a complete segment. */
+export async function deleteSegmentObjects(
+  store: ObjectStore,
+  name: RemoteSegmentName,
+  signal?: AbortSignal,
+): Promise<void> {
+  for (const kind of OBJECT_KINDS.toReversed()) await store.delete(objectName(name, kind), signal);
+}
