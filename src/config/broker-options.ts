@@ -14,6 +14,7 @@ import { serverOptions } from './options/server.ts';
 import { shareCoordinatorOptions } from './options/share-coordinator.ts';
 import { shareGroupOptions } from './options/share-groups.ts';
 import { streamsGroupOptions } from './options/streams-groups.ts';
+import { tieredStorageOptions } from './options/tiered-storage.ts';
 import { tlsOptions } from './options/tls.ts';
 import { zooKeeperTlsOptions } from './options/zookeeper-tls.ts';
 
@@ -23,6 +24,7 @@ export const brokerOptions = {
   ...httpOptions,
   ...schemaRegistryOptions,
   ...logOptions,
+  ...tieredStorageOptions,
   ...replicationOptions,
   ...balancerOptions,
   ...coordinationOptions,
@@ -120,12 +122,11 @@ interface OptionFamily {
   readonly why: string;
 }
 
-const TIERED_STORAGE = 'tiered storage is not supported';
+const TIERED_STORAGE = "it tunes Kafka's tiered storage or its plug-ins, and Sluice has its own";
 const TESTS_OF_KAFKA = "it is for Kafka's own tests";
 
 export const IGNORED_FAMILIES = [
   { prefix: 'remote.', why: TIERED_STORAGE },
-  { prefix: 'log.remote.', why: TIERED_STORAGE },
   { prefix: 'rlmm.config.', why: TIERED_STORAGE },
   { prefix: 'rsm.config.', why: TIERED_STORAGE },
   { prefix: 'group.share.persister.class.name', why: 'Sluice loads no Java classes' },

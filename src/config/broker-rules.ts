@@ -7,6 +7,7 @@ import { consoleListenerViolations, httpViolations } from './http-rules.ts';
 import { listenerViolations } from './listeners.ts';
 import { splitList } from './option.ts';
 import { registryViolations } from './schema-registry.ts';
+import { tieredStorageViolations } from './tiered-storage.ts';
 
 /** Returns one line per violated rule, with the options, their values and what is allowed. */
 export function brokerRuleViolations(config: BrokerConfig): string[] {
@@ -44,6 +45,7 @@ export function brokerRuleViolations(config: BrokerConfig): string[] {
     ...httpViolations(config),
     ...consoleListenerViolations(config),
     ...registryViolations(config),
+    ...tieredStorageViolations(config),
   );
   return lines;
 }

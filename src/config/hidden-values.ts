@@ -8,7 +8,7 @@ import type { Property } from './properties-file.ts';
 export const HIDDEN = '[hidden]';
 /** Names that do not belong to an option may be misspelt names of passwords. */
 const SECRET = /pass|pwd|secret|credential|jaas|token|key|cert|^user_/i;
-const SECRET_INSIDE = /(?:password|secret|user_\S+)\s*=|PRIVATE KEY/i;
+const SECRET_INSIDE = /(?:password|secret|user_\S+)\s*=|PRIVATE KEY|:\/\/[^\s,@]*:[^\s,@]*@/i;
 const OPTION_NAME = /^[a-z0-9]+(?:\.[a-z0-9_-]+)+$/;
 
 /** The value as messages and output show it. */

@@ -5,6 +5,7 @@ import type { BrokerOptionName } from './broker-options.ts';
 import { refusalOf } from './effect.ts';
 import { explainUnknownTopicOption } from './hints.ts';
 import { canonicalText, numberText, type Option, type OptionValue, parseValue } from './option.ts';
+import { isTieredStorageEnabled, localRetentionProblem } from './tiered-storage.ts';
 import {
   findTopicOption,
   type TopicOptionName,
@@ -99,17 +100,48 @@ export function validateTopicConfigs(broker: BrokerConfig, values: ReadonlyMap<s
   if (config.get('sluice.delayed.delivery.enable') && config.get('cleanup.policy').includes('compact')) {
     return 'sluice.delayed.delivery.enable=true: not allowed with cleanup.policy=compact, which would delete waiting records';
   }
-  return undefined;
+  return config.get('remote.storage.enable') ? tieredTopicProblem(broker, config) : undefined;
 }
 
-/** Share groups have passed over the records that wait, and would never get them. */
+function tieredTopicProblem(broker: BrokerConfig, config: TopicConfig): string | undefined {
+  const refuse = (why: string): string => `remote.storage.enable=true: ${why}`;
+  if (!isTieredStorageEnabled(broker)) {
+    return refuse('the cluster has no tiered storage. Set sluice.remote.storage.url on all brokers and controllers.');
+  }
+  if (config.get('cleanup.policy').includes('compact')) return refuse('not allowed with cleanup.policy=compact');
+  if (config.get('sluice.delayed.delivery.enable')) {
+    return refuse('not allowed with sluice.delayed.delivery.enable, because waiting records must stay on local disks');
+  }
+  return tierLimitProblem(config, 'ms') ?? tierLimitProblem(config, 'bytes');
+}
+
+function tierLimitProblem(config: TopicConfig, unit: 'ms' | 'bytes'): string | undefined {
+  const [localName, totalName] = [`local.retention.${unit}`, `retention.${unit}`] as const;
+  const total = config.get(totalName);
+  const problem = localRetentionProblem([localName, config.get(localName)], [totalName, total]);
+  if (problem !== undefined) return problem;
+  const local = config.get(localName) === -2 ? total : config.get(localName);
+  if (config.get('remote.log.copy.disable') && local !== total) {
+    return `${localName}=${local}: with remote.log.copy.disable, new records stay on local disks; allowed: -2`;
+  }
+  const lag = config.get(`remote.copy.lag.${unit}`);
+  if (local < 0 || lag <= local) return undefined;
+  return `remote.copy.lag.${unit}=${lag}: allowed: at most ${localName}, which is ${local}`;
+}
+
+/** Refuses to turn something off if that loses records. */
 export function validateTopicChange(
   current: ReadonlyMap<string, string>,
   next: ReadonlyMap<string, string>,
 ): string | undefined {
-  const name = 'sluice.delayed.delivery.enable';
-  const isOn = (values: ReadonlyMap<string, string>) =>
+  const isOn = (values: ReadonlyMap<string, string>, name: TopicOptionName) =>
     canonicalText(topicOptions[name], values.get(name) ?? 'false') === 'true';
-  if (!isOn(current) || isOn(next)) return undefined;
+  const isTurnedOff = (name: TopicOptionName) => isOn(current, name) && !isOn(next, name);
+  if (isTurnedOff('remote.storage.enable') && !isOn(next, 'remote.log.delete.on.disable')) {
+    return 'remote.storage.enable: turning it off deletes the records in tiered storage. Confirm that with remote.log.delete.on.disable=true, or keep them and set remote.log.copy.disable=true';
+  }
+  // Share groups have passed over the records that wait, and would never get them.
+  const name = 'sluice.delayed.delivery.enable';
+  if (!isTurnedOff(name)) return undefined;
   return `${name}: cannot be turned off, because waiting records would be lost; records without the header are not delayed`;
 }

@@ -3,10 +3,8 @@
  * here apply only if there is no such option.
  */
 import type { BrokerOptionName } from './broker-options.ts';
-import { refused } from './effect.ts';
 import { bool, double, int, LONG_MAX, list, long, type Option, string, type ValueOf } from './option.ts';
 import { logOptions, MAX_RECORD_BYTES } from './options/log.ts';
-import { FOR_TIERED_STORAGE } from './options/reasons.ts';
 
 /** Pairs of partition and broker, or `*` for all. */
 const throttledReplicas = {
@@ -79,12 +77,12 @@ export const topicOptions = {
     'Leaders that leader.replication.throttled.rate applies to, as partition:broker, or * for all.',
   ),
   'local.retention.bytes': long(
-    { default: -2, min: -2, effect: FOR_TIERED_STORAGE },
-    'Size of the segments in tiered storage that also stay on local disks.',
+    { default: -2, min: -2 },
+    'Size of a tiered partition on local disks. -2 stands for retention.bytes.',
   ),
   'local.retention.ms': long(
-    { default: -2, min: -2, effect: FOR_TIERED_STORAGE },
-    'Time that segments in tiered storage also stay on local disks.',
+    { default: -2, min: -2 },
+    'Time that segments in tiered storage also stay on local disks. -2 stands for retention.ms.',
   ),
   'max.compaction.lag.ms': long({ default: LONG_MAX, min: 1 }, 'Maximum age of a record before it is compacted.'),
   'max.decompressed.message.bytes': int(
@@ -115,32 +113,16 @@ export const topicOptions = {
     'Whether a new segment file gets its full size at once.',
   ),
   'remote.copy.lag.bytes': long(
-    { default: -1, min: -1, effect: FOR_TIERED_STORAGE },
-    'Size of newer segments after which a segment is copied to tiered storage.',
+    { default: -1, min: -1 },
+    'Size of newer segments after which a segment is copied to tiered storage. -1 stands for local.retention.bytes.',
   ),
   'remote.copy.lag.ms': long(
-    { default: 0, min: -1, effect: FOR_TIERED_STORAGE },
-    'Age at which a segment is copied to tiered storage.',
+    { default: 0, min: -1 },
+    'Age at which a segment is copied to tiered storage. -1 stands for local.retention.ms.',
   ),
-  'remote.log.copy.disable': bool(
-    { default: false, effect: FOR_TIERED_STORAGE },
-    'Whether segments are no longer copied to tiered storage.',
-  ),
-  'remote.log.delete.on.disable': bool(
-    { default: false, effect: FOR_TIERED_STORAGE },
-    'Whether disabling tiered storage deletes the data there.',
-  ),
-  'remote.storage.enable': bool(
-    {
-      default: false,
-      effect: refused({
-        accepted: ['false'],
-        why: 'there is no tiered storage, so all data would stay on local disks',
-        remedy: 'Remove it, and size retention.ms for all data.',
-      }),
-    },
-    'Whether the topic uses tiered storage.',
-  ),
+  'remote.log.copy.disable': bool({ default: false }, 'Whether segments are no longer copied to tiered storage.'),
+  'remote.log.delete.on.disable': bool({ default: false }, 'Whether disabling tiered storage deletes the data there.'),
+  'remote.storage.enable': bool({ default: false }, 'Whether the topic uses tiered storage.'),
   'retention.bytes': long(
     { default: -1 },
     'Maximum size of a partition. Above it, the oldest segments are deleted. -1 disables this limit.',

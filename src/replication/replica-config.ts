@@ -3,7 +3,7 @@ import { MAX_RECORD_BYTES } from '../config/options/log.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../config/share-state-topic.ts';
 import type { TopicConfig } from '../config/topic-config.ts';
 import { CODECS } from '../records/compression/codecs.ts';
-import type { LogConfig } from '../storage/log/log-config.ts';
+import type { LogConfig, TierConfig } from '../storage/log/log-config.ts';
 import type { ReplicaConfig } from './replicas.ts';
 
 /**
@@ -24,6 +24,7 @@ export function replicaConfigOf(topic: string, config: TopicConfig): ReplicaConf
 
 function logConfigOf(config: TopicConfig): LogConfig {
   const policies = config.get('cleanup.policy');
+  const tier = config.get('remote.storage.enable') ? tierConfigOf(config) : undefined;
   return {
     // Kafka's tests use this option for segments below the minimum of segment.bytes.
     segmentBytes: config.get('internal.segment.bytes') ?? config.get('segment.bytes'),
@@ -41,7 +42,8 @@ function logConfigOf(config: TopicConfig): LogConfig {
     validatesRecords: config.get('sluice.record.validation.enable'),
     deletePolicy: policies.includes('delete'),
     // The topic cannot ask for both, but the broker's log.cleanup.policy can change.
-    compactPolicy: policies.includes('compact') && !config.get('sluice.delayed.delivery.enable'),
+    compactPolicy: policies.includes('compact') && !config.get('sluice.delayed.delivery.enable') && tier === undefined,
+    tier,
     restoreId: config.get('sluice.restore.id') || undefined,
     delaysDelivery: config.get('sluice.delayed.delivery.enable'),
     compression: compressionOf(config),
@@ -53,6 +55,25 @@ function logConfigOf(config: TopicConfig): LogConfig {
     minCompactionLagMs: config.get('min.compaction.lag.ms'),
     maxCompactionLagMs: config.get('max.compaction.lag.ms'),
     minCleanableRatio: config.get('min.cleanable.dirty.ratio'),
+  };
+}
+
+function tierConfigOf(config: TopicConfig): TierConfig {
+  const local = (unit: 'ms' | 'bytes'): number => {
+    const [own, total] = [config.get(`local.retention.${unit}`), config.get(`retention.${unit}`)];
+    // The broker's defaults can change after the topic's values were checked.
+    return own === -2 || (total >= 0 && (own === -1 || own > total)) ? total : own;
+  };
+  const lag = (unit: 'ms' | 'bytes'): number => {
+    const own = config.get(`remote.copy.lag.${unit}`);
+    return own === -1 ? local(unit) : own;
+  };
+  return {
+    localRetentionMs: local('ms'),
+    localRetentionBytes: local('bytes'),
+    copyLagMs: lag('ms'),
+    copyLagBytes: lag('bytes'),
+    isCopyDisabled: config.get('remote.log.copy.disable'),
   };
 }
 

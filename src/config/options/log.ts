@@ -1,7 +1,7 @@
 /** Options of the logs on disk: directories, segments, retention, flushing, compression and compaction. */
-import { ignored, refused } from '../effect.ts';
+import { ignored } from '../effect.ts';
 import { bool, DOUBLE_MAX, double, INT_MAX, int, LONG_MAX, list, long, string } from '../option.ts';
-import { FOR_TIERED_STORAGE, JAVA_THREADS } from './reasons.ts';
+import { JAVA_THREADS } from './reasons.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 3_600_000;
@@ -114,33 +114,6 @@ export const logOptions = {
   'log.message.timestamp.after.max.ms': long(
     { default: 3600000, min: 0, mode: CLUSTER_WIDE },
     'Maximum time that the timestamp of a record may be ahead of the clock of the broker.',
-  ),
-  'log.local.retention.ms': long(
-    { default: -2, min: -2, mode: CLUSTER_WIDE, effect: FOR_TIERED_STORAGE },
-    'Time that segments in tiered storage also stay on local disks.',
-  ),
-  'log.local.retention.bytes': long(
-    { default: -2, min: -2, mode: CLUSTER_WIDE, effect: FOR_TIERED_STORAGE },
-    'Size of the segments in tiered storage that also stay on local disks.',
-  ),
-  'log.remote.copy.lag.ms': long(
-    { default: 0, min: -1, mode: CLUSTER_WIDE, effect: FOR_TIERED_STORAGE },
-    'Age at which a segment is copied to tiered storage.',
-  ),
-  'log.remote.copy.lag.bytes': long(
-    { default: -1, min: -1, mode: CLUSTER_WIDE, effect: FOR_TIERED_STORAGE },
-    'Size of newer segments after which a segment is copied to tiered storage.',
-  ),
-  'remote.log.storage.system.enable': bool(
-    {
-      default: false,
-      effect: refused({
-        accepted: ['false'],
-        why: 'there is no tiered storage, so all data would stay on local disks',
-        remedy: 'Remove it, and size log.dirs and log.retention.ms for all data.',
-      }),
-    },
-    'Whether topics can use tiered storage.',
   ),
   'log.dir.failure.timeout.ms': long(
     {

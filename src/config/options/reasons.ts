@@ -12,4 +12,3 @@ export const TWO_PHASE_COMMIT = refused({
   why: 'transactions cannot take part in a two-phase commit of another system',
   remedy: 'Remove it.',
 });
-export const FOR_TIERED_STORAGE = ignored('tiered storage is not supported');

@@ -1,7 +1,6 @@
 /** Options of replication between brokers and of leader election. */
 import { ignored } from '../effect.ts';
 import { bool, int, long, string } from '../option.ts';
-import { FOR_TIERED_STORAGE } from './reasons.ts';
 
 export const replicationOptions = {
   'replica.lag.time.max.ms': long(
@@ -72,9 +71,5 @@ export const replicationOptions = {
   'delete.records.purgatory.purge.interval.requests': int(
     { default: 1, effect: ignored('waiting requests are removed as soon as they are answered') },
     'How often a Java broker cleans up waiting DeleteRecords requests.',
-  ),
-  'follower.fetch.last.tiered.offset.enable': bool(
-    { default: false, mode: 'cluster-wide', effect: FOR_TIERED_STORAGE },
-    'Whether new followers start at the last offset in tiered storage.',
   ),
 } as const;

@@ -376,6 +376,7 @@ export class LogDirectory {
  */
 function startOffsetToWrite(log: Log): Offset | undefined {
   const { startOffset } = log;
+  if (log.config.tier !== undefined) return startOffset;
   const { segments, partitionDirectory } = Log.partsOf(log);
   const isKnownByName = startOffset === segments.firstOffset && !partitionDirectory.hasUnsyncedNames;
   return startOffset === 0 || isKnownByName ? undefined : startOffset;

@@ -302,7 +302,7 @@ export class LogManager {
       if (partition.topic === METADATA_TOPIC || !directory.online || this.#isLoadCancelled) return;
       await this.#loadLog(directory, name, partition, {
         recoveryPoint: recoveryPoints.get(name) ?? 0,
-        startOffset: startOffsets.get(name) ?? 0,
+        startOffset: startOffsets.get(name),
         cleanedTo: cleanedTo.get(name),
         cleanShutdown,
       });

@@ -28,6 +28,8 @@ export interface LogConfig {
   readonly restoreId?: string | undefined;
   /** Whether records can have a delivery time. Retention keeps those that wait. */
   readonly delaysDelivery?: boolean;
+  /** Undefined unless the topic has `remote.storage.enable`. */
+  readonly tier?: TierConfig | undefined;
   /** `producer` keeps the producer's codec. Otherwise batches with another codec are recompressed. */
   readonly compression: 'producer' | { readonly codec: number; readonly level?: number };
   readonly timestampType: 'CreateTime' | 'LogAppendTime';
@@ -39,6 +41,16 @@ export interface LogConfig {
   readonly minCompactionLagMs: number;
   readonly maxCompactionLagMs: number;
   readonly minCleanableRatio: number;
+}
+
+/** All values are -1 for no limit. */
+export interface TierConfig {
+  readonly localRetentionMs: number;
+  readonly localRetentionBytes: number;
+  /** A segment is copied when it is this old, or when the newer ones have `copyLagBytes`. */
+  readonly copyLagMs: number;
+  readonly copyLagBytes: number;
+  readonly isCopyDisabled: boolean;
 }
 
 const HOUR_MS = 3_600_000;

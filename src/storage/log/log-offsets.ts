@@ -14,6 +14,8 @@ export class LogOffsets {
   #truncations = 0;
   /** Records from here on may wait for their delivery time. */
   retainedFrom: Offset = 0;
+  /** The local records below are known to be in tiered storage too. A restart forgets it. */
+  tieredTo: Offset = 0;
   /** Called when records were removed from either end. The rest of the log may not have changed yet. */
   onTrim: (() => void) | undefined;
 
@@ -54,13 +56,18 @@ export class LogOffsets {
 
   /** An empty log begins here. */
   reset(offset: Offset): void {
-    this.restore({ start: offset, end: offset, recoveryPoint: offset });
+    this.restore({ start: offset, localStart: offset, end: offset, recoveryPoint: offset });
   }
 
-  /** For recovery, before the log is in use. Recovery knows only local files, so both starts are the same. */
-  restore({ start = this.#start, end = this.#end, recoveryPoint = this.#recoveryPoint }): void {
+  /** For recovery, before the log is in use. */
+  restore({
+    start = this.#start,
+    localStart = this.#localStart,
+    end = this.#end,
+    recoveryPoint = this.#recoveryPoint,
+  }): void {
     this.#start = start;
-    this.#localStart = start;
+    this.#localStart = localStart;
     this.#end = end;
     this.#recoveryPoint = recoveryPoint;
   }
@@ -86,6 +93,13 @@ export class LogOffsets {
     this.onTrim?.();
   }
 
+  /** Local retention removed the segments below `offset`, which stay in tiered storage. */
+  advanceLocalStart(offset: Offset): void {
+    assert(offset <= Math.max(this.tieredTo, this.#localStart), 'only records in tiered storage leave the local files');
+    this.#localStart = Math.max(this.#localStart, offset);
+    this.onTrim?.();
+  }
+
   /** All segments are gone, and the next one begins at `offset`. */
   startAgain(offset: Offset, start: Offset): void {
     assert(start <= offset, 'the local files do not begin before the partition');
@@ -97,6 +111,7 @@ export class LogOffsets {
   truncateTo(end: Offset): void {
     this.#truncations++;
     this.retainedFrom = 0;
+    this.tieredTo = 0;
     this.#start = Math.min(this.#start, end);
     this.#localStart = Math.min(this.#localStart, end);
     this.#end = end;

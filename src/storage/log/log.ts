@@ -37,7 +37,8 @@ import {
   type LeaderAppendOptions,
   refuseAppend,
 } from './prepare-append.ts';
-import { countExpired, retentionRules } from './retention.ts';
+import { countExpired, locallyExpiredTo, type RetentionRule, retentionRules } from './retention.ts';
+import { type ClosedSegment, readClosedSegment, type SegmentSummary, summarizeSegments } from './segment-copies.ts';
 
 export type { AbortedTransaction } from '../producers/transaction-index.ts';
 export type { Read, ReadOptions, ReadOutcome, ReadRefused } from './log-read.ts';
@@ -72,7 +73,11 @@ export class Log {
 
   /** The next append, roll or retention check uses the new configuration. */
   setConfig(config: LogConfig): void {
+    const isTierDisabled = this.#parts.config.tier !== undefined && config.tier === undefined;
     this.#parts.config = config;
+    if (!isTierDisabled) return;
+    this.#parts.offsets.tieredTo = 0;
+    this.#advanceStart(this.localStartOffset);
   }
 
   /** Undefined if the directory has no `partition.metadata`. */
@@ -412,7 +417,9 @@ export class Log {
     this.#parts.compaction.settleSwap?.();
     if (offset < offsets.highWatermark) keepRecords(this.#parts, offset);
     if (segments.firstOffset > offset) {
-      this.#truncateFullyAndStartAt(offset, offset);
+      // The producers at `offset` are unknown. From its start, a tiered replica gets them from tiered storage.
+      const start = this.config.tier === undefined ? offset : Math.min(offset, offsets.start);
+      this.#truncateFullyAndStartAt(start, start);
       return true;
     }
     const kept = segments.indexOf(offset) + 1;
@@ -514,9 +521,10 @@ export class Log {
         const deletable = this.#parts.segments.all.length - (this.#parts.writes.hasJob ? 1 : 0);
         let count = Math.min(countExpired(this.#parts, rule, nowMs), deletable);
         if (count === this.#parts.segments.all.length && this.#parts.writes.prepareRoll()) count--;
-        if (count > 0) this.#deleteOldest(count, rule.reason);
+        if (count > 0) this.#deleteOldest(count, rule);
         deleted += count;
       }
+      if (this.config.tier !== undefined) this.#rollIfLocallyExpired(nowMs);
       return deleted;
     } catch (error) {
       this.#parts.health.noteError(error, 'delete old segments');
@@ -524,14 +532,51 @@ export class Log {
     }
   }
 
-  #deleteOldest(count: number, reason: string): void {
+  /** Only closed segments are copied to tiered storage, so the records of a quiet partition would never leave the disk. */
+  #rollIfLocallyExpired(nowMs: Timestamp): void {
+    const { segments, writes } = this.#parts;
+    if (writes.hasJob || locallyExpiredTo(this.#parts, nowMs) <= segments.active.baseOffset) return;
+    if (!writes.prepareRoll()) writes.roll(this.endOffset);
+  }
+
+  /** The local segments, oldest first. The last one is active. */
+  segmentSummaries(): SegmentSummary[] {
+    return summarizeSegments(this.#parts);
+  }
+
+  /** Reads what a copy of a closed segment needs. Undefined if the segment is gone. Rejects with the system's error. */
+  closedSegment(baseOffset: Offset): Promise<ClosedSegment | undefined> {
+    return readClosedSegment(this.#parts, baseOffset);
+  }
+
+  /** End of the segments that local retention deletes once they are in tiered storage. */
+  locallyExpiredTo(nowMs: Timestamp): Offset {
+    return locallyExpiredTo(this.#parts, nowMs);
+  }
+
+  /** Local retention deletes only below this offset. */
+  get tieredTo(): Offset {
+    return this.#parts.offsets.tieredTo;
+  }
+
+  /** The caller has seen all local records below `offset` in tiered storage. A truncation takes it back. */
+  markTiered(offset: Offset): void {
+    this.#parts.offsets.tieredTo = offset;
+  }
+
+  /** Counts truncations, so that asynchronous work can detect one. */
+  get truncations(): number {
+    return this.#parts.offsets.truncations;
+  }
+
+  #deleteOldest(count: number, { reason, isLocal }: RetentionRule): void {
     const { segments } = this.#parts;
     if (count === segments.all.length) this.#parts.writes.roll(this.endOffset);
     const deleted = segments.all.slice(0, count);
     segments.removeOldest(count);
-    // The segments have no other copy, so the partition starts where the local files do.
-    this.#advanceStart(segments.firstOffset);
-    this.#parts.logger.info('Deleting segments', { reason, count, upTo: this.#parts.offsets.start });
+    if (isLocal === true) this.#parts.offsets.advanceLocalStart(segments.firstOffset);
+    else if (this.config.tier === undefined) this.#advanceStart(segments.firstOffset);
+    this.#parts.logger.info('Deleting segments', { reason, count, upTo: this.localStartOffset });
     segments.delete(deleted);
     // An append may have come between the snapshot of a prepared roll and the roll.
     this.#parts.snapshots.removeWhere((offset) => offset < segments.firstOffset);

@@ -10,7 +10,7 @@ import { readPartitionMetadata, writePartitionMetadata } from './partition-metad
 export interface OpenLogOptions extends Omit<LogOptions, 'topicId'> {
   /** From the checkpoints of the log directory; default 0. */
   readonly recoveryPoint?: Offset;
-  readonly startOffset?: Offset;
+  readonly startOffset?: Offset | undefined;
   /** Whether the last process shut down cleanly; default false. */
   readonly cleanShutdown?: boolean;
   /** See RecoveryOptions; default 64 KiB. */
@@ -33,7 +33,7 @@ export async function openLog(options: OpenLogOptions, dependencies: LogDependen
   const parts = new LogState({ ...options, topicId }, fileNames, dependencies);
   await recover(parts, {
     recoveryPoint: options.recoveryPoint ?? 0,
-    startOffset: options.startOffset ?? 0,
+    startOffset: options.startOffset,
     cleanShutdown: options.cleanShutdown ?? false,
     minSnapshotBytes: options.minSnapshotBytes,
     onProgress: options.onProgress,

@@ -1,8 +1,10 @@
 /**
  * Which segments retention deletes. Like Kafka, it never deletes a segment that reaches above the high watermark, and
  * time and size count only if the cleanup policy includes `delete`. They also spare delayed records that wait.
+ *
+ * In a tiered log, time and size delete only local copies. Its leader applies the total retention, by moving the start offset.
  */
-import type { Timestamp } from '../../base/units.ts';
+import type { Offset, Timestamp } from '../../base/units.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { LogState } from './log-state.ts';
 
@@ -11,6 +13,8 @@ type IsExpired = (segment: Segment, next: Segment | undefined) => boolean;
 
 export interface RetentionRule {
   readonly reason: string;
+  /** Whether the records stay in tiered storage. */
+  readonly isLocal?: boolean;
   readonly isExpired: (log: LogState, nowMs: Timestamp) => IsExpired;
 }
 
@@ -24,27 +28,62 @@ const BELOW_START: RetentionRule = {
 
 const SIZE: RetentionRule = {
   reason: 'size retention',
-  isExpired({ config, segments }) {
-    if (config.retentionBytes < 0) return () => false;
-    let excessBytes = segments.sizeBytes - config.retentionBytes;
-    return ({ size }) => {
-      if (excessBytes < size) return false;
-      excessBytes -= size;
-      return true;
-    };
-  },
+  isExpired: (log) => exceedsSize(log, log.config.retentionBytes),
 };
 
 const TIME: RetentionRule = {
   reason: 'time retention',
-  isExpired({ config }, nowMs) {
-    if (config.retentionMs < 0) return () => false;
-    return (segment) => nowMs - segment.retentionTimestamp() > config.retentionMs;
+  isExpired: ({ config }, nowMs) => exceedsAge(nowMs, config.retentionMs),
+};
+
+/** What local retention would delete if everything were in tiered storage. */
+const LOCAL_LIMITS: RetentionRule = {
+  reason: 'local retention',
+  isExpired(log, nowMs) {
+    const { localRetentionBytes = -1, localRetentionMs = -1 } = log.config.tier ?? {};
+    const isTooLarge = exceedsSize(log, localRetentionBytes);
+    const isTooOld = exceedsAge(nowMs, localRetentionMs);
+    let isOverSize = true;
+    return (segment, next) => {
+      isOverSize &&= isTooLarge(segment, next);
+      return isOverSize || isTooOld(segment, next);
+    };
   },
 };
 
+const LOCAL: RetentionRule = {
+  reason: LOCAL_LIMITS.reason,
+  isLocal: true,
+  isExpired(log, nowMs) {
+    const isExpired = LOCAL_LIMITS.isExpired(log, nowMs);
+    return (segment, next) => next !== undefined && next.baseOffset <= log.offsets.tieredTo && isExpired(segment, next);
+  },
+};
+
+function exceedsSize({ segments }: LogState, limitBytes: number): IsExpired {
+  if (limitBytes < 0) return () => false;
+  let excessBytes = segments.sizeBytes - limitBytes;
+  return ({ size }) => {
+    if (excessBytes < size) return false;
+    excessBytes -= size;
+    return true;
+  };
+}
+
+function exceedsAge(nowMs: Timestamp, limitMs: number): IsExpired {
+  return (segment) => limitMs >= 0 && nowMs - segment.retentionTimestamp() > limitMs;
+}
+
 export function retentionRules({ config }: LogState): readonly RetentionRule[] {
-  return config.deletePolicy && config.restoreId === undefined ? [BELOW_START, SIZE, TIME] : [BELOW_START];
+  if (config.restoreId !== undefined) return [BELOW_START];
+  if (config.tier !== undefined) return [BELOW_START, LOCAL];
+  return config.deletePolicy ? [BELOW_START, SIZE, TIME] : [BELOW_START];
+}
+
+/** End of the segments of a tiered log that are past the local retention. The active segment can be one of them. */
+export function locallyExpiredTo(log: LogState, nowMs: Timestamp): Offset {
+  const count = log.config.restoreId === undefined ? countExpired(log, LOCAL_LIMITS, nowMs) : 0;
+  return log.segments.all[count]?.baseOffset ?? log.offsets.end;
 }
 
 /** How many of the oldest segments `rule` deletes. */

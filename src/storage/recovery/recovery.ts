@@ -32,8 +32,8 @@ import { settleInterruptedSwap } from './interrupted-swap.ts';
 export interface RecoveryOptions {
   /** From recovery-point-offset-checkpoint. */
   readonly recoveryPoint: Offset;
-  /** From log-start-offset-checkpoint. */
-  readonly startOffset: Offset;
+  /** From log-start-offset-checkpoint; undefined if that has no entry. */
+  readonly startOffset: Offset | undefined;
   readonly cleanShutdown: boolean;
   /** If recovery checks this much of the active segment, it writes a snapshot so that the next recovery checks less. */
   readonly minSnapshotBytes?: number | undefined;
@@ -54,7 +54,9 @@ export async function recover(log: LogState, options: RecoveryOptions): Promise<
   const hasEpochs = loadEpochs(log);
   segments.set(loadSegments(log, new Set(options.fileNames)));
   const firstOffset = segments.all[0]?.baseOffset ?? 0;
-  offsets.restore({ start: Math.max(options.startOffset, firstOffset), recoveryPoint: options.recoveryPoint });
+  const localStart = Math.max(options.startOffset ?? 0, firstOffset);
+  const start = log.config.tier === undefined ? localStart : tieredStart(log, options.startOffset, firstOffset);
+  offsets.restore({ start, localStart, recoveryPoint: options.recoveryPoint });
   if (!hasEpochs || lacksEpochFile(log, options) || (!options.cleanShutdown && lacksFirstEpochs(log)))
     await readEpochs(log);
   const unchecked = await firstUnchecked(log, options);
@@ -67,6 +69,15 @@ export async function recover(log: LogState, options: RecoveryOptions): Promise<
   finish(log, options);
   // New entries would hide what the time index lacks.
   if (segments.active.lacksTimes) await segments.active.loadLargest();
+}
+
+/**
+ * The names of the files say nothing about the start of a tiered log. The checkpoint and the leader epochs do, and either can be
+ * behind. Epochs that begin with the local files may have been rebuilt from them, so they do not overrule the checkpoint.
+ */
+function tieredStart({ epochs }: LogState, checkpointed: Offset | undefined, firstOffset: Offset): Offset {
+  const ofEpochs = epochs.entries[0]?.startOffset ?? 0;
+  return ofEpochs < firstOffset ? Math.max(checkpointed ?? 0, ofEpochs) : (checkpointed ?? firstOffset);
 }
 
 /** Completes or reverts what the last process left unfinished, and lists the log's files. Throws the system's error. */

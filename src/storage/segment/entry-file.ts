@@ -83,6 +83,13 @@ export class EntryFile {
     }
   }
 
+  /** A copy of all entries, read on the thread pool. For the index of a closed segment. */
+  async readAll(): Promise<Buffer> {
+    if (!this.inMemory) await this.loadAsync();
+    this.load();
+    return Buffer.concat([this.#content!.subarray(0, this.#written), this.#tail.subarray(0, this.#tailBytes)]);
+  }
+
   #keep(content: Buffer, length: number): void {
     if (length < content.length) {
       // The file is shorter than expected. Without its last entries a search only starts earlier.

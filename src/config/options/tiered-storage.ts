@@ -1,0 +1,180 @@
+/** Options of tiered storage: Sluice's own, Kafka's, and those of Aiven's plug-in that name a store. */
+import { refused } from '../effect.ts';
+import { bool, className, double, int, LONG_MAX, long, password, short, string } from '../option.ts';
+
+const GIB = 2 ** 30;
+const CLUSTER_WIDE = 'cluster-wide';
+export const AIVEN_S3 = 'io.aiven.kafka.tieredstorage.storage.s3.S3Storage';
+export const AIVEN_FILE_SYSTEM = 'io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage';
+
+const storeUrl = {
+  accepts: (text: string) => /^(s3:\/\/[\w.-]+(\/[^?#@]*)?|file:\/\/\/[^?#]+|)$/.test(text),
+  allowed: 's3://BUCKET/PREFIX or file:///PATH, without credentials',
+};
+const endpointUrl = {
+  accepts: (text: string) => text === '' || (/^https?:\/\/[^?#@]+$/.test(text) && URL.canParse(text)),
+  allowed: 'a URL that begins with https:// or http://, without credentials',
+};
+
+const only = (value: string, why: string, remedy: string) => ({
+  effect: refused({ accepted: ['', value], why, remedy }),
+});
+const defaultPrefix = (prefix: string) => ({
+  default: prefix,
+  ...only(prefix, `Sluice reads these options only with the prefix ${prefix}`, 'Remove it, and rename the options.'),
+});
+const unreadable = (what: string) => ({
+  default: false,
+  effect: refused({
+    accepted: ['false'],
+    why: `Sluice cannot read segments that Aiven's plug-in has ${what}`,
+    remedy: 'Turn it off in Kafka, and move to Sluice when retention has deleted those segments.',
+  }),
+});
+
+export const tieredStorageOptions = {
+  'sluice.remote.storage.url': string(
+    { default: null, check: storeUrl },
+    'Turns tiered storage on, and says where old segments go. All brokers must reach the same place.',
+  ),
+  'sluice.remote.storage.endpoint': string(
+    { default: null, check: endpointUrl },
+    "Address of a store that is compatible with S3. Default: as for AWS's tools.",
+  ),
+  'sluice.remote.storage.region': string({ default: null }, "Region of the bucket. Default: as for AWS's tools."),
+  'sluice.remote.storage.cache.bytes': long(
+    { default: GIB, min: 2 ** 24 },
+    'Maximum size of the files that hold records downloaded from tiered storage.',
+  ),
+  'sluice.remote.storage.cache.dir': string(
+    { default: null },
+    'Directory for records downloaded from tiered storage. The broker chooses one if it is unset.',
+  ),
+  'remote.log.storage.system.enable': bool(
+    { default: false },
+    'Whether topics can use tiered storage. sluice.remote.storage.url implies it.',
+  ),
+  'log.local.retention.ms': long(
+    { default: -2, min: -2, mode: CLUSTER_WIDE },
+    'Time that segments in tiered storage also stay on local disks. -2 stands for log.retention.ms.',
+  ),
+  'log.local.retention.bytes': long(
+    { default: -2, min: -2, mode: CLUSTER_WIDE },
+    'Size of a tiered partition on local disks. -2 stands for log.retention.bytes.',
+  ),
+  'log.remote.copy.lag.ms': long(
+    { default: 0, min: -1, mode: CLUSTER_WIDE },
+    'Age at which a segment is copied to tiered storage. -1 stands for log.local.retention.ms.',
+  ),
+  'log.remote.copy.lag.bytes': long(
+    { default: -1, min: -1, mode: CLUSTER_WIDE },
+    'Size of newer segments after which a segment is copied to tiered storage. -1 stands for log.local.retention.bytes.',
+  ),
+  'follower.fetch.last.tiered.offset.enable': bool(
+    { default: false, mode: CLUSTER_WIDE },
+    'Whether new followers start at the last offset in tiered storage.',
+  ),
+  'remote.log.manager.task.interval.ms': long(
+    { default: 30000, min: 1 },
+    'How often a tiered partition looks for segments to copy and to delete.',
+  ),
+  'remote.log.manager.task.retry.backoff.ms': long(
+    { default: 500, min: 1 },
+    'Time before a failed copy to tiered storage is tried again. It doubles with each failure.',
+  ),
+  'remote.log.manager.task.retry.backoff.max.ms': long(
+    { default: 30000, min: 1 },
+    'Maximum time before a failed copy to tiered storage is tried again.',
+  ),
+  'remote.log.manager.task.retry.jitter': double(
+    { default: 0.2, min: 0, max: 0.5 },
+    'Fraction by which the time before a retry varies at random.',
+  ),
+  'remote.log.manager.copier.thread.pool.size': int(
+    { default: 10, min: 1, mode: CLUSTER_WIDE },
+    'Number of segments that a broker copies to tiered storage at once.',
+  ),
+  'remote.log.manager.expiration.thread.pool.size': int(
+    { default: 10, min: 1, mode: CLUSTER_WIDE },
+    'Number of partitions whose expired segments a broker deletes from tiered storage at once.',
+  ),
+  'remote.log.manager.copy.max.bytes.per.second': long(
+    { default: LONG_MAX, min: 1, mode: CLUSTER_WIDE },
+    'Maximum average rate at which a broker copies segments to tiered storage.',
+  ),
+  'remote.log.manager.fetch.max.bytes.per.second': long(
+    { default: LONG_MAX, min: 1, mode: CLUSTER_WIDE },
+    'Maximum average rate at which a broker downloads from tiered storage.',
+  ),
+  'remote.fetch.max.wait.ms': int(
+    { default: 500, min: 1, mode: CLUSTER_WIDE },
+    'Maximum time that a fetch waits for records from tiered storage.',
+  ),
+  'remote.list.offsets.request.timeout.ms': long(
+    { default: 30000, min: 1, mode: CLUSTER_WIDE },
+    'Maximum time for a search by timestamp in tiered storage.',
+  ),
+  'remote.log.reader.threads': int(
+    { default: 10, min: 1, mode: CLUSTER_WIDE },
+    'Number of downloads from tiered storage that run at once.',
+  ),
+  'remote.log.index.file.cache.total.size.bytes': long(
+    { default: GIB, min: 1, mode: CLUSTER_WIDE },
+    'Maximum size of the cached indexes of segments in tiered storage.',
+  ),
+  'rlmm.config.remote.log.metadata.topic.num.partitions': int(
+    { default: 50, min: 1 },
+    'Number of partitions with which __remote_log_metadata is created.',
+  ),
+  'rlmm.config.remote.log.metadata.topic.replication.factor': short(
+    { default: 3, min: 1 },
+    'Number of replicas with which __remote_log_metadata is created.',
+  ),
+  'rlmm.config.remote.log.metadata.topic.min.isr': short(
+    { default: 2, min: 1 },
+    'min.insync.replicas with which __remote_log_metadata is created.',
+  ),
+  'remote.log.storage.manager.class.name': className(
+    {
+      default: null,
+      ...only(
+        'io.aiven.kafka.tieredstorage.RemoteStorageManager',
+        "Sluice runs no Java classes, and knows only the objects of Aiven's plug-in",
+        'Copy tiered topics with sluice mirror instead.',
+      ),
+    },
+    'The plug-in with which Kafka stores segments.',
+  ),
+  'remote.log.metadata.manager.class.name': className(
+    {
+      default: null,
+      ...only(
+        'org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager',
+        'Sluice finds segments only through the topic __remote_log_metadata',
+        'Copy tiered topics with sluice mirror instead.',
+      ),
+    },
+    'The plug-in with which Kafka lists the segments in tiered storage.',
+  ),
+  'remote.log.storage.manager.impl.prefix': string(defaultPrefix('rsm.config.'), 'Prefix of the options of the store.'),
+  'remote.log.metadata.manager.impl.prefix': string(
+    defaultPrefix('rlmm.config.'),
+    'Prefix of the options of __remote_log_metadata.',
+  ),
+  'rsm.config.storage.backend.class': string(
+    { default: null, allowed: [AIVEN_S3, AIVEN_FILE_SYSTEM] },
+    "The kind of store of Aiven's plug-in. It and the next options apply if sluice.remote.storage.url is unset.",
+  ),
+  'rsm.config.key.prefix': string({ default: '' }, 'Text before the name of each object.'),
+  'rsm.config.storage.root': string({ default: null }, 'Directory of a store in the file system.'),
+  'rsm.config.storage.s3.bucket.name': string({ default: null }, 'Name of the bucket.'),
+  'rsm.config.storage.s3.region': string({ default: null }, 'Region of the bucket.'),
+  'rsm.config.storage.s3.endpoint.url': string(
+    { default: null, check: endpointUrl },
+    'Address of a store that is compatible with S3.',
+  ),
+  'rsm.config.storage.aws.access.key.id': password({}, "Access key for the bucket. Default: as for AWS's tools."),
+  'rsm.config.storage.aws.secret.access.key': password({}, 'Secret of that access key.'),
+  'rsm.config.compression.enabled': bool(unreadable('compressed'), "Whether Aiven's plug-in compresses segments."),
+  'rsm.config.encryption.enabled': bool(unreadable('encrypted'), "Whether Aiven's plug-in encrypts segments."),
+} as const;

@@ -1,0 +1,78 @@
+/** Where a broker keeps tiered segments, and the rules between the options of tiered storage. */
+import { pathToFileURL } from 'node:url';
+import type { BrokerConfig } from './broker-config.ts';
+import { AIVEN_FILE_SYSTEM, AIVEN_S3 } from './options/tiered-storage.ts';
+
+export interface TierLocation {
+  /** `s3://bucket/prefix` or `file:///path`. */
+  readonly url: string;
+  /** Aiven's `key.prefix`, which nothing separates from the topic. Empty with `sluice.remote.storage.url`. */
+  readonly keyPrefix: string;
+  readonly endpoint: string | undefined;
+  readonly region: string | undefined;
+  /** Undefined if they are found as AWS's tools find them. */
+  readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string } | undefined;
+}
+
+/** A controller needs no store, so there Kafka's option is enough. */
+export function isTieredStorageEnabled(config: BrokerConfig): boolean {
+  return config.get('remote.log.storage.system.enable') || Boolean(config.get('sluice.remote.storage.url'));
+}
+
+/** Undefined without tiered storage. */
+export function tierLocation(config: BrokerConfig): TierLocation | undefined {
+  if (!isTieredStorageEnabled(config)) return undefined;
+  const ownUrl = config.get('sluice.remote.storage.url');
+  const url = ownUrl || aivenUrl(config);
+  if (!url) return undefined;
+  const accessKeyId = config.get('rsm.config.storage.aws.access.key.id');
+  const secretAccessKey = config.get('rsm.config.storage.aws.secret.access.key');
+  return {
+    url,
+    keyPrefix: ownUrl ? '' : config.get('rsm.config.key.prefix'),
+    endpoint:
+      config.get('sluice.remote.storage.endpoint') || config.get('rsm.config.storage.s3.endpoint.url') || undefined,
+    region: config.get('sluice.remote.storage.region') || config.get('rsm.config.storage.s3.region') || undefined,
+    credentials: accessKeyId && secretAccessKey ? { accessKeyId, secretAccessKey } : undefined,
+  };
+}
+
+function aivenUrl(config: BrokerConfig): string | undefined {
+  const backend = config.get('rsm.config.storage.backend.class');
+  const bucket = config.get('rsm.config.storage.s3.bucket.name');
+  const root = config.get('rsm.config.storage.root');
+  if (backend === AIVEN_S3 && bucket) return `s3://${bucket}`;
+  return backend === AIVEN_FILE_SYSTEM && root ? pathToFileURL(root).href : undefined;
+}
+
+export function tieredStorageViolations(config: BrokerConfig): string[] {
+  if (!isTieredStorageEnabled(config)) return [];
+  const lines: string[] = [];
+  const roles = config.get('process.roles') ?? [];
+  const isBroker = roles.length === 0 || roles.includes('broker');
+  if (isBroker && tierLocation(config) === undefined) {
+    lines.push('remote.log.storage.system.enable=true: needs a store. Set sluice.remote.storage.url.');
+  }
+  if (config.hasOwnValue('remote.log.storage.system.enable') && !config.get('remote.log.storage.system.enable')) {
+    lines.push('remote.log.storage.system.enable=false: contradicts sluice.remote.storage.url. Remove one of them.');
+  }
+  if (config.get('sluice.remote.storage.url') && config.get('rsm.config.key.prefix') !== '') {
+    lines.push('rsm.config.key.prefix: not allowed with sluice.remote.storage.url, which has the prefix. Remove one.');
+  }
+  const [id, secret] = ['rsm.config.storage.aws.access.key.id', 'rsm.config.storage.aws.secret.access.key'] as const;
+  if (!config.get(id) !== !config.get(secret)) lines.push(`${id}, ${secret}: set both or neither`);
+  for (const unit of ['ms', 'bytes'] as const) {
+    const [local, total] = [`log.local.retention.${unit}`, `log.retention.${unit}`] as const;
+    const problem = localRetentionProblem([local, config.get(local)], [total, config.get(total)]);
+    if (problem !== undefined) lines.push(problem);
+  }
+  return lines;
+}
+
+type Named = readonly [name: string, value: number];
+
+/** -2 stands for the total retention, and -1 for no limit. */
+export function localRetentionProblem([localName, local]: Named, [totalName, total]: Named): string | undefined {
+  if (total < 0 || (local !== -1 && local <= total)) return undefined;
+  return `${localName}=${local}: allowed: -2, or from 0 to ${totalName}, which is ${total}`;
+}
