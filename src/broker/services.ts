@@ -13,6 +13,7 @@ import type { DelayedDelivery } from '../replication/delay/delayed-delivery.ts';
 import type { Replicas, TopicLookup } from '../replication/replicas.ts';
 import type { ServedPartitions } from '../replication/served-partition.ts';
 import type { SharePartitions } from '../replication/share/share-partitions.ts';
+import type { Tier } from '../replication/tier/tier.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { AccessControl } from './access-control.ts';
 import type { AuditLog } from './audit/audit-log.ts';
@@ -75,6 +76,8 @@ export interface BrokerServices {
   readonly transactionVerifier: TransactionVerifier;
   readonly markerWriter: MarkerWriter;
   readonly delayedDelivery: Pick<DelayedDelivery, 'waiting'>;
+  /** Undefined without tiered storage. */
+  readonly tier: Tier | undefined;
   readonly logs: LogManager;
   /** Handlers find partitions behind their interface. The rest is for metrics and checkpoints. */
   readonly replicas: ServedPartitions & Pick<Replicas, 'count' | 'highWatermarkOf' | 'partitions' | 'statistics'>;

@@ -4,10 +4,8 @@ import type { BrokerConfig } from './broker-config.ts';
 import { AIVEN_FILE_SYSTEM, AIVEN_S3 } from './options/tiered-storage.ts';
 
 export interface TierLocation {
-  /** `s3://bucket/prefix` or `file:///path`. */
+  /** `s3://bucket/prefix` or `file:///path`. After a `*` at its end, names follow without a slash. */
   readonly url: string;
-  /** Aiven's `key.prefix`, which nothing separates from the topic. Empty with `sluice.remote.storage.url`. */
-  readonly keyPrefix: string;
   readonly endpoint: string | undefined;
   readonly region: string | undefined;
   /** Undefined if they are found as AWS's tools find them. */
@@ -22,14 +20,12 @@ export function isTieredStorageEnabled(config: BrokerConfig): boolean {
 /** Undefined without tiered storage. */
 export function tierLocation(config: BrokerConfig): TierLocation | undefined {
   if (!isTieredStorageEnabled(config)) return undefined;
-  const ownUrl = config.get('sluice.remote.storage.url');
-  const url = ownUrl || aivenUrl(config);
+  const url = config.get('sluice.remote.storage.url') || aivenUrl(config);
   if (!url) return undefined;
   const accessKeyId = config.get('rsm.config.storage.aws.access.key.id');
   const secretAccessKey = config.get('rsm.config.storage.aws.secret.access.key');
   return {
     url,
-    keyPrefix: ownUrl ? '' : config.get('rsm.config.key.prefix'),
     endpoint:
       config.get('sluice.remote.storage.endpoint') || config.get('rsm.config.storage.s3.endpoint.url') || undefined,
     region: config.get('sluice.remote.storage.region') || config.get('rsm.config.storage.s3.region') || undefined,
@@ -41,8 +37,9 @@ function aivenUrl(config: BrokerConfig): string | undefined {
   const backend = config.get('rsm.config.storage.backend.class');
   const bucket = config.get('rsm.config.storage.s3.bucket.name');
   const root = config.get('rsm.config.storage.root');
-  if (backend === AIVEN_S3 && bucket) return `s3://${bucket}`;
-  return backend === AIVEN_FILE_SYSTEM && root ? pathToFileURL(root).href : undefined;
+  const prefix = config.get('rsm.config.key.prefix');
+  if (backend === AIVEN_S3 && bucket) return `s3://${bucket}/${prefix}*`;
+  return backend === AIVEN_FILE_SYSTEM && root ? `${pathToFileURL(`${root}/${prefix}`).href}*` : undefined;
 }
 
 export function tieredStorageViolations(config: BrokerConfig): string[] {

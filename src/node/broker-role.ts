@@ -25,6 +25,7 @@ import { assignReplicasToDirs } from '../protocol/apis/assign-replicas-to-dirs.t
 import type { Log } from '../storage/log/log.ts';
 import { newIncarnationId } from '../storage/recovery/incarnations.ts';
 import type { CreatedServices } from './create-services.ts';
+import { refuseTieredTopics } from './create-tier.ts';
 import { refuseOlderMetadata } from './identity/older-metadata.ts';
 import { refuseRunningTwin } from './identity/running-twin.ts';
 import type { NodeContext } from './node-context.ts';
@@ -57,6 +58,7 @@ export class BrokerRole {
   /** Call it when the metadata is available. Resolves when the broker serves clients. */
   async start(): Promise<void> {
     const { lifecycle, logs } = this.#node;
+    refuseTieredTopics(this.#node, this.#services.quorum.image());
     await this.#refuseTwin();
     lifecycle.check();
     // Listen before the recovery of logs, which may take minutes. Other brokers may need this node as their controller.
@@ -202,7 +204,7 @@ export class BrokerRole {
 
   /** Applies the current metadata, and every later change. */
   #followMetadata(): void {
-    const { replication } = this.#created;
+    const { replication, tier } = this.#created;
     const { quorum } = this.#services;
     const coordinators = this.#services.coordinators.map(({ coordinator }) => coordinator);
     const directoryReporter = this.#createDirectoryReporter();
@@ -213,7 +215,9 @@ export class BrokerRole {
     replication.start(() => {
       for (const coordinator of coordinators) coordinator.loadPartitions();
       directoryReporter.schedule();
+      tier?.onMetadataUpdate();
     });
+    tier?.start();
     for (const coordinator of coordinators) coordinator.start();
     directoryReporter.schedule();
     if (quorum.image().security.clientQuotas !== this.#listenerQuotas) this.#configureListeners();
@@ -224,6 +228,7 @@ export class BrokerRole {
         if (isConfigChanged || image.security.clientQuotas !== this.#listenerQuotas) this.#configureListeners();
       },
       (delta, image) => replication.follow(delta, image),
+      () => tier?.onMetadataUpdate(),
       ...coordinators.map(
         (coordinator): MetadataListener =>
           (delta, image) =>

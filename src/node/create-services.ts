@@ -40,6 +40,7 @@ import { sluiceMove } from '../protocol/apis/sluice-move.ts';
 import type { TopicLookup } from '../replication/replicas.ts';
 import { Replication } from '../replication/replication.ts';
 import { SharePartitions } from '../replication/share/share-partitions.ts';
+import type { Tier } from '../replication/tier/tier.ts';
 import { createCoordinators } from './coordinators.ts';
 import type { NodeContext } from './node-context.ts';
 import { PayloadThreads } from './payload-threads.ts';
@@ -54,6 +55,7 @@ type ControllerServices = Pick<BrokerServices, 'controller' | 'brokerLiveness'>;
 export interface CreatedServices {
   readonly services: BrokerServices;
   readonly replication: Replication;
+  readonly tier: Tier | undefined;
   /** Handles requests from the listeners. */
   readonly handleRequest: RequestHandler;
 }
@@ -75,6 +77,7 @@ export function createServices(
   };
   const replication = createReplication(context, nodeQuorum, topics, gateway);
   const { replicas } = replication;
+  const tier = undefined;
   const producerIds = createProducerIds(context, gateway);
   const deadLetters = new BrokerDeadLetters({
     brokerId,
@@ -129,6 +132,7 @@ export function createServices(
     ...coordinators,
     ...schemas,
     coordinators: [...coordinators.coordinators, schemasEntry],
+    tier,
     delayedDelivery: replication.delayedDelivery,
     transactionVerifier: new TransactionVerifier(
       { brokerId },
@@ -154,7 +158,12 @@ export function createServices(
     brokerLiveness: role.brokerLiveness,
     handleEnveloped: (frame, connection) => internal.handleEnveloped(frame, connection),
   };
-  return { services, replication, handleRequest: createRequestHandlers(context, services, { internal, interceptor }) };
+  return {
+    services,
+    replication,
+    tier,
+    handleRequest: createRequestHandlers(context, services, { internal, interceptor }),
+  };
 }
 
 /** Services send requests to this broker itself, while the request handlers need the services. */

@@ -7,7 +7,9 @@ import type { AuditLog } from '../broker/audit/audit-log.ts';
 import type { ClusterNodes } from '../broker/membership/cluster-nodes.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import type { TierLocation } from '../config/tiered-storage.ts';
 import type { Transport } from '../network/transport.ts';
+import type { ObjectStore } from '../object-store/object-store.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { NodeDirectories } from './identity/node-directories.ts';
 import type { Lifecycle } from './lifecycle.ts';
@@ -28,6 +30,8 @@ export interface NodeContext {
   readonly random: Random;
   readonly fileSystem: FileSystem;
   readonly transport: Transport;
+  /** Replaces the store that the options name. */
+  readonly openObjectStore: ((location: TierLocation) => ObjectStore) | undefined;
   readonly lifecycle: Lifecycle;
   readonly nodes: ClusterNodes;
   readonly logs: LogManager;

@@ -47,6 +47,8 @@ export interface NodeDependencies {
   /** For the files of `fileSystem`. Default: worker threads with the default file system, otherwise none. */
   readonly startWriteThread?: StartWriteThread | undefined;
   readonly transport?: Transport;
+  /** Default: the store that the options name. */
+  readonly openObjectStore?: NodeContext['openObjectStore'];
   /** Called when the node stops because of an error. */
   readonly onFailure?: (error: Error) => void;
   /** See `RequestInterceptor`. Default: none. */
@@ -106,7 +108,7 @@ export async function startNode(
   }
 }
 
-type Optional = 'http' | 'startWriteThread';
+type Optional = 'http' | 'startWriteThread' | 'openObjectStore';
 type Dependencies = Required<Omit<NodeDependencies, Optional>> & Pick<NodeDependencies, Optional>;
 
 class Node implements RunningNode {
@@ -155,6 +157,7 @@ class Node implements RunningNode {
       random,
       fileSystem,
       transport,
+      openObjectStore: dependencies.openObjectStore,
       lifecycle: new Lifecycle(),
       nodes: createClusterNodes(nodeId, { ...dependencies, config, image }),
       logs,

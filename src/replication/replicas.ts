@@ -30,6 +30,13 @@ export interface Fetchers {
   unfollow(partition: Partition): void;
 }
 
+/** Hears of the partitions that have a log, before any request uses them. */
+export interface ReplicaObserver {
+  /** The partition is new, or has another state or configuration. */
+  onChanged(partition: Partition): void;
+  onRemoved(partition: Partition): void;
+}
+
 /** Finds any topic of the cluster. */
 export interface TopicLookup {
   hasPartition(topic: string, partition: number): boolean;
@@ -86,6 +93,8 @@ const MAX_LOGGED_NAMES = 20;
 /** The partitions that the controller has assigned to this broker. */
 export class Replicas implements ServedPartitions {
   readonly statistics: ReplicaStatistics;
+  /** Tiered storage, if the broker has it. */
+  observer: ReplicaObserver | undefined;
   readonly #brokerId: BrokerId;
   readonly #logs: LogManager;
   readonly #topicLookup: TopicLookup;
@@ -182,11 +191,27 @@ export class Replicas implements ServedPartitions {
   }
 
   #updateFetching(partition: Partition): void {
+    this.#notifyObserver(partition);
     if (partition.isLeader || partition.log.failure !== undefined) this.#fetchers.unfollow(partition);
     else this.#fetchers.follow(partition);
   }
 
+  #notifyObserver(partition: Partition): void {
+    if (this.observer !== undefined) this.observer.onChanged(partition);
+    else if (partition.log.config.tier !== undefined) {
+      this.#logger.error(
+        'The topic uses tiered storage, but this broker has no store; it keeps all records on its disk',
+        {
+          topic: partition.topic,
+          partition: partition.partition,
+          remedy: 'Set sluice.remote.storage.url, and restart the broker.',
+        },
+      );
+    }
+  }
+
   #stopPartition(partition: Partition): void {
+    this.observer?.onRemoved(partition);
     this.#fetchers.unfollow(partition);
     partition.markRemoved();
   }
@@ -341,6 +366,7 @@ export class Replicas implements ServedPartitions {
       partition.log.setConfig(config.log);
       partition.throttle = this.#throttleOf(partition, config);
       partition.setMinInSyncReplicas(config.minInSyncReplicas);
+      this.#notifyObserver(partition);
     }
   }
 
@@ -367,6 +393,7 @@ export class Replicas implements ServedPartitions {
     for (const partition of this.partitions()) {
       if (partition.log.failure === undefined) continue;
       this.#fetchers.unfollow(partition);
+      this.observer?.onRemoved(partition);
       partition.markOffline();
     }
   }

@@ -1,0 +1,32 @@
+import type { Clock } from '../../base/clock.ts';
+import type { FileSystem } from '../../base/file-system.ts';
+import type { Logger } from '../../base/logger.ts';
+import type { Random } from '../../base/random.ts';
+import type { BrokerId } from '../../base/units.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import type { MetadataImage } from '../../metadata/image.ts';
+import type { ObjectStore } from '../../object-store/object-store.ts';
+import type { CopyLimits } from './copy-limits.ts';
+import type { Catalog } from './metadata/catalog.ts';
+import type { TierCounters } from './tier-figures.ts';
+
+export interface TierDependencies {
+  readonly brokerId: BrokerId;
+  readonly store: ObjectStore;
+  readonly catalog: Catalog;
+  /** The current configuration, including dynamic values. */
+  readonly config: () => BrokerConfig;
+  readonly image: () => MetadataImage;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly fileSystem: FileSystem;
+}
+
+/** What all tiered partitions of a broker share. */
+export interface TierContext extends TierDependencies {
+  readonly counters: TierCounters;
+  readonly copyLimits: CopyLimits;
+  /** Fires when the broker stops. */
+  readonly signal: AbortSignal;
+}

@@ -1,0 +1,90 @@
+/** A broker's part of tiered storage. A broker without a store has no such object. */
+import type { Timer } from '../../base/clock.ts';
+import { suppressRepeats } from '../../base/limited-logger.ts';
+import type { Partition } from '../partition.ts';
+import type { ReplicaObserver } from '../replicas.ts';
+import { CopyLimits } from './copy-limits.ts';
+import type { TierContext, TierDependencies } from './tier-context.ts';
+import { TierCounters, type TierFigures } from './tier-figures.ts';
+import { TieredPartition } from './tiered-partition.ts';
+
+const PRUNE_INTERVAL_MS = 300_000;
+
+export class Tier implements ReplicaObserver {
+  readonly context: TierContext;
+  readonly counters = new TierCounters();
+  readonly #partitions = new Map<Partition, TieredPartition>();
+  readonly #stopped = new AbortController();
+  #pruneTimer: Timer | undefined;
+
+  constructor(dependencies: TierDependencies) {
+    this.context = {
+      ...dependencies,
+      logger: suppressRepeats(dependencies.logger, dependencies.clock),
+      counters: this.counters,
+      copyLimits: new CopyLimits(dependencies),
+      signal: this.#stopped.signal,
+    };
+  }
+
+  /** Call it when the broker has applied the metadata for the first time. */
+  start(): void {
+    const { clock, catalog } = this.context;
+    catalog.onMetadataChange();
+    this.#pruneTimer = clock.every(PRUNE_INTERVAL_MS, () => void catalog.prune(), { keepsProcessAlive: false });
+  }
+
+  /** Call it after the replicas have applied a change of the metadata. */
+  onMetadataUpdate(): void {
+    this.context.catalog.onMetadataChange();
+  }
+
+  partitions(): Iterable<TieredPartition> {
+    return this.#partitions.values();
+  }
+
+  of(partition: Partition): TieredPartition | undefined {
+    return this.#partitions.get(partition);
+  }
+
+  onChanged(partition: Partition): void {
+    const tiered = this.#partitions.get(partition);
+    if (partition.log.config.tier === undefined || partition.log.offline) this.onRemoved(partition);
+    else if (tiered !== undefined) tiered.followLeadership();
+    else if (!this.context.signal.aborted) this.#attach(partition);
+  }
+
+  #attach(partition: Partition): void {
+    const tiered = new TieredPartition(partition, this.context);
+    this.#partitions.set(partition, tiered);
+  }
+
+  onRemoved(partition: Partition): void {
+    this.#partitions.get(partition)?.close();
+    this.#partitions.delete(partition);
+  }
+
+  /** Whether the catalog knows of a finished copy, so that an empty store cannot be the right one. */
+  hasObjects(): boolean {
+    return [...this.partitions()].some(({ catalog }) => catalog.isLoaded && catalog.totals().segments > 0);
+  }
+
+  figures(): TierFigures {
+    return {
+      url: this.context.store.location,
+      cacheBytes: 0,
+      maxCacheBytes: this.context.config().get('sluice.remote.storage.cache.bytes'),
+      counters: this.counters,
+      partitions: [...this.partitions()].flatMap((tiered) => tiered.figures() ?? []),
+    };
+  }
+
+  /** Aborts all work, and does not wait for the store. */
+  async close(): Promise<void> {
+    this.#stopped.abort();
+    this.#pruneTimer?.cancel();
+    for (const partition of [...this.#partitions.keys()]) this.onRemoved(partition);
+    this.context.store.close();
+    await this.context.catalog.close();
+  }
+}

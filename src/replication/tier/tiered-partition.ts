@@ -1,0 +1,124 @@
+/** The tasks of one replica of a tiered topic. Each has its own loop, so that a slow upload delays no deletion. */
+import { messageOf, SluiceError } from '../../base/errors.ts';
+import type { LeaderEpoch } from '../../base/units.ts';
+import { sleep } from '../../base/waiting.ts';
+import type { Partition } from '../partition.ts';
+import { Copier } from './copier.ts';
+import { applyLocalRetention } from './local-retention.ts';
+import type { PartitionCatalog } from './metadata/catalog.ts';
+import type { TierContext } from './tier-context.ts';
+import type { PartitionFigures } from './tier-figures.ts';
+import type { TieredReplica } from './tiered-replica.ts';
+
+/** Resolves with true if it has more to do at once. */
+type Task = () => Promise<unknown>;
+
+export class TieredPartition implements TieredReplica {
+  readonly partition: Partition;
+  readonly catalog: PartitionCatalog;
+  readonly context: TierContext;
+  readonly #closed = new AbortController();
+  readonly #stopListening: () => void;
+  #leading: { readonly epoch: LeaderEpoch; readonly ended: AbortController; readonly copier: Copier } | undefined;
+  #retentionError: string | undefined;
+
+  constructor(partition: Partition, context: TierContext) {
+    const { topicId, topic } = partition;
+    this.partition = partition;
+    this.context = context;
+    this.catalog = context.catalog.follow({ topicId, topic, partition: partition.partition });
+    this.#stopListening = partition.onLeadershipChange(() => this.followLeadership());
+    this.followLeadership();
+    void this.#repeat('Deleting local copies of tiered segments failed', this.signal, () => this.#freeDisk());
+  }
+
+  /** Fires when the replica is removed, its topic is no longer tiered, or the broker stops. */
+  get signal(): AbortSignal {
+    return this.#closed.signal;
+  }
+
+  /** Fires at the end of the current leader epoch. Undefined on a follower. */
+  get leaderSignal(): AbortSignal | undefined {
+    return this.#leading?.ended.signal;
+  }
+
+  followLeadership(): void {
+    const epoch = this.partition.isLeader && !this.signal.aborted ? this.partition.state.leaderEpoch : undefined;
+    if (epoch === this.#leading?.epoch) return;
+    this.#leading?.ended.abort();
+    this.#leading = undefined;
+    if (epoch === undefined) return;
+    const ended = new AbortController();
+    const { signal } = ended;
+    const copier = new Copier(this, signal);
+    this.#leading = { epoch, ended, copier };
+    void this.#repeat('Copying a segment to tiered storage failed', signal, () => copier.copyNext());
+  }
+
+  async #freeDisk(): Promise<void> {
+    try {
+      await applyLocalRetention(this, this.signal);
+      this.#retentionError = undefined;
+    } catch (error) {
+      this.#retentionError = messageOf(error);
+      if (!this.signal.aborted)
+        this.context.counters.failed('fetch', this.#retentionError, this.context.clock.wallMs());
+      throw error;
+    }
+  }
+
+  /** Runs `task` every task interval until `signal` fires, and earlier after a failure. Never rejects. */
+  async #repeat(failure: string, signal: AbortSignal, task: Task): Promise<void> {
+    const { clock, config, logger } = this.context;
+    let failures = 0;
+    let delayMs = 0;
+    for (;;) {
+      await sleep(clock, delayMs, { signals: [signal], keepsProcessAlive: false });
+      if (signal.aborted) return;
+      try {
+        delayMs = (await task()) === true ? 0 : config().get('remote.log.manager.task.interval.ms');
+        failures = 0;
+      } catch (error) {
+        if (signal.aborted) return;
+        delayMs = this.#backoffMs(++failures);
+        const { topic, partition } = this.partition;
+        const remedy = error instanceof SluiceError ? error.remedy : undefined;
+        logger.warn(failure, { topic, partition, reason: messageOf(error), remedy });
+      }
+    }
+  }
+
+  #backoffMs(failures: number): number {
+    const config = this.context.config();
+    const grownMs = config.get('remote.log.manager.task.retry.backoff.ms') * 2 ** Math.min(failures - 1, 30);
+    const jitter = config.get('remote.log.manager.task.retry.jitter') * (2 * this.context.random.fraction() - 1);
+    return Math.min(grownMs, config.get('remote.log.manager.task.retry.backoff.max.ms')) * (1 + jitter);
+  }
+
+  /** Undefined on a follower. */
+  figures(): PartitionFigures | undefined {
+    const { log, topic, partition } = this.partition;
+    if (this.#leading === undefined || log.offline) return undefined;
+    const uploads = this.#leading.copier.figures();
+    const totals = this.catalog.isLoaded ? this.catalog.totals() : { bytes: -1, segments: -1 };
+    return {
+      topic,
+      partition,
+      logStartOffset: log.startOffset,
+      localStartOffset: log.localStartOffset,
+      localBytes: log.size,
+      remoteBytes: totals.bytes,
+      remoteSegments: totals.segments,
+      ...uploads,
+      uploadError: uploads.uploadError ?? this.#retentionError ?? null,
+    };
+  }
+
+  /** Does not wait for the tasks. They touch neither the log nor the catalog afterwards. */
+  close(): void {
+    this.#closed.abort();
+    this.#stopListening();
+    this.followLeadership();
+    this.catalog.release();
+  }
+}

@@ -1,0 +1,31 @@
+import type { Offset } from '../../base/units.ts';
+import type { Log } from '../../storage/log/log.ts';
+import type { RemoteSegment } from '../../storage/remote/remote-segment.ts';
+import type { Partition } from '../partition.ts';
+import type { Lineage, PartitionCatalog } from './metadata/catalog.ts';
+import { findInLineage, sharedEndOffset } from './metadata/lineage.ts';
+import type { TierContext } from './tier-context.ts';
+
+/** What the tasks of a tiered partition work on. */
+export interface TieredReplica {
+  readonly partition: Partition;
+  readonly catalog: PartitionCatalog;
+  readonly context: TierContext;
+}
+
+export function lineageOf(log: Log): Lineage {
+  return { epochs: log.epochStarts, logEndOffset: log.endOffset };
+}
+
+/** The finished copy of this replica's records from `offset` on, and where the two part. Throws while the catalog loads. */
+export function copyAt(
+  { partition, catalog }: TieredReplica,
+  offset: Offset,
+): { readonly segment: RemoteSegment; readonly nextOffset: Offset } | undefined {
+  const lineage = lineageOf(partition.log);
+  // A log that was compacted or restored can begin with offsets that have no record and no epoch.
+  const segment = findInLineage(catalog, lineage, Math.max(offset, lineage.epochs[0]?.startOffset ?? 0));
+  if (segment === undefined || segment.startOffset > offset) return undefined;
+  const nextOffset = sharedEndOffset(segment, lineage);
+  return nextOffset > offset ? { segment, nextOffset } : undefined;
+}
