@@ -1,0 +1,232 @@
+/**
+ * Reads the records of one partition that lie below its local log. A read is synchronous, like that of a log. If it lacks
+ * something, it starts the download and says so, and `onLoaded` tells when to read again.
+ */
+import { systemErrorCode } from '../../base/errors.ts';
+import type { Int64 } from '../../base/int64.ts';
+import type { Offset } from '../../base/units.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import { CorruptRecords } from '../../records/corrupt-records.ts';
+import type { Log } from '../log/log.ts';
+import type { ReadOptions, ReadOutcome } from '../log/log-read.ts';
+import type { TimestampedOffset } from '../log/log-timestamps.ts';
+import type { AbortedTransaction } from '../producers/transaction-index.ts';
+import { Download, type Downloads } from './downloads.ts';
+import type { CachedRange } from './range-cache.ts';
+import { findBatch, hasBatchWithTime, readBounds, searchRange } from './range-search.ts';
+import type { SegmentLayout } from './segment-layout.ts';
+import type { FoundSegment, SegmentSource } from './segment-source.ts';
+
+/** The partition. Its log is replaced when it moves to another directory. */
+export interface RemoteLogOwner {
+  readonly log: Pick<Log, 'startOffset' | 'localStartOffset' | 'abortedTransactions'>;
+  onLoaded(): void;
+}
+
+interface Located extends FoundSegment {
+  readonly layout: SegmentLayout;
+  readonly index: number;
+  readonly cached: CachedRange;
+}
+
+/** What a reader finds after a gap at the end of the remote segments. */
+interface LocalOffset {
+  readonly localOffset: Offset;
+}
+
+const RANGES_AHEAD = 4;
+
+export class RemoteLog {
+  readonly source: SegmentSource;
+  readonly #downloads: Downloads;
+  readonly #owner: RemoteLogOwner;
+  readonly #onLoaded = (): void => this.#owner.onLoaded();
+
+  constructor(source: SegmentSource, downloads: Downloads, owner: RemoteLogOwner) {
+    this.source = source;
+    this.#downloads = downloads;
+    this.#owner = owner;
+  }
+
+  /** Returns an offset if the next record is there, in the local log. With `readsAhead`, later ranges are downloaded too. */
+  read(offset: Offset, options: ReadOptions, { readsAhead = true } = {}): ReadOutcome | Offset {
+    const located = this.#locate(offset);
+    if (located instanceof Download) return this.#refuse(located);
+    if ('localOffset' in located) return located.localOffset;
+    const { cached } = located;
+    if (readsAhead) this.#loadAhead(located);
+    const upTo = Math.min(options.upTo, located.endOffset);
+    const aborted = options.collectAborted === true ? this.#abortedIn(cached, offset) : undefined;
+    if (aborted instanceof Download) return this.#refuse(aborted);
+    try {
+      const first = findBatch(cached, offset);
+      const { length, tooLarge } = readBounds(cached, first, { ...options, upTo });
+      const region = length === 0 ? undefined : cached.region(first.position, length);
+      if (length > 0) {
+        cached.isClaimed = false;
+        cached.wasReadToEnd = first.position + length === cached.length;
+      }
+      const startOffset = first.baseOffset;
+      return { ok: true, region, copy: undefined, bytes: length, startOffset, tooLarge, reachesEnd: false, aborted };
+    } catch (error) {
+      return this.#refuse(this.#discard(cached, error));
+    }
+  }
+
+  /** Resolves when another `read` is worth it. Undefined if it needs no download, or if the segment is corrupt. */
+  load(offset: Offset, { collectAborted = false } = {}): Promise<void> | undefined {
+    const located = this.#locate(offset);
+    const missing = 'cached' in located && collectAborted ? this.#abortedIn(located.cached, offset) : located;
+    return missing instanceof Download && missing.damage === undefined ? missing.done : undefined;
+  }
+
+  /**
+   * Finds the first record below the local log with `timestamp` or a later one. It tries until `signal` aborts, and rejects
+   * with its reason or with CorruptRecords.
+   */
+  async offsetForTimestamp(timestamp: Int64, signal: AbortSignal): Promise<TimestampedOffset | undefined> {
+    for (let offset = 0; ; ) {
+      const found = await this.#until(signal, () => this.#nextSegmentWith(timestamp, offset));
+      if (found === undefined) return undefined;
+      offset = await this.#searchStart(found, timestamp, signal);
+      while (offset < found.endOffset) {
+        const located = await this.#until(signal, () => this.#locate(Math.max(offset, this.#owner.log.startOffset)));
+        if ('localOffset' in located) return undefined;
+        const { cached, endOffset } = located;
+        const from = Math.max(offset, this.#owner.log.startOffset);
+        const record = await searchRange(cached, timestamp, from);
+        if (record !== undefined && record.offset < endOffset) return record;
+        offset = Math.min(cached.content!.endOffset, endOffset);
+      }
+    }
+  }
+
+  /** The largest timestamp of the segments below the local log, or -1. Rejects like `offsetForTimestamp`. */
+  largestTimestamp(signal: AbortSignal): Promise<Int64> {
+    return this.#until(signal, () => {
+      const { log } = this.#owner;
+      let largest: Int64 = -1;
+      for (let offset = log.startOffset; offset < log.localStartOffset; ) {
+        const found = this.source.find(offset);
+        if (found === undefined) return this.#downloads.pause();
+        if (found.segment.maxTimestamp > largest) largest = found.segment.maxTimestamp;
+        offset = found.endOffset;
+      }
+      return largest;
+    });
+  }
+
+  #nextSegmentWith(timestamp: Int64, from: Offset): (FoundSegment & { offset: Offset }) | Download | undefined {
+    const { log } = this.#owner;
+    for (let offset = Math.max(from, log.startOffset); offset < log.localStartOffset; ) {
+      const found = this.source.find(offset);
+      if (found === undefined) return this.#downloads.pause();
+      if (found.segment.maxTimestamp >= timestamp) return { ...found, offset };
+      offset = found.endOffset;
+    }
+    return undefined;
+  }
+
+  /** The time index has no checksum, so its entry counts only if the batches confirm it. */
+  async #searchStart(found: FoundSegment & { offset: Offset }, timestamp: Int64, signal: AbortSignal): Promise<Offset> {
+    const { segment, offset, endOffset } = found;
+    const entry = (await this.#until(signal, () => this.#downloads.layout(segment))).timeEntryBefore(timestamp);
+    if (entry === undefined || entry.offset <= offset || entry.offset >= endOffset) return offset;
+    const located = await this.#until(signal, () => this.#locate(Math.max(entry.offset, this.#owner.log.startOffset)));
+    return 'cached' in located && (await hasBatchWithTime(located.cached, entry)) ? entry.offset : offset;
+  }
+
+  async #until<T>(signal: AbortSignal, attempt: () => T | Download): Promise<T> {
+    for (;;) {
+      signal.throwIfAborted();
+      const outcome = attempt();
+      if (!(outcome instanceof Download)) return outcome;
+      if (outcome.damage !== undefined) throw new CorruptRecords(outcome.damage);
+      await new Promise<void>((resolve) => {
+        const wake = (): void => {
+          outcome.listeners.delete(wake);
+          signal.removeEventListener('abort', wake);
+          resolve();
+        };
+        outcome.listeners.add(wake);
+        signal.addEventListener('abort', wake);
+      });
+    }
+  }
+
+  /** The range with the first batch that ends at `from` or later. */
+  #locate(from: Offset): Located | LocalOffset | Download {
+    let offset = from;
+    while (offset < this.#owner.log.localStartOffset) {
+      const found = this.source.find(offset);
+      if (found === undefined) return this.#downloads.pause();
+      const { segment, endOffset } = found;
+      const layout = this.#downloads.layout(segment);
+      if (layout instanceof Download) return layout;
+      for (let index = layout.rangeAt(offset); index < layout.ranges.length; index++) {
+        const cached = this.#downloads.range(segment, layout, layout.ranges[index]!);
+        if (cached instanceof Download) return cached;
+        const content = cached.content!;
+        if (content.offsets[0]! >= endOffset) break;
+        if (offset < content.endOffset) return { segment, endOffset, layout, index, cached };
+      }
+      offset = endOffset;
+    }
+    return { localOffset: offset };
+  }
+
+  #loadAhead(located: Located): void {
+    const downloads = this.#downloads;
+    let { segment, layout, index, endOffset } = located;
+    for (let count = 0; count < RANGES_AHEAD && downloads.hasSparePlace; count++) {
+      if (++index === layout.ranges.length) {
+        const next = endOffset < this.#owner.log.localStartOffset ? this.source.find(endOffset) : undefined;
+        if (next === undefined) return;
+        const nextLayout = downloads.layout(next.segment);
+        if (nextLayout instanceof Download) return;
+        [segment, layout, index, endOffset] = [next.segment, nextLayout, nextLayout.rangeAt(endOffset), next.endOffset];
+      }
+      const range = layout.ranges[index];
+      if (range === undefined || !downloads.loadAhead(segment, layout, range)) return;
+    }
+  }
+
+  /** A marker can be in any later segment. Those of the local log are collected each time, because the log grows. */
+  #abortedIn(cached: CachedRange, offset: Offset): readonly AbortedTransaction[] | Download {
+    const { offsets, endOffset, hasTransactions } = cached.content!;
+    if (!hasTransactions) return [];
+    const { log } = this.#owner;
+    cached.aborts ??= { found: [], searchedTo: offsets[0]!, isComplete: false };
+    const { aborts } = cached;
+    aborts.searchedTo = Math.max(aborts.searchedTo, log.startOffset);
+    while (!aborts.isComplete && aborts.searchedTo < log.localStartOffset) {
+      const found = this.source.find(aborts.searchedTo);
+      if (found === undefined) return this.#downloads.pause();
+      const layout = found.segment.mayHaveAborts ? this.#downloads.layout(found.segment) : undefined;
+      if (layout instanceof Download) return layout;
+      for (const abort of layout?.abortsIn(aborts.searchedTo, found.endOffset) ?? []) {
+        if (abort.firstOffset < endOffset) aborts.found.push(abort);
+        aborts.isComplete = abort.lastStableOffset >= endOffset;
+        if (aborts.isComplete) break;
+      }
+      aborts.searchedTo = found.endOffset;
+    }
+    const local = aborts.isComplete ? [] : log.abortedTransactions(aborts.searchedTo, endOffset);
+    return [...aborts.found, ...local].filter(({ lastOffset }) => lastOffset >= offset);
+  }
+
+  /** Somebody has removed or changed a file of the cache, or its disk fails. */
+  #discard(cached: CachedRange, error: unknown): Download {
+    if (!(error instanceof CorruptRecords) && systemErrorCode(error) === undefined) throw error;
+    this.#downloads.cache.remove(cached);
+    return this.#downloads.pause();
+  }
+
+  #refuse(download: Download): ReadOutcome {
+    const { damage } = download;
+    if (damage !== undefined) return { ok: false, errorCode: ErrorCode.CORRUPT_MESSAGE, message: damage };
+    download.listeners.add(this.#onLoaded);
+    const message = 'the records are not downloaded from the object store yet';
+    return { ok: false, errorCode: ErrorCode.REPLICA_NOT_AVAILABLE, message, isPending: true };
+  }
+}

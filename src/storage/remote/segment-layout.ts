@@ -1,0 +1,126 @@
+/** The indexes of a remote segment, and the ranges of whole batches into which its offset index divides it. */
+import { readExactInt64 } from '../../base/big-endian.ts';
+import type { Int64 } from '../../base/int64.ts';
+import type { Offset } from '../../base/units.ts';
+import { CorruptRecords } from '../../records/corrupt-records.ts';
+import {
+  type AbortedTransaction,
+  decodeAbortedTransaction,
+  TRANSACTION_ENTRY_BYTES,
+  TRANSACTION_INDEX_VERSION,
+} from '../producers/transaction-index.ts';
+import { OFFSET_ENTRY_BYTES } from '../segment/offset-index.ts';
+import { TIME_ENTRY_BYTES, type TimestampOffset } from '../segment/time-index.ts';
+import type { StoredIndexes, StoredSegment } from './segment-source.ts';
+
+export interface SegmentRange {
+  readonly key: string;
+  readonly position: number;
+  readonly length: number;
+  /** No earlier range has this offset or a later one. The range itself can begin earlier. */
+  readonly indexedOffset: Offset;
+  /** The entries of the offset index that point into the range. */
+  readonly entries: Buffer;
+  /** The offset after its last batch, once a download has shown it. */
+  endOffset: Offset | undefined;
+}
+
+const BYTES_PER_LAYOUT = 1024;
+
+export class SegmentLayout {
+  readonly ranges: readonly SegmentRange[];
+  readonly memoryBytes: number;
+  readonly #baseOffset: Offset;
+  readonly #indexes: StoredIndexes;
+
+  /** Throws CorruptRecords if the indexes cannot be those of the segment. */
+  constructor(segment: StoredSegment, indexes: StoredIndexes, rangeBytes: number) {
+    this.#baseOffset = segment.baseOffset;
+    this.#indexes = indexes;
+    this.ranges = divide(segment, indexes.offset, rangeBytes);
+    this.memoryBytes = BYTES_PER_LAYOUT + indexes.offset.length + indexes.timestamp.length + indexes.transaction.length;
+    this.#checkTransactions(segment);
+  }
+
+  /** The first range that may have `offset` or a later one; the number of ranges if none has. */
+  rangeAt(offset: Offset): number {
+    const { ranges } = this;
+    let index = Math.max(0, countWhile(ranges.length, (at) => ranges[at]!.indexedOffset <= offset) - 1);
+    while (index < ranges.length && (ranges[index]!.endOffset ?? Number.POSITIVE_INFINITY) <= offset) index++;
+    return index;
+  }
+
+  /** The last entry of the time index that is earlier than `timestamp`. Nothing has checked it against the batches. */
+  timeEntryBefore(timestamp: Int64): TimestampOffset | undefined {
+    const bytes = this.#indexes.timestamp;
+    const timeAt = (entry: number): Int64 => readExactInt64(bytes, entry * TIME_ENTRY_BYTES);
+    const entry = countWhile(Math.floor(bytes.length / TIME_ENTRY_BYTES), (at) => timeAt(at) < timestamp) - 1;
+    if (entry < 0) return undefined;
+    return { timestamp: timeAt(entry), offset: this.#baseOffset + bytes.readInt32BE(entry * TIME_ENTRY_BYTES + 8) };
+  }
+
+  /** The aborted transactions whose markers are in `from` .. `to` (exclusive), sorted by marker. */
+  *abortsIn(from: Offset, to: Offset): Iterable<AbortedTransaction> {
+    const bytes = this.#indexes.transaction;
+    const count = bytes.length / TRANSACTION_ENTRY_BYTES;
+    const abortAt = (entry: number) => decodeAbortedTransaction(bytes, entry * TRANSACTION_ENTRY_BYTES);
+    for (let entry = countWhile(count, (at) => abortAt(at).lastOffset < from); entry < count; entry++) {
+      const abort = abortAt(entry);
+      if (abort.lastOffset >= to) return;
+      yield abort;
+    }
+  }
+
+  #checkTransactions(segment: StoredSegment): void {
+    const bytes = this.#indexes.transaction;
+    if (bytes.length % TRANSACTION_ENTRY_BYTES !== 0) throw new CorruptRecords('the transaction index is cut short');
+    let previous = segment.baseOffset - 1;
+    for (let at = 0; at < bytes.length; at += TRANSACTION_ENTRY_BYTES) {
+      const { version, firstOffset, lastOffset, lastStableOffset } = decodeAbortedTransaction(bytes, at);
+      const isInOrder = lastOffset > previous && lastOffset <= segment.lastOffset && firstOffset <= lastOffset;
+      if (version !== TRANSACTION_INDEX_VERSION || !isInOrder || lastStableOffset > lastOffset + 1) {
+        throw new CorruptRecords(`the transaction index has an invalid entry at position ${at}`);
+      }
+      previous = lastOffset;
+    }
+  }
+}
+
+function divide({ name, baseOffset, lastOffset, sizeBytes }: StoredSegment, index: Buffer, rangeBytes: number) {
+  if (index.length % OFFSET_ENTRY_BYTES !== 0) throw new CorruptRecords('the offset index is cut short');
+  const ranges: SegmentRange[] = [];
+  let start = { position: 0, indexedOffset: baseOffset, at: 0 };
+  const endRange = (end: number, endAt: number): void => {
+    const { position, indexedOffset, at } = start;
+    const [key, entries] = [`${name}@${position}`, index.subarray(at, endAt)];
+    ranges.push({ key, position, length: end - position, indexedOffset, entries, endOffset: undefined });
+  };
+  let previousOffset = baseOffset - 1;
+  let previousPosition = -1;
+  for (let at = 0; at < index.length; at += OFFSET_ENTRY_BYTES) {
+    const offset = baseOffset + index.readInt32BE(at);
+    const position = index.readInt32BE(at + 4);
+    if (offset <= previousOffset || offset > lastOffset || position <= previousPosition || position >= sizeBytes) {
+      throw new CorruptRecords(`the offset index has an invalid entry at position ${at}`);
+    }
+    previousOffset = offset;
+    previousPosition = position;
+    if (position - start.position < rangeBytes) continue;
+    endRange(position, at);
+    start = { position, indexedOffset: offset, at };
+  }
+  endRange(sizeBytes, index.length);
+  return ranges;
+}
+
+/** The number of leading items for which `holds` is true, if it is false for all later ones. */
+export function countWhile(count: number, holds: (index: number) => boolean): number {
+  let low = 0;
+  let high = count;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (holds(middle)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

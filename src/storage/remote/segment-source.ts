@@ -1,0 +1,38 @@
+/** What a reader needs to know about the segments of one partition that are in an object store. */
+import type { Int64 } from '../../base/int64.ts';
+import type { LeaderEpoch, Offset } from '../../base/units.ts';
+
+export interface SegmentSource {
+  /** The segment with `offset`, or the next one if a gap is known to be there. Undefined means "not known now". */
+  find(offset: Offset): FoundSegment | undefined;
+  /** The last offset in the store: -1 if there is none, undefined if that is not known now. */
+  highestOffset(): Offset | undefined;
+}
+
+export interface FoundSegment {
+  readonly segment: StoredSegment;
+  /** Exclusive. The segment's records from here on may belong to a history that an unclean election has replaced. */
+  readonly endOffset: Offset;
+}
+
+export interface StoredSegment {
+  /** Unique on this broker. It names the segment in the cache and in messages. */
+  readonly name: string;
+  readonly baseOffset: Offset;
+  readonly lastOffset: Offset;
+  readonly sizeBytes: number;
+  readonly maxTimestamp: Int64;
+  /** False only if the transaction index is known to be empty. */
+  readonly mayHaveAborts: boolean;
+  /** The leader epoch that readers see in the batch at `offset`; -1 keeps the stored one, which no checksum covers. */
+  epochAt(offset: Offset): LeaderEpoch;
+  readIndexes(signal: AbortSignal): Promise<StoredIndexes>;
+  readRange(position: number, length: number, signal: AbortSignal): Promise<Buffer>;
+}
+
+/** The content of Kafka's index files. */
+export interface StoredIndexes {
+  readonly offset: Buffer;
+  readonly timestamp: Buffer;
+  readonly transaction: Buffer;
+}
