@@ -94,6 +94,11 @@ export class FetchedPartitions implements Expiring {
   #isScheduled = false;
   /** How many more bytes must become readable before another read is worth it. */
   #missingBytes = 0;
+  #beganMs = 0;
+  /** Of the last read: how long the request may wait because it has nothing but records that are being downloaded. */
+  #remoteWaitMs = 0;
+  /** The request has used that wait, or must not. */
+  #hasWaitedForStore = false;
 
   constructor({ wakeUp, deadlines }: FetchDependencies) {
     this.#wakeUp = wakeUp;
@@ -144,6 +149,7 @@ export class FetchedPartitions implements Expiring {
     assert(this.#request === undefined && !this.#isClosed, 'a reader has one request at a time');
     this.#request = request;
     this.#isRetry = false;
+    this.#hasWaitedForStore = false;
     this.#mayWait = request.params.maxWaitMs > 0 && this.#all.size > 0;
     try {
       this.#begin(request);
@@ -159,6 +165,7 @@ export class FetchedPartitions implements Expiring {
     const request = this.#request;
     if (request === undefined) return;
     this.#mayWait = false;
+    this.#hasWaitedForStore = true;
     this.#attempt(request, true);
     if (this.#request === request) this.#complete(request);
   }
@@ -193,6 +200,7 @@ export class FetchedPartitions implements Expiring {
       this.#wakeAll();
       this.#nextFullReadMs = nowMs + (params.follower === undefined ? CONSUMER_FULL_READ_MS : FOLLOWER_FULL_READ_MS);
     }
+    this.#beganMs = nowMs;
     this.#params = params;
     this.#access = access;
     if (cancellation !== this.#cancellation) {
@@ -263,7 +271,7 @@ export class FetchedPartitions implements Expiring {
       }
       const isEnough = this.#readActive(request.params);
       const { cancelled, stopping } = request.cancellation;
-      if (!isEnough && this.#mayWait && !cancelled && !stopping) {
+      if (!isEnough && !cancelled && !stopping && (this.#mayWait || this.#waitsForStore())) {
         this.#releaseResults();
         this.#isWaiting = true;
         // Records can arrive during the read: if it raises the high watermark, a coordinator may append at once.
@@ -275,6 +283,16 @@ export class FetchedPartitions implements Expiring {
       return;
     }
     this.#complete(request);
+  }
+
+  /** As in Kafka, `remote.fetch.max.wait.ms` applies even if the request's own wait is shorter. */
+  #waitsForStore(): boolean {
+    if (this.#remoteWaitMs === 0 || this.#hasWaitedForStore) return false;
+    this.#hasWaitedForStore = true;
+    const endMs = this.#beganMs + this.#remoteWaitMs;
+    this.#mayWait = endMs > this.#wakeUp.monotonicMs();
+    if (this.#mayWait) this.#deadlines.add(this, endMs);
+    return this.#mayWait;
   }
 
   #attemptAfter(loading: readonly Promise<void>[], request: ReadRequest): void {
@@ -305,6 +323,7 @@ export class FetchedPartitions implements Expiring {
     let bytes = 0;
     let copiedBytes = 0;
     let isUrgent = false;
+    let remoteWaitMs = 0;
     for (let index = 0; index < active.length; index++) {
       const partition = active[index]!;
       if (partition.isIdle) continue;
@@ -315,6 +334,11 @@ export class FetchedPartitions implements Expiring {
       const result = typeof source === 'number' ? failedRead(source) : source.read(fetch, params, limits);
       const { records } = result;
       partition.result = result;
+      if (result.remoteWaitMs !== undefined) {
+        remoteWaitMs = result.remoteWaitMs;
+        // A read ends with its downloaded range, so waiting would not bring more.
+        if (records !== undefined) isUrgent = true;
+      }
       if (needsImmediateResponse(result)) isUrgent = true;
       else if (records === undefined) partition.isIdle = isAtEnd(source as ServedPartition, fetch, result, params);
       else {
@@ -323,6 +347,9 @@ export class FetchedPartitions implements Expiring {
       }
     }
     this.#missingBytes -= bytes;
+    this.#remoteWaitMs = bytes === 0 ? remoteWaitMs : 0;
+    // Local records do not wait for the store, even after the request's own wait has passed.
+    if (this.#hasWaitedForStore && bytes > 0) return true;
     return isUrgent || bytes >= params.minBytes;
   }
 

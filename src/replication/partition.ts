@@ -13,10 +13,12 @@ import type { Uuid } from '../base/uuid.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { EpochEnd } from '../storage/log/leader-epochs.ts';
 import type { Log } from '../storage/log/log.ts';
+import type { ReadOptions, ReadOutcome } from '../storage/log/log-read.ts';
 import type { WriteListener } from '../storage/log/log-writes.ts';
 import { type AppendOutcome, type AppendRefused, refuseAppend } from '../storage/log/prepare-append.ts';
 import type { ActiveProducer } from '../storage/producers/producer-state.ts';
 import type { VerificationRequest } from '../storage/producers/transaction-verification.ts';
+import type { RemoteLog } from '../storage/remote/remote-log.ts';
 import { type CommitWait, CommitWaits } from './commit-waits.ts';
 import type { FollowerProgress } from './follower-progress.ts';
 import { type LeaderEnvironment, Leadership } from './leadership.ts';
@@ -43,6 +45,7 @@ import type {
 } from './served-partition.ts';
 import { ClientTraffic, TopicStatistics } from './statistics.ts';
 import { NO_THROTTLE, type PartitionThrottle } from './throttle.ts';
+import { readBelowLocalLog, searchWholeLog, tieredOffset } from './tiered-reads.ts';
 
 export interface PartitionOptions {
   readonly topicId: Uuid;
@@ -80,6 +83,8 @@ export class Partition implements ServedPartition {
   #deletionWaits: CommitWaits | undefined;
   #minInSyncReplicas: number;
   throttle: PartitionThrottle;
+  /** Reads the records below the local log. Undefined unless the partition is tiered. */
+  remote: RemoteLog | undefined = undefined;
   readonly traffic = new ClientTraffic();
   readonly #statistics: TopicStatistics;
   /** The partition is no longer assigned to this broker. */
@@ -434,6 +439,27 @@ export class Partition implements ServedPartition {
     return this.log.warm(offset);
   }
 
+  load(offset: Offset, options?: { readonly collectAborted?: boolean }): Promise<void> | undefined {
+    return this.#isRemote(offset) ? this.remote?.load(offset, options) : this.log.warm(offset);
+  }
+
+  /** Like `Log.read`, but from the start of the partition on. With `readsAhead`, later records are downloaded too. */
+  readRecords(offset: Offset, options: ReadOptions, readsAhead = true): ReadOutcome {
+    return this.#isRemote(offset)
+      ? readBelowLocalLog(this, offset, options, readsAhead)
+      : this.log.read(offset, options);
+  }
+
+  #isRemote(offset: Offset): boolean {
+    const { log } = this;
+    return offset < log.localStartOffset && offset >= log.startOffset && log.failure === undefined;
+  }
+
+  /** For `RemoteLog`: a download has ended. */
+  onLoaded(): void {
+    notify(this.#consumerFetches, UNKNOWN_BYTES);
+  }
+
   read(fetch: PartitionFetch, params: FetchParams, limits: ReadLimits): ReadResult {
     const result = this.#read(fetch, params, limits);
     if (!limits.isRetry) this.#statistics.fetchRequests++;
@@ -472,9 +498,13 @@ export class Partition implements ServedPartition {
     const { maxBytes, minOneBatch, allowsCopy } = limits;
     const collectAborted = isolation === 'read_committed';
     const upTo = collectAborted ? this.lastStableOffset : this.highWatermark;
-    const outcome = this.log.read(fetch.offset, { maxBytes, minOneBatch, upTo, collectAborted, allowsCopy });
-    if (!outcome.ok) return failedRead(outcome.errorCode);
-    return this.#readResult(outcome.copy ?? outcome.region, outcome.aborted ?? null);
+    const outcome = this.readRecords(fetch.offset, { maxBytes, minOneBatch, upTo, collectAborted, allowsCopy });
+    if (!outcome.ok && outcome.isPending !== true) return failedRead(outcome.errorCode);
+    const result = outcome.ok
+      ? this.#readResult(outcome.copy ?? outcome.region, outcome.aborted ?? null)
+      : this.#readResult(undefined, collectAborted ? [] : null);
+    if (this.remote === undefined || !this.#isRemote(fetch.offset)) return result;
+    return { ...result, remoteWaitMs: this.remote.fetchWaitMs };
   }
 
   #readForFollower(
@@ -543,7 +573,11 @@ export class Partition implements ServedPartition {
     };
   }
 
-  async lookUpOffset(timestamp: Int64, isolation: Isolation | 'log_end'): Promise<OffsetLookup | ErrorCode> {
+  async lookUpOffset(
+    timestamp: Int64,
+    isolation: Isolation | 'log_end',
+    timeoutMs = 0,
+  ): Promise<OffsetLookup | ErrorCode> {
     const endOffset = this.#readableEndOffset(isolation);
     const isEndStale = isolation !== 'log_end' && this.#isHighWatermarkStale;
     switch (timestamp) {
@@ -557,12 +591,10 @@ export class Partition implements ServedPartition {
       }
       case ListOffsetsTimestamp.latestTiered:
       case ListOffsetsTimestamp.earliestPendingUpload:
-        return NO_OFFSET;
-      case ListOffsetsTimestamp.maxTimestamp:
-        return belowEnd(await this.log.maxTimestampOffset(), endOffset, isEndStale);
+        return belowEnd(tieredOffset(this, timestamp), endOffset, isEndStale);
       default: {
         const searchEnd = isEndStale ? this.log.endOffset : endOffset;
-        return belowEnd(await this.log.offsetForTimestamp(timestamp, searchEnd), endOffset, isEndStale);
+        return belowEnd(await searchWholeLog(this, timestamp, { upTo: searchEnd, timeoutMs }), endOffset, isEndStale);
       }
     }
   }
@@ -675,7 +707,12 @@ function notify(listeners: ReadonlySet<ReadableListener>, bytes: number): void {
   for (const listener of listeners) listener(bytes);
 }
 
-function belowEnd(found: OffsetLookup | undefined, endOffset: Offset, isEndStale: boolean): OffsetLookup | ErrorCode {
+function belowEnd(
+  found: OffsetLookup | ErrorCode | undefined,
+  endOffset: Offset,
+  isEndStale: boolean,
+): OffsetLookup | ErrorCode {
+  if (typeof found === 'number') return found;
   if (found === undefined || found.offset < endOffset) return found ?? NO_OFFSET;
   return isEndStale ? ErrorCode.OFFSET_NOT_AVAILABLE : NO_OFFSET;
 }

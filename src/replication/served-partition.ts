@@ -51,9 +51,11 @@ export interface ServedPartition extends TopicPartition {
   beginVerification(request: VerificationRequest): Verified | AppendRefused;
   activeProducers(): readonly ActiveProducer[];
 
-  /** Loads what a `read` at `offset` would have to wait for. Undefined if there is nothing to load. Never rejects. */
+  /** Loads what a `read` at `offset` would have to wait for from the disk. Undefined if there is nothing to load. Never rejects. */
   warm(offset: Offset): Promise<void> | undefined;
-  /** Finds the records that answer a fetch. */
+  /** Like `warm`, but also waits for tiered storage, as long as a fetch would. The records may be missing even then. */
+  load(offset: Offset, options?: { readonly collectAborted?: boolean }): Promise<void> | undefined;
+  /** Finds the records that answer a fetch. Those in tiered storage become readable when they are downloaded. */
   read(fetch: PartitionFetch, params: FetchParams, limits: ReadLimits): ReadResult;
   /** Whether a follower at this position has all records, and all of them are committed. */
   isIdleAt(fetch: PartitionFetch): boolean;
@@ -63,8 +65,13 @@ export interface ServedPartition extends TopicPartition {
   /**
    * Answers ListOffsets. `timestamp` may be one of `ListOffsetsTimestamp`. Followers read up to `log_end`. Returns
    * OFFSET_NOT_AVAILABLE if the answer is above the high watermark of a new leader, whose true high watermark may be higher.
+   * A search in tiered storage ends with REQUEST_TIMED_OUT after `timeoutMs`, or after the broker's limit if that is not positive.
    */
-  lookUpOffset(timestamp: Int64, isolation: Isolation | 'log_end'): Promise<OffsetLookup | ErrorCode>;
+  lookUpOffset(
+    timestamp: Int64,
+    isolation: Isolation | 'log_end',
+    timeoutMs?: number,
+  ): Promise<OffsetLookup | ErrorCode>;
   endOffsetForEpoch(epoch: LeaderEpoch): EpochEnd;
   /**
    * Moves the start up to `offset`, or to the high watermark if it is -1. Resolves when the new start is on disk and the

@@ -52,7 +52,14 @@ export function buildDeadLetters(ranges: Iterable<DeadRange>, rules: BatchRules)
   for (const range of ranges) {
     for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
       if (records.readBytes > MAX_READ_BYTES) return finish();
-      const record = records.find(offset);
+      let record: RecordView | undefined;
+      try {
+        record = records.find(offset);
+      } catch (error) {
+        // The next batch begins with this offset, and waits for it.
+        if (writer.count > 0 && error instanceof SluiceError) return finish();
+        throw error;
+      }
       const content = record === undefined ? 'unavailable' : rules.copiesRecords ? 'copied' : 'omitted';
       const letterWith = (kind: DeadLetterContent) => letterOf({ range, offset, record, content: kind }, rules);
       let letter = letterWith(content);
@@ -145,6 +152,9 @@ class SourceRecords {
     // The high watermark of a new leader may still be below the record.
     const errorCode =
       read.errorCode || (offset >= read.highWatermark ? ErrorCode.OFFSET_NOT_AVAILABLE : ErrorCode.NONE);
+    if (read.remoteWaitMs !== undefined && read.records === undefined) {
+      throw new SluiceError('REPLICA_NOT_AVAILABLE', `offset ${offset} is not downloaded from tiered storage yet`);
+    }
     const bytes = read.records === undefined ? undefined : loadBatches(read.records);
     if (errorCode !== ErrorCode.NONE) {
       throw new SluiceError(errorName(errorCode), `reading offset ${offset} failed with ${errorName(errorCode)}`);

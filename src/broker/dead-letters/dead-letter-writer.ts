@@ -125,7 +125,7 @@ export class RetryingWriter implements DeadLetterWriter {
   async #writeBatch({ topic, copiesRecords }: DeadLetterSettings): Promise<Attempt> {
     const { clock, logger, findTarget, createTopic, produce } = this.#dependencies;
     const source = this.#source;
-    if (!this.#isClosed) await source.warm(this.#waiting[0]!.firstOffset);
+    if (!this.#isClosed) await source.load(this.#waiting[0]!.firstOffset);
     if (this.#isClosed) return 'again';
     const target = findTarget(topic, source.partition);
     if (target.kind === 'refused') return target;

@@ -39,7 +39,7 @@ function delivered(cluster: TestCluster) {
   const { log } = leaderOf(cluster);
   const found: { value: string; key: string; timestamp: number; headers: Record<string, string> }[] = [];
   for (let from = log.startOffset; from < log.highWatermark; ) {
-    from = visitBatches(log, { from, upTo: log.highWatermark, skipsAborted: true }, (bytes, at) => {
+    from = visitBatches(leaderOf(cluster), { from, upTo: log.highWatermark, skipsAborted: true }, (bytes, at) => {
       const skipped = passedOverIn(bytes, at);
       for (const { offset, key, value, timestamp, headers } of readRecords(bytes, at)) {
         if (headers.length === 0) continue;

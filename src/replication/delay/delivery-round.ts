@@ -62,7 +62,7 @@ export class DeliveryRound {
       if (firstDueMs > this.#nowMs) continue;
       const rest = new Stretch(position);
       for (let from = firstOffset; from < endOffset; ) {
-        const warming = this.#dependencies.partition.warm(from);
+        const warming = this.#dependencies.partition.load(from, { collectAborted: true });
         if (warming !== undefined) await warming;
         from = this.#copyDue(from, endOffset, rest);
         if (this.#copies.bytes >= APPEND_BYTES) await this.#commit();
@@ -82,7 +82,7 @@ export class DeliveryRound {
     checkLeader();
     const { log } = partition;
     const startMs = clock.monotonicMs();
-    const next = visitBatches(log, { from, upTo, skipsAborted: true }, (bytes, at, budget) => {
+    const next = visitBatches(partition, { from, upTo, skipsAborted: true }, (bytes, at, budget) => {
       const batchEndOffset = batch.lastOffset(bytes, at) + 1;
       this.#readCount += batch.recordCount(bytes, at);
       forEachDelayed(bytes, at, budget, (cursor, dueMs) => {

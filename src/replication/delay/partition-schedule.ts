@@ -116,7 +116,7 @@ export class PartitionSchedule {
     const partition = this.#partition;
     const goal = partition.highWatermark;
     for (;;) {
-      await partition.warm(Math.max(this.#index.endOffset, partition.startOffset));
+      await partition.load(Math.max(this.#index.endOffset, partition.startOffset));
       if (!this.#isRunning) return;
       if (!this.#hasBasis()) {
         this.#index = new WaitingIndex();
@@ -124,7 +124,7 @@ export class PartitionSchedule {
       }
       const index = this.#index;
       const range = { from: index.endOffset, upTo: partition.highWatermark, skipsAborted: false };
-      index.endOffset = visitBatches(partition.log, range, (bytes, at, budget) => {
+      index.endOffset = visitBatches(partition, range, (bytes, at, budget) => {
         index.addBatch(bytes, at, budget);
         return true;
       });

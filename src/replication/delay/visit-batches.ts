@@ -3,8 +3,8 @@ import type { Offset } from '../../base/units.ts';
 import { errorName } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { matchesChecksum } from '../../records/bounds.ts';
-import type { Log } from '../../storage/log/log.ts';
 import { LOAD_BYTES, loadBatches } from '../load-batches.ts';
+import type { Partition } from '../partition.ts';
 import { InflationBudget } from './inflation-budget.ts';
 
 export interface BatchRange {
@@ -17,17 +17,22 @@ export interface BatchRange {
 /**
  * Visits the first batches of a range: those of one read, until `visit` returns false or has spent the budget. Returns the offset
  * after them. It throws at a damaged batch, because a record that is skipped here would be lost, although other
- * replicas have it.
+ * replicas have it. It also throws if the records are not downloaded from tiered storage yet.
  */
 export function visitBatches(
-  log: Log,
+  partition: Pick<Partition, 'startOffset' | 'readRecords'>,
   range: BatchRange,
   visit: (bytes: Buffer, at: number, budget: InflationBudget) => boolean,
 ): Offset {
   const { upTo, skipsAborted } = range;
-  let next = Math.max(range.from, log.startOffset);
+  let next = Math.max(range.from, partition.startOffset);
   if (next >= upTo) return next;
-  const read = log.read(next, { maxBytes: LOAD_BYTES, minOneBatch: true, upTo, collectAborted: skipsAborted });
+  const read = partition.readRecords(next, {
+    maxBytes: LOAD_BYTES,
+    minOneBatch: true,
+    upTo,
+    collectAborted: skipsAborted,
+  });
   if (!read.ok) throw new SluiceError(errorName(read.errorCode), read.message);
   // The topic was compacted before it had the option.
   if (read.region === undefined) return upTo;
@@ -43,6 +48,6 @@ export function visitBatches(
     next = batch.lastOffset(bytes, at) + 1;
     if (!isAborted && (!visit(bytes, at, budget) || budget.isSpent)) break;
   }
-  if (next > Math.max(range.from, log.startOffset)) return next;
+  if (next > Math.max(range.from, partition.startOffset)) return next;
   throw new SluiceError('CORRUPT_MESSAGE', `the batch at offset ${next} is damaged; let another replica lead`);
 }

@@ -12,6 +12,7 @@ import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { AbortedTransaction, Log } from '../../storage/log/log.ts';
 import { mayHoldDelayed, passedOverIn } from '../delay/delayed-records.ts';
 import { InflationBudget } from '../delay/inflation-budget.ts';
+import type { Partition } from '../partition.ts';
 import { MAX_UNFINISHED_RECORDS, needsWholeMember, separateCount } from './delivery-rules.ts';
 import type { KeyOrder } from './key-order.ts';
 import { ReadBatches } from './read-batches.ts';
@@ -46,6 +47,7 @@ export interface AcquiredRecords {
 
 export interface AcquisitionSource {
   readonly log: Log;
+  readonly partition: Pick<Partition, 'readRecords'>;
   readonly window: ShareWindow;
   readonly settings: ShareGroupSettings;
   readonly keys: KeyOrder | undefined;
@@ -101,16 +103,17 @@ export class Acquisition {
 
   /** Reads once from `nextReadOffset`. Returns `again` if it found only records that nobody can get, and more may follow. */
   run(offset: Offset): AcquiredRecords | ErrorCode | 'again' | undefined {
-    const { log, settings } = this.#source;
+    const { log, partition, settings } = this.#source;
     const demand = this.#demand;
-    const read = log.read(offset, {
+    const read = partition.readRecords(offset, {
       maxBytes: Math.min(demand.maxBytes, MAX_READ_BYTES),
       minOneBatch: demand.isEmpty,
       upTo: readableEndOffset(log, settings),
       collectAborted: settings.isReadCommitted,
       allowsCopy: true,
     });
-    if (!read.ok) return read.errorCode;
+    // The end of a download wakes the waiting fetches.
+    if (!read.ok) return read.isPending === true ? undefined : read.errorCode;
     const found = read.copy ?? read.region;
     if (found === undefined) return undefined;
     this.#offset = offset;

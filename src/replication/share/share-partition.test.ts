@@ -123,7 +123,7 @@ describe('acquisition', () => {
       for (const offset of [0, 1]) assert.deepEqual(offsetsOf(await queue.fetch('a')), [offset]);
       const range = { from: 0, upTo: 2, skipsAborted: false };
       assert.equal(
-        visitBatches(queue.sources[0]!.log, range, (...read) => passedOverIn(...read).length === 0),
+        visitBatches(queue.sources[0]!, range, (...read) => passedOverIn(...read).length === 0),
         1,
       );
     }));

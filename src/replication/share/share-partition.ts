@@ -127,7 +127,10 @@ export class SharePartition {
       } else if (this.#mustWarm(offset)) outcome = undefined;
       else {
         const lockedUntilMs = deliveries.beginLock(settings);
-        outcome = new Acquisition({ log, window, settings, keys, delaysDelivery, lockedUntilMs }, demand).run(offset);
+        outcome = new Acquisition(
+          { log, partition: this.source, window, settings, keys, delaysDelivery, lockedUntilMs },
+          demand,
+        ).run(offset);
       }
     }
     if (window.hasChanges) void writer.store();
@@ -145,8 +148,9 @@ export class SharePartition {
     const offset = this.#nextReadOffset(deliveries, settings);
     const upTo = readableEndOffset(log, settings);
     if (offset >= upTo) return 0;
-    const read = log.read(offset, { maxBytes, minOneBatch: true, upTo });
+    const read = this.source.readRecords(offset, { maxBytes, minOneBatch: true, upTo });
     if (read.ok) read.region?.release();
+    else if (read.isPending === true) return 0;
     return read.ok && read.reachesEnd ? read.bytes : maxBytes;
   }
 
@@ -444,12 +448,9 @@ function storedEndOffset({ startOffset, stateBatches }: StoredShareState): Offse
 
 /** The first timestamp of the batch with `offset`, or -1. */
 async function firstTimestampAt(source: Partition, offset: Offset, upTo: Offset): Promise<Timestamp> {
-  await source.warm(offset);
-  const read = source.log.read(Math.max(offset, source.startOffset), {
-    maxBytes: BATCH_HEADER_BYTES,
-    minOneBatch: true,
-    upTo,
-  });
+  await source.load(Math.max(offset, source.startOffset));
+  const options = { maxBytes: BATCH_HEADER_BYTES, minOneBatch: true, upTo };
+  const read = source.readRecords(Math.max(offset, source.startOffset), options, false);
   if (!read.ok || read.region === undefined) return -1;
   const batches = new ReadBatches(read.region);
   try {

@@ -80,9 +80,9 @@ export class UnreadJobs {
   /** Rejects if the log is damaged or closed, which fetches report. */
   async #read(range: BatchRange): Promise<Stretch> {
     await new Promise<void>((resolve) => this.#clock.afterTurn(resolve));
-    await this.#source.warm(range.from);
+    await this.#source.load(range.from, { collectAborted: range.skipsAborted });
     const stretch: Stretch = { from: range.from, to: range.from, bytes: 0, jobs: 0, timestamp: -1 };
-    stretch.to = visitBatches(this.#source.log, range, (bytes, at, budget) => {
+    stretch.to = visitBatches(this.#source, range, (bytes, at, budget) => {
       const jobs = jobsIn(bytes, at, range.from, budget);
       if (stretch.jobs === 0 && jobs > 0) stretch.timestamp = firstTimestamp(bytes, at);
       stretch.jobs += jobs;

@@ -2,6 +2,7 @@
  * One directory of `log.dirs`: its lock, identity, checkpoints and logs. An I/O error takes the directory and all its
  * logs out of service, and no other directory. `LogManager` decides which directory a partition uses.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import { makeDurableDirectory } from '../../base/durable-directory.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
@@ -13,6 +14,7 @@ import { Log } from '../log/log.ts';
 import { parsePartitionDirectory } from '../log/log-files.ts';
 import { makeDurable } from '../log/open-log.ts';
 import { NO_BROKER_EPOCH, takeCleanShutdown, writeCleanShutdown } from '../recovery/clean-shutdown.ts';
+import { CACHE_DIRECTORY } from '../remote/range-cache.ts';
 import { encodeOffsets, type PartitionOffset, readOffsets } from './checkpoint-file.ts';
 import { DirectoryWriter, type DirectoryWriterDependencies, type WriterThreadMode } from './directory-writer.ts';
 import { DiskReserve, isFullDisk } from './disk-reserve.ts';
@@ -157,6 +159,7 @@ export class LogDirectory {
     const futures: { name: string; id: string; partition: TopicPartition }[] = [];
     for (const entry of this.#fileSystem.list(this.path)) {
       if (!entry.directory) continue;
+      if (entry.name === CACHE_DIRECTORY) continue;
       const parsed = parsePartitionDirectory(entry.name);
       if (parsed?.kind === 'live') live.push({ name: entry.name, partition: parsed.partition });
       else if (parsed?.kind === 'deleted') deleted.push({ name: entry.name, id: parsed.id });

@@ -46,6 +46,8 @@ export interface ReadRefused {
   readonly ok: false;
   readonly errorCode: ErrorCode;
   readonly message: string;
+  /** The records are in the object store, and a later read may find them downloaded. */
+  readonly isPending?: boolean;
 }
 
 export type ReadOutcome = Read | ReadRefused;

@@ -18,6 +18,7 @@ import { isSegmentMissing } from '../directories/log-directory-errors.ts';
 import { isInTransaction } from '../producers/producer-entry.ts';
 import { rebuildProducers } from '../producers/producer-replay.ts';
 import type { ActiveProducer } from '../producers/producer-state.ts';
+import type { AbortedTransaction } from '../producers/transaction-index.ts';
 import type { VerificationGuard, VerificationRequest } from '../producers/transaction-verification.ts';
 import { keepRecords } from './keep-records.ts';
 import type { EpochEnd } from './leader-epochs.ts';
@@ -300,6 +301,11 @@ export class Log {
   /** Sets the one listener for the removal of records from either end. It must not read or change records. */
   onTrim(listener: () => void): void {
     this.#parts.offsets.onTrim = listener;
+  }
+
+  /** The aborted transactions that began below `to` and whose markers are in the local log, at `from` or later. */
+  abortedTransactions(from: Offset, to: Offset): readonly AbortedTransaction[] {
+    return this.#parts.segments.abortedTransactions(from, to);
   }
 
   /** Loads what a `read` at `offset` needs from the disk. Undefined if it needs nothing. Never rejects. */

@@ -3,7 +3,7 @@
  * download that brings it. Readers who wait go before downloads ahead of a reader, which take at most half of the places.
  */
 import type { Clock } from '../../base/clock.ts';
-import { messageOf } from '../../base/errors.ts';
+import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { CachedRange, RangeCache } from './range-cache.ts';
@@ -14,6 +14,9 @@ import type { StoredSegment } from './segment-source.ts';
 export interface DownloadOptions {
   readonly maxConcurrent: () => number;
   readonly maxIndexBytes: () => number;
+  /** How long a fetch waits for a download, and a search by timestamp unless its request has a timeout. */
+  readonly fetchWaitMs: () => number;
+  readonly searchWaitMs: () => number;
   readonly rangeBytes?: number;
 }
 
@@ -62,9 +65,15 @@ const RETRY_CORRUPT_MS = 5000;
 const ATTEMPTS_IF_CORRUPT = 2;
 const WARNING_INTERVAL_MS = 60_000;
 
+function isDamage(error: unknown): boolean {
+  return error instanceof CorruptRecords || (error instanceof SluiceError && error.code === 'OBJECT_DAMAGED');
+}
+
+const timedOut = () => new SluiceError('REQUEST_TIMED_OUT', 'the object store has not delivered the records in time');
+
 export class Downloads {
   readonly cache: RangeCache;
-  readonly #options: DownloadOptions;
+  readonly options: DownloadOptions;
   readonly #dependencies: DownloadDependencies;
   readonly #abort = new AbortController();
   readonly #downloads = new Map<string, Download>();
@@ -72,13 +81,14 @@ export class Downloads {
   readonly #layouts = new Map<string, SegmentLayout>();
   #layoutBytes = 0;
   readonly #waiting: (() => void)[] = [];
+  readonly #waits = new Set<AbortController>();
   #running = 0;
   #pause: Download | undefined;
   #nextWarningMs = 0;
 
   constructor(options: DownloadOptions, dependencies: DownloadDependencies) {
     this.cache = dependencies.cache;
-    this.#options = options;
+    this.options = options;
     this.#dependencies = dependencies;
   }
 
@@ -103,7 +113,7 @@ export class Downloads {
   }
 
   get hasSparePlace(): boolean {
-    return this.#running < Math.max(1, this.#options.maxConcurrent() >> 1) && !this.#dependencies.quota.isExceeded();
+    return this.#running < Math.max(1, this.options.maxConcurrent() >> 1) && !this.#dependencies.quota.isExceeded();
   }
 
   /** Returns false if there is no place or no room for more downloads ahead of readers. */
@@ -126,7 +136,21 @@ export class Downloads {
     return pause;
   }
 
+  /** Aborts the signal of `run` with a SluiceError REQUEST_TIMED_OUT after the timeout, or when the broker stops. */
+  async within<T>(timeoutMs: number, run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const wait = new AbortController();
+    const timer = this.#dependencies.clock.after(this.isClosed ? 0 : timeoutMs, () => wait.abort(timedOut()));
+    this.#waits.add(wait);
+    try {
+      return await run(wait.signal);
+    } finally {
+      timer.cancel();
+      this.#waits.delete(wait);
+    }
+  }
+
   close(): void {
+    for (const wait of this.#waits) wait.abort(timedOut());
     this.#abort.abort();
     this.cache.close();
   }
@@ -147,7 +171,7 @@ export class Downloads {
   }
 
   async #inPlace(load: () => Promise<void>): Promise<void> {
-    if (this.#running < this.#options.maxConcurrent()) this.#running++;
+    if (this.#running < this.options.maxConcurrent()) this.#running++;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
     try {
       for (let attempt = 1; ; attempt++) {
@@ -155,7 +179,7 @@ export class Downloads {
           this.#abort.signal.throwIfAborted();
           return await load();
         } catch (error) {
-          if (!(error instanceof CorruptRecords) || attempt === ATTEMPTS_IF_CORRUPT) throw error;
+          if (!isDamage(error) || attempt === ATTEMPTS_IF_CORRUPT) throw error;
         }
       }
     } finally {
@@ -169,7 +193,7 @@ export class Downloads {
     if (this.isClosed) return;
     const { clock, counters, logger } = this.#dependencies;
     const reason = messageOf(error);
-    const isCorrupt = error instanceof CorruptRecords;
+    const isCorrupt = isDamage(error);
     if (clock.monotonicMs() >= this.#nextWarningMs) {
       this.#nextWarningMs = clock.monotonicMs() + WARNING_INTERVAL_MS;
       if (isCorrupt) logger.error('A remote segment is corrupt and is not served', { segment: name, reason });
@@ -196,10 +220,10 @@ export class Downloads {
 
   async #loadLayout(segment: StoredSegment): Promise<void> {
     const indexes = await segment.readIndexes(this.#abort.signal);
-    const layout = new SegmentLayout(segment, indexes, this.#options.rangeBytes ?? RANGE_BYTES);
+    const layout = new SegmentLayout(segment, indexes, this.options.rangeBytes ?? RANGE_BYTES);
     this.#dependencies.counters.succeeded('fetch', 0);
     for (const name of this.#layouts.keys()) {
-      if (this.#layoutBytes + layout.memoryBytes <= this.#options.maxIndexBytes()) break;
+      if (this.#layoutBytes + layout.memoryBytes <= this.options.maxIndexBytes()) break;
       this.#dropLayout(name);
     }
     this.#layouts.set(segment.name, layout);

@@ -56,9 +56,9 @@ export class RemoteLog {
     const { cached } = located;
     if (readsAhead) this.#loadAhead(located);
     const upTo = Math.min(options.upTo, located.endOffset);
-    const aborted = options.collectAborted === true ? this.#abortedIn(cached, offset) : undefined;
-    if (aborted instanceof Download) return this.#refuse(aborted);
     try {
+      const aborted = options.collectAborted === true ? this.#abortedIn(cached, offset) : undefined;
+      if (aborted instanceof Download) return this.#refuse(aborted);
       const first = findBatch(cached, offset);
       const { length, tooLarge } = readBounds(cached, first, { ...options, upTo });
       const region = length === 0 ? undefined : cached.region(first.position, length);
@@ -73,11 +73,22 @@ export class RemoteLog {
     }
   }
 
-  /** Resolves when another `read` is worth it. Undefined if it needs no download, or if the segment is corrupt. */
-  load(offset: Offset, { collectAborted = false } = {}): Promise<void> | undefined {
-    const located = this.#locate(offset);
-    const missing = 'cached' in located && collectAborted ? this.#abortedIn(located.cached, offset) : located;
-    return missing instanceof Download && missing.damage === undefined ? missing.done : undefined;
+  get fetchWaitMs(): number {
+    return this.#downloads.options.fetchWaitMs();
+  }
+
+  /** Waits for what a `read` at `offset` needs, but no longer than a fetch would. Never rejects: the read reports that. */
+  async load(offset: Offset, { collectAborted = false } = {}): Promise<void> {
+    const attempt = () => {
+      const located = this.#locate(offset);
+      return 'cached' in located && collectAborted ? this.#abortedIn(located.cached, offset) : located;
+    };
+    await this.#downloads.within(this.fetchWaitMs, (signal) => this.#until(signal, attempt)).catch(() => undefined);
+  }
+
+  /** Gives a search its signal. Without a positive timeout, the broker's own applies. */
+  search<T>(timeoutMs: number, run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    return this.#downloads.within(timeoutMs > 0 ? timeoutMs : this.#downloads.options.searchWaitMs(), run);
   }
 
   /**

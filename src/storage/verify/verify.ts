@@ -3,6 +3,7 @@
  * is wrong and what the next start does about it, and changes nothing. Keeps only one batch in memory, and a small part
  * of each index.
  */
+
 import { messageOf } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/file-system.ts';
 import { partitionName } from '../../base/units.ts';
@@ -11,6 +12,7 @@ import { HIGH_WATERMARK_FILE, RECOVERY_POINT_FILE, START_OFFSET_FILE } from '../
 import { META_PROPERTIES_FILE, readMetaProperties } from '../directories/meta-properties.ts';
 import { LOG_SUFFIX, parsePartitionDirectory } from '../log/log-files.ts';
 import { CLEAN_SHUTDOWN_FILE } from '../recovery/clean-shutdown.ts';
+import { CACHE_DIRECTORY } from '../remote/range-cache.ts';
 import { type Finding, Findings, type Severity } from './finding.ts';
 import { verifyMetadataSnapshots } from './verify-metadata-snapshots.ts';
 import { type VerifiedLog, verifyPartition } from './verify-partition.ts';
@@ -96,7 +98,7 @@ const NO_CHECKPOINTS: ReadonlyMap<string, Offsets> = new Map();
 function partitionsIn(directory: string, findings: Findings, fileSystem: FileSystem): string[] {
   const paths: string[] = [];
   for (const { name, directory: isDirectory } of fileSystem.list(directory)) {
-    if (!isDirectory) continue;
+    if (!isDirectory || name === CACHE_DIRECTORY) continue;
     const path = `${directory}/${name}`;
     const kind = parsePartitionDirectory(name)?.kind;
     if (kind === 'live') paths.push(path);

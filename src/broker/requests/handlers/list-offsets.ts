@@ -1,4 +1,4 @@
-/** ListOffsets (2), versions 1-11: offsets for timestamps, including the special ones. There is no tiered storage. */
+/** ListOffsets (2), versions 1-11: offsets for timestamps, including the special ones. */
 
 import { systemErrorCode } from '../../../base/errors.ts';
 import { type ListOffsetsRequest, type ListOffsetsResponse, listOffsets } from '../../../protocol/apis/list-offsets.ts';
@@ -34,6 +34,7 @@ export const handleListOffsets = (services: BrokerServices) =>
       const isolation = isolationOf(request);
       const allowsFollowers = request.replicaId === DEBUGGING_REPLICA;
       const version = context.header.apiVersion;
+      const { timeoutMs } = request;
       const counts = countPartitions(request);
       const topics = request.topics.map(async ({ name, partitions }) => {
         const ownCounts = counts.get(name)!;
@@ -44,7 +45,8 @@ export const handleListOffsets = (services: BrokerServices) =>
           if (count === undefined) continue;
           ownCounts.delete(partition.partitionIndex);
           if (count > 1) responses.push(Promise.resolve(errorResponse(partition, ErrorCode.INVALID_REQUEST)));
-          else responses.push(lookUpOffset(services, { name, partition, isolation, version, allowsFollowers }));
+          else
+            responses.push(lookUpOffset(services, { name, partition, isolation, version, allowsFollowers, timeoutMs }));
         }
         return { name, partitions: await Promise.all(responses) };
       });
@@ -75,6 +77,7 @@ async function lookUpOffset(
     readonly isolation: Isolation | 'log_end';
     readonly version: number;
     readonly allowsFollowers: boolean;
+    readonly timeoutMs: number;
   },
 ): Promise<PartitionResponse> {
   const { partition } = query;
@@ -87,11 +90,13 @@ async function lookUpOffset(
   if (typeof found === 'number') return errorResponse(partition, found);
   const epochError = found.checkLeaderEpoch(partition.currentLeaderEpoch, query);
   if (epochError !== ErrorCode.NONE) return errorResponse(partition, epochError);
-  const outcome = await found.lookUpOffset(partition.timestamp, query.isolation).catch((error: unknown) => {
-    if (error instanceof CorruptRecords) return ErrorCode.CORRUPT_MESSAGE;
-    if (systemErrorCode(error) !== undefined) return ErrorCode.KAFKA_STORAGE_ERROR;
-    throw error;
-  });
+  const outcome = await found
+    .lookUpOffset(partition.timestamp, query.isolation, query.timeoutMs)
+    .catch((error: unknown) => {
+      if (error instanceof CorruptRecords) return ErrorCode.CORRUPT_MESSAGE;
+      if (systemErrorCode(error) !== undefined) return ErrorCode.KAFKA_STORAGE_ERROR;
+      throw error;
+    });
   if (typeof outcome === 'number') {
     const isKnown = outcome !== ErrorCode.OFFSET_NOT_AVAILABLE || query.version >= listOffsets.since.offsetNotAvailable;
     return errorResponse(partition, isKnown ? outcome : ErrorCode.LEADER_NOT_AVAILABLE);

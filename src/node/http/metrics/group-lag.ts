@@ -120,17 +120,18 @@ export class GroupLags {
 }
 
 function recordKey({ log }: Partition, offset: Offset): string {
-  return `${log.topicId}-${log.partition}-${Math.max(offset, log.localStartOffset)}`;
+  return `${log.topicId}-${log.partition}-${Math.max(offset, log.startOffset)}`;
 }
 
-/** The time of the batch that contains `offset` or the next one after it. */
-async function timestampAt({ log }: Partition, offset: Offset): Promise<Timestamp | undefined> {
+/** The time of the batch that contains `offset` or the next one after it. A later call finds what is in tiered storage. */
+async function timestampAt(partition: Partition, offset: Offset): Promise<Timestamp | undefined> {
+  const { log } = partition;
   if (log.isStalled) return undefined;
-  const from = Math.max(offset, log.localStartOffset);
+  const from = Math.max(offset, log.startOffset);
   // `read` searches on the event loop, which must not wait for the disk.
   await log.warm(from);
   const limits = { maxBytes: BATCH_HEADER_BYTES, minOneBatch: true, upTo: log.highWatermark };
-  const outcome = log.read(from, limits);
+  const outcome = partition.readRecords(from, limits, false);
   if (!outcome.ok || outcome.region === undefined) return undefined;
   const { region } = outcome;
   try {

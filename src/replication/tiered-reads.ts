@@ -1,0 +1,68 @@
+/** Reads and searches of a partition whose older records may be in tiered storage. */
+import { SluiceError } from '../base/errors.ts';
+import type { Int64 } from '../base/int64.ts';
+import type { Offset } from '../base/units.ts';
+import { ErrorCode } from '../protocol/error-codes.ts';
+import type { Log } from '../storage/log/log.ts';
+import type { ReadOptions, ReadOutcome } from '../storage/log/log-read.ts';
+import type { RemoteLog } from '../storage/remote/remote-log.ts';
+import { ListOffsetsTimestamp, type OffsetLookup } from './offset-lookup.ts';
+
+interface WholeLog {
+  readonly log: Log;
+  readonly remote: RemoteLog | undefined;
+}
+
+export function readBelowLocalLog(
+  { log, remote }: WholeLog,
+  offset: Offset,
+  options: ReadOptions,
+  readsAhead: boolean,
+): ReadOutcome {
+  // OFFSET_OUT_OF_RANGE would make a consumer skip records that exist.
+  if (remote === undefined) {
+    return { ok: false, errorCode: ErrorCode.REPLICA_NOT_AVAILABLE, message: 'this broker has no tiered storage' };
+  }
+  const outcome = remote.read(offset, options, { readsAhead });
+  return typeof outcome === 'number' ? log.read(outcome, options) : outcome;
+}
+
+/** Answers ListOffsets for the last tiered offset (KIP-1005) and the first one that waits for upload (KIP-1023). */
+export function tieredOffset({ log, remote }: WholeLog, timestamp: Int64): OffsetLookup | ErrorCode | undefined {
+  if (remote === undefined) return undefined;
+  const at = (offset: Offset): OffsetLookup => ({ offset, timestamp: -1, leaderEpoch: log.epochOf(offset) });
+  const highest = remote.source.highestOffset();
+  if (timestamp === ListOffsetsTimestamp.latestTiered) {
+    if (highest === undefined) return ErrorCode.OFFSET_NOT_AVAILABLE;
+    return highest < 0 ? undefined : at(highest);
+  }
+  if (highest === undefined || (highest < 0 && log.localStartOffset > log.startOffset)) return undefined;
+  return at(Math.max(highest + 1, log.startOffset));
+}
+
+/** Finds the first record with `timestamp` or a later one, or with the largest. Rejects like `Log.offsetForTimestamp`. */
+export async function searchWholeLog(
+  whole: WholeLog,
+  timestamp: Int64,
+  { upTo, timeoutMs }: { readonly upTo: Offset; readonly timeoutMs: number },
+): Promise<OffsetLookup | ErrorCode | undefined> {
+  const wantsLargest = timestamp === ListOffsetsTimestamp.maxTimestamp;
+  const searchLocal = () =>
+    wantsLargest ? whole.log.maxTimestampOffset() : whole.log.offsetForTimestamp(timestamp, upTo);
+  const { remote } = whole;
+  if (remote === undefined) {
+    return whole.log.localStartOffset > whole.log.startOffset ? ErrorCode.REPLICA_NOT_AVAILABLE : searchLocal();
+  }
+  const searchBoth = async (signal: AbortSignal): Promise<OffsetLookup | undefined> => {
+    // In this order, a segment that leaves the disk meanwhile is still searched.
+    const local = await searchLocal();
+    if (!wantsLargest) return (await remote.offsetForTimestamp(timestamp, signal)) ?? local;
+    const largest = await remote.largestTimestamp(signal);
+    if (largest < 0 || (local !== undefined && local.timestamp > largest)) return local;
+    return (await remote.offsetForTimestamp(largest, signal)) ?? local;
+  };
+  return remote.search(timeoutMs, searchBoth).catch((error: unknown) => {
+    if (error instanceof SluiceError && error.code === 'REQUEST_TIMED_OUT') return ErrorCode.REQUEST_TIMED_OUT;
+    throw error;
+  });
+}
