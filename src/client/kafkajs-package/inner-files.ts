@@ -7,7 +7,7 @@ import { KAFKAJS_ERROR_CODES } from '../kafkajs/kafkajs-error-texts.ts';
 import * as errors from '../kafkajs/kafkajs-errors.ts';
 import { consoleCreator, createLogger, type logCreator } from '../kafkajs/kafkajs-logger.ts';
 import { legacyMurmur2, Partitioners } from '../kafkajs/kafkajs-partitioners.ts';
-import { murmur2 } from '../producer/murmur2.ts';
+import { murmur2 } from '../../records/murmur2.ts';
 
 const CODEC_MASK = 0x07;
 const UNSUPPORTED_VERSION = 35;

@@ -2,7 +2,7 @@
 import type { Random } from '../../base/random.ts';
 import { systemRandom } from '../../base/random.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
-import { murmur2 } from '../producer/murmur2.ts';
+import { murmur2 } from '../../records/murmur2.ts';
 import type { ICustomPartitioner, PartitionerArgs, PartitionMetadata } from './kafkajs-types.ts';
 
 const SEED = 0x9747b28c;

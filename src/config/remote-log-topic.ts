@@ -1,0 +1,2 @@
+/** The topic that lists the segments in the tier. It is not internal, because brokers of Apache Kafka write to it as clients. */
+export const REMOTE_LOG_METADATA_TOPIC = '__remote_log_metadata';
