@@ -12,6 +12,7 @@ import type { Random } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
 import { ALTER_OPERATION } from '../config/alter.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
 import {
   type BrokerImage,
   isActiveBroker,
@@ -30,6 +31,7 @@ import { withHost } from './replica-hosts.ts';
 import {
   INTERNAL_TOPICS,
   type InternalTopicSettings,
+  remoteLogTopicSettings,
   SCHEMAS_TOPIC,
   SCHEMAS_TOPIC_CONFIGS,
   schemasTopicSettings,
@@ -37,9 +39,10 @@ import {
 
 type NewTopic = CreateTopicsRequest['topics'][number];
 
-/** Undefined if the topic is neither internal nor that of a schema registry that is turned on. */
+/** Undefined if the topic is not internal, not that of tiered storage, and not that of a schema registry that is turned on. */
 export function internalTopicSettings(name: string, config: BrokerConfig): InternalTopicSettings | undefined {
   if (name === SCHEMAS_TOPIC && config.get('sluice.schema.registry.enable')) return schemasTopicSettings(config);
+  if (name === REMOTE_LOG_METADATA_TOPIC) return remoteLogTopicSettings(config);
   return INTERNAL_TOPICS.get(name)?.(config);
 }
 
@@ -100,7 +103,7 @@ function mayHoldReplicas({ inControlledShutdown, logDirs, cordonedLogDirs }: Bro
  */
 export function repairInternalTopics(image: MetadataImage, config: BrokerConfig, random: Random): MetadataRecord[] {
   const records: MetadataRecord[] = [];
-  for (const name of [...INTERNAL_TOPICS.keys(), SCHEMAS_TOPIC]) {
+  for (const name of [...INTERNAL_TOPICS.keys(), SCHEMAS_TOPIC, REMOTE_LOG_METADATA_TOPIC]) {
     const topic = image.topics.byName.get(name);
     const settings = isRegistryTopic(name, image, config)
       ? schemasTopicSettings(config)

@@ -77,6 +77,23 @@ export function schemasTopicSettings(config: BrokerConfig): InternalTopicSetting
   };
 }
 
+/** Local segments are deleted once their records here are committed, so these must survive a power failure. */
+export function remoteLogTopicSettings(config: BrokerConfig): InternalTopicSettings {
+  return {
+    partitions: config.get('rlmm.config.remote.log.metadata.topic.num.partitions'),
+    replicationFactor: config.get('rlmm.config.remote.log.metadata.topic.replication.factor'),
+    configs: {
+      'cleanup.policy': 'delete',
+      'retention.ms': '-1',
+      'retention.bytes': '-1',
+      'remote.storage.enable': 'false',
+      'min.insync.replicas': String(config.get('rlmm.config.remote.log.metadata.topic.min.isr')),
+      'unclean.leader.election.enable': 'false',
+      'flush.messages': '1',
+    },
+  };
+}
+
 /** Why a topic name is invalid. Undefined if it is valid. */
 export function topicNameProblem(name: string): string | undefined {
   if (name === '') return 'Topic name is invalid: the empty string is not allowed';

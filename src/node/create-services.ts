@@ -42,10 +42,12 @@ import { Replication } from '../replication/replication.ts';
 import { SharePartitions } from '../replication/share/share-partitions.ts';
 import type { Tier } from '../replication/tier/tier.ts';
 import { createCoordinators } from './coordinators.ts';
+import { createTier } from './create-tier.ts';
 import type { NodeContext } from './node-context.ts';
 import { PayloadThreads } from './payload-threads.ts';
 import type { NodeQuorum } from './quorum/node-quorum.ts';
 import { createSchemas } from './schemas.ts';
+import { createCatalog } from './tier-catalog.ts';
 
 /** The controller must be available within this time. An election takes a few seconds. */
 const MAX_CONTROLLER_WAIT_MS = 8000;
@@ -77,7 +79,11 @@ export function createServices(
   };
   const replication = createReplication(context, nodeQuorum, topics, gateway);
   const { replicas } = replication;
-  const tier = undefined;
+  const tier = createTier(context, {
+    image,
+    replicas,
+    createCatalog: () => createCatalog(context, { quorum, replicas, createTopics }),
+  });
   const producerIds = createProducerIds(context, gateway);
   const deadLetters = new BrokerDeadLetters({
     brokerId,

@@ -1,5 +1,6 @@
 /** Converts the configuration of a topic to the options of its replicas. */
 import { MAX_RECORD_BYTES } from '../config/options/log.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../config/share-state-topic.ts';
 import type { TopicConfig } from '../config/topic-config.ts';
 import { CODECS } from '../records/compression/codecs.ts';
@@ -11,11 +12,13 @@ import type { ReplicaConfig } from './replicas.ts';
  * config that is meant to save space, would delete the state of queues.
  */
 const PRUNED_BY_COORDINATOR = { retentionMs: -1, retentionBytes: -1, deletePolicy: true, compactPolicy: false };
+/** The same holds for the list of remote segments, which its leaders prune. */
+const PRUNED_TOPICS: ReadonlySet<string> = new Set([SHARE_GROUP_STATE_TOPIC, REMOTE_LOG_METADATA_TOPIC]);
 
 export function replicaConfigOf(topic: string, config: TopicConfig): ReplicaConfig {
   const log = logConfigOf(config);
   return {
-    log: topic === SHARE_GROUP_STATE_TOPIC ? { ...log, ...PRUNED_BY_COORDINATOR } : log,
+    log: PRUNED_TOPICS.has(topic) ? { ...log, ...PRUNED_BY_COORDINATOR } : log,
     minInSyncReplicas: config.get('min.insync.replicas'),
     throttledLeaders: config.get('leader.replication.throttled.replicas'),
     throttledFollowers: config.get('follower.replication.throttled.replicas'),

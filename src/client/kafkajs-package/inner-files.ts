@@ -1,5 +1,6 @@
 /** What programs import from inner files of kafkajs, by path below `src`. Its network and protocol code has no counterpart. */
 import { systemClock } from '../../base/clock.ts';
+import { murmur2 } from '../../records/murmur2.ts';
 import { AssignerProtocol, PartitionAssigners } from '../kafkajs/kafkajs-assigners.ts';
 import { CompressionCodecs } from '../kafkajs/kafkajs-codecs.ts';
 import * as enums from '../kafkajs/kafkajs-enums.ts';
@@ -7,7 +8,6 @@ import { KAFKAJS_ERROR_CODES } from '../kafkajs/kafkajs-error-texts.ts';
 import * as errors from '../kafkajs/kafkajs-errors.ts';
 import { consoleCreator, createLogger, type logCreator } from '../kafkajs/kafkajs-logger.ts';
 import { legacyMurmur2, Partitioners } from '../kafkajs/kafkajs-partitioners.ts';
-import { murmur2 } from '../../records/murmur2.ts';
 
 const CODEC_MASK = 0x07;
 const UNSUPPORTED_VERSION = 35;

@@ -1,8 +1,8 @@
 /** The partitioners of kafkajs. Records without a key go to the partitions that have a leader, in turn. */
 import type { Random } from '../../base/random.ts';
 import { systemRandom } from '../../base/random.ts';
-import type { TopicInfo } from '../metadata-cache.ts';
 import { murmur2 } from '../../records/murmur2.ts';
+import type { TopicInfo } from '../metadata-cache.ts';
 import type { ICustomPartitioner, PartitionerArgs, PartitionMetadata } from './kafkajs-types.ts';
 
 const SEED = 0x9747b28c;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../base/random.ts';
-import type { TopicInfo } from '../metadata-cache.ts';
 import { murmur2, partitionOfKey } from '../../records/murmur2.ts';
+import type { TopicInfo } from '../metadata-cache.ts';
 import { choosePartitioner, defaultPartitioner, roundRobinPartitioner } from './partitioner.ts';
 
 function topicWith(leaders: readonly number[]): TopicInfo {

@@ -1,8 +1,8 @@
 /** Partitioners choose the partition of records that name none. */
 import { crc32 } from 'node:zlib';
 import type { Random } from '../../base/random.ts';
-import type { TopicInfo } from '../metadata-cache.ts';
 import { partitionOfKey } from '../../records/murmur2.ts';
+import type { TopicInfo } from '../metadata-cache.ts';
 
 /** Returns the number of a partition of the topic. Called for every record that names no partition. */
 export type Partitioner = (topic: TopicInfo, key: Uint8Array | null, value: Uint8Array | null) => number;

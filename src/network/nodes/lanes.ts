@@ -36,6 +36,10 @@ export const LANES = {
   schemaReads: { maxConnections: 1 },
   /** Waits for new records of `_schemas`. The request for a former leader epoch may still be waiting. */
   schemaNews: { maxConnections: 2 },
+  /** Records about remote segments wait for the followers of their partitions. */
+  tierWrites: { maxConnections: 8 },
+  /** Reads of `__remote_log_metadata`. The peer answers at once. */
+  tierReads: { maxConnections: 2 },
   /** A user of a console waits for them. The peer answers at once. */
   addressTickets: { maxConnections: 1 },
   /** A client waits for the lag of a share group. The peer answers at once. */

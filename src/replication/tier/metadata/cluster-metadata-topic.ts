@@ -209,7 +209,11 @@ interface Chunk {
   readonly batches: Buffer;
 }
 
-async function readLocally(local: ServedPartition, currentLeaderEpoch: LeaderEpoch, from: ReadPosition): Promise<Chunk> {
+async function readLocally(
+  local: ServedPartition,
+  currentLeaderEpoch: LeaderEpoch,
+  from: ReadPosition,
+): Promise<Chunk> {
   const { topicId, offset, lastEpoch: lastFetchedEpoch } = from;
   const { topic, partition } = local;
   const maxBytes = CHUNK_BYTES;

@@ -1,6 +1,7 @@
 /** The real catalog over a topic in memory. */
 import { systemClock } from '../../../base/clock.ts';
 import { silentLogger } from '../../../base/logger.ts';
+import { systemRandom } from '../../../base/random.ts';
 import { SimulatedDisk } from '../../../base/simulated-disk.test-support.ts';
 import type { Offset } from '../../../base/units.ts';
 import { onAbort } from '../../../base/waiting.ts';
@@ -59,7 +60,19 @@ export class MemoryTopic implements MetadataTopic {
 
 /** Catalogs with the same `topic` are like the brokers of one cluster. */
 export function memoryCatalog(given: Partial<CatalogDependencies> = {}): TopicCatalog {
-  const { fileSystem = new SimulatedDisk().fileSystem(), topic = new MemoryTopic(), directory = '/catalog' } = given;
+  const {
+    fileSystem = new SimulatedDisk({ random: systemRandom }).boot(),
+    topic = new MemoryTopic(),
+    directory = '/catalog',
+  } = given;
   fileSystem.makeDirectory(directory);
-  return new TopicCatalog({ brokerId: 1, clock: systemClock, logger: silentLogger, ...given, fileSystem, topic, directory });
+  return new TopicCatalog({
+    brokerId: 1,
+    clock: systemClock,
+    logger: silentLogger,
+    ...given,
+    fileSystem,
+    topic,
+    directory,
+  });
 }

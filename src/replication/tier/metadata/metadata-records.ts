@@ -7,7 +7,11 @@ import {
   remoteLogSegmentMetadataUpdateRecord as updateRecord,
 } from '../../../protocol/state/remote-log-records.ts';
 import { partitionOfKey } from '../../../records/murmur2.ts';
-import { type RemoteSegment, RemoteSegmentState, type TopicIdPartition } from '../../../storage/remote/remote-segment.ts';
+import {
+  type RemoteSegment,
+  RemoteSegmentState,
+  type TopicIdPartition,
+} from '../../../storage/remote/remote-segment.ts';
 
 export type SegmentUpdate = TopicIdPartition &
   Pick<RemoteSegment, 'segmentId' | 'brokerId' | 'eventTimestampMs' | 'customMetadata' | 'state'>;
@@ -130,6 +134,8 @@ export function metadataPartitionOf({ topicId, partition }: TopicIdPartition, pa
   const id = uuidToBytes(topicId)!;
   const hashOfLong = (at: number): number => id.readInt32BE(at) ^ id.readInt32BE(at + 4);
   const key = Buffer.alloc(4);
-  key.writeInt32BE([hashOfLong(8), hashOfLong(0), partition].reduce((hash, each) => (Math.imul(hash, 31) + each) | 0, 1));
+  key.writeInt32BE(
+    [hashOfLong(8), hashOfLong(0), partition].reduce((hash, each) => (Math.imul(hash, 31) + each) | 0, 1),
+  );
   return partitionOfKey(key, partitionCount);
 }

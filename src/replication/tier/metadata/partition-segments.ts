@@ -1,7 +1,11 @@
 /** The segments of one partition, in pages, and the changes of their states. Whatever reads a page may throw DamagedCatalog. */
 import type { Offset } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
-import { type RemoteSegment, RemoteSegmentState, type TopicIdPartition } from '../../../storage/remote/remote-segment.ts';
+import {
+  type RemoteSegment,
+  RemoteSegmentState,
+  type TopicIdPartition,
+} from '../../../storage/remote/remote-segment.ts';
 import type { Lineage, SegmentTotals } from './catalog.ts';
 import { isInLineage } from './lineage.ts';
 import type { SegmentUpdate } from './metadata-records.ts';

@@ -2,7 +2,11 @@
 import { compareText } from '../../../base/compare-text.ts';
 import type { Offset } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
-import { type RemoteSegment, RemoteSegmentState, type TopicIdPartition } from '../../../storage/remote/remote-segment.ts';
+import {
+  type RemoteSegment,
+  RemoteSegmentState,
+  type TopicIdPartition,
+} from '../../../storage/remote/remote-segment.ts';
 import type { Block, CatalogFile } from './catalog-file.ts';
 
 export interface Entry {

@@ -60,7 +60,8 @@ export class ShardState {
 
   /** Returns the key of the partition. */
   apply(event: Exclude<MetadataEvent, { reason: string }>, recordOffset: Offset): string {
-    const partition = event.kind === 'addition' ? event.segment : event.kind === 'update' ? event.update : event.partition;
+    const partition =
+      event.kind === 'addition' ? event.segment : event.kind === 'update' ? event.update : event.partition;
     const key = keyOf(partition);
     const segments = this.#partitions.get(key) ?? new PartitionSegments(partition, this.#storage);
     if (event.kind === 'addition') segments.add({ segment: event.segment, recordOffset });
