@@ -1,5 +1,6 @@
 import type { Int64 } from '../base/int64.ts';
 import type { LeaderEpoch, Offset } from '../base/units.ts';
+import type { ErrorCode } from '../protocol/error-codes.ts';
 
 /** Special timestamps of ListOffsets. */
 export const ListOffsetsTimestamp = {
@@ -16,6 +17,13 @@ export interface OffsetLookup {
   readonly offset: Offset;
   readonly timestamp: Int64;
   readonly leaderEpoch: LeaderEpoch;
+}
+
+/** What a leader has told its follower about an offset. */
+export interface LeaderOffset {
+  readonly errorCode: ErrorCode;
+  readonly offset: Offset;
+  readonly epoch: LeaderEpoch;
 }
 
 export const NO_OFFSET: OffsetLookup = { offset: -1, timestamp: -1, leaderEpoch: -1 };

@@ -45,6 +45,7 @@ import type {
 } from './served-partition.ts';
 import { ClientTraffic, TopicStatistics } from './statistics.ts';
 import { NO_THROTTLE, type PartitionThrottle } from './throttle.ts';
+import type { TierSource } from './tier/find-tier-start.ts';
 import { readBelowLocalLog, searchWholeLog, tieredOffset } from './tiered-reads.ts';
 
 export interface PartitionOptions {
@@ -66,6 +67,8 @@ export class Partition implements ServedPartition {
   readonly topic: string;
   readonly partition: number;
   readonly topicId: Uuid;
+  /** Set while the partition is tiered. */
+  tierSource: TierSource | undefined;
   #log: Log;
   readonly #brokerId: BrokerId;
   readonly #environment: LeaderEnvironment;
@@ -512,6 +515,9 @@ export class Partition implements ServedPartition {
     follower: FetchingFollower,
     { maxBytes, minOneBatch, isRetry, allowsCopy }: ReadLimits,
   ): ReadResult {
+    if (fetch.offset < this.log.localStartOffset && fetch.offset >= this.log.startOffset) {
+      return failedRead(ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE);
+    }
     const upTo = this.log.endOffset;
     const outcome = this.log.read(fetch.offset, { maxBytes, minOneBatch, upTo, collectAborted: false, allowsCopy });
     if (!outcome.ok) return failedRead(outcome.errorCode);

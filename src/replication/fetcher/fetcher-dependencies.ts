@@ -14,6 +14,8 @@ export interface FetcherSettings extends FollowerFetchLimits {
   readonly silenceMs: number;
   /** sluice.replica.stream.enable */
   readonly usesStream: boolean;
+  /** follower.fetch.last.tiered.offset.enable */
+  readonly startsAtLastTieredOffset: boolean;
 }
 
 export interface FetcherDependencies {

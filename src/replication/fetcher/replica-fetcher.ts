@@ -5,7 +5,6 @@ import type { BrokerId } from '../../base/units.ts';
 import { backoffMs, Sleeper } from '../../base/waiting.ts';
 import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
-import { listOffsets } from '../../protocol/apis/list-offsets.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import type { DecodedFields } from '../../protocol/schema.ts';
 import { ListOffsetsTimestamp } from '../offset-lookup.ts';
@@ -15,7 +14,9 @@ import type { FetcherDependencies } from './fetcher-dependencies.ts';
 import { FollowedPartition } from './followed-partition.ts';
 import { appendFetched, resetToLeader, truncateDiverged } from './follower-log.ts';
 import { FollowerSession, type SessionChanges } from './follower-session.ts';
+import { LeaderOffsets } from './leader-offsets.ts';
 import { type ResponseLease, ResponseMemory } from './response-memory.ts';
+import { TierStarts } from './tier-starts.ts';
 
 type FetchResponse = DecodedFields<(typeof fetch)['response']['fields']>;
 type PartitionResponse = FetchResponse['responses'][number]['partitions'][number];
@@ -56,6 +57,7 @@ export class ReplicaFetcher {
   readonly #session: FollowerSession;
   readonly #memory = new ResponseMemory();
   readonly #handover: StreamHandover;
+  readonly #tierStarts: TierStarts;
   #streamedCount = 0;
   #channel: NodeConnection | undefined;
   /** The oldest request comes first. */
@@ -80,6 +82,9 @@ export class ReplicaFetcher {
     this.#logger = dependencies.logger.with({ leader: leaderId });
     this.#session = new FollowerSession(dependencies);
     this.#handover = new StreamHandover(leaderId, dependencies, (followed) => this.#onMove(followed));
+    this.#tierStarts = new TierStarts(leaderId, dependencies, (followed, error) =>
+      this.#onTierStartEnded(followed, error),
+    );
     void this.#run();
   }
 
@@ -105,6 +110,7 @@ export class ReplicaFetcher {
     this.#partitions.delete(partition);
     if (followed.isStreamed) this.#streamedCount--;
     this.#handover.remove(followed);
+    this.#tierStarts.remove(followed);
     // The leader must forget the partition only if its session contains it.
     if (followed.sentPosition === undefined) this.#changed.delete(followed);
     else this.#changed.add(followed);
@@ -114,6 +120,7 @@ export class ReplicaFetcher {
     this.#isStopped = true;
     this.#retry?.timer.cancel();
     this.#handover.stop();
+    this.#tierStarts.stop();
     this.#disconnect();
     this.#sleeper.wake();
   }
@@ -295,7 +302,7 @@ export class ReplicaFetcher {
     let delayMs: number | undefined;
     for (const followed of this.#partitions.values()) {
       if (followed.isStopped || followed.isStreamed || followed.isWriting || !followed.isCurrent) continue;
-      if (followed.partition.log.failure !== undefined) continue;
+      if (followed.isResetting || followed.partition.log.failure !== undefined) continue;
       const waitMs = followed.isThrottled ? THROTTLE_CHECK_MS : Math.max(1, followed.retryAtMs - nowMs);
       delayMs = Math.min(delayMs ?? Number.POSITIVE_INFINITY, waitMs);
     }
@@ -360,6 +367,9 @@ export class ReplicaFetcher {
           return undefined;
         case ErrorCode.OFFSET_OUT_OF_RANGE:
           return this.#resetPosition(followed, channel);
+        case ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE:
+          this.#startFromTier(followed);
+          return undefined;
         case ErrorCode.FENCED_LEADER_EPOCH:
           // The leader has a newer epoch. This broker will receive it with the metadata.
           followed.isStopped = true;
@@ -469,16 +479,18 @@ export class ReplicaFetcher {
     followed.isResetting = true;
     followed.matchesLeader = false;
     try {
-      const endOffset = await this.#fetchLeaderOffset(followed, ListOffsetsTimestamp.latest, channel);
-      const startOffset = await this.#fetchLeaderOffset(followed, ListOffsetsTimestamp.earliest, channel);
+      const leader = new LeaderOffsets(followed, channel, this.#dependencies);
+      const end = await leader.at(ListOffsetsTimestamp.latest);
+      const start = await leader.at(ListOffsetsTimestamp.earliest);
       if (!this.#isFollowed(followed)) return;
-      if (typeof endOffset === 'string' || typeof startOffset === 'string') {
-        this.#backOff(followed, String(typeof endOffset === 'string' ? endOffset : startOffset));
+      const failed = [end, start].find(({ errorCode }) => errorCode !== ErrorCode.NONE);
+      if (failed !== undefined) {
+        this.#backOff(followed, errorName(failed.errorCode));
         return;
       }
       const { log } = followed.partition;
       const from = log.endOffset;
-      resetToLeader(log, { startOffset, endOffset });
+      resetToLeader(log, { startOffset: start.offset, endOffset: end.offset });
       const fields = { ...nameOf(followed.partition), from, to: log.endOffset };
       this.#logger.warn("Fetch offset moved into the range of the leader's log", fields);
       followed.isCaughtUp = false;
@@ -492,27 +504,21 @@ export class ReplicaFetcher {
     }
   }
 
-  /** Resolves to the offset, or to the name of the error. */
-  async #fetchLeaderOffset(
-    followed: FollowedPartition,
-    timestamp: number,
-    channel: NodeConnection,
-  ): Promise<number | string> {
-    const { topic, partition: partitionIndex } = followed.partition;
-    const partitions = [{ partitionIndex, currentLeaderEpoch: followed.leaderEpoch, timestamp }];
-    const { topics } = await channel.request(
-      listOffsets,
-      {
-        replicaId: this.#dependencies.brokerId,
-        isolationLevel: 0,
-        topics: [{ name: topic, partitions }],
-        timeoutMs: 0,
-      },
-      { timeoutMs: this.#dependencies.settings().requestTimeoutMs },
-    );
-    const found = topics[0]?.partitions[0];
-    if (found === undefined) return errorName(ErrorCode.UNKNOWN_SERVER_ERROR);
-    return found.errorCode === ErrorCode.NONE ? found.offset : errorName(found.errorCode as Code);
+  #startFromTier(followed: FollowedPartition): void {
+    followed.isResetting = true;
+    followed.matchesLeader = false;
+    followed.isCaughtUp = false;
+    this.#tierStarts.add(followed);
+  }
+
+  #onTierStartEnded(followed: FollowedPartition, error: unknown): void {
+    followed.isResetting = false;
+    if (this.#isStopped || !this.#isFollowed(followed)) return;
+    if (followed.partition.log.failure !== undefined) this.#handleFailure(followed, error);
+    else if (error !== undefined) this.#backOff(followed, `cannot start from the tier: ${messageOf(error)}`);
+    this.#changed.add(followed);
+    this.#sleeper.wake();
+    this.#scheduleUpdate();
   }
 }
 

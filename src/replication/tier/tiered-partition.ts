@@ -27,6 +27,7 @@ export class TieredPartition implements TieredReplica {
     this.partition = partition;
     this.context = context;
     this.catalog = context.catalog.follow({ topicId, topic, partition: partition.partition });
+    partition.tierSource = { store: context.store, catalog: this.catalog };
     this.#stopListening = partition.onLeadershipChange(() => this.followLeadership());
     this.followLeadership();
     void this.#repeat('Deleting local copies of tiered segments failed', this.signal, () => this.#freeDisk());
@@ -118,6 +119,7 @@ export class TieredPartition implements TieredReplica {
   close(): void {
     this.#closed.abort();
     this.#stopListening();
+    this.partition.tierSource = undefined;
     this.followLeadership();
     this.catalog.release();
   }

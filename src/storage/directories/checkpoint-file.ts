@@ -16,8 +16,11 @@ export function encodeCheckpoint(lines: readonly string[]): Buffer {
 
 /** Returns the lines of the entries, or none if the file is missing or empty. Throws SluiceError CORRUPT_CHECKPOINT. */
 export function readCheckpoint(path: string, fileSystem: FileSystem): string[] {
-  if (!fileSystem.exists(path)) return [];
-  const text = fileSystem.readFile(path).toString('utf8');
+  return fileSystem.exists(path) ? decodeCheckpoint(path, fileSystem.readFile(path)) : [];
+}
+
+function decodeCheckpoint(path: string, content: Buffer): string[] {
+  const text = content.toString('utf8');
   if (text === '') return [];
   const [version, count, ...lines] = text.split('\n');
   if (lines.at(-1) === '') lines.pop();
@@ -64,7 +67,12 @@ export function encodeEpochs(entries: readonly EpochStart[]): Buffer {
 
 /** Throws SluiceError CORRUPT_CHECKPOINT. */
 export function readEpochs(path: string, fileSystem: FileSystem): EpochStart[] {
-  return readCheckpoint(path, fileSystem).map((line) => {
+  return fileSystem.exists(path) ? decodeEpochs(path, fileSystem.readFile(path)) : [];
+}
+
+/** Like `readEpochs`. `path` is for messages. */
+export function decodeEpochs(path: string, content: Buffer): EpochStart[] {
+  return decodeCheckpoint(path, content).map((line) => {
     const match = /^(\d+)\s+(\d+)$/.exec(line);
     if (match === null) throw corrupt(path, `the line '${line}' is invalid`);
     return { epoch: Number(match[1]), startOffset: Number(match[2]) };

@@ -9,6 +9,7 @@ import type { Logger } from '../../base/logger.ts';
 import type { Offset } from '../../base/units.ts';
 import { Log } from '../log/log.ts';
 import type { WriteTime } from '../log/log-writes.ts';
+import { tierStartOf } from '../log/tier-start.ts';
 
 const SLICE_BYTES = 2 ** 20;
 /** Flush the copy after so many bytes, so that the last flush is short. */
@@ -102,6 +103,8 @@ export class LogMove {
   /** Copies up to SLICE_BYTES. Resolves with the number of bytes. */
   async #copySlice(): Promise<number> {
     this.#restartIfNeeded();
+    if (this.#lacksTier) await this.#startFromTier();
+    if (this.#cancelled) return 0;
     await this.current.warm(this.future.endOffset);
     if (this.#cancelled) return 0;
     const region = this.#next();
@@ -171,11 +174,25 @@ export class LogMove {
     return outcome.durable;
   }
 
-  /** Starts the copy again if the log was truncated, or its start moved beyond the copy. Returns whether it did. */
+  /** Whether the copy knows nothing of records that the log has in the tier. */
+  get #lacksTier(): boolean {
+    const { startOffset, localStartOffset } = this.current;
+    return startOffset < localStartOffset && startOffset < this.future.startOffset;
+  }
+
+  async #startFromTier(): Promise<void> {
+    await this.#flush();
+    if (!this.#cancelled && this.#lacksTier) this.future.startFromTier(tierStartOf(Log.partsOf(this.current)));
+  }
+
+  /**
+   * Starts the copy again if the log was truncated, or its start moved beyond the copy. Returns whether it did, or whether the
+   * next slice will.
+   */
   #restartIfNeeded(): boolean {
     const { current, future } = this;
     const isTruncated = Log.partsOf(current).offsets.truncations !== this.#truncations;
-    if (!isTruncated && future.endOffset >= current.localStartOffset) return false;
+    if (!isTruncated && future.endOffset >= current.localStartOffset) return this.#lacksTier;
     this.#truncations = Log.partsOf(current).offsets.truncations;
     this.#logger.info('Copying a log again from its start', { log: current.directory, isTruncated });
     future.truncateFullyAndStartAt(firstOffsetToCopy(current));

@@ -108,6 +108,15 @@ export class LeaderEpochs {
     this.#isDirty = true;
   }
 
+  /** Replaces all epochs, durably. Throws the system's error, and then keeps the old ones. */
+  restore(entries: readonly EpochStart[]): void {
+    this.#written = undefined;
+    this.#isDirty = true;
+    this.#fileSystem.replaceFile(this.#path, encodeEpochs(entries));
+    this.#entries = [];
+    for (const { epoch, startOffset } of entries) this.assign(epoch, startOffset);
+  }
+
   clear(): void {
     this.#isDirty = this.#isDirty || this.#entries.length > 0;
     this.#entries = [];

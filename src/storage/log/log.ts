@@ -40,6 +40,7 @@ import {
 } from './prepare-append.ts';
 import { countExpired, locallyExpiredTo, type RetentionRule, retentionRules } from './retention.ts';
 import { type ClosedSegment, readClosedSegment, type SegmentSummary, summarizeSegments } from './segment-copies.ts';
+import { skipTieredRecords, type TierStart } from './tier-start.ts';
 
 export type { AbortedTransaction } from '../producers/transaction-index.ts';
 export type { Read, ReadOptions, ReadOutcome, ReadRefused } from './log-read.ts';
@@ -390,6 +391,20 @@ export class Log {
   /** Deletes every record. The local files begin again at `offset`, and the partition starts at `startOffset`. */
   truncateFullyAndStartAt(offset: Offset, startOffset: Offset = offset): void {
     this.#change('truncate the log', () => this.#truncateFullyAndStartAt(offset, startOffset));
+    this.#flushTruncation();
+  }
+
+  /**
+   * Deletes every local record, and continues after records that are in the tier. After a crash, the log has either all of
+   * `start`, or ends no later than before or at `start.startOffset`. No flush may be running.
+   */
+  startFromTier(start: TierStart): void {
+    this.#change('truncate the log', () => this.#truncateFullyAndStartAt(start.startOffset, start.startOffset));
+    this.#change('start the log from the tier', () => {
+      skipTieredRecords(this.#parts, start);
+      this.#afterTruncation();
+      this.#parts.listeners.onTruncated?.();
+    });
     this.#flushTruncation();
   }
 

@@ -48,6 +48,12 @@ export class SnapshotFiles {
     this.noteWritten(offset);
   }
 
+  /** Writes a snapshot that is durable, with its name, when this returns. */
+  writeDurably(offset: Offset, entries: ReadonlyMap<number, ProducerEntry>): void {
+    this.#fileSystem.replaceFile(this.#path(offset), encodeSnapshot(entries));
+    this.noteWritten(offset);
+  }
+
   /** An empty file for a snapshot. Call `noteWritten` when it has its content. */
   create(offset: Offset): FileHandle {
     this.#fileSystem.remove(this.#path(offset));

@@ -338,7 +338,9 @@ function deleteAll({ segments, offsets, epochs, snapshots, durability, logger }:
   snapshots.removeWhere(() => true);
 }
 
-function startEmpty({ segments, offsets, producers }: LogState): void {
+function startEmpty({ segments, offsets, producers, snapshots }: LogState): void {
+  // A start from the tier writes its snapshot before its segment.
+  snapshots.removeWhere((offset) => offset > offsets.start);
   segments.set([segments.create(offsets.start)]);
   offsets.restore({ end: offsets.start });
   producers.reset(offsets.start);

@@ -2,6 +2,9 @@
 import type { FileHandle } from '../../base/file-system.ts';
 import type { ObjectStore, PutOptions } from '../../object-store/object-store.ts';
 import { crc32c } from '../../records/crc32c.ts';
+import { decodeEpochs, type EpochStart } from '../directories/checkpoint-file.ts';
+import type { ProducerEntry } from '../producers/producer-entry.ts';
+import { decodeSnapshot } from '../producers/producer-snapshot.ts';
 import {
   corruptObject,
   decodeManifest,
@@ -13,7 +16,7 @@ import {
   type SegmentIndexes,
 } from './manifest.ts';
 import { OBJECT_KINDS, objectName } from './object-names.ts';
-import type { RemoteSegment, RemoteSegmentName } from './remote-segment.ts';
+import { epochInSegment, type RemoteSegment, type RemoteSegmentName } from './remote-segment.ts';
 
 export interface SegmentContent {
   /** The `.log` file. Its first `sizeBytes` are uploaded. */
@@ -56,6 +59,24 @@ export async function loadIndex(
     throw corruptObject(key, `the checksum of its ${kind} index is wrong`);
   }
   return bytes;
+}
+
+/** The leader epochs of the partition and its producers, as they were at the end of the segment. */
+export async function loadStateAfter(
+  store: ObjectStore,
+  segment: RemoteSegment,
+  signal?: AbortSignal,
+): Promise<{ readonly epochs: EpochStart[]; readonly producers: ProducerEntry[] }> {
+  const key = objectName(segment, 'indexes');
+  const manifest = await loadManifest(store, segment, signal);
+  const producers = decodeSnapshot(await loadIndex(store, manifest, 'producerSnapshot', signal));
+  if (producers === undefined) throw corruptObject(key, 'its producer snapshot is invalid');
+  const checkpoint = await loadIndex(store, manifest, 'leaderEpoch', signal);
+  const epochs = decodeEpochs(key, checkpoint).filter(({ startOffset }) => startOffset <= segment.endOffset);
+  if (epochs.at(-1)?.epoch !== epochInSegment(segment, segment.endOffset)) {
+    throw corruptObject(key, 'its leader epochs do not end with that of the segment');
+  }
+  return { epochs, producers };
 }
 
 /**

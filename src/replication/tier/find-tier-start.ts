@@ -1,0 +1,76 @@
+/**
+ * Finds where a follower continues if its next record is only in the tier, and what it must know about the records that it
+ * skips (KIP-405, KIP-1023). It asks only what Kafka's TierStateMachine asks, so the leader may be Apache Kafka.
+ */
+import { SluiceError } from '../../base/errors.ts';
+import type { LeaderEpoch, Offset } from '../../base/units.ts';
+import type { ObjectStore } from '../../object-store/object-store.ts';
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
+import type { TierStart } from '../../storage/log/tier-start.ts';
+import { epochInSegment, type RemoteSegment } from '../../storage/remote/remote-segment.ts';
+import { loadStateAfter } from '../../storage/remote/segment-objects.ts';
+import { type LeaderOffset, ListOffsetsTimestamp } from '../offset-lookup.ts';
+import type { PartitionCatalog } from './metadata/catalog.ts';
+
+/** What a follower needs of its broker's tier. */
+export interface TierSource {
+  readonly store: ObjectStore;
+  readonly catalog: Pick<PartitionCatalog, 'catchUp' | 'covering'>;
+}
+
+export interface LeaderLog {
+  at(timestamp: number): Promise<LeaderOffset>;
+  endOf(epoch: LeaderEpoch): Promise<LeaderOffset>;
+}
+
+export interface TierStartQuery {
+  readonly leader: LeaderLog;
+  /** Skip all that is uploaded, and not only what the leader no longer has. */
+  readonly skipsAllTiered: boolean;
+  readonly signal: AbortSignal;
+}
+
+/** Undefined if the leader has no records that are only in the tier. Rejects with a SluiceError. */
+export async function findTierStart(source: TierSource, query: TierStartQuery): Promise<TierStart | undefined> {
+  const { leader, signal } = query;
+  const local = checked(await leader.at(ListOffsetsTimestamp.earliestLocal));
+  // Kafka responds with -1 if everything is uploaded, and its older releases with an error.
+  const pending = await leader.at(ListOffsetsTimestamp.earliestPendingUpload);
+  const { offset: startOffset } = checked(await leader.at(ListOffsetsTimestamp.earliest));
+  if (local.offset <= startOffset) return undefined;
+  const targets = pending.errorCode === ErrorCode.NONE && pending.offset > local.offset ? [local, pending] : [local];
+  if (query.skipsAllTiered) targets.reverse();
+  await source.catalog.catchUp(signal);
+  for (const target of targets) {
+    const segment = await segmentBefore(target, source, leader);
+    if (segment === undefined) continue;
+    return { startOffset, offset: segment.endOffset + 1, ...(await loadStateAfter(source.store, segment, signal)) };
+  }
+  const message = `no segment in the tier has the leader's record at offset ${local.offset - 1}`;
+  throw new SluiceError('REPLICA_NOT_AVAILABLE', message, { retriable: true });
+}
+
+/** A segment that has the leader's record before `target`, and no records of another lineage after it. */
+async function segmentBefore(
+  target: LeaderOffset,
+  { catalog }: TierSource,
+  leader: LeaderLog,
+): Promise<RemoteSegment | undefined> {
+  // Records with the same offset and epoch have the same history, so it is enough to compare the last one.
+  for (const segment of catalog.covering(target.offset - 1)) {
+    if (await hasRecord(leader, segment.endOffset, epochInSegment(segment, segment.endOffset))) return segment;
+  }
+  return undefined;
+}
+
+/** An epoch has one leader, and so the same first offset in every log that has it. */
+async function hasRecord(leader: LeaderLog, offset: Offset, epoch: LeaderEpoch): Promise<boolean> {
+  const end = checked(await leader.endOf(epoch));
+  return end.epoch === epoch && end.offset > offset;
+}
+
+function checked(found: LeaderOffset): LeaderOffset {
+  if (found.errorCode === ErrorCode.NONE) return found;
+  const message = `the leader responded with ${errorName(found.errorCode)}`;
+  throw new SluiceError('REPLICA_NOT_AVAILABLE', message, { retriable: true });
+}
