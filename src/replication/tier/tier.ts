@@ -1,9 +1,13 @@
 /** A broker's part of tiered storage. A broker without a store has no such object. */
 import type { Timer } from '../../base/clock.ts';
 import { suppressRepeats } from '../../base/limited-logger.ts';
+import type { Downloads } from '../../storage/remote/downloads.ts';
+import { RemoteLog } from '../../storage/remote/remote-log.ts';
 import type { Partition } from '../partition.ts';
 import type { ReplicaObserver } from '../replicas.ts';
+import { CatalogSource } from './catalog-source.ts';
 import { CopyLimits } from './copy-limits.ts';
+import { createDownloads } from './create-downloads.ts';
 import type { TierContext, TierDependencies } from './tier-context.ts';
 import { TierCounters, type TierFigures } from './tier-figures.ts';
 import { TieredPartition } from './tiered-partition.ts';
@@ -13,6 +17,7 @@ const PRUNE_INTERVAL_MS = 300_000;
 export class Tier implements ReplicaObserver {
   readonly context: TierContext;
   readonly counters = new TierCounters();
+  readonly downloads: Downloads;
   readonly #partitions = new Map<Partition, TieredPartition>();
   readonly #stopped = new AbortController();
   #pruneTimer: Timer | undefined;
@@ -25,6 +30,7 @@ export class Tier implements ReplicaObserver {
       copyLimits: new CopyLimits(dependencies),
       signal: this.#stopped.signal,
     };
+    this.downloads = createDownloads(this.context);
   }
 
   /** Call it when the broker has applied the metadata for the first time. */
@@ -57,9 +63,12 @@ export class Tier implements ReplicaObserver {
   #attach(partition: Partition): void {
     const tiered = new TieredPartition(partition, this.context);
     this.#partitions.set(partition, tiered);
+    const source = new CatalogSource(partition, tiered.catalog, this.context.store);
+    partition.remote = new RemoteLog(source, this.downloads, partition);
   }
 
   onRemoved(partition: Partition): void {
+    partition.remote = undefined;
     this.#partitions.get(partition)?.close();
     this.#partitions.delete(partition);
   }
@@ -72,7 +81,7 @@ export class Tier implements ReplicaObserver {
   figures(): TierFigures {
     return {
       url: this.context.store.location,
-      cacheBytes: 0,
+      cacheBytes: this.downloads.cache.bytes,
       maxCacheBytes: this.context.config().get('sluice.remote.storage.cache.bytes'),
       counters: this.counters,
       partitions: [...this.partitions()].flatMap((tiered) => tiered.figures() ?? []),
@@ -84,6 +93,7 @@ export class Tier implements ReplicaObserver {
     this.#stopped.abort();
     this.#pruneTimer?.cancel();
     for (const partition of [...this.#partitions.keys()]) this.onRemoved(partition);
+    this.downloads.close();
     this.context.store.close();
     await this.context.catalog.close();
   }

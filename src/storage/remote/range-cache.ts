@@ -3,6 +3,7 @@
  * limited. Nothing in them outlives the process. They lie in the directory that Kafka uses for its cache of remote indexes,
  * which is the only one besides logs that it accepts in a log directory, and it removes `.tmp` files there when it starts.
  */
+import { dirname } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import type { FileRegion } from '../../base/file-region.ts';
 import type { FileSystem } from '../../base/file-system.ts';
@@ -64,9 +65,16 @@ export class CachedRange {
   }
 }
 
+export interface RangeCacheOptions {
+  readonly directory: string;
+  readonly maxBytes: () => number;
+  /** Not for a log directory: if that is missing, its volume may not be mounted. */
+  readonly createsParent?: boolean;
+}
+
 export class RangeCache {
   readonly #directory: { path: string };
-  readonly #maxBytes: () => number;
+  readonly #options: RangeCacheOptions;
   readonly #fileSystem: FileSystem;
   readonly #clock: Clock;
   readonly #files: OpenFiles;
@@ -76,11 +84,11 @@ export class RangeCache {
   #nextFile = 0;
 
   constructor(
-    options: { readonly directory: string; readonly maxBytes: () => number },
+    options: RangeCacheOptions,
     { fileSystem, clock }: { readonly fileSystem: FileSystem; readonly clock: Clock },
   ) {
     this.#directory = { path: options.directory };
-    this.#maxBytes = options.maxBytes;
+    this.#options = options;
     this.#fileSystem = fileSystem;
     this.#clock = clock;
     this.#files = new OpenFiles({ limit: MAX_OPEN_FILES }, { fileSystem });
@@ -108,9 +116,10 @@ export class RangeCache {
   /** Makes room for a download. Undefined if readers need all that is there. Throws if the disk has no room. */
   reserve(key: string, length: number, { isAhead }: { readonly isAhead: boolean }): CachedRange | undefined {
     const { path } = this.#directory;
-    this.#fileSystem.makeDirectory(path);
+    if (this.#options.createsParent === true || this.#fileSystem.exists(dirname(path)))
+      this.#fileSystem.makeDirectory(path);
     const diskBytes = this.#fileSystem.usableBytes(path) - MIN_FREE_BYTES + this.#bytes;
-    const maxBytes = Math.min(this.#maxBytes(), diskBytes);
+    const maxBytes = Math.min(this.#options.maxBytes(), diskBytes);
     const fits = (): boolean => this.#bytes + length <= maxBytes && this.#ranges.size < MAX_FILES;
     const nowMs = this.#clock.monotonicMs();
     this.#evictUntil(fits, (range) => range.wasReadToEnd || nowMs - range.usedMs >= IN_USE_MS);

@@ -1,0 +1,29 @@
+import { Downloads } from '../../storage/remote/downloads.ts';
+import { CACHE_DIRECTORY, RangeCache } from '../../storage/remote/range-cache.ts';
+import { ReplicationThrottle } from '../throttle.ts';
+import type { TierContext } from './tier-context.ts';
+
+/** Kafka keeps its cached indexes in files. Here they are in memory, so its default of 1 GiB would be too much. */
+const MAX_INDEX_BYTES = 64 * 2 ** 20;
+const QUOTA_WINDOWS = { count: 11, sizeMs: 1000 };
+
+/** The downloads of a broker, with its options. */
+export function createDownloads(context: TierContext): Downloads {
+  const { brokerId, config } = context;
+  const [logDirectory] = config().get('log.dirs') ?? config().get('log.dir');
+  const parent = config().get('sluice.remote.storage.cache.dir');
+  // The brokers of one machine may share the option.
+  const directory = parent === null ? `${logDirectory}/${CACHE_DIRECTORY}` : `${parent}/broker-${brokerId}`;
+  const maxBytes = () => Number(config().get('sluice.remote.storage.cache.bytes'));
+  const cache = new RangeCache({ directory, maxBytes, createsParent: parent !== null }, context);
+  const limit = () => Number(config().get('remote.log.manager.fetch.max.bytes.per.second'));
+  const quota = new ReplicationThrottle({ limit, windows: () => QUOTA_WINDOWS }, context);
+  const options = {
+    maxConcurrent: () => config().get('remote.log.reader.threads'),
+    maxIndexBytes: () =>
+      Math.min(MAX_INDEX_BYTES, Number(config().get('remote.log.index.file.cache.total.size.bytes'))),
+    fetchWaitMs: () => config().get('remote.fetch.max.wait.ms'),
+    searchWaitMs: () => Number(config().get('remote.list.offsets.request.timeout.ms')),
+  };
+  return new Downloads(options, { ...context, cache, quota });
+}
