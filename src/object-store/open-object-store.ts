@@ -1,7 +1,9 @@
-import type { Clock } from '../base/clock.ts';
+import { type Clock, systemClock } from '../base/clock.ts';
 import { type Random, systemRandom } from '../base/random.ts';
+import type { Credentials } from './credentials/sign-request.ts';
 import { DirectoryObjectStore } from './directory-object-store.ts';
-import { type ObjectStore, storeMisconfigured } from './object-store.ts';
+import type { ObjectStore } from './object-store.ts';
+import { S3ObjectStore } from './s3/s3-object-store.ts';
 import { parseStoreUrl } from './store-url.ts';
 
 export interface ObjectStoreOptions {
@@ -9,6 +11,10 @@ export interface ObjectStoreOptions {
   readonly endpoint?: string | undefined;
   /** Default: as for AWS's tools. */
   readonly region?: string | undefined;
+  /** Whether the bucket's name is in the path and not in the host name. Default: only with an endpoint. */
+  readonly pathStyle?: boolean | undefined;
+  /** Default: found as by AWS's tools. */
+  readonly credentials?: Credentials | undefined;
   /** Where the variables of AWS's tools are read. Default: the environment of the process. */
   readonly env?: Readonly<Record<string, string | undefined>>;
   /**
@@ -27,7 +33,7 @@ export interface ObjectStoreOptions {
 /** Does no I/O, so a store in trouble delays no start. Throws OBJECT_STORE_MISCONFIGURED if the URL is malformed. */
 export function openObjectStore(url: string, options: ObjectStoreOptions = {}): ObjectStore {
   const parsed = parseStoreUrl(url);
-  const { random = systemRandom, hasObjects } = options;
+  const { env = process.env, clock = systemClock, random = systemRandom, hasObjects } = options;
   if (parsed.kind === 'file') return new DirectoryObjectStore(url, parsed, { random, hasObjects });
-  throw storeMisconfigured(`${url} is not supported`, 'Use a file:// URL.');
+  return new S3ObjectStore(url, parsed, { ...options, env, clock, random });
 }

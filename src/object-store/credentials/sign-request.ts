@@ -1,0 +1,48 @@
+import type * as Aws4 from 'aws4fetch';
+import { loadPackage } from '../../base/load-package.ts';
+
+export interface Credentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string | undefined;
+  /** Undefined if they do not expire. */
+  readonly expiresMs?: number | undefined;
+}
+
+export interface UnsignedRequest {
+  readonly service: 's3' | 'sts';
+  readonly region: string;
+  readonly method: string;
+  readonly url: URL;
+  readonly headers: Readonly<Record<string, string>>;
+  /** For S3 the signature covers the header Content-MD5 instead. */
+  readonly body?: string;
+}
+
+const MAX_SIGNING_KEYS = 16;
+const signingKeys = new Map<string, ArrayBuffer>();
+let library: typeof Aws4 | undefined;
+
+/** Returns the headers with those of AWS's Signature Version 4. */
+export async function signRequest(
+  request: UnsignedRequest,
+  { accessKeyId, secretAccessKey, sessionToken }: Credentials,
+  nowMs: number,
+): Promise<Record<string, string>> {
+  library ??= loadPackage('aws4fetch') as typeof Aws4;
+  if (signingKeys.size > MAX_SIGNING_KEYS) signingKeys.clear();
+  const signer = new library.AwsV4Signer({
+    ...request,
+    url: request.url.href,
+    accessKeyId,
+    secretAccessKey,
+    ...(sessionToken && { sessionToken }),
+    datetime: new Date(nowMs).toISOString().replace(/[:-]|\.\d+/g, ''),
+    cache: signingKeys,
+  });
+  const headers: Record<string, string> = {};
+  (await signer.sign()).headers.forEach((value: string, name: string) => {
+    headers[name] = value;
+  });
+  return headers;
+}

@@ -1,0 +1,167 @@
+/** Writes objects. The store checks each request's body against its Content-MD5. */
+import { createHash } from 'node:crypto';
+import type { Clock } from '../../base/clock.ts';
+import { onAbort } from '../../base/waiting.ts';
+import { type FileRange, type PutOptions, storeUnavailable } from '../object-store.ts';
+import { readPiece } from '../operations.ts';
+import { escapeXml, textOf } from '../xml.ts';
+import { Md5Thread } from './md5-thread.ts';
+import type { S3Client, S3Request } from './s3-client.ts';
+import { errorCodeOf, notS3 } from './s3-errors.ts';
+
+/** All parts but the last have the same size, as R2 demands. */
+export const PART_BYTES = 8 * 1024 * 1024;
+const MAX_PARTS = 10_000;
+const MAX_PARTS_PER_UPLOAD_AT_ONCE = 4;
+/** Of all uploads together. It bounds their memory. */
+const MAX_PARTS_AT_ONCE = 8;
+/** How much is hashed in one turn of the event loop. */
+const HASH_BYTES = 256 * 1024;
+
+interface Upload {
+  readonly key: string;
+  readonly source: FileRange;
+  readonly throttle: PutOptions['throttle'];
+  readonly signal: AbortSignal;
+}
+
+export class Uploader {
+  readonly #client: S3Client;
+  readonly #clock: Clock;
+  readonly #thread = new Md5Thread();
+  readonly #waiting: (() => void)[] = [];
+  #partsInUse = 0;
+  #uploads = 0;
+  /** Kept only while uploads run. */
+  #spareMemory: ArrayBuffer[] = [];
+
+  constructor(client: S3Client, clock: Clock) {
+    this.#client = client;
+    this.#clock = clock;
+  }
+
+  async putBytes(key: string, body: Uint8Array, signal: AbortSignal): Promise<void> {
+    const hash = createHash('md5');
+    for (let done = 0; done < body.length; done += HASH_BYTES) {
+      if (done > 0) await new Promise<void>((resolve) => this.#clock.afterTurn(resolve));
+      signal.throwIfAborted();
+      hash.update(body.subarray(done, done + HASH_BYTES));
+    }
+    await this.#send({ key, body, signal }, hash.digest('base64'));
+  }
+
+  /** `sizeInStore` decides whether a completion whose response was lost has taken effect. */
+  async putFile(upload: Upload, sizeInStore: () => Promise<number | undefined>): Promise<void> {
+    this.#uploads++;
+    try {
+      if (upload.source.length <= PART_BYTES) await this.#sendPiece(upload, 0, upload.source.length);
+      else await this.#putInParts(upload, sizeInStore);
+    } finally {
+      if (--this.#uploads === 0) this.#spareMemory = [];
+    }
+  }
+
+  close(): void {
+    this.#thread.close();
+  }
+
+  async #putInParts(upload: Upload, sizeInStore: () => Promise<number | undefined>): Promise<void> {
+    const { key, source, signal } = upload;
+    const client = this.#client;
+    const post = { action: 'PutObject', method: 'POST', key, signal } as const;
+    const created = await client.send({ ...post, query: { uploads: '' }, body: new Uint8Array() });
+    const uploadId = textOf(created.text, 'UploadId');
+    if (!uploadId) throw notS3(client.origin, 'it gave an upload no id');
+    try {
+      const parts = (await this.#sendParts(upload, uploadId)).map(
+        (tag, index) => `<Part><PartNumber>${index + 1}</PartNumber><ETag>${escapeXml(tag)}</ETag></Part>`,
+      );
+      const body = Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`);
+      const accepts = (_: number, code: string): boolean => code === 'NoSuchUpload';
+      const completed = await client.send({
+        ...post,
+        query: { uploadId },
+        headers: { 'content-type': 'application/xml' },
+        body,
+        accepts,
+      });
+      if (completed.text.includes('</CompleteMultipartUploadResult>') || (await sizeInStore()) === source.length)
+        return;
+      throw storeUnavailable(`${client.origin} did not complete the upload of ${key} ${errorCodeOf(completed)}`.trim());
+    } catch (error) {
+      // One attempt, because the store is probably in trouble. `listUploads` finds what remains.
+      const abort = {
+        action: 'AbortMultipartUpload',
+        method: 'DELETE',
+        key,
+        query: { uploadId },
+        signal: client.closed,
+      } as const;
+      await client.sendOnce(abort).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** Returns the ETags. The first failure stops the other parts, and is thrown once they have ended. */
+  async #sendParts(upload: Upload, uploadId: string): Promise<string[]> {
+    const { length } = upload.source;
+    const partBytes = Math.max(PART_BYTES, Math.ceil(length / MAX_PARTS));
+    const tags: string[] = [];
+    const stop = new AbortController();
+    const detach = onAbort(upload.signal, ({ reason }) => stop.abort(reason));
+    const stoppable = { ...upload, signal: stop.signal };
+    let next = 0;
+    const sendRest = async (): Promise<void> => {
+      for (let index = next++; index * partBytes < length; index = next++) {
+        const offset = index * partBytes;
+        const query = { partNumber: String(index + 1), uploadId };
+        tags[index] = await this.#sendPiece(stoppable, offset, Math.min(partBytes, length - offset), query);
+      }
+    };
+    await Promise.all(
+      Array.from({ length: MAX_PARTS_PER_UPLOAD_AT_ONCE }, () => sendRest().catch((error) => stop.abort(error))),
+    );
+    detach();
+    stop.signal.throwIfAborted();
+    return tags;
+  }
+
+  async #sendPiece(
+    { key, source, throttle, signal }: Upload,
+    offset: number,
+    length: number,
+    query: S3Request['query'] = {},
+  ): Promise<string> {
+    await throttle?.(length);
+    if (this.#partsInUse < MAX_PARTS_AT_ONCE) this.#partsInUse++;
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    try {
+      const spare = this.#spareMemory.pop();
+      const empty = spare !== undefined && spare.byteLength >= length ? spare : new ArrayBuffer(length);
+      const bytes = await readPiece(source, offset, Buffer.from(empty, 0, length), signal);
+      const { memory, md5 } =
+        length > HASH_BYTES
+          ? await this.#thread.hash(empty, length)
+          : { memory: empty, md5: createHash('md5').update(bytes).digest('base64') };
+      const tag = await this.#send({ key, query, body: Buffer.from(memory, 0, length), signal }, md5);
+      this.#spareMemory.push(memory);
+      return tag;
+    } finally {
+      const waiting = this.#waiting.shift();
+      if (waiting === undefined) this.#partsInUse--;
+      else waiting();
+    }
+  }
+
+  async #send(request: Pick<S3Request, 'key' | 'query' | 'body' | 'signal'>, md5: string): Promise<string> {
+    const { status, headers } = await this.#client.send({
+      ...request,
+      action: 'PutObject',
+      method: 'PUT',
+      headers: { 'content-md5': md5 },
+    });
+    // Some web servers answer 200 to everything.
+    if (headers.etag === undefined) throw notS3(this.#client.origin, `${status} without an ETag`);
+    return headers.etag;
+  }
+}

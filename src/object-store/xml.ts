@@ -1,0 +1,30 @@
+/** Reads the XML of S3 and STS, in which no element contains one of its own name, and no text is CDATA. */
+
+const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
+const MAX_CODE_POINT = 0x10ffff;
+
+/** The content of each complete element of this name, as XML. */
+export function elementsOf(xml: string, name: string): string[] {
+  const contents: string[] = [];
+  const start = new RegExp(`<${name}(?:\\s[^<>]*)?(?<!/)>`, 'g');
+  while (start.test(xml)) {
+    const end = xml.indexOf(`</${name}>`, start.lastIndex);
+    if (end === -1) break;
+    contents.push(xml.slice(start.lastIndex, end));
+    start.lastIndex = end;
+  }
+  return contents;
+}
+
+/** The text of the first element of this name. */
+export function textOf(xml: string, name: string): string | undefined {
+  return elementsOf(xml, name)[0]?.replace(/&(?:#(x[\da-f]+|\d+)|(amp|lt|gt|quot|apos));/gi, (entity, code, word) => {
+    if (word !== undefined) return ENTITIES[word] ?? entity;
+    const point = Number(`0${code}`);
+    return point <= MAX_CODE_POINT ? String.fromCodePoint(point) : entity;
+  });
+}
+
+export function escapeXml(text: string): string {
+  return text.replace(/[&<>]/g, (character) => `&#${character.charCodeAt(0)};`);
+}
