@@ -348,7 +348,12 @@ export class FetchedPartitions implements Expiring {
     }
     this.#missingBytes -= bytes;
     this.#remoteWaitMs = bytes === 0 ? remoteWaitMs : 0;
-    // Local records do not wait for the store, even after the request's own wait has passed.
+    if (this.#remoteWaitMs > 0) {
+      // Even with `minBytes` 0, an empty response would look like the end of the partition.
+      this.#missingBytes = Math.max(1, this.#missingBytes);
+      return isUrgent;
+    }
+    // The request's own wait has passed, so any records end it.
     if (this.#hasWaitedForStore && bytes > 0) return true;
     return isUrgent || bytes >= params.minBytes;
   }

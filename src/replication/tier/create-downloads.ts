@@ -5,6 +5,8 @@ import type { TierContext } from './tier-context.ts';
 
 /** Kafka keeps its cached indexes in files. Here they are in memory, so its default of 1 GiB would be too much. */
 const MAX_INDEX_BYTES = 64 * 2 ** 20;
+/** A reader needs the indexes of two segments at once. */
+const MIN_INDEX_BYTES = 16 * 2 ** 20;
 const QUOTA_WINDOWS = { count: 11, sizeMs: 1000 };
 
 /** The downloads of a broker, with its options. */
@@ -18,10 +20,10 @@ export function createDownloads(context: TierContext): Downloads {
   const cache = new RangeCache({ directory, maxBytes, createsParent: parent !== null }, context);
   const limit = () => Number(config().get('remote.log.manager.fetch.max.bytes.per.second'));
   const quota = new ReplicationThrottle({ limit, windows: () => QUOTA_WINDOWS }, context);
+  const indexBytes = () => Number(config().get('remote.log.index.file.cache.total.size.bytes'));
   const options = {
     maxConcurrent: () => config().get('remote.log.reader.threads'),
-    maxIndexBytes: () =>
-      Math.min(MAX_INDEX_BYTES, Number(config().get('remote.log.index.file.cache.total.size.bytes'))),
+    maxIndexBytes: () => Math.max(MIN_INDEX_BYTES, Math.min(MAX_INDEX_BYTES, indexBytes())),
     fetchWaitMs: () => config().get('remote.fetch.max.wait.ms'),
     searchWaitMs: () => Number(config().get('remote.list.offsets.request.timeout.ms')),
   };

@@ -84,7 +84,7 @@ export class Downloads {
   readonly #waits = new Set<AbortController>();
   #running = 0;
   #pause: Download | undefined;
-  #nextWarningMs = 0;
+  readonly #nextWarningMs = { corrupt: 0, failed: 0 };
 
   constructor(options: DownloadOptions, dependencies: DownloadDependencies) {
     this.cache = dependencies.cache;
@@ -134,6 +134,13 @@ export class Downloads {
       pause.finish();
     });
     return pause;
+  }
+
+  /** For readers that have worked long enough in this turn of the event loop. */
+  nextTurn(): Download {
+    const turn = new Download();
+    this.#dependencies.clock.afterTurn(turn.finish);
+    return turn;
   }
 
   /** Aborts the signal of `run` with a SluiceError REQUEST_TIMED_OUT after the timeout, or when the broker stops. */
@@ -194,23 +201,20 @@ export class Downloads {
     const { clock, counters, logger } = this.#dependencies;
     const reason = messageOf(error);
     const isCorrupt = isDamage(error);
-    if (clock.monotonicMs() >= this.#nextWarningMs) {
-      this.#nextWarningMs = clock.monotonicMs() + WARNING_INTERVAL_MS;
+    const kind = isCorrupt ? 'corrupt' : 'failed';
+    if (clock.monotonicMs() >= this.#nextWarningMs[kind]) {
+      this.#nextWarningMs[kind] = clock.monotonicMs() + WARNING_INTERVAL_MS;
       if (isCorrupt) logger.error('A remote segment is corrupt and is not served', { segment: name, reason });
       else logger.warn('A remote segment cannot be read now', { segment: name, reason });
     }
     if (isCorrupt) {
       counters.foundCorrupt(name, clock.wallMs());
       download.damage = `remote segment ${name} is corrupt: ${reason}`;
-      // The indexes may be what is wrong, and the operator may replace the objects.
-      this.#forgetLayout(name, RETRY_CORRUPT_MS);
       for (const listener of download.listeners) listener();
     } else counters.failed('fetch', reason, clock.wallMs());
     await this.#sleep(isCorrupt ? RETRY_CORRUPT_MS : RETRY_MS);
-  }
-
-  #forgetLayout(name: string, afterMs: number): void {
-    void this.#sleep(afterMs).then(() => this.#dropLayout(name));
+    // The indexes may be what is wrong, and the operator may have replaced the objects.
+    if (isCorrupt) this.#dropLayout(name);
   }
 
   #dropLayout(name: string): void {

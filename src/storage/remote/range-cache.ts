@@ -25,6 +25,8 @@ const IN_USE_MS = 10_000;
 
 /** The aborted transactions of a range, as far as the indexes of remote segments have been searched for their markers. */
 export interface RangeAborts {
+  /** The latest leader epoch at the time. An unclean election can replace the markers. */
+  readonly epoch: number;
   readonly found: AbortedTransaction[];
   searchedTo: number;
   isComplete: boolean;

@@ -111,7 +111,12 @@ async function openTier(directory: string) {
     const segment = segments.find(({ lastOffset }) => offset <= lastOffset);
     return state.isKnown && segment !== undefined ? { segment, endOffset: segment.lastOffset + 1 } : undefined;
   };
-  const local = { startOffset: 0, localStartOffset, abortedTransactions: log.abortedTransactions.bind(log) };
+  const local = {
+    startOffset: 0,
+    localStartOffset,
+    latestEpoch: 0,
+    abortedTransactions: log.abortedTransactions.bind(log),
+  };
   const owner = { log: local, onLoaded: () => undefined };
   const remote = new RemoteLog({ find, highestOffset: () => localStartOffset - 1 }, downloads, owner);
   const readNow = (offset: number, options: Partial<ReadOptions> = {}) => {

@@ -15,11 +15,11 @@ import { Download, type Downloads } from './downloads.ts';
 import type { CachedRange } from './range-cache.ts';
 import { findBatch, hasBatchWithTime, readBounds, searchRange } from './range-search.ts';
 import type { SegmentLayout } from './segment-layout.ts';
-import type { FoundSegment, SegmentSource } from './segment-source.ts';
+import type { FoundSegment, SegmentSource, StoredSegment } from './segment-source.ts';
 
 /** The partition. Its log is replaced when it moves to another directory. */
 export interface RemoteLogOwner {
-  readonly log: Pick<Log, 'startOffset' | 'localStartOffset' | 'abortedTransactions'>;
+  readonly log: Pick<Log, 'startOffset' | 'localStartOffset' | 'latestEpoch' | 'abortedTransactions'>;
   onLoaded(): void;
 }
 
@@ -35,11 +35,14 @@ interface LocalOffset {
 }
 
 const RANGES_AHEAD = 4;
+const MAX_SEGMENTS_PER_TURN = 256;
 
 export class RemoteLog {
   readonly source: SegmentSource;
   readonly #downloads: Downloads;
   readonly #owner: RemoteLogOwner;
+  /** The segments here have no aborted transactions. Without it, each range would search all later segments again. */
+  #withoutAborts = { epoch: -1, from: 0, to: 0 };
   readonly #onLoaded = (): void => this.#owner.onLoaded();
 
   constructor(source: SegmentSource, downloads: Downloads, owner: RemoteLogOwner) {
@@ -97,45 +100,43 @@ export class RemoteLog {
    */
   async offsetForTimestamp(timestamp: Int64, signal: AbortSignal): Promise<TimestampedOffset | undefined> {
     for (let offset = 0; ; ) {
-      const found = await this.#until(signal, () => this.#nextSegmentWith(timestamp, offset));
+      const found = await this.#findSegment(offset, signal, ({ maxTimestamp }) => maxTimestamp >= timestamp);
       if (found === undefined) return undefined;
       offset = await this.#searchStart(found, timestamp, signal);
       while (offset < found.endOffset) {
-        const located = await this.#until(signal, () => this.#locate(Math.max(offset, this.#owner.log.startOffset)));
-        if ('localOffset' in located) return undefined;
-        const { cached, endOffset } = located;
-        const from = Math.max(offset, this.#owner.log.startOffset);
-        const record = await searchRange(cached, timestamp, from);
-        if (record !== undefined && record.offset < endOffset) return record;
-        offset = Math.min(cached.content!.endOffset, endOffset);
+        const searched = await this.#inRange(offset, signal, (cached, from) => searchRange(cached, timestamp, from));
+        if (searched === undefined) return undefined;
+        if (searched.result !== undefined && searched.result.offset < searched.endOffset) return searched.result;
+        offset = searched.endOffset;
       }
     }
   }
 
   /** The largest timestamp of the segments below the local log, or -1. Rejects like `offsetForTimestamp`. */
-  largestTimestamp(signal: AbortSignal): Promise<Int64> {
-    return this.#until(signal, () => {
-      const { log } = this.#owner;
-      let largest: Int64 = -1;
-      for (let offset = log.startOffset; offset < log.localStartOffset; ) {
-        const found = this.source.find(offset);
-        if (found === undefined) return this.#downloads.pause();
-        if (found.segment.maxTimestamp > largest) largest = found.segment.maxTimestamp;
-        offset = found.endOffset;
-      }
-      return largest;
+  async largestTimestamp(signal: AbortSignal): Promise<Int64> {
+    let largest: Int64 = -1;
+    await this.#findSegment(0, signal, ({ maxTimestamp }) => {
+      if (maxTimestamp > largest) largest = maxTimestamp;
+      return false;
     });
+    return largest;
   }
 
-  #nextSegmentWith(timestamp: Int64, from: Offset): (FoundSegment & { offset: Offset }) | Download | undefined {
-    const { log } = this.#owner;
-    for (let offset = Math.max(from, log.startOffset); offset < log.localStartOffset; ) {
-      const found = this.source.find(offset);
-      if (found === undefined) return this.#downloads.pause();
-      if (found.segment.maxTimestamp >= timestamp) return { ...found, offset };
-      offset = found.endOffset;
-    }
-    return undefined;
+  /** The first matching segment from `from` on, with the first offset that counts in it. */
+  #findSegment(from: Offset, signal: AbortSignal, matches: (segment: StoredSegment) => boolean) {
+    let offset = from;
+    return this.#until<(FoundSegment & { offset: Offset }) | undefined>(signal, () => {
+      const { log } = this.#owner;
+      offset = Math.max(offset, log.startOffset);
+      for (let steps = 0; offset < log.localStartOffset; steps++) {
+        if (steps === MAX_SEGMENTS_PER_TURN) return this.#downloads.nextTurn();
+        const found = this.source.find(offset);
+        if (found === undefined) return this.#downloads.pause();
+        if (matches(found.segment)) return { ...found, offset };
+        offset = found.endOffset;
+      }
+      return undefined;
+    });
   }
 
   /** The time index has no checksum, so its entry counts only if the batches confirm it. */
@@ -143,11 +144,23 @@ export class RemoteLog {
     const { segment, offset, endOffset } = found;
     const entry = (await this.#until(signal, () => this.#downloads.layout(segment))).timeEntryBefore(timestamp);
     if (entry === undefined || entry.offset <= offset || entry.offset >= endOffset) return offset;
-    const located = await this.#until(signal, () => this.#locate(Math.max(entry.offset, this.#owner.log.startOffset)));
-    return 'cached' in located && (await hasBatchWithTime(located.cached, entry)) ? entry.offset : offset;
+    const searched = await this.#inRange(entry.offset, signal, (cached) => hasBatchWithTime(cached, entry));
+    return searched?.result === true ? entry.offset : offset;
   }
 
-  async #until<T>(signal: AbortSignal, attempt: () => T | Download): Promise<T> {
+  /** Calls `search` in the turn in which the range is found, so that it is not evicted before. Undefined in the local log. */
+  #inRange<T>(offset: Offset, signal: AbortSignal, search: (cached: CachedRange, from: Offset) => Promise<T>) {
+    return this.#until(signal, () => {
+      const from = Math.max(offset, this.#owner.log.startOffset);
+      const located = this.#locate(from);
+      if (located instanceof Download) return located;
+      if ('localOffset' in located) return undefined;
+      const endOffset = Math.min(located.cached.content!.endOffset, located.endOffset);
+      return search(located.cached, from).then((result) => ({ result, endOffset }));
+    });
+  }
+
+  async #until<T>(signal: AbortSignal, attempt: () => T | Promise<T> | Download): Promise<T> {
     for (;;) {
       signal.throwIfAborted();
       const outcome = attempt();
@@ -207,10 +220,18 @@ export class RemoteLog {
     const { offsets, endOffset, hasTransactions } = cached.content!;
     if (!hasTransactions) return [];
     const { log } = this.#owner;
-    cached.aborts ??= { found: [], searchedTo: offsets[0]!, isComplete: false };
+    const epoch = log.latestEpoch;
+    if (cached.aborts?.epoch !== epoch)
+      cached.aborts = { epoch, found: [], searchedTo: offsets[0]!, isComplete: false };
     const { aborts } = cached;
     aborts.searchedTo = Math.max(aborts.searchedTo, log.startOffset);
-    while (!aborts.isComplete && aborts.searchedTo < log.localStartOffset) {
+    for (let steps = 0; !aborts.isComplete && aborts.searchedTo < log.localStartOffset; steps++) {
+      if (steps === MAX_SEGMENTS_PER_TURN) return this.#downloads.nextTurn();
+      const known = this.#withoutAborts;
+      if (known.epoch === epoch && known.from <= aborts.searchedTo && aborts.searchedTo < known.to) {
+        aborts.searchedTo = known.to;
+        continue;
+      }
       const found = this.source.find(aborts.searchedTo);
       if (found === undefined) return this.#downloads.pause();
       const layout = found.segment.mayHaveAborts ? this.#downloads.layout(found.segment) : undefined;
@@ -219,6 +240,10 @@ export class RemoteLog {
         if (abort.firstOffset < endOffset) aborts.found.push(abort);
         aborts.isComplete = abort.lastStableOffset >= endOffset;
         if (aborts.isComplete) break;
+      }
+      if (layout?.hasAborts !== true) {
+        const from = known.epoch === epoch && known.to === aborts.searchedTo ? known.from : aborts.searchedTo;
+        this.#withoutAborts = { epoch, from, to: found.endOffset };
       }
       aborts.searchedTo = found.endOffset;
     }

@@ -42,6 +42,10 @@ export class SegmentLayout {
     this.#checkTransactions(segment);
   }
 
+  get hasAborts(): boolean {
+    return this.#indexes.transaction.length > 0;
+  }
+
   /** The first range that may have `offset` or a later one; the number of ranges if none has. */
   rangeAt(offset: Offset): number {
     const { ranges } = this;
