@@ -1,6 +1,6 @@
 /** Generates docs/metrics.md from the declared metrics. */
 import type { Metric } from '../src/http/metrics/exposition.ts';
-import { METRICS } from '../src/node/http/metrics/catalogue.ts';
+import { isAboutTier, METRICS } from '../src/node/http/metrics/catalogue.ts';
 import { MAX_LOOKUP_WAIT_MS } from '../src/node/http/metrics/lookups.ts';
 import { MAX_MEASURED_SHARE_PARTITIONS } from '../src/node/http/metrics/queue-metrics.ts';
 import { writeGenerated } from './generated-page.ts';
@@ -78,6 +78,8 @@ One cause can fire several alerts: begin with nodes and disks.
 | \`SluiceQueueJobsWait\` | the next job of a queue is more than 10 minutes old, for 5 minutes | \`sluice queues describe GROUP\` shows workers and failures. Start, repair or add workers. Raise the limit for queues that work off large batches. |
 | \`SluiceQueueJobsDied\` | jobs were rejected or failed their last attempt in the last 15 minutes | \`sluice queues dead-letters GROUP\` shows why. Remove the cause, and run \`sluice queues redrive GROUP\`. |
 | \`SluiceDeadLettersNotWritten\` | dead letters cannot be written, for 2 minutes | \`sluice doctor\` gives the cause and its remedy. None is lost, but the queue stops when too many wait. |
+| \`SluiceUploadsBehind\` | uploads to [object storage](tiered-storage.md#what-to-watch) fail, or a segment has waited for 15 minutes, for 5 minutes | \`sluice tier status\` gives the cause. No record is lost, but the disks fill up meanwhile. |
+| \`SluiceRemoteObjectCorrupt\` | a read has found an object corrupt or missing in the last 15 minutes | \`sluice doctor\` names it. Put back an intact copy, or move the consumers past its offsets. |
 
 ## Who can read them
 
@@ -122,7 +124,7 @@ const isAboutQueues = ({ name }: Metric): boolean => name.startsWith('sluice_que
 const isAboutQuorum = ({ name }: Metric): boolean => /^(sluice_quorum|kafka_server_raftmetrics)_/.test(name);
 const isAboutDisks = ({ name }: Metric): boolean => /^(sluice_log_|kafka_log_log(cleaner)?manager_)/.test(name);
 const isAboutSchemas = ({ name }: Metric): boolean => name.startsWith('sluice_schema_');
-const isAboutTopics = (metric: Metric): boolean => metric.labels[0] === 'topic' && !isAboutSchemas(metric);
+const isAboutTopics = (metric: Metric): boolean => metric.labels[0] === 'topic' && !isAboutSchemas(metric) && !isAboutTier(metric);
 
 const all: readonly Metric[] = Object.values(METRICS);
 const sections = {
@@ -130,11 +132,12 @@ const sections = {
   'Consumer groups': all.filter(isAboutGroups),
   Queues: all.filter(isAboutQueues),
   Schemas: all.filter(isAboutSchemas),
+  'Tiered storage': all.filter(isAboutTier),
   Controllers: all.filter(isAboutQuorum),
   'Disks and compaction': all.filter(isAboutDisks),
   Broker: all.filter(
     (metric) =>
-      ![isAboutTopics, isAboutGroups, isAboutQueues, isAboutSchemas, isAboutQuorum, isAboutDisks].some((is) =>
+      ![isAboutTopics, isAboutGroups, isAboutQueues, isAboutSchemas, isAboutTier, isAboutQuorum, isAboutDisks].some((is) =>
         is(metric),
       ),
   ),

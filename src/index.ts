@@ -52,6 +52,7 @@ export type {
   ProducerState,
 } from './client/admin/partitions.ts';
 export type { JobCounts, JobFailure, QueueDescription, QueuePartition } from './client/admin/queues.ts';
+export type { TieredBrokerDescription, TieredPartitionDescription, TieredStorageDescription, TieredStorageSettings } from './client/admin/tiered-storage.ts';
 export type { QuotaSettings } from './client/admin/quota-retries.ts';
 export type { EntityQuotas, QuotaChange, QuotaEntity } from './client/admin/quotas.ts';
 export type {

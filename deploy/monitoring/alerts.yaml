@@ -194,3 +194,20 @@ groups:
         annotations:
           summary: "{{ $value }} dead letters of the queue {{ $labels.sharegroup }} cannot be written. It stops when too many wait."
           description: Run "sluice doctor", which gives the cause. Usually the topic for dead letters is missing, or does not accept them.
+
+  - name: sluice-tiered-storage
+    rules:
+      - alert: SluiceUploadsBehind
+        expr: max by (job, topic) (sluice_tier_failing_partitions > 0 or sluice_tier_upload_wait_seconds > 900)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Segments of {{ $labels.topic }} do not reach the object store, so they fill the disks of {{ $labels.job }}.
+          description: Run "sluice tier status", which gives the cause. The brokers keep each segment until it is uploaded.
+
+      - alert: SluiceRemoteObjectCorrupt
+        expr: increase(sluice_tier_corrupt_reads_total[15m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has found an object corrupt or missing, and cannot serve its records."
+          description: Run "sluice doctor", which names the object. Put back an intact copy, or move the consumers past its offsets.

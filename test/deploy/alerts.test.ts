@@ -4,10 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { after, type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { Client, type QueueDescription } from '../../src/index.ts';
 import { METRICS } from '../../src/node/http/metrics/catalogue.ts';
 import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
@@ -24,6 +25,10 @@ const HTTP_PORT = 8092;
 const MEBIBYTE = 2 ** 20;
 const SMALL_SEGMENTS = { 'segment.bytes': String(MEBIBYTE) };
 const HOUR_MS = 3_600_000;
+const STORE = makeTemporaryDirectory('sluice-alerts');
+const BUCKET = join(STORE, 'bucket');
+mkdirSync(BUCKET);
+after(() => rmSync(STORE, { recursive: true, force: true }));
 const CONFIG = `
 global: { scrape_interval: 1s, evaluation_interval: 500ms }
 rule_files: [alerts.yaml]
@@ -103,6 +108,30 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await untilPasses(expectDashboardData);
   },
 
+  'an object store that is away, and then has a corrupt object': async ({ admin, connect, fire }) => {
+    await using client = connect();
+    const producer = client.producer();
+    const configs = { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true', 'local.retention.ms': '1' };
+    renameSync(BUCKET, `${BUCKET}-away`);
+    writeFileSync(BUCKET, '');
+    await admin.createTopics([{ name: 'archive', partitions: 1, configs }]);
+    for (let count = 0; count < 3; count++) await producer.send({ topic: 'archive', value: randomBytes(600_000) });
+    await fire({ UploadsBehind: { topic: 'archive' } });
+    rmSync(BUCKET);
+    renameSync(`${BUCKET}-away`, BUCKET);
+    await untilPasses(async () => assert.ok((await admin.describeTieredStorage()).partitions[0]!.localStartOffset > 0));
+    for (const name of readdirSync(BUCKET, { recursive: true, encoding: 'utf8' })) {
+      if (name.endsWith('.log')) corruptFirstRecord(join(BUCKET, name));
+    }
+    {
+      await using consumer = client.consumer({ from: 'earliest' });
+      consumer.assign([{ topic: 'archive', partition: 0 }]);
+      await using _reads = repeat(() => consumer.poll({ timeoutMs: 500 }));
+      await fire({ RemoteObjectCorrupt: {} });
+    }
+    await admin.deleteTopic('archive');
+  },
+
   'a full disk': async ({ cluster, fire }) => {
     const disk = cluster.broker(2).environment.disk!;
     const instance = instanceOf(cluster, 2);
@@ -168,6 +197,9 @@ test('each outage fires its alerts, which end with it', async (context) => {
     diskBytes: 64 * MEBIBYTE,
     settings: {
       'sluice.http.listener': `0.0.0.0:${HTTP_PORT}`,
+      'sluice.remote.storage.url': `file://${BUCKET}`,
+      'remote.log.manager.task.interval.ms': '500',
+      'log.retention.check.interval.ms': '500',
       'log.cleaner.backoff.ms': '500',
       'replica.high.watermark.checkpoint.interval.ms': '500',
     },
@@ -286,7 +318,10 @@ function instanceOf(cluster: Cluster, id: number): string {
 function corrupt(cluster: Cluster, id: number, log: string): void {
   const { dataDirectory } = cluster.broker(id).environment;
   const paths = ['first', 'second'].map((name) => join(dataDirectory, name, log, `${'0'.repeat(20)}.log`));
-  const path = paths.find((each) => existsSync(each))!;
+  corruptFirstRecord(paths.find((each) => existsSync(each))!);
+}
+
+function corruptFirstRecord(path: string): void {
   const bytes = readFileSync(path);
   bytes.fill(0xff, BATCH_HEADER_BYTES, BATCH_HEADER_BYTES + 16);
   writeFileSync(path, bytes, { flag: 'r+' });

@@ -94,6 +94,7 @@ test('the admin names a wrong argument', () =>
       [['best'], 'kind must be one of "preferred", "unclean", not "best"'],
       [['preferred', wrongPartitions], PARTITION_ERROR],
     ],
+    describeTieredStorage: [[[5], SETTINGS]],
     describeQueue: [[[5], 'id must be a string, not 5']],
     listDeadLetters: [[['emails', 5], SETTINGS]],
     resetShareGroupOffsets: [[['emails', 0], 'offsets must be a list, not 0']],

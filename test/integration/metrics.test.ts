@@ -13,7 +13,7 @@ import { Client } from '../../src/client/public/client.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import type { HttpServer } from '../../src/http/listener.ts';
 import { BrokerStatus } from '../../src/node/http/broker-status.ts';
-import { METRICS } from '../../src/node/http/metrics/catalogue.ts';
+import { isAboutTier, METRICS } from '../../src/node/http/metrics/catalogue.ts';
 import { openHttpListener } from '../../src/node/http/routes.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { SCHEMA_REGISTRY } from '../harness/sluice/test-broker.ts';
@@ -192,8 +192,8 @@ describe('metrics of a broker', () => {
     assert.ok(checked > 50, `only ${checked} metrics were found in the queries`);
   });
 
-  it('writes every metric of the catalogue', () => {
-    const missing = Object.values(METRICS).filter(({ name }) => !samples.has(name));
+  it('writes every metric of the catalogue, except those of tiered storage', () => {
+    const missing = Object.values(METRICS).filter((metric) => !samples.has(metric.name) && !isAboutTier(metric));
     const isLinux = process.platform === 'linux';
     assert.deepEqual(isLinux ? missing : [], []);
   });

@@ -113,6 +113,7 @@ test('every method of an admin rejects wrong arguments', async () => {
     groupOffsets: ['billing', settings],
     commitGroupOffsets: ['billing', [{ ...topicPartition, offset: 0n }], settings],
     groupLag: ['billing', settings],
+    describeTieredStorage: [settings],
     describeQueue: ['billing', settings],
     listDeadLetters: ['billing', settings],
     resetShareGroupOffsets: ['billing', [{ ...topicPartition, offset: 0n }], settings],

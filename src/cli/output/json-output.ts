@@ -76,6 +76,38 @@ const QUEUE = {
   notes: ['string'],
 } as const;
 
+const TIERED_PARTITION = {
+  topic: 'string',
+  partition: 'number',
+  leader: 'number',
+  startOffset: 'number',
+  localStartOffset: 'number',
+  localBytes: 'number',
+  remoteBytes: 'number?',
+  remoteSegments: 'number?',
+  waitingBytes: 'number',
+  waitingSegments: 'number',
+  waitingMs: 'number',
+  uploadError: 'string?',
+} as const;
+
+const TIERED_BROKER = {
+  broker: 'number',
+  url: 'string',
+  cacheBytes: 'number',
+  maxCacheBytes: 'number',
+  uploads: 'number',
+  uploadedBytes: 'number',
+  downloads: 'number',
+  downloadedBytes: 'number',
+  deletions: 'number',
+  failures: 'number',
+  lastError: 'string?',
+  lastErrorAgeMs: 'number?',
+  corruptObject: 'string?',
+  corruptObjectAgeMs: 'number?',
+} as const;
+
 const GROUP_LAG = {
   group: 'string',
   topic: 'string',
@@ -318,9 +350,11 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
         },
       ],
       configs: [CONFIG],
+      'tier?': [TIERED_PARTITION],
     },
   ]),
   ...FILTERED_PARTITIONS,
+  'tier status': value({ brokers: [TIERED_BROKER], partitions: [TIERED_PARTITION], unavailableBrokers: ['number'] }),
   'topics offsets': value([
     { topic: 'string', partition: 'number', offset: 'number?', timestamp: 'number?', 'unavailable?': 'string' },
   ]),

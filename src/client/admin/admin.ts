@@ -68,6 +68,7 @@ import {
   type PartitionProducers,
 } from './partitions.ts';
 import { describeQueue, type QueueDescription } from './queues.ts';
+import { describeTieredStorage, type TieredStorageDescription, type TieredStorageSettings } from './tiered-storage.ts';
 import type { QuotaSettings } from './quota-retries.ts';
 import { alterQuotas, describeQuotas, type EntityQuotas, type QuotaChange, type QuotaEntity } from './quotas.ts';
 import {
@@ -384,6 +385,11 @@ export class Admin {
     settings?: CallSettings,
   ): Promise<Outcome<Required<UserCredential>>[]> {
     return deleteUsers(this.#cluster, checked('users', users, check.users), check.callSettings(settings));
+  }
+
+  /** The local and remote sizes of tiered partitions, and what waits for upload. */
+  async describeTieredStorage(settings?: TieredStorageSettings): Promise<TieredStorageDescription> {
+    return describeTieredStorage(this.#cluster, check.logDirectorySettings(settings));
   }
 
   /** The jobs, workers and latest failures of a share group. Partitions that are unavailable get an `error`. */

@@ -172,6 +172,18 @@ export interface TopicDetails extends TopicSummary {
   readonly consumers: readonly TopicConsumer[];
   /** Null if the user may not describe the configs of the topic. */
   readonly retention: Retention | null;
+  /** Absent if the topic is not tiered, or the user may not describe the cluster. */
+  readonly tier?: TopicTier;
+}
+
+/** Sums over the partitions whose leader responds. */
+export interface TopicTier {
+  /** Null if a leader does not know it yet. */
+  readonly remoteBytes: number | null;
+  readonly remoteSegments: number | null;
+  readonly waitingBytes: number;
+  readonly waitingSegments: number;
+  readonly uploadError: string | null;
 }
 
 /** Which records a topic keeps. */

@@ -16,7 +16,7 @@ import {
 } from '../schema.ts';
 
 /** Each field that does not have its default asks for one field of the response. */
-const request = message('SluiceQueryRequest', '0-2', '0+', {
+const request = message('SluiceQueryRequest', '0-3', '0+', {
   wantsConsoleSample: bool('0+', { default: false }),
   /** Asks for `clients`, with the last values of these metrics. */
   clientMetrics: array('0+', string('0+'), { nullable: '0+', default: null }),
@@ -34,6 +34,9 @@ const request = message('SluiceQueryRequest', '0-2', '0+', {
   /** With `wantsBalancer`: a balancer that is off measures for a moment, and plans. */
   wantsPreview: bool('1+', { default: false }),
   wantsSchemaRegistry: bool('2+', { default: false }),
+  wantsTier: bool('3+', { default: false }),
+  /** With `wantsTier`: only the partitions of these topics. */
+  tierTopics: array('3+', string('3+'), { nullable: '3+', default: null }),
 });
 
 /** An online log directory. The counters of a replica start at 0 when the broker opens it. */
@@ -78,6 +81,37 @@ const BALANCER = {
   }),
 };
 
+/** src/client/admin/tiered-storage.ts explains the fields. They have ages instead of times, because clocks differ. */
+const TIER = {
+  url: string('3+'),
+  cacheBytes: int64('3+'),
+  maxCacheBytes: int64('3+'),
+  uploads: int64('3+'),
+  uploadedBytes: int64('3+'),
+  downloads: int64('3+'),
+  downloadedBytes: int64('3+'),
+  deletions: int64('3+'),
+  failures: int64('3+'),
+  lastError: string('3+', { nullable: '3+' }),
+  lastErrorAgeMs: int64('3+'),
+  corruptObject: string('3+', { nullable: '3+' }),
+  corruptObjectAgeMs: int64('3+'),
+  partitions: array('3+', {
+    topic: string('3+'),
+    partition: int32('3+'),
+    startOffset: int64('3+'),
+    localStartOffset: int64('3+'),
+    localBytes: int64('3+'),
+    /** -1 if it is not known yet. */
+    remoteBytes: int64('3+'),
+    remoteSegments: int32('3+'),
+    waitingBytes: int64('3+'),
+    waitingSegments: int32('3+'),
+    waitingMs: int64('3+'),
+    uploadError: string('3+', { nullable: '3+' }),
+  }),
+};
+
 /** A client that sends its metrics to the broker (KIP-714). */
 export const MEASURED_CLIENT = {
   instanceId: string('0+'),
@@ -91,7 +125,7 @@ export const MEASURED_CLIENT = {
   values: array('0+', float64('0+')),
 };
 
-const response = message('SluiceQueryResponse', '0-2', '0+', {
+const response = message('SluiceQueryResponse', '0-3', '0+', {
   throttleTimeMs: int32('0+'),
   errorCode: int16('0+'),
   /** A frame as in src/console/history/frames.ts; null if this broker takes no samples. */
@@ -103,6 +137,8 @@ const response = message('SluiceQueryResponse', '0-2', '0+', {
   balancer: struct('1+', BALANCER, { nullable: '1+', default: null }),
   /** Null if the broker has no registry that this client can reach. */
   schemaRegistryUrl: string('2+', { nullable: '2+', default: null }),
+  /** Null if the broker has no tiered storage. */
+  tier: struct('3+', TIER, { nullable: '3+', default: null }),
 });
 
 /** The key is "SL" in ASCII, far from those of Kafka and of other brokers. */
@@ -110,4 +146,5 @@ export const sluiceQuery = api({ key: 0x534c, name: 'SluiceQuery', request, resp
 
 export type DiskLoad = DecodedFields<typeof DISK>;
 export type BalancerReport = DecodedFields<typeof BALANCER>;
+export type TierReport = DecodedFields<typeof TIER>;
 export type SluiceQueryResponse = Encodable<typeof response>;

@@ -1,4 +1,4 @@
-/** SluiceQuery (21324), versions 0-2: what the web console, the command line and the balancer need from a broker and Kafka's APIs do not have. */
+/** SluiceQuery (21324), versions 0-3: what the web console, the command line and the balancer need from a broker and Kafka's APIs do not have. */
 
 import { type SluiceQueryResponse, sluiceQuery } from '../../../protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
@@ -6,6 +6,7 @@ import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onCluster } from '../rights.ts';
+import { tierReport } from '../tier-report.ts';
 
 /** The response has a value for each name and each client. */
 const MAX_METRIC_NAMES = 100;
@@ -18,6 +19,7 @@ const RIGHTS = [
   onCluster(Operation.clusterAction, { appliesTo: (request) => request['wantsLoad'] === true }),
   // Like DescribeLogDirs and ListPartitionReassignments, it names partitions of all topics.
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsBalancer'] === true }),
+  onCluster(Operation.describe, { appliesTo: (request) => request['wantsTier'] === true }),
 ];
 
 export const handleSluiceQuery = (services: BrokerServices) =>
@@ -28,7 +30,7 @@ export const handleSluiceQuery = (services: BrokerServices) =>
       const { wantsConsoleSample, clientMetrics, addressTicket, wantsLoad, wantsBalancer, wantsPreview } = request;
       // Only tickets are handled while the broker serves no clients, because its ACLs may be out of date.
       if (
-        (wantsConsoleSample || clientMetrics !== null || wantsLoad || wantsBalancer) &&
+        (wantsConsoleSample || clientMetrics !== null || wantsLoad || wantsBalancer || request.wantsTier) &&
         !services.servingGate.isOpen
       ) {
         return { errorCode: ErrorCode.BROKER_NOT_AVAILABLE };
@@ -42,6 +44,7 @@ export const handleSluiceQuery = (services: BrokerServices) =>
         schemaRegistryUrl: request.wantsSchemaRegistry
           ? (services.registryEndpoint.urlFor(connection.listenerName, connection.remoteAddress) ?? null)
           : null,
+        tier: request.wantsTier ? tierReport(services.tier?.figures(), request.tierTopics, services.clock.wallMs()) : null,
         ticketAddress:
           addressTicket &&
           (addressTicket.isFromBroker

@@ -1,10 +1,11 @@
 /** `sluice topics describe` */
 
-import { SluiceError } from '../../../base/errors.ts';
+import { messageOf, SluiceError } from '../../../base/errors.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import { fromLeaders, incompleteResult, isUnavailable } from '../../../client/admin/availability.ts';
 import { readMinIsr, requiredIsrSize } from '../../../client/admin/min-isr.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
+import { describeTieredStorage, type TieredPartitionDescription } from '../../../client/admin/tiered-storage.ts';
 import type { TopicDescription } from '../../../client/admin/topics.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { listOffsets } from '../../../client/list-offsets.ts';
@@ -12,6 +13,7 @@ import { silentBroker, silentBrokers } from '../../../client/silent-brokers.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { formatTable, printJson, printLine, printMessage, printRows, type Row } from '../../output/output.ts';
+import { formatTieredPartitions } from '../tier/status.ts';
 
 export interface DescribeTopicsOptions extends ClientOptions {
   readonly allConfigs: boolean;
@@ -77,6 +79,10 @@ async function printTopics(cluster: Cluster, names: readonly string[], options: 
   const admin = new Admin(cluster);
   const topics = allOrThrow(await admin.describeTopics(names));
   const configs = allOrThrow(await admin.describeConfigs(names.map((name) => ({ type: 'topic' as const, name }))));
+  const tiered = await readTiered(
+    cluster,
+    names.filter((_, index) => configs[index]!.entries.some(({ name, value }) => name === 'remote.storage.enable' && value === 'true')),
+  );
   const described = await Promise.all(
     topics.map(async (topic, index) => ({
       name: topic.name,
@@ -85,10 +91,26 @@ async function printTopics(cluster: Cluster, names: readonly string[], options: 
       configs: configs[index]!.entries.filter((entry) => options.allConfigs || entry.source === 'topic').map(
         ({ name, value, source }): Row => ({ name, value, source }),
       ),
+      ...(tiered.has(topic.name) && { tier: tiered.get(topic.name)! }),
     })),
   );
   if (options.json) printJson(described);
   else for (const topic of described) printTopic(topic);
+}
+
+/** The description of a topic needs fewer rights than its sizes, so it does without them if it must. */
+async function readTiered(cluster: Cluster, topics: readonly string[]): Promise<Map<string, TieredPartitionDescription[]>> {
+  const byTopic = new Map<string, TieredPartitionDescription[]>();
+  if (topics.length === 0) return byTopic;
+  try {
+    for (const each of (await describeTieredStorage(cluster, { topics })).partitions) {
+      if (!byTopic.has(each.topic)) byTopic.set(each.topic, []);
+      byTopic.get(each.topic)!.push(each);
+    }
+  } catch (error) {
+    printMessage(`the sizes in object storage are missing: ${messageOf(error)}`);
+  }
+  return byTopic;
 }
 
 interface DescribedPartition {
@@ -143,6 +165,7 @@ function printTopic(topic: {
   readonly id: string;
   readonly partitions: readonly DescribedPartition[];
   readonly configs: readonly Row[];
+  readonly tier?: readonly TieredPartitionDescription[];
 }): void {
   printLine(`${topic.name}  (id ${topic.id})`);
   const columns = ['partition', 'leader', 'leaderEpoch', 'replicas', 'inSync', 'startOffset', 'endOffset'];
@@ -150,5 +173,6 @@ function printTopic(topic: {
     return { ...each, replicas: each.replicas.join(','), inSync: each.inSync.join(',') };
   });
   printLine(formatTable(rows, [...columns, ...unavailableColumn(rows)]));
+  if (topic.tier !== undefined) printLine(formatTieredPartitions(topic.tier));
   if (topic.configs.length > 0) printLine(formatTable(topic.configs, ['name', 'value', 'source']));
 }

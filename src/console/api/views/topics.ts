@@ -5,6 +5,7 @@ import { allOffsets } from '../../../client/admin/all-offsets.ts';
 import { isUnavailable } from '../../../client/admin/availability.ts';
 import { availableLogDirectories } from '../../../client/admin/brokers.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
+import { sumByTopic } from '../../../client/admin/tiered-storage.ts';
 import { mapOf, text, wholeNumber } from '../../../client/arguments.ts';
 import { permanentBrokerError } from '../../../client/errors.ts';
 import { type TopicInfo, topicInfo } from '../../../client/metadata-cache.ts';
@@ -20,6 +21,7 @@ import type {
   TopicConsumer,
   TopicDetails,
   TopicSummary,
+  TopicTier,
 } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type ClusterSnapshot, perSnapshot, sumOf, type TopicState } from '../snapshot/cluster-snapshot.ts';
@@ -88,7 +90,7 @@ function difference(end: number | undefined, start: number | undefined): number 
 /** Reads the topic itself now, and takes only rates and groups from the snapshot. */
 async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest): Promise<TopicDetails> {
   const info = await readTopic({ params, cluster });
-  const [starts, ends, newest, directories, snapshot, retention, silent] = await Promise.all([
+  const [starts, ends, newest, directories, snapshot, retention, tier, silent] = await Promise.all([
     allOffsets(cluster, [info], 'earliest'),
     allOffsets(cluster, [info], 'latest'),
     allOffsets(cluster, [info], 'newest'),
@@ -98,6 +100,7 @@ async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest):
     ),
     snapshots.read(),
     readRetention(admin, info.name),
+    readTier(admin, info),
     silentBrokers(
       cluster,
       info.partitions.map(({ leader }) => leader),
@@ -126,7 +129,14 @@ async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest):
     partitionList: partitionsOf(state),
     consumers: consumers ?? [],
     retention,
+    ...(tier && { tier }),
   };
+}
+
+async function readTier(admin: Admin, { name, partitions }: TopicInfo): Promise<TopicTier | undefined> {
+  const brokers = [...new Set(partitions.map(({ leader }) => leader))].filter((id) => id >= 0);
+  const described = await admin.describeTieredStorage({ topics: [name], brokers }).catch(() => undefined);
+  return sumByTopic(described?.partitions ?? [])[0];
 }
 
 async function readRetention(admin: Admin, name: string): Promise<Retention | null> {

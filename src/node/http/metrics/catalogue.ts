@@ -311,4 +311,26 @@ export const METRICS = {
     'Dead letters that wait, because the last attempt to write them has failed.',
     QUEUE_PARTITION,
   ),
+  remoteBytes: gauge('kafka_server_brokertopicmetrics_remotelogsizebytes', 'Bytes of segments in object storage.', TOPIC),
+  remoteSegments: gauge('kafka_server_brokertopicmetrics_remotelogmetadatacount', 'Segments in object storage.', TOPIC),
+  remoteCopyLagBytes: gauge('kafka_server_brokertopicmetrics_remotecopylagbytes', 'Bytes of closed segments that wait for upload.', TOPIC),
+  remoteCopyLagSegments: gauge('kafka_server_brokertopicmetrics_remotecopylagsegments', 'Closed segments that wait for upload.', TOPIC),
+  tierUploadWait: gauge('sluice_tier_upload_wait_seconds', 'How long the oldest of them has waited; 0 if there is none.', TOPIC),
+  tierFailingPartitions: gauge('sluice_tier_failing_partitions', 'Partitions whose last upload has failed.', TOPIC),
+  remoteCopyBytes: counter('kafka_server_brokertopicmetrics_remotecopybytes_total', 'Bytes of segments uploaded.'),
+  remoteCopyRequests: counter('kafka_server_brokertopicmetrics_remotecopyrequests_total', 'Attempts to upload a segment.'),
+  remoteCopyErrors: counter('kafka_server_brokertopicmetrics_remotecopyerrors_total', 'Uploads that failed.'),
+  remoteFetchBytes: counter('kafka_server_brokertopicmetrics_remotefetchbytes_total', 'Bytes downloaded. Reads from the cache do not count.'),
+  remoteFetchRequests: counter('kafka_server_brokertopicmetrics_remotefetchrequests_total', 'Attempts to download a part of a segment.'),
+  remoteFetchErrors: counter('kafka_server_brokertopicmetrics_remotefetcherrors_total', 'Downloads that failed.'),
+  remoteDeleteRequests: counter('kafka_server_brokertopicmetrics_remotedeleterequests_total', 'Attempts to delete a remote segment.'),
+  remoteDeleteErrors: counter('kafka_server_brokertopicmetrics_remotedeleteerrors_total', 'Deletions that failed.'),
+  tierCorruptReads: counter('sluice_tier_corrupt_reads_total', 'Reads that found an object corrupt or missing.'),
+  tierCacheBytes: gauge('sluice_tier_cache_bytes', 'Bytes in the cache of downloads.'),
+  tierMaxCacheBytes: gauge('sluice_tier_cache_max_bytes', 'The limit of that cache.'),
 } as const satisfies Readonly<Record<string, Metric>>;
+
+/** Only a broker with tiered storage has these. */
+export function isAboutTier({ name }: Metric): boolean {
+  return /^(sluice_tier_|kafka_server_brokertopicmetrics_remote)/.test(name);
+}

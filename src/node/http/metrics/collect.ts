@@ -30,6 +30,7 @@ import { QueueMetrics } from './queue-metrics.ts';
 import { quorumFamilies } from './quorum-metrics.ts';
 import { schemaFamilies } from './schema-metrics.ts';
 import { StorageMetrics } from './storage-metrics.ts';
+import { tierFamilies } from './tier-metrics.ts';
 
 const QUANTILES = [0.5, 0.95, 0.99, 0.999];
 
@@ -95,6 +96,7 @@ class MetricsCollector {
       this.#clientFamily(),
       ...groupFamilies(lags),
       ...schemaFamilies(this.#services),
+      ...tierFamilies(this.#services.tier?.figures(), this.#services.clock.wallMs()),
       ...queues,
     ];
   }

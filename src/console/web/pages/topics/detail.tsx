@@ -14,6 +14,7 @@ import { LAG_COLUMN, LAG_TIME_COLUMN, STATE_COLUMN } from '../groups/columns.tsx
 import { RecordBrowser } from '../records/browser.tsx';
 import { TopicActions } from './actions.tsx';
 import { useSchemaFacts } from './schemas.tsx';
+import { tierFacts } from './tier.tsx';
 
 const TABS = [
   ['', 'Overview'],
@@ -71,7 +72,7 @@ function TopicOverview({ topic }: { topic: TopicDetails }) {
       <Figures
         figures={[
           recordsFigure(topic),
-          { label: 'Size', value: formatBytes(topic.bytes), note: 'Without replicas' },
+          { label: 'Size', value: formatBytes(topic.bytes), note: topic.tier ? 'On disk, without replicas' : 'Without replicas' },
           {
             label: 'Written',
             value: formatRate(topic.recordsPerSecond),
@@ -99,6 +100,7 @@ function TopicOverview({ topic }: { topic: TopicDetails }) {
             ),
           ],
           ['Retention', topic.retention === null ? UNKNOWN : retentionText(topic.retention)],
+          ...tierFacts(topic.tier),
           ...schemaFacts,
           ['Id', <span class="mono">{topic.id}</span>],
         ]}

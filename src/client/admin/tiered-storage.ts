@@ -1,0 +1,162 @@
+/** Reads what the brokers keep in object storage, and what waits for upload. Only brokers of Sluice report it. */
+import type { BrokerId } from '../../base/units.ts';
+import { sluiceQuery, type TierReport } from '../../protocol/apis/sluice-query.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { Cluster } from '../cluster.ts';
+import { brokerError } from '../errors.ts';
+import { isOutage, unlessSilent } from '../silent-brokers.ts';
+import type { CallSettings } from './topics.ts';
+
+export interface TieredStorageSettings extends CallSettings {
+  /** Default: all. */
+  readonly topics?: readonly string[];
+  /** Default: all. */
+  readonly brokers?: readonly BrokerId[];
+}
+
+/** A partition of a topic with `remote.storage.enable`, as its leader sees it. */
+export interface TieredPartitionDescription {
+  readonly topic: string;
+  readonly partition: number;
+  readonly leader: BrokerId;
+  readonly startOffset: bigint;
+  /** Earlier records are only in object storage. */
+  readonly localStartOffset: bigint;
+  /** On the leader's disk, whether uploaded or not. */
+  readonly localBytes: number;
+  /** Null until the leader has read the list of remote segments. */
+  readonly remoteBytes: number | null;
+  readonly remoteSegments: number | null;
+  /** Of closed segments that are due for upload. */
+  readonly waitingBytes: number;
+  readonly waitingSegments: number;
+  /** How long the oldest of them has waited; 0 if there is none. */
+  readonly waitingMs: number;
+  /** Why the last upload failed; null after one has succeeded. */
+  readonly uploadError: string | null;
+}
+
+/** A broker with tiered storage. The counts begin at its start. */
+export interface TieredBrokerDescription {
+  readonly broker: BrokerId;
+  readonly url: string;
+  readonly cacheBytes: number;
+  readonly maxCacheBytes: number;
+  readonly uploads: number;
+  readonly uploadedBytes: number;
+  readonly downloads: number;
+  readonly downloadedBytes: number;
+  readonly deletions: number;
+  /** Uploads, downloads and deletions that have failed. */
+  readonly failures: number;
+  readonly lastError: string | null;
+  readonly lastErrorAgeMs: number | null;
+  /** The key of the last object that failed its checks. */
+  readonly corruptObject: string | null;
+  readonly corruptObjectAgeMs: number | null;
+}
+
+export interface TieredStorageDescription {
+  /** Empty if no broker has tiered storage, or the cluster is Apache Kafka. */
+  readonly brokers: readonly TieredBrokerDescription[];
+  /** Sorted by topic and partition. Those without a leader that responds are missing. */
+  readonly partitions: readonly TieredPartitionDescription[];
+  /** The brokers that did not respond. */
+  readonly unavailableBrokers: readonly BrokerId[];
+}
+
+const FIRST_VERSION = 3;
+
+/** Needs the right to describe the cluster. Rejects if no broker responds. */
+export async function describeTieredStorage(
+  cluster: Cluster,
+  { topics, brokers, signal }: TieredStorageSettings = {},
+): Promise<TieredStorageDescription> {
+  await cluster.retrying(signal, () => cluster.fetchMetadata([]));
+  const ids = (brokers ?? cluster.brokers.map(({ id }) => id)).toSorted((left, right) => left - right);
+  const results = await Promise.allSettled(
+    ids.map((id) => unlessSilent(cluster, id, () => reportOf(cluster, id, topics))),
+  );
+  signal?.throwIfAborted();
+  const reports: { readonly broker: BrokerId; readonly report: TierReport }[] = [];
+  const unavailableBrokers: BrokerId[] = [];
+  for (const [index, result] of results.entries()) {
+    const broker = ids[index]!;
+    if (result.status === 'rejected') {
+      if (unavailableBrokers.push(broker) === ids.length || !isOutage(result.reason)) throw result.reason;
+    } else if (result.value !== null) reports.push({ broker, report: result.value });
+  }
+  return {
+    brokers: reports.map(({ broker, report }) => brokerOf(broker, report)),
+    partitions: reports
+      .flatMap(({ broker, report }) => partitionsOf(broker, report))
+      .sort((left, right) => left.topic.localeCompare(right.topic, 'en') || left.partition - right.partition),
+    unavailableBrokers,
+  };
+}
+
+async function reportOf(cluster: Cluster, broker: BrokerId, topics?: readonly string[]): Promise<TierReport | null> {
+  const connection = await cluster.connection(broker);
+  const { versions } = connection;
+  if (!versions.serves(sluiceQuery) || versions.choose(sluiceQuery) < FIRST_VERSION) return null;
+  const { errorCode, tier } = await connection.request(sluiceQuery, { wantsTier: true, tierTopics: topics ?? null });
+  if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, `broker ${broker}`);
+  return tier;
+}
+
+function brokerOf(broker: BrokerId, { partitions: _, ...report }: TierReport): TieredBrokerDescription {
+  return {
+    broker,
+    ...report,
+    lastErrorAgeMs: report.lastError === null ? null : report.lastErrorAgeMs,
+    corruptObjectAgeMs: report.corruptObject === null ? null : report.corruptObjectAgeMs,
+  };
+}
+
+function partitionsOf(leader: BrokerId, { partitions }: TierReport): TieredPartitionDescription[] {
+  return partitions.map((each) => ({
+    ...each,
+    leader,
+    startOffset: BigInt(each.startOffset),
+    localStartOffset: BigInt(each.localStartOffset),
+    remoteBytes: each.remoteBytes < 0 ? null : each.remoteBytes,
+    remoteSegments: each.remoteBytes < 0 ? null : each.remoteSegments,
+  }));
+}
+
+export interface TieredTopicSummary {
+  readonly topic: string;
+  /** Those whose leader has responded. */
+  readonly partitions: number;
+  readonly localBytes: number;
+  /** Null if a leader does not know it yet. */
+  readonly remoteBytes: number | null;
+  readonly remoteSegments: number | null;
+  readonly waitingBytes: number;
+  readonly waitingSegments: number;
+  /** The longest of its partitions. */
+  readonly waitingMs: number;
+  readonly uploadError: string | null;
+}
+
+/** Adds up the partitions of each topic. */
+export function sumByTopic(partitions: readonly TieredPartitionDescription[]): TieredTopicSummary[] {
+  const add = (left: number | null | undefined, right: number | null): number | null =>
+    left === null || right === null ? null : (left ?? 0) + right;
+  const sums = new Map<string, TieredTopicSummary>();
+  for (const each of partitions) {
+    const sum = sums.get(each.topic);
+    sums.set(each.topic, {
+      topic: each.topic,
+      partitions: (sum?.partitions ?? 0) + 1,
+      localBytes: (sum?.localBytes ?? 0) + each.localBytes,
+      remoteBytes: add(sum?.remoteBytes, each.remoteBytes),
+      remoteSegments: add(sum?.remoteSegments, each.remoteSegments),
+      waitingBytes: (sum?.waitingBytes ?? 0) + each.waitingBytes,
+      waitingSegments: (sum?.waitingSegments ?? 0) + each.waitingSegments,
+      waitingMs: Math.max(sum?.waitingMs ?? 0, each.waitingMs),
+      uploadError: sum?.uploadError ?? each.uploadError,
+    });
+  }
+  return [...sums.values()];
+}
