@@ -124,7 +124,8 @@ const isAboutQueues = ({ name }: Metric): boolean => name.startsWith('sluice_que
 const isAboutQuorum = ({ name }: Metric): boolean => /^(sluice_quorum|kafka_server_raftmetrics)_/.test(name);
 const isAboutDisks = ({ name }: Metric): boolean => /^(sluice_log_|kafka_log_log(cleaner)?manager_)/.test(name);
 const isAboutSchemas = ({ name }: Metric): boolean => name.startsWith('sluice_schema_');
-const isAboutTopics = (metric: Metric): boolean => metric.labels[0] === 'topic' && !isAboutSchemas(metric) && !isAboutTier(metric);
+const isAboutTopics = (metric: Metric): boolean =>
+  metric.labels[0] === 'topic' && !isAboutSchemas(metric) && !isAboutTier(metric);
 
 const all: readonly Metric[] = Object.values(METRICS);
 const sections = {
@@ -137,8 +138,8 @@ const sections = {
   'Disks and compaction': all.filter(isAboutDisks),
   Broker: all.filter(
     (metric) =>
-      ![isAboutTopics, isAboutGroups, isAboutQueues, isAboutSchemas, isAboutTier, isAboutQuorum, isAboutDisks].some((is) =>
-        is(metric),
+      ![isAboutTopics, isAboutGroups, isAboutQueues, isAboutSchemas, isAboutTier, isAboutQuorum, isAboutDisks].some(
+        (is) => is(metric),
       ),
   ),
 };

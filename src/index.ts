@@ -52,7 +52,6 @@ export type {
   ProducerState,
 } from './client/admin/partitions.ts';
 export type { JobCounts, JobFailure, QueueDescription, QueuePartition } from './client/admin/queues.ts';
-export type { TieredBrokerDescription, TieredPartitionDescription, TieredStorageDescription, TieredStorageSettings } from './client/admin/tiered-storage.ts';
 export type { QuotaSettings } from './client/admin/quota-retries.ts';
 export type { EntityQuotas, QuotaChange, QuotaEntity } from './client/admin/quotas.ts';
 export type {
@@ -63,6 +62,12 @@ export type {
 } from './client/admin/reassignments.ts';
 export type { DeadLetterPosition, RedriveRequest, RedriveResult } from './client/admin/redrive.ts';
 export type { NewUser, User, UserCredential } from './client/admin/scram-users.ts';
+export type {
+  TieredBrokerDescription,
+  TieredPartitionDescription,
+  TieredStorageDescription,
+  TieredStorageSettings,
+} from './client/admin/tiered-storage.ts';
 export type {
   CallSettings,
   ChangeSettings,

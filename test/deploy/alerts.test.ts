@@ -124,9 +124,11 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       if (name.endsWith('.log')) corruptFirstRecord(join(BUCKET, name));
     }
     {
-      await using consumer = client.consumer({ from: 'earliest' });
+      await using consumer = client.consumer({ until: 'end' });
       consumer.assign([{ topic: 'archive', partition: 0 }]);
-      await using _reads = repeat(() => consumer.poll({ timeoutMs: 500 }));
+      void consumer[Symbol.asyncIterator]()
+        .next()
+        .catch(() => undefined);
       await fire({ RemoteObjectCorrupt: {} });
     }
     await admin.deleteTopic('archive');

@@ -68,7 +68,6 @@ import {
   type PartitionProducers,
 } from './partitions.ts';
 import { describeQueue, type QueueDescription } from './queues.ts';
-import { describeTieredStorage, type TieredStorageDescription, type TieredStorageSettings } from './tiered-storage.ts';
 import type { QuotaSettings } from './quota-retries.ts';
 import { alterQuotas, describeQuotas, type EntityQuotas, type QuotaChange, type QuotaEntity } from './quotas.ts';
 import {
@@ -84,6 +83,7 @@ import {
 import { type RedriveRequest, type RedriveResult, redriveDeadLetters } from './redrive.ts';
 import { createUsers, deleteUsers, listUsers, type NewUser, type User, type UserCredential } from './scram-users.ts';
 import { deleteShareGroupOffsets, resetShareGroupOffsets } from './share-offsets.ts';
+import { describeTieredStorage, type TieredStorageDescription, type TieredStorageSettings } from './tiered-storage.ts';
 import {
   type CallSettings,
   type ChangeSettings,

@@ -44,7 +44,9 @@ function checkUploads(
   findings: Findings,
 ): void {
   const failing = partitions.filter(({ uploadError }) => uploadError !== null);
-  const late = partitions.filter(({ uploadError, waitingMs }) => uploadError === null && waitingMs > MAX_UPLOAD_WAIT_MS);
+  const late = partitions.filter(
+    ({ uploadError, waitingMs }) => uploadError === null && waitingMs > MAX_UPLOAD_WAIT_MS,
+  );
   if (failing.length > 0) {
     const message = `broker ${broker} cannot upload ${backlogOf(failing)}: ${failing[0]!.uploadError}`;
     const remedy = `Repair the object store, or the broker's access to it. The broker tries again. ${DISKS_FILL}`;
@@ -66,7 +68,10 @@ function backlogOf(partitions: readonly TieredPartitionDescription[]): string {
   return `${formatBytes(bytes)} of ${formatPartitions(partitions)}`;
 }
 
-function checkObjects({ broker, corruptObject, corruptObjectAgeMs }: TieredBrokerDescription, findings: Findings): void {
+function checkObjects(
+  { broker, corruptObject, corruptObjectAgeMs }: TieredBrokerDescription,
+  findings: Findings,
+): void {
   if (corruptObjectAgeMs === null || corruptObjectAgeMs >= RECENT_CORRUPTION_MS) return;
   findings.error(
     'tier-corrupt',

@@ -44,7 +44,9 @@ export const handleSluiceQuery = (services: BrokerServices) =>
         schemaRegistryUrl: request.wantsSchemaRegistry
           ? (services.registryEndpoint.urlFor(connection.listenerName, connection.remoteAddress) ?? null)
           : null,
-        tier: request.wantsTier ? tierReport(services.tier?.figures(), request.tierTopics, services.clock.wallMs()) : null,
+        tier: request.wantsTier
+          ? tierReport(services.tier?.figures(), request.tierTopics, services.clock.wallMs())
+          : null,
         ticketAddress:
           addressTicket &&
           (addressTicket.isFromBroker

@@ -9,8 +9,8 @@ import {
   type TieredPartitionDescription,
   type TieredTopicSummary,
 } from '../../../client/admin/tiered-storage.ts';
-import { judgeTier } from '../../../client/checks/tier-checks.ts';
 import { Findings } from '../../../client/checks/findings.ts';
+import { judgeTier } from '../../../client/checks/tier-checks.ts';
 import { OUTAGE_REMEDY } from '../../../client/silent-brokers.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -44,7 +44,8 @@ export async function printTierStatus(topics: readonly string[], options: Client
   }
   const findings = new Findings();
   judgeTier(status, findings);
-  for (const { message, remedy } of findings.all) if (remedy !== null) printMessage(`${visibleText(message)}\n  ${remedy}`);
+  for (const { message, remedy } of findings.all)
+    if (remedy !== null) printMessage(`${visibleText(message)}\n  ${remedy}`);
 }
 
 export function formatTieredPartitions(partitions: readonly TieredPartitionDescription[]): string {

@@ -1,6 +1,16 @@
 /** `sluice tier` */
 import type { Command } from 'commander';
+import { addClientOptions, type ClientOptions } from '../../connection/connection-options.ts';
 
 export function addTierCommand(program: Command): void {
-  program.command('tier').description('show and restore the records in object storage');
+  const tier = program.command('tier').description('show and restore the records in object storage');
+
+  addClientOptions(
+    tier
+      .command('status [topics...]')
+      .description('show local and remote sizes, and what waits for upload; for named topics, of each partition'),
+  ).action(async (topics: string[], options: ClientOptions) => {
+    const { printTierStatus } = await import('./status.ts');
+    await printTierStatus(topics, options);
+  });
 }

@@ -81,7 +81,9 @@ async function printTopics(cluster: Cluster, names: readonly string[], options: 
   const configs = allOrThrow(await admin.describeConfigs(names.map((name) => ({ type: 'topic' as const, name }))));
   const tiered = await readTiered(
     cluster,
-    names.filter((_, index) => configs[index]!.entries.some(({ name, value }) => name === 'remote.storage.enable' && value === 'true')),
+    names.filter((_, index) =>
+      configs[index]!.entries.some(({ name, value }) => name === 'remote.storage.enable' && value === 'true'),
+    ),
   );
   const described = await Promise.all(
     topics.map(async (topic, index) => ({
@@ -99,7 +101,10 @@ async function printTopics(cluster: Cluster, names: readonly string[], options: 
 }
 
 /** The description of a topic needs fewer rights than its sizes, so it does without them if it must. */
-async function readTiered(cluster: Cluster, topics: readonly string[]): Promise<Map<string, TieredPartitionDescription[]>> {
+async function readTiered(
+  cluster: Cluster,
+  topics: readonly string[],
+): Promise<Map<string, TieredPartitionDescription[]>> {
   const byTopic = new Map<string, TieredPartitionDescription[]>();
   if (topics.length === 0) return byTopic;
   try {

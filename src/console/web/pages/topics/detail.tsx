@@ -72,7 +72,11 @@ function TopicOverview({ topic }: { topic: TopicDetails }) {
       <Figures
         figures={[
           recordsFigure(topic),
-          { label: 'Size', value: formatBytes(topic.bytes), note: topic.tier ? 'On disk, without replicas' : 'Without replicas' },
+          {
+            label: 'Size',
+            value: formatBytes(topic.bytes),
+            note: topic.tier ? 'On disk, without replicas' : 'Without replicas',
+          },
           {
             label: 'Written',
             value: formatRate(topic.recordsPerSecond),
