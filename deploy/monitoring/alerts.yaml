@@ -205,6 +205,14 @@ groups:
           summary: Segments of {{ $labels.topic }} do not reach the object store, so they fill the disks of {{ $labels.job }}.
           description: Run "sluice tier status", which gives the cause. The brokers keep each segment until it is uploaded.
 
+      - alert: SluiceFollowersKeepSegments
+        expr: sluice_tier_blocked_followers > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not find uploaded segments in its object store, so they stay on its disk."
+          description: Run "sluice tier status", which gives the cause. All brokers need access to the same store.
+
       - alert: SluiceRemoteObjectCorrupt
         expr: increase(sluice_tier_corrupt_reads_total[15m]) > 0
         labels: { severity: critical }

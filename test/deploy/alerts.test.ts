@@ -108,18 +108,18 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await untilPasses(expectDashboardData);
   },
 
-  'an object store that is away, and then has a corrupt object': async ({ admin, connect, fire }) => {
+  'an object store that is away, has a corrupt object, and loses objects': async ({ admin, connect, fire }) => {
     await using client = connect();
     const producer = client.producer();
     const configs = { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true', 'local.retention.ms': '1' };
     renameSync(BUCKET, `${BUCKET}-away`);
     writeFileSync(BUCKET, '');
-    await admin.createTopics([{ name: 'archive', partitions: 1, configs }]);
+    await admin.createTopics([{ name: 'archive', partitions: 1, replicationFactor: 3, configs }]);
     for (let count = 0; count < 3; count++) await producer.send({ topic: 'archive', value: randomBytes(600_000) });
     await fire({ UploadsBehind: { topic: 'archive' } });
     rmSync(BUCKET);
     renameSync(`${BUCKET}-away`, BUCKET);
-    await untilPasses(async () => assert.ok((await admin.describeTieredStorage()).partitions[0]!.localStartOffset > 0));
+    await untilPasses(async () => assert.ok((await admin.describeTieredStorage()).partitions[0]!.localStartOffset > 1));
     for (const name of readdirSync(BUCKET, { recursive: true, encoding: 'utf8' })) {
       if (name.endsWith('.log')) corruptFirstRecord(join(BUCKET, name));
     }
@@ -131,6 +131,13 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
         .catch(() => undefined);
       await fire({ RemoteObjectCorrupt: {} });
     }
+    await admin.alterConfigs([{ type: 'topic', name: 'archive', set: { 'local.retention.ms': String(HOUR_MS) } }]);
+    await producer.send({ topic: 'archive', value: randomBytes(600_000) });
+    await untilPasses(async () => assert.equal((await admin.describeTieredStorage()).partitions[0]!.remoteSegments, 3));
+    for (const name of readdirSync(BUCKET))
+      if (name.startsWith('archive-')) rmSync(join(BUCKET, name), { recursive: true });
+    await admin.alterConfigs([{ type: 'topic', name: 'archive', set: { 'local.retention.ms': '1' } }]);
+    await fire({ FollowersKeepSegments: {} });
     await admin.deleteTopic('archive');
   },
 

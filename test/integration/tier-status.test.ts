@@ -221,6 +221,32 @@ describe('tiered storage on three secured brokers', () => {
   });
 });
 
+it('warns about a follower whose directory is not that of the leader', async (context) => {
+  const [first, second] = [makeTemporaryDirectory('sluice-bucket'), makeTemporaryDirectory('sluice-bucket')];
+  context.after(() => {
+    for (const path of [first, second]) rmSync(path, { recursive: true, force: true });
+  });
+  const shared = {
+    ...PROMPT_TASKS,
+    'rlmm.config.remote.log.metadata.topic.replication.factor': '1',
+    'rlmm.config.remote.log.metadata.topic.min.isr': '1',
+  };
+  await using leader = await startTestBroker({ config: { ...shared, 'sluice.remote.storage.url': `file://${first}` } });
+  const brokers = `127.0.0.1:${leader.port}`;
+  const joining = { 'node.id': '2', 'process.roles': 'broker', 'controller.quorum.voters': `1@${brokers}` };
+  await using _follower = await startTestBroker({
+    config: { ...shared, ...joining, 'sluice.remote.storage.url': `file://${second}` },
+  });
+  await using client = new Client({ brokers });
+  await client.admin().createTopic({ name: 'events', assignments: [[1, 2]], configs: SMALL_TIERED });
+  const producer = client.producer();
+  for (let sent = 0; sent < 2; sent++) await producer.send({ topic: 'events', value: randomBytes(RECORD_BYTES) });
+  await eventually(async () => {
+    const { stderr } = await new SluiceCommand({ brokers }).run(['tier', 'status']);
+    assert.match(stderr, /^broker 2 cannot free the disk of 1 follower: /);
+  });
+});
+
 it('tells how to turn tiered storage on if no broker has it', async () => {
   await using broker = await startTestBroker();
   const { code, stderr } = await new SluiceCommand({ brokers: `127.0.0.1:${broker.port}` }).run(['tier', 'status']);

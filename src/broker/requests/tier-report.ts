@@ -28,6 +28,8 @@ export function tierReport(
     failures: copy.errors + fetch.errors + deletion.errors,
     lastError: lastError?.message.slice(0, MAX_ERROR_LENGTH) ?? null,
     lastErrorAgeMs: ageOf(lastError?.atMs),
+    blockedFollowers: figures.blockedFollowers.length,
+    followerError: figures.blockedFollowers[0]?.slice(0, MAX_ERROR_LENGTH) ?? null,
     corruptObject: lastCorruptObject?.key ?? null,
     corruptObjectAgeMs: ageOf(lastCorruptObject?.atMs),
     partitions: figures.partitions

@@ -104,6 +104,8 @@ const TIERED_BROKER = {
   failures: 'number',
   lastError: 'string?',
   lastErrorAgeMs: 'number?',
+  blockedFollowers: 'number',
+  followerError: 'string?',
   corruptObject: 'string?',
   corruptObjectAgeMs: 'number?',
 } as const;

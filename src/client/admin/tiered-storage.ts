@@ -51,6 +51,10 @@ export interface TieredBrokerDescription {
   readonly failures: number;
   readonly lastError: string | null;
   readonly lastErrorAgeMs: number | null;
+  /** Followers that keep their local segments, because they do not find the copies in this broker's store. */
+  readonly blockedFollowers: number;
+  /** The reason of one of them. */
+  readonly followerError: string | null;
   /** The key of the last object that failed its checks. */
   readonly corruptObject: string | null;
   readonly corruptObjectAgeMs: number | null;

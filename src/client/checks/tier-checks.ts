@@ -39,7 +39,7 @@ export function judgeTier({ brokers, partitions }: TieredStorageDescription, fin
 }
 
 function checkUploads(
-  { broker, lastError, lastErrorAgeMs }: TieredBrokerDescription,
+  { broker, lastError, lastErrorAgeMs, blockedFollowers, followerError }: TieredBrokerDescription,
   partitions: readonly TieredPartitionDescription[],
   findings: Findings,
 ): void {
@@ -51,6 +51,11 @@ function checkUploads(
     const message = `broker ${broker} cannot upload ${backlogOf(failing)}: ${failing[0]!.uploadError}`;
     const remedy = `Repair the object store, or the broker's access to it. The broker tries again. ${DISKS_FILL}`;
     findings.warning('tier-uploads', visibleText(message), remedy, broker);
+  } else if (blockedFollowers > 0) {
+    const message = `broker ${broker} cannot free the disk of ${formatCounted(blockedFollowers, 'follower')}: ${followerError}`;
+    const remedy =
+      'Give all brokers access to the same store, and share a directory between them. Until then, this disk fills up.';
+    findings.warning('tier-store', visibleText(message), remedy, broker);
   } else if (lastErrorAgeMs !== null && lastErrorAgeMs < RECENT_ERROR_MS) {
     const message = `a request of broker ${broker} to the object store failed ${Math.round(lastErrorAgeMs / 1000)} s ago: ${lastError}`;
     findings.note('tier-store', visibleText(message), 'If this continues, reads of old records wait.', broker);

@@ -94,6 +94,8 @@ const TIER = {
   failures: int64('3+'),
   lastError: string('3+', { nullable: '3+' }),
   lastErrorAgeMs: int64('3+'),
+  blockedFollowers: int32('3+'),
+  followerError: string('3+', { nullable: '3+' }),
   corruptObject: string('3+', { nullable: '3+' }),
   corruptObjectAgeMs: int64('3+'),
   partitions: array('3+', {

@@ -64,4 +64,6 @@ export interface TierFigures {
   readonly maxCacheBytes: number;
   readonly counters: TierCounters;
   readonly partitions: readonly PartitionFigures[];
+  /** One reason for each follower that keeps its local segments, because it does not find their copies in the store. */
+  readonly blockedFollowers: readonly string[];
 }

@@ -85,6 +85,7 @@ export class Tier implements ReplicaObserver {
       maxCacheBytes: this.context.config().get('sluice.remote.storage.cache.bytes'),
       counters: this.counters,
       partitions: [...this.partitions()].flatMap((tiered) => tiered.figures() ?? []),
+      blockedFollowers: [...this.partitions()].flatMap((tiered) => tiered.followerError ?? []),
     };
   }
 

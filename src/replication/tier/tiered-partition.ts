@@ -96,6 +96,11 @@ export class TieredPartition implements TieredReplica {
     return Math.min(grownMs, config.get('remote.log.manager.task.retry.backoff.max.ms')) * (1 + jitter);
   }
 
+  /** Why a follower keeps segments that should leave its disk. */
+  get followerError(): string | undefined {
+    return this.#leading === undefined ? this.#retentionError : undefined;
+  }
+
   /** Undefined on a follower. */
   figures(): PartitionFigures | undefined {
     const { log, topic, partition } = this.partition;

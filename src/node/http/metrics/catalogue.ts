@@ -333,6 +333,10 @@ export const METRICS = {
     TOPIC,
   ),
   tierFailingPartitions: gauge('sluice_tier_failing_partitions', 'Partitions whose last upload has failed.', TOPIC),
+  tierBlockedFollowers: gauge(
+    'sluice_tier_blocked_followers',
+    'Followers that keep segments, because they do not find the copies in the store.',
+  ),
   remoteCopyBytes: counter('kafka_server_brokertopicmetrics_remotecopybytes_total', 'Bytes of segments uploaded.'),
   remoteCopyRequests: counter(
     'kafka_server_brokertopicmetrics_remotecopyrequests_total',

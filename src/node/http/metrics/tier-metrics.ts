@@ -23,6 +23,7 @@ export function tierFamilies(figures: TierFigures | undefined, nowMs: number): F
     byTopic(METRICS.remoteCopyLagSegments, ({ waitingSegments }) => waitingSegments),
     byTopic(METRICS.tierUploadWait, waitSeconds, Math.max),
     byTopic(METRICS.tierFailingPartitions, ({ uploadError }) => (uploadError === null ? 0 : 1)),
+    single(METRICS.tierBlockedFollowers, figures.blockedFollowers.length),
     single(METRICS.remoteCopyBytes, copy.bytes),
     single(METRICS.remoteCopyRequests, copy.requests),
     single(METRICS.remoteCopyErrors, copy.errors),
