@@ -28,6 +28,7 @@ export const NAMED_TYPES: Readonly<Record<string, Fields>> = {
   QuorumReplica: objectAt('cluster describe', 'quorum', 'voters?'),
   Quota: objectAt('quotas list'),
   SchemaVersion: objectAt('schemas list'),
+  TieredPartition: objectAt('tier status', 'partitions'),
   TokenExpiry: objectAt('tokens renew'),
 };
 
