@@ -40,7 +40,7 @@ const BATCHES_PER_MEBIBYTE = 8;
 const SEGMENT_COUNTS = [100, 1000];
 const EARLIEST_LOCAL = -4;
 const WAIT = { timeoutMs: 120_000, pauseMs: 10 };
-const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1' };
+const TIERED = { 'remote.storage.enable': 'true', 'local.retention.bytes': '1' };
 /** With the defaults, no upload would begin within a round. */
 const PROMPT_TASKS = {
   'remote.log.manager.task.interval.ms': '50',

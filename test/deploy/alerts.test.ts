@@ -111,7 +111,7 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   'an object store that is away, has a corrupt object, and loses objects': async ({ admin, connect, fire }) => {
     await using client = connect();
     const producer = client.producer();
-    const configs = { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true', 'local.retention.ms': '1' };
+    const configs = { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true', 'local.retention.bytes': '1' };
     renameSync(BUCKET, `${BUCKET}-away`);
     writeFileSync(BUCKET, '');
     await admin.createTopics([{ name: 'archive', partitions: 1, replicationFactor: 3, configs }]);
@@ -131,12 +131,14 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
         .catch(() => undefined);
       await fire({ RemoteObjectCorrupt: {} });
     }
-    await admin.alterConfigs([{ type: 'topic', name: 'archive', set: { 'local.retention.ms': String(HOUR_MS) } }]);
+    await admin.alterConfigs([
+      { type: 'topic', name: 'archive', set: { 'local.retention.bytes': String(8 * MEBIBYTE) } },
+    ]);
     await producer.send({ topic: 'archive', value: randomBytes(600_000) });
     await untilPasses(async () => assert.equal((await admin.describeTieredStorage()).partitions[0]!.remoteSegments, 3));
     for (const name of readdirSync(BUCKET))
       if (name.startsWith('archive-')) rmSync(join(BUCKET, name), { recursive: true });
-    await admin.alterConfigs([{ type: 'topic', name: 'archive', set: { 'local.retention.ms': '1' } }]);
+    await admin.alterConfigs([{ type: 'topic', name: 'archive', set: { 'local.retention.bytes': '1' } }]);
     await fire({ FollowersKeepSegments: {} });
     await admin.deleteTopic('archive');
   },

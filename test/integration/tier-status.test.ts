@@ -39,7 +39,11 @@ const PROMPT_TASKS = {
   'log.initial.task.delay.ms': '0',
   'rlmm.config.remote.log.metadata.topic.num.partitions': '2',
 };
-const SMALL_TIERED = { 'remote.storage.enable': 'true', 'segment.bytes': String(2 ** 20), 'local.retention.ms': '1' };
+const SMALL_TIERED = {
+  'remote.storage.enable': 'true',
+  'segment.bytes': String(2 ** 20),
+  'local.retention.bytes': '1',
+};
 /** Two do not fit into one segment. */
 const RECORD_BYTES = 600_000;
 
