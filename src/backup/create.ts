@@ -2,6 +2,7 @@
  * Makes a backup of a running cluster. Group offsets are read before the ends of the logs, so no group is ahead of the saved
  * records. The manifest is written last, so a backup is complete or does not exist.
  */
+
 import { SluiceError } from '../base/errors.ts';
 import { partitionName, type TopicPartition } from '../base/units.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
@@ -11,6 +12,7 @@ import { isUnknownTopic } from '../client/errors.ts';
 import { type Isolation, listOffsets } from '../client/list-offsets.ts';
 import type { TopicInfo } from '../client/metadata-cache.ts';
 import { isOutage, OUTAGE_REMEDY } from '../client/silent-brokers.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
 import { inChunks, inParallel, type Job, someOf } from './job.ts';
 import {
   backupId,
@@ -211,7 +213,10 @@ async function planCopies(
 }
 
 async function findTopics(job: Job, wanted: readonly string[]): Promise<Topic[]> {
-  const all = (await listTopics(job.cluster, { signal: job.signal })).filter(({ internal }) => !internal);
+  // The list of remote segments names topics by id, and restored topics get new ids.
+  const all = (await listTopics(job.cluster, { signal: job.signal })).filter(
+    ({ name, internal }) => !internal && name !== REMOTE_LOG_METADATA_TOPIC,
+  );
   const unknown = wanted.filter((name) => !all.some((topic) => topic.name === name));
   if (unknown.length > 0) {
     throw new SluiceError('BACKUP_FAILED', `these topics do not exist or are internal: ${someOf(unknown)}`, {

@@ -2,6 +2,7 @@
 
 import { pushAll } from '../base/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import type { CreatePartitionsRequest, CreatePartitionsResponse } from '../protocol/apis/create-partitions.ts';
@@ -69,6 +70,10 @@ function increase(
   }
   if (isInternalTopic(name)) {
     const why = `The number of partitions of ${name} cannot change: it decides which partition has the state of a group.`;
+    return apiError(ErrorCode.INVALID_PARTITIONS, why);
+  }
+  if (name === REMOTE_LOG_METADATA_TOPIC) {
+    const why = `The number of partitions of ${name} cannot change: it decides which partition lists a remote segment.`;
     return apiError(ErrorCode.INVALID_PARTITIONS, why);
   }
   if (isRegistryTopic(name, image, config)) {

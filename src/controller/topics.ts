@@ -7,7 +7,8 @@ import { newUuid, ZERO_UUID } from '../base/uuid.ts';
 import { checkNewTopicConfigs } from '../config/alter.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { describeTopicConfigs } from '../config/describe.ts';
-import { type MetadataImage, RESOURCE_TYPE, type TopicImage } from '../metadata/image.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
+import { type MetadataImage, RESOURCE_TYPE, type TopicImage, topicConfigsOf } from '../metadata/image.ts';
 import { metricName } from '../metadata/metric-name.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import type { CreateTopicsRequest, CreateTopicsResponse } from '../protocol/apis/create-topics.ts';
@@ -242,11 +243,22 @@ export function deleteTopics(
     } else found.add(outcome);
   }
   for (const { id: topicId, name, partitions } of found.keys()) {
-    const excess = checkPartitionQuota(options.quota, partitions.length);
-    if (excess === undefined) records.push(newRecord('removeTopic', { topicId }));
-    responses.push({ name, topicId, ...(excess ?? { errorCode: ErrorCode.NONE, errorMessage: null }) });
+    const refusal = checkNotNeeded(image, name) ?? checkPartitionQuota(options.quota, partitions.length);
+    if (refusal === undefined) records.push(newRecord('removeTopic', { topicId }));
+    responses.push({ name, topicId, ...(refusal ?? { errorCode: ErrorCode.NONE, errorMessage: null }) });
   }
   return { records, result: { responses } };
+}
+
+/** Without the list of remote segments, tiered topics would lose their older records. */
+function checkNotNeeded(image: MetadataImage, name: string): ApiError | undefined {
+  if (name !== REMOTE_LOG_METADATA_TOPIC) return undefined;
+  const isTiered = (topic: string): boolean =>
+    topicConfigsOf(image, topic).get('remote.storage.enable')?.trim().toLowerCase() === 'true';
+  const tiered = [...image.topics.byName.values()].find((topic) => isTiered(topic.name));
+  if (tiered === undefined) return undefined;
+  const why = `${name} lists the remote segments of tiered topics such as ${tiered.name}. Delete those topics first.`;
+  return apiError(ErrorCode.POLICY_VIOLATION, why);
 }
 
 export function deleteTopicsErrorResponse(request: DeleteTopicsRequest, error: ApiError): DeleteTopicsResponse {

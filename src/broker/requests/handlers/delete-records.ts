@@ -1,6 +1,8 @@
 /** DeleteRecords (21), versions 0-2: deletes the records of partitions up to an offset. */
 
+import { REMOTE_LOG_METADATA_TOPIC } from '../../../config/remote-log-topic.ts';
 import { type DeleteRecordsResponse, deleteRecords } from '../../../protocol/apis/delete-records.ts';
+import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
@@ -13,6 +15,10 @@ export const handleDeleteRecords = (services: BrokerServices) =>
     const deleteFrom = async (topic: string, partitionIndex: number, offset: number): Promise<PartitionResult> => {
       const found = services.replicas.find(topic, partitionIndex);
       if (typeof found === 'number') return { partitionIndex, lowWatermark: -1, errorCode: found };
+      // Only the leader's catalog knows which of these records no segment needs.
+      if (topic === REMOTE_LOG_METADATA_TOPIC) {
+        return { partitionIndex, lowWatermark: -1, errorCode: ErrorCode.POLICY_VIOLATION };
+      }
       return { partitionIndex, ...(await found.deleteRecords(offset, request.timeoutMs)) };
     };
     // Delete from all partitions synchronously, so that the checkpoint of start offsets is written once.

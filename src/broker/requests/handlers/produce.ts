@@ -6,6 +6,7 @@
 
 import { Deadlines } from '../../../base/deadlines.ts';
 import type { ReplyRange } from '../../../base/file-region.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../../../config/remote-log-topic.ts';
 import { isInternalTopic } from '../../../controller/topic-names.ts';
 import type { Connection } from '../../../network/connection.ts';
 import type { Reply, ReplySlot } from '../../../network/reply-queue.ts';
@@ -16,6 +17,7 @@ import type { Reader } from '../../../protocol/reader.ts';
 import * as batch from '../../../records/batch.ts';
 import { Acknowledgements, type AppendResult, type SettledListener } from '../../../replication/acknowledgements.ts';
 import type { ServedPartition } from '../../../replication/served-partition.ts';
+import { areMetadataRecords } from '../../../replication/tier/metadata/check-records.ts';
 import { FULL_ACCESS } from '../../../security/access.ts';
 import { ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
@@ -258,6 +260,9 @@ class Produced implements SettledListener {
       return refuse(response, appendFailure(ErrorCode.INVALID_TOPIC_EXCEPTION));
     }
     if (records === null) return refuse(response, appendFailure(ErrorCode.INVALID_RECORD));
+    if (found.topic === REMOTE_LOG_METADATA_TOPIC && !areMetadataRecords(records)) {
+      return refuse(response, appendFailure(ErrorCode.INVALID_RECORD));
+    }
     if (verification !== undefined && 'errorCode' in verification) return refuse(response, verification);
     const outcome = found.append(records, { origin: 'client', produceVersion: this.#version, verification }, acks);
     if (!outcome.ok) {

@@ -4,6 +4,7 @@ import { readAssignment, readSubscription } from '../../../protocol/consumer-pro
 import type { Field, Fields, StoredRecord } from '../../../protocol/schema.ts';
 import { CONSUMER_PROTOCOL_TYPE } from '../../../protocol/state/consumer-protocol.ts';
 import * as groups from '../../../protocol/state/group-records.ts';
+import * as remoteLog from '../../../protocol/state/remote-log-records.ts';
 import * as shareGroups from '../../../protocol/state/share-group-records.ts';
 import * as shareState from '../../../protocol/state/share-state-records.ts';
 import * as streamsGroups from '../../../protocol/state/streams-group-records.ts';
@@ -26,6 +27,7 @@ const TOPICS: ReadonlyMap<string, TopicDecoder> = new Map([
   ['__consumer_offsets', coordinatorRecords(groups, shareGroups, streamsGroups)],
   ['__transaction_state', coordinatorRecords(transactions)],
   ['__share_group_state', coordinatorRecords(shareState)],
+  ['__remote_log_metadata', (_, value) => ({ key: null, value: value && decodeRemoteLogRecord(value) })],
 ]);
 
 export function isDecodedInternalTopic(topic: string): boolean {
@@ -57,10 +59,20 @@ function coordinatorRecords(...files: Record<string, StoredRecord>[]): TopicDeco
       return { key: key && { problem }, value: value && { problem } };
     }
     return {
-      key: decode(keySchema, 0, key, { type: keySchema.name.slice(0, -'Key'.length) }),
+      key: decode(keySchema, 0, key.subarray(PREFIX_BYTES), { type: keySchema.name.slice(0, -'Key'.length) }),
       value: value && decodeValue(find(keySchema.type, 'Value')!, value),
     };
   };
+}
+
+/** A value starts with one byte each for the format of this prefix, the type and the version. */
+function decodeRemoteLogRecord(bytes: Buffer): InternalField {
+  const [format, type, version = -1] = bytes;
+  const schema = format === 1 ? Object.values(remoteLog).find((record) => record.type === type) : undefined;
+  if (schema === undefined || !includesVersion(schema.versions, version)) {
+    return { problem: 'The type or the version of the record is not known' };
+  }
+  return decode(schema, version, bytes.subarray(3), { type: schema.name });
 }
 
 function prefixOf(bytes: Buffer | null): number | undefined {
@@ -72,14 +84,14 @@ function decodeValue(schema: StoredRecord, bytes: Buffer): InternalField {
   if (version === undefined) return { problem: `The ${schema.name} has no version` };
   if (!includesVersion(schema.versions, version))
     return { problem: `Version ${version} of ${schema.name} is not known` };
-  return decode(schema, version, bytes, { recordVersion: version });
+  return decode(schema, version, bytes.subarray(PREFIX_BYTES), { recordVersion: version });
 }
 
 type Struct = Record<string, unknown>;
 
 function decode(schema: StoredRecord, version: number, bytes: Buffer, head: Struct): InternalField {
   try {
-    const record: Struct = decodeWhole(schema, version, bytes, PREFIX_BYTES);
+    const record: Struct = decodeWhole(schema, version, bytes);
     return { json: stringifyExactJson({ ...head, ...showStruct(schema.fields, record, { version, record }) }) };
   } catch (error) {
     if (!(error instanceof MalformedMessage)) throw error;
@@ -120,11 +132,13 @@ const TRANSACTION_STATES = [
   'PrepareEpochFence',
 ];
 const DELIVERY_STATES = ['Available', 'Acquired', 'Acknowledged', 'Archiving', 'Archived'];
+const SEGMENT_STATES = ['CopyStarted', 'CopyFinished', 'DeleteStarted', 'DeleteFinished'];
 
 /** The fields whose numbers or bytes stand for something else, by name. Undefined keeps the stored value. */
 const MEANINGS: Record<string, (value: unknown, record: Struct) => unknown> = {
   transactionStatus: (value) => TRANSACTION_STATES[value as number],
   deliveryState: (value) => DELIVERY_STATES[value as number],
+  remoteLogSegmentState: (value) => SEGMENT_STATES[value as number],
   subscription: consumerMessage(readSubscription),
   assignment: consumerMessage(readAssignment),
 };
