@@ -32,8 +32,8 @@ const HEAD = `# Compatibility
 Sluice speaks the protocol of Apache Kafka 4.4 and stores data in Kafka's format. Clients, tools and programs for Kafka work
 with it unchanged, unless they need a feature that is missing.
 
-**Not supported yet:** tiered storage and Kerberos (SASL GSSAPI). Requests that need one of
-them fail at once with an error.
+**Not supported yet:** Kerberos (SASL GSSAPI). Requests that need it fail at once with an error.
+[Tiered storage](tiered-storage.md) is built in, and loads none of Kafka's plug-ins.
 
 **Systems:** Sluice is tested on Linux only. It is written to run on macOS and Windows too, without \`sendfile\`, but neither it nor
 its tests have been run there.

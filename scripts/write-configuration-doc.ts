@@ -16,6 +16,7 @@ import { serverOptions } from '../src/config/options/server.ts';
 import { shareCoordinatorOptions } from '../src/config/options/share-coordinator.ts';
 import { shareGroupOptions } from '../src/config/options/share-groups.ts';
 import { streamsGroupOptions } from '../src/config/options/streams-groups.ts';
+import { tieredStorageOptions } from '../src/config/options/tiered-storage.ts';
 import { tlsOptions } from '../src/config/options/tls.ts';
 import { zooKeeperTlsOptions } from '../src/config/options/zookeeper-tls.ts';
 import { topicOptions, topicSynonyms } from '../src/config/topic-options.ts';
@@ -31,6 +32,7 @@ const SECTIONS: readonly (readonly [string, Readonly<Record<string, Option>>])[]
   ['Delegation tokens', delegationTokenOptions],
   ['TLS to ZooKeeper', zooKeeperTlsOptions],
   ['Logs on disk', logOptions],
+  ['Tiered storage', tieredStorageOptions],
   ['Replication', replicationOptions],
   ['Balancer', balancerOptions],
   ['Groups and transactions', coordinationOptions],

@@ -28,7 +28,7 @@ const MAX_VALUE_LENGTH = 32767;
  * undefined if the values apply to the whole cluster.
  */
 export type AlterTarget =
-  | { readonly kind: 'topic' | 'group' | 'client metrics'; readonly broker: BrokerConfig }
+  | { readonly kind: 'topic' | 'group' | 'client metrics'; readonly broker: BrokerConfig; readonly name?: string }
   | { readonly kind: 'broker'; readonly id: number | undefined; readonly broker: BrokerConfig };
 
 export interface ConfigChange {
@@ -82,11 +82,11 @@ export function alterWholly(
 }
 
 /** Checks the values of a new topic. If a name appears twice, the last value counts. */
-export function checkNewTopicConfigs(broker: BrokerConfig, given: readonly ConfigChange[]): AlterResult {
+export function checkNewTopicConfigs(broker: BrokerConfig, given: readonly ConfigChange[], name = ''): AlterResult {
   const values = [...new Map(given.map((change) => [change.name, change])).values()];
   const absent = values.filter(({ value }) => value === null).map(({ name }) => name);
   if (absent.length > 0) return refused('INVALID_CONFIG', `no value for: ${absent.join(', ')}`);
-  return validateChanges({ kind: 'topic', broker }, new Map(), values);
+  return validateChanges({ kind: 'topic', broker, name }, new Map(), values);
 }
 
 function refused(error: AlterError, message: string): AlterResult & { ok: false } {
@@ -161,7 +161,8 @@ function validateChanges(
   } else if (target.kind !== 'broker') {
     const validate = target.kind === 'topic' ? validateTopicConfigs : validateGroupConfigs;
     const problem =
-      validate(target.broker, next) ?? (target.kind === 'topic' ? validateTopicChange(current, next) : undefined);
+      validate(target.broker, next) ??
+      (target.kind === 'topic' ? validateTopicChange(current, next, target.name) : undefined);
     if (problem !== undefined) return refused('INVALID_CONFIG', problem);
   }
   if (target.kind !== 'broker') {

@@ -144,10 +144,10 @@ test('secrets are never shown', () => {
 });
 
 test('options without effect are listed with the reason', () => {
-  const text = 'num.io.threads=4\nnum.partitions=2\nremote.log.reader.threads=3\n';
+  const text = 'num.io.threads=4\nnum.partitions=2\nrsm.config.chunk.size=3\n';
   assert.deepEqual(loadBrokerConfig(file(text)).withoutEffect(), [
     { name: 'num.io.threads', why: 'Sluice uses an event loop instead of these threads' },
-    { name: 'remote.log.reader.threads', why: 'tiered storage is not supported' },
+    { name: 'rsm.config.chunk.size', why: "it tunes Kafka's tiered storage or its plug-ins, and Sluice has its own" },
   ]);
 });
 

@@ -68,6 +68,7 @@ export function readBrokerConfig(sources: BrokerConfigSources): BrokerConfig {
   }
   const { given, ignoredOptions } = checkedValues(written, sources, problems);
   linkNodeIds(given, problems);
+  implyTieredStorage(given);
   refuseIfAny(problems);
   const jaasFile = jaasFileOf(sources.environment ?? {});
   const variables = ignoredVariables.filter((name) => name !== 'KAFKA_OPTS' || jaasFile === undefined).sort();
@@ -121,6 +122,13 @@ export function optionProblem(
   if (!parsed.ok) return `${name}=${shown}: not allowed; allowed: ${parsed.allowed} (${value.origin})`;
   const refusal = refusalOf(option.effect, value.text) ?? listenerValueProblem(name);
   return refusal === undefined ? undefined : `${name}=${shown}: ${refusal} (${value.origin})`;
+}
+
+/** Tools ask a broker for Kafka's option. */
+function implyTieredStorage(given: Map<string, GivenValue>): void {
+  const url = given.get('sluice.remote.storage.url');
+  if (url === undefined || url.text.trim() === '' || given.has('remote.log.storage.system.enable')) return;
+  given.set('remote.log.storage.system.enable', { ...url, text: 'true' });
 }
 
 /** node.id and broker.id are the same option, so each sets the other. */

@@ -14,6 +14,7 @@ const TEXTS = [
   '*',
   '1',
   ...HTTP_TEXTS,
+  's3://bucket',
 ];
 
 export function otherValue(option: Option): string {

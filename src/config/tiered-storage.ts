@@ -48,7 +48,7 @@ export function tieredStorageViolations(config: BrokerConfig): string[] {
   const roles = config.get('process.roles') ?? [];
   const isBroker = roles.length === 0 || roles.includes('broker');
   if (isBroker && tierLocation(config) === undefined) {
-    lines.push('remote.log.storage.system.enable=true: needs a store. Set sluice.remote.storage.url.');
+    lines.push('remote.log.storage.system.enable=true: tiered storage needs a store. Set sluice.remote.storage.url.');
   }
   if (config.hasOwnValue('remote.log.storage.system.enable') && !config.get('remote.log.storage.system.enable')) {
     lines.push('remote.log.storage.system.enable=false: contradicts sluice.remote.storage.url. Remove one of them.');

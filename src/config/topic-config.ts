@@ -129,14 +129,27 @@ function tierLimitProblem(config: TopicConfig, unit: 'ms' | 'bytes'): string | u
   return `remote.copy.lag.${unit}=${lag}: allowed: at most ${localName}, which is ${local}`;
 }
 
-/** Refuses to turn something off if that loses records. */
+/** Brokers load these topics from their own disks. */
+const LOCAL_TOPICS = [
+  '__consumer_offsets',
+  '__transaction_state',
+  '__share_group_state',
+  '__remote_log_metadata',
+  '_schemas',
+];
+
+/** Refuses the changes that lose records. */
 export function validateTopicChange(
   current: ReadonlyMap<string, string>,
   next: ReadonlyMap<string, string>,
+  topic = '',
 ): string | undefined {
   const isOn = (values: ReadonlyMap<string, string>, name: TopicOptionName) =>
     canonicalText(topicOptions[name], values.get(name) ?? 'false') === 'true';
   const isTurnedOff = (name: TopicOptionName) => isOn(current, name) && !isOn(next, name);
+  if (isOn(next, 'remote.storage.enable') && LOCAL_TOPICS.includes(topic)) {
+    return `remote.storage.enable=true: not allowed for ${topic}, which brokers read from their own disks`;
+  }
   if (isTurnedOff('remote.storage.enable') && !isOn(next, 'remote.log.delete.on.disable')) {
     return 'remote.storage.enable: turning it off deletes the records in tiered storage. Confirm that with remote.log.delete.on.disable=true, or keep them and set remote.log.copy.disable=true';
   }

@@ -97,7 +97,7 @@ function targetOf(
     if (resourceName === '') return apiError(ErrorCode.INVALID_REQUEST, 'Topics have no shared configs to change.');
     const problem = topicNameProblem(resourceName);
     if (problem !== undefined) return apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, problem);
-    if (image.topics.byName.has(resourceName)) return { kind: 'topic', broker: config };
+    if (image.topics.byName.has(resourceName)) return { kind: 'topic', broker: config, name: resourceName };
     return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `The topic '${resourceName}' does not exist.`);
   }
   if (resourceType === RESOURCE_TYPE.BROKER) {

@@ -100,7 +100,7 @@ function createTopic(
 ): Decision<CreateResult> | ApiError {
   const nameRefusal = checkName(image, topic.name, granted) ?? checkUnreadable(topic.name, unreadableTopics);
   if (nameRefusal !== undefined) return nameRefusal;
-  const configs = checkNewTopicConfigs(config, topic.configs);
+  const configs = checkNewTopicConfigs(config, topic.configs, topic.name);
   if (!configs.ok) return apiError(ErrorCode[configs.error], configs.message);
   const assignments = assignReplicas(image, topic, config, random);
   if (isApiError(assignments)) return assignments;

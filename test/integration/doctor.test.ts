@@ -55,13 +55,13 @@ it('finds no problem in a healthy cluster, and deletes the topic that it writes 
 it('names what Sluice lacks for a broker of Apache Kafka', async () => {
   const directory = makeTemporaryDirectory('doctor');
   const file = join(directory, 'server.properties');
-  writeFileSync(file, 'node.id=1\nremote.log.storage.system.enable=true\n');
+  writeFileSync(file, 'node.id=1\nrsm.config.encryption.enabled=true\n');
   const { code, stdout } = await sluice.run(['doctor', '--migration', '--config', file]);
   rmSync(directory, { recursive: true });
   assert.equal(code, 1);
   const problems = stdout.match(/^✗ .*/gm) ?? [];
   assert.equal(problems.length, 1, stdout);
-  assert.match(problems[0]!, /remote\.log\.storage\.system\.enable=true: .*tiered storage.*server\.properties:2\)/);
+  assert.match(problems[0]!, /rsm\.config\.encryption\.enabled=true: .*encrypted.*server\.properties:2\)/);
 });
 
 it('names an advertised listener that clients cannot resolve', async () => {

@@ -18,6 +18,7 @@ import { type Option, parseValue } from '../../src/config/option.ts';
 import { httpOptions } from '../../src/config/options/http.ts';
 import { saslOptions } from '../../src/config/options/sasl.ts';
 import { schemaRegistryOptions } from '../../src/config/options/schema-registry.ts';
+import { tieredStorageOptions } from '../../src/config/options/tiered-storage.ts';
 import { tlsOptions } from '../../src/config/options/tls.ts';
 import { otherValue } from '../../src/config/other-value.test-support.ts';
 import { topicSynonyms } from '../../src/config/topic-options.ts';
@@ -245,6 +246,9 @@ async function useSecuredCluster(): Promise<void> {
 /** A broker without TLS and SASL does not read these. */
 const isSecurityOption = (name: string): boolean => name in tlsOptions || name in saslOptions;
 
+/** This cluster has no tiered storage. */
+const isTierOption = (name: string): boolean => name in tieredStorageOptions;
+
 /** Returns a valid value other than the current one that fits the values of related options. */
 function newValue(name: BrokerOptionName): string {
   if (name === 'cordoned.log.dirs') return join(home, '1-a');
@@ -261,6 +265,7 @@ const changeable = brokerOptionNames.filter(
     name !== 'sluice.zookeeper.migration.confirm' &&
     // Clients must not make a broker read files.
     name !== 'config.providers' &&
+    !isTierOption(name) &&
     !isSecurityOption(name),
 );
 /** Options are changed in so many groups, because neighbours in the table can hide each other's effects. */
@@ -330,6 +335,7 @@ it('brokers read an option if and only if it is declared to have an effect', asy
       isZooKeeperOption(name) ||
       isRaftOption(name) ||
       isRegistryOption(name) ||
+      isTierOption(name) ||
       READ_BY_COMMAND.has(name);
     if (honoured && !reads.has(name) && !isReadIndirectly(name) && !isReadElsewhere) unread.push(name);
     if (!honoured && reads.has(name) && !describedByTopics.has(name)) readWithoutEffect.push(name);

@@ -140,7 +140,7 @@ export const tieredStorageOptions = {
       ...only(
         'io.aiven.kafka.tieredstorage.RemoteStorageManager',
         "Sluice runs no Java classes, and knows only the objects of Aiven's plug-in",
-        'Copy tiered topics with sluice mirror instead.',
+        'Copy the tiered topics to new ones with a client.',
       ),
     },
     'The plug-in with which Kafka stores segments.',
@@ -151,7 +151,7 @@ export const tieredStorageOptions = {
       ...only(
         'org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager',
         'Sluice finds segments only through the topic __remote_log_metadata',
-        'Copy tiered topics with sluice mirror instead.',
+        'Copy the tiered topics to new ones with a client.',
       ),
     },
     'The plug-in with which Kafka lists the segments in tiered storage.',

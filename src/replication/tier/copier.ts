@@ -8,7 +8,7 @@ import { newUuid } from '../../base/uuid.ts';
 import { encodeEpochs } from '../../storage/directories/checkpoint-file.ts';
 import type { TierConfig } from '../../storage/log/log-config.ts';
 import type { ClosedSegment, SegmentSummary } from '../../storage/log/segment-copies.ts';
-import { objectName } from '../../storage/remote/object-names.ts';
+import { partitionPrefix } from '../../storage/remote/object-names.ts';
 import { type RemoteSegment, RemoteSegmentState } from '../../storage/remote/remote-segment.ts';
 import { uploadSegment } from '../../storage/remote/segment-objects.ts';
 import type { PartitionFigures } from './tier-figures.ts';
@@ -19,6 +19,7 @@ export class Copier {
   readonly #signal: AbortSignal;
   /** The tier has all records of the local files below. */
   #copiedTo: Offset = 0;
+  #remoteSegments = 0;
   #isCaughtUp = false;
   /** When each waiting segment was first seen, by base offset. */
   #dueSinceMs = new Map<Offset, Timestamp>();
@@ -55,6 +56,10 @@ export class Copier {
   #due(): SegmentSummary[] {
     const { partition, catalog, context } = this.#replica;
     const { log } = partition;
+    const remoteSegments = catalog.isLoaded ? catalog.totals().segments : this.#remoteSegments;
+    // A deleted copy may have been one of local records, if tiered storage was turned off and on again.
+    if (remoteSegments < this.#remoteSegments) this.#copiedTo = 0;
+    this.#remoteSegments = remoteSegments;
     this.#copiedTo = Math.max(this.#copiedTo, log.localStartOffset);
     while (catalog.isLoaded) {
       const copy = copyAt(this.#replica, this.#copiedTo);
@@ -72,14 +77,14 @@ export class Copier {
     const { partition, catalog, context } = this.#replica;
     const [due] = this.#due();
     if (due === undefined) return;
-    const local = await partition.log.closedSegment(due.baseOffset);
+    // While the store is away, retries must neither read the segment again nor fill the metadata topic.
+    if (this.#lastError !== undefined) await context.store.head(`${partitionPrefix(partition)}probe`, this.#signal);
+    const local = await partition.log.closedSegment(due.baseOffset, this.#signal);
     if (local === undefined) {
       if (partition.log.failure !== undefined) throw partition.log.failure;
       throw new SluiceError('STORAGE_FAILED', `the segment at ${due.baseOffset} changed before its copy`);
     }
     const segment = this.#describe(local);
-    // While the store is away, retries must not fill the metadata topic.
-    if (this.#lastError !== undefined) await context.store.head(objectName(segment, 'log'), this.#signal);
     await catalog.add(segment, this.#signal);
     if (!(await this.#upload(segment, local))) return;
     this.#signal.throwIfAborted();

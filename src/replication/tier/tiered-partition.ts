@@ -6,6 +6,7 @@ import type { Partition } from '../partition.ts';
 import { Copier } from './copier.ts';
 import { applyLocalRetention } from './local-retention.ts';
 import type { PartitionCatalog } from './metadata/catalog.ts';
+import { restoreEpochs } from './restore-epochs.ts';
 import type { TierContext } from './tier-context.ts';
 import type { PartitionFigures } from './tier-figures.ts';
 import type { TieredReplica } from './tiered-replica.ts';
@@ -31,6 +32,7 @@ export class TieredPartition implements TieredReplica {
     this.#stopListening = partition.onLeadershipChange(() => this.followLeadership());
     this.followLeadership();
     void this.#repeat('Deleting local copies of tiered segments failed', this.signal, () => this.#freeDisk());
+    void this.#repeat('Restoring leader epochs failed', this.signal, async () => restoreEpochs(this));
   }
 
   /** Fires when the replica is removed, its topic is no longer tiered, or the broker stops. */

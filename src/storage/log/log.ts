@@ -360,6 +360,15 @@ export class Log {
     this.#parts.writes.beginEpoch(epoch);
   }
 
+  /** Adds the epochs of tiered records before the first known epoch. */
+  prependEpochs(earlier: readonly EpochStart[]): void {
+    const { epochs } = this.#parts;
+    const all = [...earlier, ...epochs.entries];
+    epochs.clear();
+    for (const { epoch, startOffset } of all) epochs.assign(epoch, startOffset);
+    epochs.truncateFromStart(this.startOffset);
+  }
+
   epochOf(offset: Offset): LeaderEpoch {
     return this.#parts.epochs.epochOf(offset);
   }
@@ -565,9 +574,9 @@ export class Log {
     return summarizeSegments(this.#parts);
   }
 
-  /** Reads what a copy of a closed segment needs. Undefined if the segment is gone. Rejects with the system's error. */
-  closedSegment(baseOffset: Offset): Promise<ClosedSegment | undefined> {
-    return readClosedSegment(this.#parts, baseOffset);
+  /** Reads what a copy of a closed segment needs. Undefined if the segment is gone. Rejects if it is damaged. */
+  closedSegment(baseOffset: Offset, signal?: AbortSignal): Promise<ClosedSegment | undefined> {
+    return readClosedSegment(this.#parts, baseOffset, signal);
   }
 
   /** End of the segments that local retention deletes once they are in tiered storage. */

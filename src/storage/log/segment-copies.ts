@@ -1,8 +1,13 @@
 /** What tiered storage needs to know about the local segments of a log. */
+
+import { SluiceError } from '../../base/errors.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
+import { batchBytes, CRC_START, storedCrc } from '../../records/batch.ts';
+import { crc32c } from '../../records/crc32c.ts';
 import type { EpochStart } from '../directories/checkpoint-file.ts';
 import { producersAt } from '../producers/producer-replay.ts';
 import { encodeSnapshot } from '../producers/producer-snapshot.ts';
+import { BatchCursor, nextBatchAsync } from '../segment/batch-cursor.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { LogState } from './log-state.ts';
 
@@ -31,6 +36,8 @@ export interface ClosedSegment extends SegmentSummary {
   isUnchanged(): boolean;
 }
 
+const CHECK_WINDOW_BYTES = 2 ** 20;
+
 export function summarizeSegments({ segments, offsets }: LogState): SegmentSummary[] {
   return segments.all.map((segment, index, all) => ({
     baseOffset: segment.baseOffset,
@@ -42,7 +49,11 @@ export function summarizeSegments({ segments, offsets }: LogState): SegmentSumma
   }));
 }
 
-export async function readClosedSegment(log: LogState, baseOffset: Offset): Promise<ClosedSegment | undefined> {
+export async function readClosedSegment(
+  log: LogState,
+  baseOffset: Offset,
+  signal?: AbortSignal,
+): Promise<ClosedSegment | undefined> {
   const index = log.segments.indexOf(baseOffset);
   const segment = log.segments.all[index];
   const nextOffset = log.segments.all[index + 1]?.baseOffset;
@@ -50,6 +61,7 @@ export async function readClosedSegment(log: LogState, baseOffset: Offset): Prom
   const { truncations } = log.offsets;
   const isUnchanged = (): boolean => log.offsets.truncations === truncations && !segment.file.isRetired;
   try {
+    await checkBatches(segment, signal);
     const indexes = await readIndexes(segment);
     const producerSnapshot = encodeSnapshot((await producersAt(log, nextOffset)).entries);
     if (!isUnchanged()) return undefined;
@@ -70,6 +82,26 @@ export async function readClosedSegment(log: LogState, baseOffset: Offset): Prom
     if (isUnchanged()) throw error;
     return undefined;
   }
+}
+
+/** All replicas delete their files after the copy, so a damaged file would replace their intact ones. */
+async function checkBatches(segment: Segment, signal: AbortSignal | undefined): Promise<void> {
+  const cursor = new BatchCursor({ from: 0, to: segment.size, windowBytes: CHECK_WINDOW_BYTES, need: batchBytes });
+  const file = segment.borrow();
+  try {
+    // Only a refill of the window needs a promise.
+    while (cursor.next() === 'batch' || (!signal?.aborted && (await nextBatchAsync(cursor, file)))) {
+      const { bytes, at, size } = cursor;
+      if (crc32c(bytes, at + CRC_START, at + size) !== storedCrc(bytes, at)) break;
+    }
+  } finally {
+    segment.file.giveBack();
+  }
+  signal?.throwIfAborted();
+  if (cursor.position === segment.size) return;
+  throw new SluiceError('STORAGE_FAILED', `${segment.file.path} has a corrupt batch at byte ${cursor.position}`, {
+    remedy: 'Let another replica lead the partition, or delete the damaged records with DeleteRecords.',
+  });
 }
 
 async function readIndexes(segment: Segment) {

@@ -87,7 +87,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     area: 'Configs',
     description:
-      "The configs of a broker include Sluice's own options and some of older Kafka releases. They leave out options of features that Sluice does not have: tiered storage, Kerberos and Java plug-ins.",
+      "The configs of a broker include Sluice's own options and some of older Kafka releases. They leave out options of features that Sluice does not have: Kerberos, Java plug-ins and the threads of tiered storage.",
     request: /^this broker/,
     path: /configs\[[^\]]+\]$/,
     kafka: /^absent$|"(group\.share|group\.streams\.topology|remote|share|sasl|errors|follower\.fetch|log\.dir)\./,

@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { checkNewTopicConfigs } from './alter.ts';
+import { describeBrokerConfigs } from './describe.ts';
+import { loadBrokerConfig } from './load-broker-config.ts';
+import { AIVEN_FILE_SYSTEM, AIVEN_S3 } from './options/tiered-storage.ts';
+import { tierLocation } from './tiered-storage.ts';
+import { validateTopicChange } from './topic-config.ts';
+
+type Values = Record<string, string>;
+const STORE = { 'sluice.remote.storage.url': 's3://bucket/prefix' };
+const TIERED = { 'remote.storage.enable': 'true' };
+const load = (overrides: Values) => loadBrokerConfig({ overrides });
+
+function topicProblem(values: Values, name = 'events', broker = load(STORE)): string {
+  const changes = Object.entries(values).map(([key, value]) => ({ name: key, value }));
+  const result = checkNewTopicConfigs(broker, changes, name);
+  return result.ok ? '' : result.message;
+}
+
+test("the options of Aiven's plug-in name a store, and its credentials stay hidden", () => {
+  const aiven = { 'remote.log.storage.system.enable': 'true', 'rsm.config.key.prefix': 'kafka/a-' };
+  const directory = { 'rsm.config.storage.backend.class': AIVEN_FILE_SYSTEM, 'rsm.config.storage.root': '/tier' };
+  assert.equal(tierLocation(load({ ...aiven, ...directory }))?.url, 'file:///tier/kafka/a-*');
+  assert.equal(tierLocation(load(directory)), undefined);
+  const config = load({
+    ...aiven,
+    'rsm.config.storage.backend.class': AIVEN_S3,
+    'rsm.config.storage.s3.bucket.name': 'old',
+    'rsm.config.storage.aws.access.key.id': 'the-id',
+    'rsm.config.storage.aws.secret.access.key': 'the-secret',
+  });
+  assert.equal(tierLocation(config)?.url, 's3://old/kafka/a-*');
+  assert.deepEqual(tierLocation(config)?.credentials, { accessKeyId: 'the-id', secretAccessKey: 'the-secret' });
+  assert.doesNotMatch(JSON.stringify([config.explain(), describeBrokerConfigs(config)]), /the-id|the-secret/);
+});
+
+test('a broker does not start with options of tiered storage that it cannot honour', () => {
+  const cases: [Values, RegExp][] = [
+    [{ 'rsm.config.compression.enabled': 'true' }, /rsm.config.compression.enabled=true: refused .* compressed/],
+    [{ 'rsm.config.encryption.enabled': 'true' }, /rsm.config.encryption.enabled=true: refused .* encrypted/],
+    [{ 'remote.log.storage.manager.class.name': 'com.example.Store' }, /refused because/],
+    [{ 'sluice.remote.storage.url': 's3://id:pass/word@bucket' }, /url=\[hidden\]: not allowed/],
+    [{ 'sluice.remote.storage.url': '/mnt/tier' }, /allowed: s3:/],
+    [{ ...STORE, 'remote.log.storage.system.enable': 'false' }, /contradicts/],
+    [{ ...STORE, 'log.retention.ms': '10', 'log.local.retention.ms': '11' }, /log.local.retention.ms=11/],
+  ];
+  for (const [values, message] of cases) assert.throws(() => load(values), message);
+});
+
+test('a tiered topic is refused with what does not go with it', () => {
+  assert.equal(topicProblem({ ...TIERED, 'local.retention.ms': '1000', 'remote.copy.lag.ms': '1000' }), '');
+  const cases: [Values, RegExp][] = [
+    [{ 'cleanup.policy': 'compact,delete' }, /compact/],
+    [{ 'sluice.delayed.delivery.enable': 'true' }, /delayed/],
+    [{ 'retention.bytes': '10', 'local.retention.bytes': '11' }, /local.retention.bytes=11/],
+    [{ 'local.retention.ms': '-1' }, /local.retention.ms=-1/],
+    [{ 'local.retention.ms': '5', 'remote.log.copy.disable': 'true' }, /copy.disable/],
+    [{ 'local.retention.ms': '5', 'remote.copy.lag.ms': '6' }, /remote.copy.lag.ms=6/],
+  ];
+  for (const [values, message] of cases) assert.match(topicProblem({ ...TIERED, ...values }), message);
+  assert.match(topicProblem(TIERED, '__remote_log_metadata'), /own disks/);
+  assert.match(topicProblem(TIERED, 'events', load({})), /sluice.remote.storage.url/);
+});
+
+test('turning tiered storage off needs the consent to delete', () => {
+  const tiered = new Map(Object.entries(TIERED));
+  assert.match(validateTopicChange(tiered, new Map()) ?? '', /remote.log.delete.on.disable=true/);
+  assert.equal(validateTopicChange(tiered, new Map([['remote.log.delete.on.disable', 'true']])), undefined);
+});

@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { appendEach, FIRST_TIMESTAMP, newLog, testDependencies, withDirectory } from './log.test-support.ts';
+import type { Log } from './log.ts';
+import { openLog } from './open-log.ts';
+
+const LATER = FIRST_TIMESTAMP + 10_000;
+const tier = { localRetentionMs: 1, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: -1, isCopyDisabled: false };
+
+/** Segments at 0, 2 and 4, all past both retentions. */
+function withLog(run: (log: Log) => Promise<void> | void): Promise<void> {
+  return withDirectory(async (directory) => {
+    const log = newLog(directory, { segmentBytes: 150, retentionMs: 1, tier });
+    appendEach(log, ['a', 'b', 'c', 'd', 'e', 'f']);
+    try {
+      await run(log);
+    } finally {
+      await log.close();
+    }
+  });
+}
+
+function freeDisk(log: Log, upTo: number): void {
+  log.markTiered(upTo);
+  log.applyRetention(LATER);
+}
+
+const startsOf = (log: Log) => [log.startOffset, log.localStartOffset];
+
+test('a tiered log deletes only the segments that are in the tier, and rolls an expired active one', () =>
+  withLog((log) => {
+    assert.equal(log.applyRetention(LATER), 0);
+    assert.deepEqual(
+      log.segmentSummaries().map(({ baseOffset }) => baseOffset),
+      [0, 2, 4, 6],
+    );
+    freeDisk(log, 3);
+    assert.deepEqual(startsOf(log), [0, 2]);
+    assert.equal(log.epochOf(0), 0);
+  }));
+
+test('the start stays below the local files if the checkpoint or the leader epochs are lost', () =>
+  withLog(async (log) => {
+    log.advanceStartOffset(1);
+    freeDisk(log, 4);
+    await log.close();
+    const reopen = async (startOffset: number | undefined) => {
+      const { directory, topic, partition, config } = log;
+      const opened = await openLog({ directory, topic, partition, config, startOffset }, testDependencies());
+      await opened.close();
+      return startsOf(opened);
+    };
+    for (const checkpointed of [1, 0, undefined]) assert.deepEqual(await reopen(checkpointed), [1, 4]);
+    rmSync(`${log.directory}/leader-epoch-checkpoint`);
+    assert.deepEqual(await reopen(1), [1, 4]);
+    assert.deepEqual(await reopen(1), [1, 4], 'with the rebuilt epochs');
+  }));
+
+test('a truncation below the local files does not move the start, and forgets what was tiered', () =>
+  withLog((log) => {
+    freeDisk(log, 4);
+    log.updateHighWatermark(0);
+    log.truncateTo(3);
+    assert.deepEqual([log.startOffset, log.tieredTo], [0, 0]);
+  }));
+
+test('without tiered storage, the log starts with its local files', () =>
+  withLog((log) => {
+    freeDisk(log, 4);
+    log.setConfig({ ...log.config, tier: undefined });
+    assert.deepEqual(startsOf(log), [4, 4]);
+  }));
+
+test('a segment that is damaged or truncated is not fit for a copy', () =>
+  withLog(async (log) => {
+    const [first, second] = [(await log.closedSegment(0))!, (await log.closedSegment(2))!];
+    assert.deepEqual([second.nextOffset, second.epochs], [4, [{ epoch: 0, startOffset: 2 }]]);
+    const bytes = readFileSync(first.path);
+    bytes[bytes.length - 2]! ^= 1;
+    writeFileSync(first.path, bytes);
+    await assert.rejects(log.closedSegment(0), /corrupt batch/);
+    assert.ok(second.isUnchanged());
+    log.updateHighWatermark(0);
+    log.truncateTo(3);
+    assert.ok(!second.isUnchanged());
+  }));
