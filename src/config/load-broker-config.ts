@@ -97,10 +97,19 @@ function checkedValues(
     const problem = resolved.ok
       ? optionProblem(name, { ...value, text: resolved.text }, value.text)
       : `${name}: ${resolved.problem} (${value.origin})`;
-    if (problem !== undefined) problems.push(problem);
+    if (problem !== undefined && isOfUnusedTier(name, last)) ignoredOptions.set(name, 'tiered storage is off');
+    else if (problem !== undefined) problems.push(problem);
     else if (resolved.ok) given.set(name, { ...value, text: resolved.text });
   }
   return { given, ignoredOptions };
+}
+
+/** As in Kafka, the options of a plug-in may stay in the file while tiered storage is off. */
+function isOfUnusedTier(name: string, written: ReadonlyMap<string, GivenValue>): boolean {
+  const enable = 'remote.log.storage.system.enable';
+  if (name === enable || !/^(remote|rsm\.config|rlmm\.config)\./.test(name)) return false;
+  const textOf = (option: string): string => written.get(option)?.text.trim() ?? '';
+  return /^(false)?$/i.test(textOf(enable)) && textOf('sluice.remote.storage.url') === '';
 }
 
 function refuseIfAny(problems: readonly string[]): void {

@@ -7,6 +7,7 @@ import { explainUnknownTopicOption } from './hints.ts';
 import { KAFKA_BROKER_OPTIONS, KAFKA_TOPIC_CONFIGS } from './kafka-options.test-support.ts';
 import { type BrokerConfigSources, loadBrokerConfig } from './load-broker-config.ts';
 import type { Option } from './option.ts';
+import { tieredStorageOptions } from './options/tiered-storage.ts';
 import { otherValue } from './other-value.test-support.ts';
 import { validateTopicConfig } from './topic-config.ts';
 import { findTopicOption, topicOptionNames, topicOptions } from './topic-options.ts';
@@ -43,7 +44,8 @@ test('a value without effect is either ignored or prevents the start', () => {
   for (const name of brokerOptionNames) {
     const option: Option = brokerOptions[name];
     const { effect } = option;
-    if (effect.kind === 'honoured') continue;
+    // Those of tiered storage are refused only while it is on: see tiered-storage.test.ts.
+    if (effect.kind === 'honoured' || (effect.kind === 'refused' && name in tieredStorageOptions)) continue;
     const value = otherValue(option);
     for (const sources of sourcesOf(name, value)) {
       const problem = startProblem(sources);

@@ -28,7 +28,7 @@ function candidates(option: Option): readonly string[] {
     case 'boolean':
       return ['true', 'false'];
     case 'double':
-      return ['0.75'];
+      return ['0.75', '0.25'];
     case 'short':
     case 'int':
     case 'long': {

@@ -42,10 +42,13 @@ test('a broker does not start with options of tiered storage that it cannot hono
     [{ 'remote.log.storage.manager.class.name': 'com.example.Store' }, /refused because/],
     [{ 'sluice.remote.storage.url': 's3://id:pass/word@bucket' }, /url=\[hidden\]: not allowed/],
     [{ 'sluice.remote.storage.url': '/mnt/tier' }, /allowed: s3:/],
-    [{ ...STORE, 'remote.log.storage.system.enable': 'false' }, /contradicts/],
-    [{ ...STORE, 'log.retention.ms': '10', 'log.local.retention.ms': '11' }, /log.local.retention.ms=11/],
+    [{ 'remote.log.storage.system.enable': 'false' }, /contradicts/],
+    [{ 'log.retention.ms': '10', 'log.local.retention.ms': '11' }, /log.local.retention.ms=11/],
   ];
-  for (const [values, message] of cases) assert.throws(() => load(values), message);
+  for (const [values, message] of cases) assert.throws(() => load({ ...STORE, ...values }), message);
+  assert.deepEqual(load({ 'rsm.config.compression.enabled': 'true' }).withoutEffect(), [
+    { name: 'rsm.config.compression.enabled', why: 'tiered storage is off' },
+  ]);
 });
 
 test('a tiered topic is refused with what does not go with it', () => {

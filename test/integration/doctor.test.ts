@@ -55,7 +55,7 @@ it('finds no problem in a healthy cluster, and deletes the topic that it writes 
 it('names what Sluice lacks for a broker of Apache Kafka', async () => {
   const directory = makeTemporaryDirectory('doctor');
   const file = join(directory, 'server.properties');
-  writeFileSync(file, 'node.id=1\nrsm.config.encryption.enabled=true\n');
+  writeFileSync(file, 'node.id=1\nrsm.config.encryption.enabled=true\nremote.log.storage.system.enable=true\n');
   const { code, stdout } = await sluice.run(['doctor', '--migration', '--config', file]);
   rmSync(directory, { recursive: true });
   assert.equal(code, 1);
