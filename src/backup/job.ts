@@ -2,9 +2,13 @@
 import type { Cluster } from '../client/cluster.ts';
 import type { BackupStore } from './store.ts';
 
-export interface Job {
-  readonly cluster: Cluster;
+export interface Job extends ClusterJob {
   readonly store: BackupStore;
+}
+
+/** For the steps that do not care where the records are kept. */
+export interface ClusterJob {
+  readonly cluster: Cluster;
   readonly signal: AbortSignal;
   /** Tells the user of something that is left out or changed. */
   note(text: string): void;

@@ -52,6 +52,8 @@ export interface RecordFile {
   readonly maxTimestamp: Timestamp;
   readonly bytes: number;
   readonly sha256: string;
+  /** Records before it are lost. Only the tier has such files. */
+  readonly followsLoss?: boolean;
 }
 
 export interface SavedGroup {
@@ -205,7 +207,7 @@ const PARTITION = fields<SavedPartition>(
     endOffset: count,
     completeAt: number,
     files: listOf(
-      fields<RecordFile>(
+      fields<Omit<RecordFile, 'followsLoss'>>(
         {
           baseOffset: count,
           endOffset: count,

@@ -8,9 +8,8 @@ import { ErrorCode } from '../protocol/error-codes.ts';
 import * as batch from '../records/batch.ts';
 import { wholeBatchBytes } from '../records/bounds.ts';
 import { buildBatch } from '../records/builder.ts';
-import type { Job } from './job.ts';
-import { recordFileName, type SavedPartition } from './manifest.ts';
-import { readRecordFile } from './verify.ts';
+import type { ClusterJob } from './job.ts';
+import { type RecordFile, type SavedPartition } from './manifest.ts';
 
 /** The smallest `segment.bytes`. A larger batch has a request of its own. */
 const REQUEST_BYTES = 2 ** 20;
@@ -24,10 +23,14 @@ export interface RestorePlan extends TopicPartition {
   readonly saved: SavedPartition;
 }
 
+/** The batches of a file, in buffers that end with a whole batch. Throws if they are damaged. */
+export type ReadFile = (plan: RestorePlan, file: RecordFile, signal: AbortSignal) => AsyncIterable<Buffer>;
+
 /** `onFile` gets the size of each file that is done, and how much of it was sent. Resolves with whether transactions were aborted. */
 export async function restorePartition(
-  job: Job,
+  job: ClusterJob,
   plan: RestorePlan,
+  read: ReadFile,
   onFile: (bytes: number, sentBytes: number) => void,
 ): Promise<boolean> {
   const { startOffset, endOffset, files } = plan.saved;
@@ -39,10 +42,10 @@ export async function restorePartition(
   for (const file of files) {
     const isMissing = file.endOffset > restoredTo;
     if (isMissing) {
-      const name = recordFileName(plan, file);
-      const content = await readRecordFile(job.store, name, file);
-      if (typeof content === 'string') throw new SluiceError('BACKUP_DAMAGED', `${name}: ${content}`);
-      await sendAll(batchesFrom(content, restoredTo, plan));
+      // The markers of open transactions may be lost. A later commit of the same producer must not stand in for them.
+      if (file.followsLoss && restoredTo < file.baseOffset)
+        restoredTo = await send(job, plan, { previousEndOffset: restoredTo, isLast: true, startOffset: 0 });
+      for await (const content of read(plan, file, job.signal)) await sendAll(batchesFrom(content, restoredTo, plan));
     }
     onFile(file.bytes, isMissing ? file.bytes : 0);
   }
@@ -93,7 +96,7 @@ function* joinBatches(batches: Iterable<Buffer>): Generator<Buffer> {
 
 /** Resolves with the end of the log. */
 function send(
-  { cluster, signal }: Job,
+  { cluster, signal }: ClusterJob,
   { topic, topicId, partition, restoreId }: RestorePlan,
   part: { previousEndOffset: Offset; records?: Buffer; isLast?: boolean; startOffset?: Offset },
 ): Promise<Offset> {

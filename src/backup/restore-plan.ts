@@ -9,7 +9,7 @@ import { brokerError } from '../client/errors.ts';
 import { isTopicOption } from '../config/topic-options.ts';
 import { sluiceRestoreRecords } from '../protocol/apis/sluice-restore-records.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import { inChunks, type Job, someOf } from './job.ts';
+import { inChunks, type ClusterJob, someOf } from './job.ts';
 import { type Configs, type Manifest, RESTORE_ID_CONFIG, type SavedTopic } from './manifest.ts';
 import { describeAll, NO_SETTINGS } from './save-settings.ts';
 
@@ -40,7 +40,7 @@ export interface Plan {
 
 export const MAX_TOPICS_PER_REQUEST = 20;
 
-export async function planRestore(job: Job, backup: Manifest, options: RestoreOptions): Promise<Plan> {
+export async function planRestore(job: ClusterJob, backup: Manifest, options: RestoreOptions): Promise<Plan> {
   const selected = selectTopics(backup, options.topics);
   const listed = await listTopics(job.cluster, { signal: job.signal });
   const existing = new Set(listed.filter(({ internal }) => !internal).map(({ name }) => name));
@@ -106,7 +106,7 @@ function selectTopics({ id, topics }: Manifest, wanted: readonly string[]): read
 }
 
 /** A request for no topic shows whether the user has the right on the cluster. */
-async function checkBrokers({ cluster, signal }: Job): Promise<void> {
+async function checkBrokers({ cluster, signal }: ClusterJob): Promise<void> {
   const probe = { topicId: ZERO_UUID, partition: 0, restoreId: '', timeoutMs: 0, previousEndOffset: 0 };
   await cluster.retrying({ signal }, async () => {
     await cluster.fetchMetadata([]);
@@ -126,7 +126,7 @@ async function checkBrokers({ cluster, signal }: Job): Promise<void> {
 }
 
 /** The topics that do not come from an interrupted restore of this backup. */
-async function foreignTopics(job: Job, topics: readonly SavedTopic[], id: string): Promise<string[]> {
+async function foreignTopics(job: ClusterJob, topics: readonly SavedTopic[], id: string): Promise<string[]> {
   const described = await describeAll(
     job,
     topics.map(({ name }) => ({ type: 'topic', name })),
@@ -142,7 +142,7 @@ async function foreignTopics(job: Job, topics: readonly SavedTopic[], id: string
   });
 }
 
-function withChanges(job: Job, topic: SavedTopic, options: RestoreOptions): SavedTopic {
+function withChanges(job: ClusterJob, topic: SavedTopic, options: RestoreOptions): SavedTopic {
   const unknown = Object.keys(topic.configs).filter((name) => !isTopicOption(name));
   if (unknown.length > 0) job.note(`Sluice does not have these configs of topic ${topic.name}: ${someOf(unknown)}`);
   const change = (configs: Configs): Configs => ({
@@ -187,7 +187,7 @@ function checkUnused({ configs, credentials, acls, quotas }: Manifest, otherTopi
   );
 }
 
-async function checkGroups({ cluster, signal }: Job, { groups }: Manifest): Promise<void> {
+async function checkGroups({ cluster, signal }: ClusterJob, { groups }: Manifest): Promise<void> {
   if (groups.length === 0) return;
   const ids = new Set(groups.map(({ id }) => id));
   const active = (await listGroups(cluster, { signal })).filter(
@@ -200,7 +200,7 @@ async function checkGroups({ cluster, signal }: Job, { groups }: Manifest): Prom
   );
 }
 
-async function checkAccessControl({ cluster, signal }: Job): Promise<void> {
+async function checkAccessControl({ cluster, signal }: ClusterJob): Promise<void> {
   await describeAcls(cluster, { resourceType: 'cluster' }, { signal }).catch((error: unknown) => {
     if (!(error instanceof SluiceError) || error.code !== 'SECURITY_DISABLED') throw error;
     throw cannotRestore(
@@ -210,7 +210,7 @@ async function checkAccessControl({ cluster, signal }: Job): Promise<void> {
   });
 }
 
-async function checkNewTopics({ cluster, signal }: Job, topics: readonly NewTopic[]): Promise<void> {
+async function checkNewTopics({ cluster, signal }: ClusterJob, topics: readonly NewTopic[]): Promise<void> {
   const brokers = cluster.brokers.length;
   const tooWide = topics.filter(({ replicationFactor = 1 }) => replicationFactor > brokers).map(({ name }) => name);
   if (tooWide.length > 0) {

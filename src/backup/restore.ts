@@ -14,37 +14,62 @@ import { brokerError } from '../client/errors.ts';
 import { isTopicOption } from '../config/topic-options.ts';
 import { sluiceImportUsers } from '../protocol/apis/sluice-import-users.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import { inChunks, inParallel, type Job, someOf } from './job.ts';
-import { type Manifest, RESTORE_ID_CONFIG, recordFilesOf } from './manifest.ts';
-import { type RestorePlan, restorePartition } from './restore-partition.ts';
+import { inChunks, inParallel, type ClusterJob, type Job, someOf } from './job.ts';
+import { type Manifest, RESTORE_ID_CONFIG, recordFileName, recordFilesOf } from './manifest.ts';
+import { type ReadFile, type RestorePlan, restorePartition } from './restore-partition.ts';
 import { MAX_TOPICS_PER_REQUEST, planRestore, type RestoreOptions } from './restore-plan.ts';
 import { describeAll } from './save-settings.ts';
-import { verifyFiles } from './verify.ts';
+import { readRecordFile, verifyFiles } from './verify.ts';
 
 const MAX_CHANGES_PER_REQUEST = 1000;
 
+/** Where the records of a restore come from. */
+export interface RecordSource {
+  /** Rejects if it finds damage in the files of `manifest`. Resolves with their size. */
+  verify(manifest: Manifest): Promise<number>;
+  readonly read: ReadFile;
+  /** The flags with which the command continues after a failure. */
+  readonly flagsToContinue: string;
+}
+
 /** Resolves with the part of the backup that it has restored. */
-export async function restoreBackup(
-  job: Job,
+export function restoreBackup(job: Job, backup: Manifest, options: RestoreOptions): ReturnType<typeof restoreFrom> {
+  const settings = options.topics.length === 0 && options.settings === undefined ? ' --settings' : '';
+  return restoreFrom(job, backup, options, {
+    flagsToContinue: `--backup ${backup.id} --skip-existing${settings}`,
+    async verify({ topics }) {
+      const { problems, bytes } = await verifyFiles(job, recordFilesOf(topics));
+      if (problems.length === 0) return bytes;
+      const files = someOf(problems.map(({ file, problem }) => `${file} (${problem})`));
+      throw new SluiceError('BACKUP_DAMAGED', `backup ${backup.id} is damaged: ${files}; nothing was changed`, {
+        remedy: 'Choose another backup with --backup, or the other topics with --topic.',
+      });
+    },
+    async *read(plan, file) {
+      const name = recordFileName(plan, file);
+      const content = await readRecordFile(job.store, name, file);
+      if (typeof content === 'string') throw new SluiceError('BACKUP_DAMAGED', `${name}: ${content}`);
+      yield content;
+    },
+  });
+}
+
+export async function restoreFrom(
+  job: ClusterJob,
   backup: Manifest,
   options: RestoreOptions,
+  source: RecordSource,
 ): Promise<{ manifest: Manifest; copiedBytes: number }> {
   const { cluster, signal } = job;
   const { manifest, newTopics, continuedTopics } = await planRestore(job, backup, options);
-  const { problems, bytes: total } = await verifyFiles(job, recordFilesOf(manifest.topics));
-  if (problems.length > 0) {
-    const files = someOf(problems.map(({ file, problem }) => `${file} (${problem})`));
-    throw new SluiceError('BACKUP_DAMAGED', `backup ${backup.id} is damaged: ${files}; nothing was changed`, {
-      remedy: 'Choose another backup with --backup, or the other topics with --topic.',
-    });
-  }
+  const total = await source.verify(manifest);
   if (options.dryRun) return { manifest, copiedBytes: 0 };
   try {
     await restoreConfigs(job, manifest);
     for (const chunk of inChunks(newTopics, MAX_TOPICS_PER_REQUEST))
       allOrThrow(await createTopics(cluster, chunk, { signal }));
     await changeContinuedTopics(job, continuedTopics, options);
-    const copiedBytes = await restoreRecords(job, await preparePartitions(job, manifest), total);
+    const copiedBytes = await restoreRecords(job, await preparePartitions(job, manifest), total, source.read);
     await restoreGroups(job, manifest);
     await restoreUsers(job, manifest);
     await openTopics(job, manifest);
@@ -54,13 +79,12 @@ export async function restoreBackup(
     return { manifest, copiedBytes };
   } catch (error) {
     if (!(error instanceof SluiceError)) throw error;
-    const settings = options.topics.length === 0 && options.settings === undefined ? ' --settings' : '';
-    const again = `Run the command again with --backup ${backup.id} --skip-existing${settings} to continue.`;
+    const again = `Run the command again with ${source.flagsToContinue} to continue.`;
     throw new SluiceError(error.code, error.message, { cause: error, remedy: [error.remedy, again].join(' ').trim() });
   }
 }
 
-async function restoreConfigs({ cluster, signal, note }: Job, { configs }: Manifest): Promise<void> {
+async function restoreConfigs({ cluster, signal, note }: ClusterJob, { configs }: Manifest): Promise<void> {
   // One at a time, because a backup of Kafka can have configs that Sluice refuses.
   for (const { type, name, set } of configs) {
     if ((await alterConfigs(cluster, [{ type, name, set }], { signal }))[0]!.ok) continue;
@@ -74,7 +98,7 @@ async function restoreConfigs({ cluster, signal, note }: Job, { configs }: Manif
 }
 
 /** The interrupted restore may have had other options. */
-async function changeContinuedTopics(job: Job, names: readonly string[], options: RestoreOptions): Promise<void> {
+async function changeContinuedTopics(job: ClusterJob, names: readonly string[], options: RestoreOptions): Promise<void> {
   const { configs: set } = options;
   const remove = options.resetConfigs.filter(
     (name) => isTopicOption(name) && name !== RESTORE_ID_CONFIG && !(name in set),
@@ -87,7 +111,7 @@ async function changeContinuedTopics(job: Job, names: readonly string[], options
 }
 
 /** Waits until the brokers know the topics, and sets the configs in which their defaults differ from those of the old cluster. */
-async function preparePartitions(job: Job, { id: restoreId, topics }: Manifest): Promise<RestorePlan[]> {
+async function preparePartitions(job: ClusterJob, { id: restoreId, topics }: Manifest): Promise<RestorePlan[]> {
   const { cluster, signal } = job;
   const resources = topics.map(({ name }) => ({ type: 'topic', name }) as const);
   const described = await cluster.retrying(signal, () => describeAll(job, resources));
@@ -127,11 +151,11 @@ async function preparePartitions(job: Job, { id: restoreId, topics }: Manifest):
   return plans;
 }
 
-async function restoreRecords(job: Job, plans: readonly RestorePlan[], total: number): Promise<number> {
+async function restoreRecords(job: ClusterJob, plans: readonly RestorePlan[], total: number, read: ReadFile): Promise<number> {
   const progress = { step: 'restoring' as const, done: 0, total, bytes: 0 };
   const aborted: string[] = [];
   await inParallel(plans, job.signal, async (plan, signal) => {
-    const hasAborted = await restorePartition({ ...job, signal }, plan, (bytes, sentBytes) => {
+    const hasAborted = await restorePartition({ ...job, signal }, plan, read, (bytes, sentBytes) => {
       progress.done += bytes;
       progress.bytes += sentBytes;
       job.onProgress(progress);
@@ -147,7 +171,7 @@ async function restoreRecords(job: Job, plans: readonly RestorePlan[], total: nu
 }
 
 /** The offsets have no leader epochs: those of the old cluster would look like a truncation to consumers. */
-function restoreGroups({ cluster, signal }: Job, { groups }: Manifest): Promise<void> {
+function restoreGroups({ cluster, signal }: ClusterJob, { groups }: Manifest): Promise<void> {
   return inParallel(groups, signal, ({ id, offsets }, stop) =>
     cluster.retrying(
       stop,
@@ -156,7 +180,7 @@ function restoreGroups({ cluster, signal }: Job, { groups }: Manifest): Promise<
   );
 }
 
-async function restoreUsers({ cluster, signal, note }: Job, manifest: Manifest): Promise<void> {
+async function restoreUsers({ cluster, signal, note }: ClusterJob, manifest: Manifest): Promise<void> {
   for (const chunk of inChunks(manifest.credentials, MAX_CHANGES_PER_REQUEST)) {
     const credentials = chunk.map(({ salt, storedKey, serverKey, ...credential }) => ({
       ...credential,
@@ -174,27 +198,27 @@ async function restoreUsers({ cluster, signal, note }: Job, manifest: Manifest):
   }
 }
 
-function openTopics(job: Job, { topics }: Manifest): Promise<void> {
+function openTopics(job: ClusterJob, { topics }: Manifest): Promise<void> {
   return alterAll(
     job,
     topics.map(({ name }) => ({ type: 'topic', name, remove: [RESTORE_ID_CONFIG] })),
   );
 }
 
-async function alterAll({ cluster, signal }: Job, changes: readonly ConfigChange[]): Promise<void> {
+async function alterAll({ cluster, signal }: ClusterJob, changes: readonly ConfigChange[]): Promise<void> {
   for (const chunk of inChunks(changes, MAX_CHANGES_PER_REQUEST)) {
     await cluster.retrying(signal, async () => allOrThrow(await alterConfigs(cluster, chunk, { signal })));
   }
 }
 
-async function restoreQuotas({ cluster, signal }: Job, { quotas }: Manifest): Promise<void> {
+async function restoreQuotas({ cluster, signal }: ClusterJob, { quotas }: Manifest): Promise<void> {
   const changes = quotas.map(({ entity, quotas: set }) => ({ entity, set }));
   for (const chunk of inChunks(changes, MAX_CHANGES_PER_REQUEST))
     allOrThrow(await alterQuotas(cluster, chunk, { signal }));
 }
 
 /** Only ACLs on the cluster can take away the right to create ACLs, so they share the last request. */
-async function restoreAcls({ cluster, signal }: Job, { acls }: Manifest): Promise<void> {
+async function restoreAcls({ cluster, signal }: ClusterJob, { acls }: Manifest): Promise<void> {
   const others = inChunks(
     acls.filter(({ resourceType }) => resourceType !== 'cluster'),
     MAX_CHANGES_PER_REQUEST,

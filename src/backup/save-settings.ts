@@ -16,7 +16,7 @@ import { listUsers } from '../client/admin/scram-users.ts';
 import { brokerError } from '../client/errors.ts';
 import { sluiceExportUsers } from '../protocol/apis/sluice-export-users.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import { inChunks, inParallel, type Job, someOf } from './job.ts';
+import { type ClusterJob, inChunks, inParallel, type Job, someOf } from './job.ts';
 import type { Configs, Manifest, SavedConfigs, SavedCredential, SavedGroup } from './manifest.ts';
 
 export type Settings = Pick<Manifest, 'configs' | 'quotas' | 'credentials' | 'acls'>;
@@ -53,7 +53,7 @@ async function unlessRefused<T>(job: Job, what: string, read: () => Promise<T[]>
   }
 }
 
-export async function describeAll({ cluster, signal }: Job, resources: readonly ConfigResource[]) {
+export async function describeAll({ cluster, signal }: ClusterJob, resources: readonly ConfigResource[]) {
   const described: ConfigDescription[] = [];
   for (const chunk of inChunks(resources, MAX_RESOURCES_PER_REQUEST)) {
     described.push(...allOrThrow(await describeConfigs(cluster, chunk, { signal })));

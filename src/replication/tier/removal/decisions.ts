@@ -1,0 +1,116 @@
+/** Where retention puts the start of a tiered log, and which segments may then leave the store. */
+import type { LeaderEpoch, Offset, Timestamp } from '../../../base/units.ts';
+import { type RemoteSegment, RemoteSegmentState } from '../../../storage/remote/remote-segment.ts';
+import type { Lineage } from '../metadata/catalog.ts';
+import { sharedEndOffset } from '../metadata/lineage.ts';
+
+export interface TieredLog {
+  readonly startOffset: Offset;
+  readonly localStartOffset: Offset;
+  readonly lineage: Lineage;
+  /** The segments in the catalog that end at or after `from`, by start offset. */
+  remoteSegments(from: Offset): Iterable<RemoteSegment>;
+  readonly localSegments: readonly LocalSegment[];
+}
+
+export interface LocalSegment {
+  readonly baseOffset: Offset;
+  readonly nextOffset: Offset;
+  readonly sizeBytes: number;
+  readonly maxTimestamp: Timestamp;
+}
+
+export interface Retention {
+  /** -1 for no limit. */
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+  /** Records from here on stay, because they are not committed or wait for their delivery time. */
+  readonly keepFrom: Offset;
+}
+
+/** The new start offset. As in a local log, size retention never leaves less than `retentionBytes`. */
+export function retainedStart(log: TieredLog, retention: Retention, nowMs: Timestamp): Offset {
+  const { retentionMs, retentionBytes, keepFrom } = retention;
+  let excessBytes = Number.NEGATIVE_INFINITY;
+  if (retentionBytes >= 0) {
+    excessBytes = -retentionBytes;
+    for (const { sizeBytes } of partsOf(log)) excessBytes += sizeBytes;
+  }
+  let start = log.startOffset;
+  for (const { nextOffset, sizeBytes, maxTimestamp } of partsOf(log)) {
+    const isOld = retentionMs >= 0 && maxTimestamp >= 0 && nowMs - maxTimestamp > retentionMs;
+    if (nextOffset > keepFrom || !(isOld || excessBytes >= sizeBytes)) break;
+    excessBytes -= sizeBytes;
+    start = nextOffset;
+  }
+  return start;
+}
+
+/** The log from its start, with each offset once, although segments of different leaders and of the disk overlap. */
+function* partsOf(log: TieredLog): Generator<LocalSegment> {
+  let position = log.startOffset;
+  for (const segment of log.remoteSegments(position)) {
+    if (segment.startOffset >= log.localStartOffset) break;
+    const baseOffset = Math.max(position, segment.startOffset);
+    const nextOffset = Math.min(readableEnd(segment, log.lineage), log.localStartOffset);
+    if (nextOffset <= baseOffset) continue;
+    const share = (nextOffset - baseOffset) / (segment.endOffset + 1 - segment.startOffset);
+    const maxTimestamp = segment.maxTimestampMs >= 0 ? segment.maxTimestampMs : segment.eventTimestampMs;
+    yield { baseOffset, nextOffset, sizeBytes: Math.ceil(segment.sizeBytes * share), maxTimestamp };
+    position = nextOffset;
+  }
+  for (const segment of log.localSegments) {
+    if (segment.nextOffset > Math.max(position, segment.baseOffset)) yield segment;
+  }
+}
+
+function readableEnd(segment: RemoteSegment, lineage: Lineage): Offset {
+  const isReadable = segment.state === RemoteSegmentState.COPY_SEGMENT_FINISHED;
+  return isReadable ? sharedEndOffset(segment, lineage) : segment.startOffset;
+}
+
+/** Whether finished copies of this lineage have all offsets of the log from `from` up to and including `last`. */
+export function isCovered(log: TieredLog, from: Offset, last: Offset): boolean {
+  let position = Math.max(from, log.startOffset);
+  for (const segment of log.remoteSegments(position)) {
+    if (position > last || segment.startOffset > position) break;
+    position = Math.max(position, readableEnd(segment, log.lineage));
+  }
+  return position > last;
+}
+
+/** The first offset from the start on that the tier or the disk has. */
+export function firstAvailableOffset(log: TieredLog): Offset {
+  for (const { baseOffset } of partsOf(log)) return Math.max(log.startOffset, Math.min(baseOffset, log.localStartOffset));
+  return log.localStartOffset;
+}
+
+/**
+ * The segments that nobody needs, if all in-sync replicas have the start offset of `log`. `unfinished` are the catalog's.
+ *
+ * An unfinished copy goes only when finished ones have its offsets. Until then its leader may finish it at any moment, after
+ * which replicas delete their files. A finished copy of a lost lineage may be the only one of its first records, or become
+ * valid again by an unclean election, so it stays until the start has passed its offsets or its epochs.
+ */
+export function* removableSegments(
+  log: TieredLog,
+  unfinished: readonly RemoteSegment[],
+  leaderEpoch: LeaderEpoch,
+): Generator<RemoteSegment> {
+  for (const segment of unfinished) {
+    const isDeleting = segment.state === RemoteSegmentState.DELETE_SEGMENT_STARTED;
+    if (isDeleting || (lastEpochOf(segment) <= leaderEpoch && isCovered(log, segment.startOffset, segment.endOffset)))
+      yield segment;
+  }
+  const firstEpoch = log.lineage.epochs[0]?.epoch ?? -1;
+  for (const segment of log.remoteSegments(0)) {
+    if (segment.state !== RemoteSegmentState.COPY_SEGMENT_FINISHED || lastEpochOf(segment) > leaderEpoch) continue;
+    if (segment.endOffset < log.startOffset || lastEpochOf(segment) < firstEpoch) yield segment;
+    // The search ends early, so that its cost does not grow with the log.
+    else if (segment.startOffset > log.startOffset) return;
+  }
+}
+
+function lastEpochOf({ leaderEpochs }: RemoteSegment): LeaderEpoch {
+  return leaderEpochs.at(-1)?.epoch ?? Number.POSITIVE_INFINITY;
+}
