@@ -102,7 +102,9 @@ export function* removableSegments(
     if (isDeleting || (lastEpochOf(segment) <= leaderEpoch && isCovered(log, segment.startOffset, segment.endOffset)))
       yield segment;
   }
-  const firstEpoch = log.lineage.epochs[0]?.epoch ?? -1;
+  const [first] = log.lineage.epochs;
+  // Epochs that were rebuilt from the local segments say nothing about older records.
+  const firstEpoch = first !== undefined && first.startOffset <= log.startOffset ? first.epoch : -1;
   for (const segment of log.remoteSegments(0)) {
     if (segment.state !== RemoteSegmentState.COPY_SEGMENT_FINISHED || lastEpochOf(segment) > leaderEpoch) continue;
     if (segment.endOffset < log.startOffset || lastEpochOf(segment) < firstEpoch) yield segment;
