@@ -1,0 +1,37 @@
+/** The subcommands of `sluice tier` that read the store itself. */
+import type { Command } from 'commander';
+import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
+import { collect } from '../../input/arguments.ts';
+import type { ListOptions, RestoreOptions } from './bucket.ts';
+
+export function addBucketCommands(tier: Command): void {
+  const command = (name: string, description: string): Command =>
+    tier
+      .command(name)
+      .argument('<url>', 'the value of sluice.remote.storage.url, such as s3://bucket/prefix')
+      .description(description)
+      .option('--endpoint <url>', "address of a store other than AWS's (default: as for AWS's tools)")
+      .option('--region <name>', "region of the bucket (default: as for AWS's tools)");
+
+  command('list', 'list the topics in a bucket, without a cluster')
+    .addOption(jsonOption())
+    .action(async (url: string, options: ListOptions) => {
+      const { list } = await import('./bucket.ts');
+      await list(url, options);
+    });
+
+  addClientOptions(command('restore', 'copy topics from a bucket into a cluster, with all records at their offsets'))
+    .option('--topic <name>', 'only the topic with this name or id (repeatable)', collect, [])
+    .option('--replication-factor <count>', 'number of replicas of all topics (default: as before)')
+    .option('--config <key=value>', 'topic config to set for all topics (repeatable)', collect, [])
+    .option('--reset <key>', 'topic config to leave out (repeatable)', collect, [])
+    .option('--skip-existing', 'leave topics that exist as they are, and restore the rest', false)
+    .option('--allow-expired', 'also if retention will delete restored records at once', false)
+    .option('--allow-gaps', 'also if segments are missing', false)
+    .option('--dry-run', 'check the manifests and the cluster without changing anything', false)
+    .addHelpText('after', '\nThe command only reads the bucket. If it is interrupted, run it again. See docs/tiered-storage.md.')
+    .action(async (url: string, options: RestoreOptions) => {
+      const { restore } = await import('./bucket.ts');
+      await restore(url, options);
+    });
+}

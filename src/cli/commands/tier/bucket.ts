@@ -1,0 +1,60 @@
+/** `sluice tier list` and `sluice tier restore` */
+import { restoreTier } from '../../../backup/tier/restore-tier.ts';
+import { listTopicNames, readStoredTopic, type StoredTopic } from '../../../backup/tier/stored-topics.ts';
+import { openObjectStore } from '../../../object-store/open-object-store.ts';
+import type { ClientOptions, JsonOptions } from '../../connection/connection-options.ts';
+import { DRY_RUN_MESSAGE, printJson, printMessage, printRows } from '../../output/output.ts';
+import { formatBytes } from '../../output/progress.ts';
+import { BackupDisplay } from '../backup/display.ts';
+import { type RestoreFlags, restoreOptionsOf, runJob } from '../backup/transfer.ts';
+
+export interface ListOptions extends JsonOptions {
+  readonly endpoint?: string;
+  readonly region?: string;
+}
+
+export interface RestoreOptions extends ClientOptions, ListOptions, RestoreFlags {
+  readonly allowGaps: boolean;
+}
+
+export async function list(url: string, options: ListOptions): Promise<void> {
+  const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
+  const { signal } = new AbortController();
+  const { note, notes } = new BackupDisplay(options);
+  const rows: Row[] = [];
+  try {
+    for (const name of await listTopicNames(store, signal)) {
+      const topic = await readStoredTopic(store, name, signal);
+      for (const problem of topic.problems) note(problem);
+      for (const row of rowsOf(topic)) rows.push(row);
+    }
+  } finally {
+    store.close();
+  }
+  print(rows, notes, options);
+}
+
+export async function restore(url: string, options: RestoreOptions): Promise<void> {
+  const parsed = { ...restoreOptionsOf(options), allowGaps: options.allowGaps };
+  const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
+  const { result, notes } = await runJob(options, (job) => restoreTier(job, store, parsed)).finally(() => store.close());
+  print(result.flatMap(rowsOf), notes, options);
+  if (options.dryRun && !options.json) printMessage(DRY_RUN_MESSAGE);
+}
+
+type Row = ReturnType<typeof rowsOf>[number];
+
+function rowsOf({ topic, topicId, partitions }: StoredTopic) {
+  return partitions.map(({ startOffset, endOffset, parts, gaps }, partition) => {
+    const bytes = parts.reduce((sum, { segment }) => sum + segment.sizeBytes, 0);
+    return { topic, id: topicId, partition, startOffset, endOffset, segments: parts.length, bytes, gaps: gaps.length };
+  });
+}
+
+function print(partitions: readonly Row[], notes: readonly string[], { json }: JsonOptions): void {
+  if (json) printJson({ partitions, notes });
+  else {
+    const rows = partitions.map((row) => ({ ...row, size: formatBytes(row.bytes) }));
+    printRows(rows, { json, columns: ['topic', 'id', 'partition', 'startOffset', 'endOffset', 'segments', 'size', 'gaps'] });
+  }
+}
