@@ -17,8 +17,8 @@ export async function* readSegmentPart(store: ObjectStore, part: SegmentPart, si
   let position = 0;
   let length = PIECE_BYTES;
   let nextOffset = segment.startOffset;
-  while (nextOffset < part.endOffset) {
-    if (position === segment.sizeBytes) throw corruptObject(key, `it ends before offset ${nextOffset}`);
+  // In a topic that was once compacted, the last offsets of a segment may have no batch.
+  while (nextOffset < part.endOffset && position < segment.sizeBytes) {
     const piece = await store.read(key, { position, length: Math.min(length, segment.sizeBytes - position) }, signal);
     let from = 0;
     let at = 0;

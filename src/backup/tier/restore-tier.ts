@@ -1,5 +1,6 @@
 /** Restores topics from the objects of tiered storage. Each topic becomes a backup of its own, whose files are segments. */
 import { SluiceError } from '../../base/errors.ts';
+import { listTopics } from '../../client/admin/topics.ts';
 import { isTopicOption } from '../../config/topic-options.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import { type ClusterJob, someOf } from '../job.ts';
@@ -22,7 +23,12 @@ const KEEP_ALL: Configs = { 'retention.ms': '-1', 'retention.bytes': '-1' };
 /** `options.topics` are names or ids. Resolves with the topics that it has restored. */
 export async function restoreTier(job: ClusterJob, store: ObjectStore, options: TierRestoreOptions): Promise<StoredTopic[]> {
   const topics: StoredTopic[] = [];
-  for (const name of selectTopics(store, await listTopicNames(store, job.signal), options.topics)) {
+  const stored = await listTopicNames(store, job.signal);
+  // The cluster may use the same store, and have uploaded what an earlier run has restored.
+  const ownIds = new Set((await listTopics(job.cluster, { signal: job.signal })).map(({ id }) => id));
+  const isCopy = (name: TopicName): boolean =>
+    ownIds.has(name.topicId) && stored.some((other) => other !== name && other.topic === name.topic);
+  for (const name of selectTopics(store, stored.filter((each) => !isCopy(each)), options.topics)) {
     const topic = await readStoredTopic(store, name, job.signal);
     if (topic.partitions.length > 0) topics.push(topic);
   }
