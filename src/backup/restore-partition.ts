@@ -9,7 +9,7 @@ import * as batch from '../records/batch.ts';
 import { wholeBatchBytes } from '../records/bounds.ts';
 import { buildBatch } from '../records/builder.ts';
 import type { ClusterJob } from './job.ts';
-import { type RecordFile, type SavedPartition } from './manifest.ts';
+import type { RecordFile, SavedPartition } from './manifest.ts';
 
 /** The smallest `segment.bytes`. A larger batch has a request of its own. */
 const REQUEST_BYTES = 2 ** 20;

@@ -9,7 +9,7 @@ import { brokerError } from '../client/errors.ts';
 import { isTopicOption } from '../config/topic-options.ts';
 import { sluiceRestoreRecords } from '../protocol/apis/sluice-restore-records.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import { inChunks, type ClusterJob, someOf } from './job.ts';
+import { type ClusterJob, inChunks, someOf } from './job.ts';
 import { type Configs, type Manifest, RESTORE_ID_CONFIG, type SavedTopic } from './manifest.ts';
 import { describeAll, NO_SETTINGS } from './save-settings.ts';
 

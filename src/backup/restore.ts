@@ -14,7 +14,7 @@ import { brokerError } from '../client/errors.ts';
 import { isTopicOption } from '../config/topic-options.ts';
 import { sluiceImportUsers } from '../protocol/apis/sluice-import-users.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import { inChunks, inParallel, type ClusterJob, type Job, someOf } from './job.ts';
+import { type ClusterJob, inChunks, inParallel, type Job, someOf } from './job.ts';
 import { type Manifest, RESTORE_ID_CONFIG, recordFileName, recordFilesOf } from './manifest.ts';
 import { type ReadFile, type RestorePlan, restorePartition } from './restore-partition.ts';
 import { MAX_TOPICS_PER_REQUEST, planRestore, type RestoreOptions } from './restore-plan.ts';
@@ -98,7 +98,11 @@ async function restoreConfigs({ cluster, signal, note }: ClusterJob, { configs }
 }
 
 /** The interrupted restore may have had other options. */
-async function changeContinuedTopics(job: ClusterJob, names: readonly string[], options: RestoreOptions): Promise<void> {
+async function changeContinuedTopics(
+  job: ClusterJob,
+  names: readonly string[],
+  options: RestoreOptions,
+): Promise<void> {
   const { configs: set } = options;
   const remove = options.resetConfigs.filter(
     (name) => isTopicOption(name) && name !== RESTORE_ID_CONFIG && !(name in set),
@@ -151,7 +155,12 @@ async function preparePartitions(job: ClusterJob, { id: restoreId, topics }: Man
   return plans;
 }
 
-async function restoreRecords(job: ClusterJob, plans: readonly RestorePlan[], total: number, read: ReadFile): Promise<number> {
+async function restoreRecords(
+  job: ClusterJob,
+  plans: readonly RestorePlan[],
+  total: number,
+  read: ReadFile,
+): Promise<number> {
   const progress = { step: 'restoring' as const, done: 0, total, bytes: 0 };
   const aborted: string[] = [];
   await inParallel(plans, job.signal, async (plan, signal) => {

@@ -217,7 +217,7 @@ export class BrokerRole {
       directoryReporter.schedule();
       tier?.onMetadataUpdate();
     });
-    tier?.start();
+    tier?.start(replication);
     for (const coordinator of coordinators) coordinator.start();
     directoryReporter.schedule();
     if (quorum.image().security.clientQuotas !== this.#listenerQuotas) this.#configureListeners();

@@ -17,6 +17,7 @@ import { combinePartitionMessages, type PartitionLogMessages } from './partition
 import { Replicas, type TopicLookup } from './replicas.ts';
 import { ReplicaStatistics } from './statistics.ts';
 import { ReplicationThrottle } from './throttle.ts';
+import { type ControllerChecks, controllerChecks } from './tier/removal/controller-checks.ts';
 
 export interface ReplicationDependencies {
   readonly logs: LogManager;
@@ -45,6 +46,7 @@ export class Replication {
   readonly brokerId: BrokerId;
   readonly replicas: Replicas;
   readonly delayedDelivery: DelayedDelivery;
+  readonly controllerChecks: ControllerChecks;
   readonly #dependencies: ReplicationDependencies;
   readonly #messages: PartitionLogMessages;
   readonly #proposals: IsrProposalQueue;
@@ -62,6 +64,7 @@ export class Replication {
     this.brokerId = brokerId;
     this.#dependencies = dependencies;
     this.delayedDelivery = new DelayedDelivery(dependencies);
+    this.controllerChecks = controllerChecks(brokerId, dependencies);
     this.#proposals = new IsrProposalQueue({ brokerId, brokerEpoch }, { alterPartition, clock, logger });
     this.#fetchersPerLeader = config().get('num.replica.fetchers');
     this.#fetchers = new FetcherPool({

@@ -11,7 +11,11 @@ const PIECE_BYTES = 8 * 2 ** 20;
 const MAX_BATCH_BYTES = 2 ** 30;
 
 /** Yields whole batches. Rejects with OBJECT_DAMAGED. */
-export async function* readSegmentPart(store: ObjectStore, part: SegmentPart, signal: AbortSignal): AsyncGenerator<Buffer> {
+export async function* readSegmentPart(
+  store: ObjectStore,
+  part: SegmentPart,
+  signal: AbortSignal,
+): AsyncGenerator<Buffer> {
   const { segment } = part;
   const key = objectName(segment, 'log');
   let position = 0;

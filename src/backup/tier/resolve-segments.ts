@@ -72,7 +72,8 @@ function sharedEnd(segment: RemoteSegment, lineage: readonly EpochStart[]): Offs
   const epochAt = (offset: Offset): LeaderEpoch => lineage.findLast((each) => each.startOffset <= offset)?.epoch ?? -1;
   let end = segment.endOffset + 1;
   for (const { startOffset: offset } of [segment, ...segment.leaderEpochs, ...lineage]) {
-    if (offset >= segment.startOffset && offset < end && epochInSegment(segment, offset) !== epochAt(offset)) end = offset;
+    if (offset >= segment.startOffset && offset < end && epochInSegment(segment, offset) !== epochAt(offset))
+      end = offset;
   }
   return end;
 }

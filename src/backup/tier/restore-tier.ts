@@ -4,7 +4,7 @@ import { listTopics } from '../../client/admin/topics.ts';
 import { isTopicOption } from '../../config/topic-options.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import { type ClusterJob, someOf } from '../job.ts';
-import { type Configs, type Manifest, type RecordFile, RESTORE_ID_CONFIG, recordFilesOf } from '../manifest.ts';
+import { type Configs, type Manifest, RESTORE_ID_CONFIG, type RecordFile, recordFilesOf } from '../manifest.ts';
 import { type RecordSource, restoreFrom } from '../restore.ts';
 import type { RestoreOptions } from '../restore-plan.ts';
 import { NO_SETTINGS } from '../save-settings.ts';
@@ -21,14 +21,22 @@ export interface TierRestoreOptions extends Omit<RestoreOptions, 'groups' | 'acl
 const KEEP_ALL: Configs = { 'retention.ms': '-1', 'retention.bytes': '-1' };
 
 /** `options.topics` are names or ids. Resolves with the topics that it has restored. */
-export async function restoreTier(job: ClusterJob, store: ObjectStore, options: TierRestoreOptions): Promise<StoredTopic[]> {
+export async function restoreTier(
+  job: ClusterJob,
+  store: ObjectStore,
+  options: TierRestoreOptions,
+): Promise<StoredTopic[]> {
   const topics: StoredTopic[] = [];
   const stored = await listTopicNames(store, job.signal);
   // The cluster may use the same store, and have uploaded what an earlier run has restored.
   const ownIds = new Set((await listTopics(job.cluster, { signal: job.signal })).map(({ id }) => id));
   const isCopy = (name: TopicName): boolean =>
     ownIds.has(name.topicId) && stored.some((other) => other !== name && other.topic === name.topic);
-  for (const name of selectTopics(store, stored.filter((each) => !isCopy(each)), options.topics)) {
+  for (const name of selectTopics(
+    store,
+    stored.filter((each) => !isCopy(each)),
+    options.topics,
+  )) {
     const topic = await readStoredTopic(store, name, job.signal);
     if (topic.partitions.length > 0) topics.push(topic);
   }
@@ -53,7 +61,9 @@ export async function restoreTier(job: ClusterJob, store: ObjectStore, options: 
   for (const topic of topics) if (await restore(topic, true)) restored.push(topic);
   for (const topic of restored) {
     if (topic.description === undefined)
-      job.note(`The store has no configs of ${topic.topic}. Without --config it keeps its records forever, and is not tiered.`);
+      job.note(
+        `The store has no configs of ${topic.topic}. Without --config it keeps its records forever, and is not tiered.`,
+      );
     if (!options.dryRun) await restore(topic, false);
   }
   return restored;
@@ -71,10 +81,16 @@ function selectTopics(store: ObjectStore, all: readonly TopicName[], wanted: rea
   const twice = names.find((topic, at) => names.indexOf(topic) !== at);
   if (twice === undefined) return selected;
   const ids = someOf(selected.filter(({ topic }) => topic === twice).map(({ topicId }) => topicId));
-  throw cannotRestore(`${store.location} has several topics with the name ${twice}`, `Give --topic with one of their ids: ${ids}.`);
+  throw cannotRestore(
+    `${store.location} has several topics with the name ${twice}`,
+    `Give --topic with one of their ids: ${ids}.`,
+  );
 }
 
-function asBackup({ topic, topicId, description, partitions }: StoredTopic, parts: Map<RecordFile, SegmentPart>): Manifest {
+function asBackup(
+  { topic, topicId, description, partitions }: StoredTopic,
+  parts: Map<RecordFile, SegmentPart>,
+): Manifest {
   const saved = Object.entries(description?.configs ?? KEEP_ALL);
   const configs = Object.fromEntries(
     saved.filter(([name]) => isTopicOption(name) && name !== RESTORE_ID_CONFIG && !name.includes('.throttled.')),

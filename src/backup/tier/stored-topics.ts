@@ -5,7 +5,11 @@ import { listFolders, listObjects, type ObjectStore } from '../../object-store/o
 import type { EpochStart } from '../../storage/directories/checkpoint-file.ts';
 import type { Manifest } from '../../storage/remote/manifest.ts';
 import { objectName, parseObjectName, partitionPrefix, topicPrefix } from '../../storage/remote/object-names.ts';
-import { loadDescription, MAX_PARTITIONS, type PartitionDescription } from '../../storage/remote/partition-description.ts';
+import {
+  loadDescription,
+  MAX_PARTITIONS,
+  type PartitionDescription,
+} from '../../storage/remote/partition-description.ts';
 import type { TopicIdPartition } from '../../storage/remote/remote-segment.ts';
 import { loadIndex, loadManifest } from '../../storage/remote/segment-objects.ts';
 import { inParallel } from '../job.ts';
@@ -58,7 +62,8 @@ export async function readStoredTopic(store: ObjectStore, name: TopicName, signa
   }
   const partitions = Array.from({ length: count }, (_, at) => found.get(at) ?? resolveSegments([], [], undefined));
   for (const [at, { gaps }] of partitions.entries()) {
-    for (const gap of gaps) scan.problems.push(`${name.topic}-${at} lacks the offsets ${gap.baseOffset} to ${gap.endOffset - 1}`);
+    for (const gap of gaps)
+      scan.problems.push(`${name.topic}-${at} lacks the offsets ${gap.baseOffset} to ${gap.endOffset - 1}`);
   }
   return { ...name, description, partitions, problems: scan.problems };
 }
@@ -71,7 +76,9 @@ async function readPartition(
   const { store, signal } = scan;
   const sizes = new Map<string, number>();
   for await (const { key, size } of listObjects(store, partitionPrefix(partition), signal)) sizes.set(key, size);
-  const names = [...sizes.keys()].flatMap((key) => parseObjectName(key) ?? []).filter(({ kind }) => kind === 'rsm-manifest');
+  const names = [...sizes.keys()]
+    .flatMap((key) => parseObjectName(key) ?? [])
+    .filter(({ kind }) => kind === 'rsm-manifest');
   const manifests = new Map<Uuid, Manifest>();
   await inParallel(names, signal, async (name, stop) => {
     const manifest = await unlessUnusable(scan, loadManifest(store, name, stop));
@@ -82,7 +89,8 @@ async function readPartition(
   });
   const segments = names.flatMap(({ segmentId }) => manifests.get(segmentId)?.segment ?? []);
   const newest = newestSegment(segments);
-  const index = newest && (await unlessUnusable(scan, loadIndex(store, manifests.get(newest.segmentId)!, 'leaderEpoch', signal)));
+  const index =
+    newest && (await unlessUnusable(scan, loadIndex(store, manifests.get(newest.segmentId)!, 'leaderEpoch', signal)));
   return resolveSegments(segments, epochsIn(index), description?.startOffset);
 }
 

@@ -5,9 +5,11 @@ import type { Downloads } from '../../storage/remote/downloads.ts';
 import { RemoteLog } from '../../storage/remote/remote-log.ts';
 import type { Partition } from '../partition.ts';
 import type { ReplicaObserver } from '../replicas.ts';
+import type { Replication } from '../replication.ts';
 import { CatalogSource } from './catalog-source.ts';
 import { CopyLimits } from './copy-limits.ts';
 import { createDownloads } from './create-downloads.ts';
+import { TierRemoval } from './removal/tier-removal.ts';
 import type { TierContext, TierDependencies } from './tier-context.ts';
 import { TierCounters, type TierFigures } from './tier-figures.ts';
 import { TieredPartition } from './tiered-partition.ts';
@@ -34,7 +36,8 @@ export class Tier implements ReplicaObserver {
   }
 
   /** Call it when the broker has applied the metadata for the first time. */
-  start(): void {
+  start({ replicas, controllerChecks }: Pick<Replication, 'replicas' | 'controllerChecks'>): void {
+    void new TierRemoval({ ...this.context, controller: controllerChecks }, () => replicas.partitions()).run();
     const { clock, catalog } = this.context;
     catalog.onMetadataChange();
     this.#pruneTimer = clock.every(PRUNE_INTERVAL_MS, () => void catalog.prune(), { keepsProcessAlive: false });

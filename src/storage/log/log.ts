@@ -525,6 +525,10 @@ export class Log {
     this.#parts.offsets.retainedFrom = offset;
   }
 
+  get retainedFrom(): Offset {
+    return this.#parts.offsets.retainedFrom;
+  }
+
   /** Writes the start offset to its checkpoint. Resolves with whether it is durable. */
   persistStartOffset(): Promise<boolean> {
     return this.#parts.listeners.writeStartOffset?.() ?? Promise.resolve(false);

@@ -44,7 +44,8 @@ export async function loadDescription(
 
 function isDescription(value: unknown): value is PartitionDescription {
   const { version, clusterId, partitions, replicationFactor, configs, startOffset } = Object(value);
-  const isWithin = (number: number, min: number, max: number) => Number.isInteger(number) && number >= min && number <= max;
+  const isWithin = (number: number, min: number, max: number) =>
+    Number.isInteger(number) && number >= min && number <= max;
   return (
     version === 1 &&
     typeof clusterId === 'string' &&

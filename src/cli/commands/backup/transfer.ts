@@ -1,6 +1,6 @@
 /** `sluice backup create` and `sluice backup restore` */
 import { createBackup } from '../../../backup/create.ts';
-import type { Job } from '../../../backup/job.ts';
+import type { ClusterJob, Job } from '../../../backup/job.ts';
 import {
   type Manifest,
   manifestName,
@@ -26,18 +26,21 @@ export interface CreateCommandOptions extends ClientOptions {
   readonly verify: boolean;
 }
 
-export interface RestoreCommandOptions extends ClientOptions {
-  readonly backup?: string;
+export interface RestoreFlags {
   readonly topic: readonly string[];
   readonly replicationFactor?: string;
   readonly config: readonly string[];
   readonly reset: readonly string[];
   readonly skipExisting: boolean;
   readonly allowExpired: boolean;
+  readonly dryRun: boolean;
+}
+
+export interface RestoreCommandOptions extends ClientOptions, RestoreFlags {
+  readonly backup?: string;
   readonly groups: boolean;
   readonly acls: boolean;
   readonly settings?: boolean;
-  readonly dryRun: boolean;
 }
 
 export function create(directory: string, options: CreateCommandOptions): Promise<void> {
@@ -47,6 +50,17 @@ export function create(directory: string, options: CreateCommandOptions): Promis
 }
 
 export async function restore(directory: string, options: RestoreCommandOptions): Promise<void> {
+  const parsed = restoreOptionsOf(options);
+  const store = new DirectoryStore(directory);
+  const backup = await readManifest(store, manifestName((await requireBackupIds(store, options.backup)).at(-1)!));
+  await transfer(store, options, (job) => {
+    for (const text of backup.notes) job.note(`From the backup: ${text}`);
+    return restoreBackup(job, backup, parsed);
+  });
+  if (options.dryRun && !options.json) printMessage(DRY_RUN_MESSAGE);
+}
+
+export function restoreOptionsOf<Flags extends RestoreFlags>(options: Flags) {
   const configs = Object.fromEntries(options.config.map((text) => keyAndValue('--config', text)));
   if (RESTORE_ID_CONFIG in configs)
     throw invalidArgument('--config', RESTORE_ID_CONFIG, 'Leave it out: the restore sets it.');
@@ -54,19 +68,7 @@ export async function restore(directory: string, options: RestoreCommandOptions)
     options.replicationFactor === undefined
       ? undefined
       : wholeNumber('--replication-factor', options.replicationFactor, 1);
-  const store = new DirectoryStore(directory);
-  const backup = await readManifest(store, manifestName((await requireBackupIds(store, options.backup)).at(-1)!));
-  await transfer(store, options, (job) => {
-    for (const text of backup.notes) job.note(`From the backup: ${text}`);
-    return restoreBackup(job, backup, {
-      ...options,
-      topics: options.topic,
-      configs,
-      resetConfigs: options.reset,
-      replicationFactor,
-    });
-  });
-  if (options.dryRun && !options.json) printMessage(DRY_RUN_MESSAGE);
+  return { ...options, topics: options.topic, configs, resetConfigs: options.reset, replicationFactor };
 }
 
 async function transfer(
@@ -74,12 +76,27 @@ async function transfer(
   options: ClientOptions,
   run: (job: Job) => Promise<{ readonly manifest: Manifest; readonly copiedBytes: number }>,
 ): Promise<void> {
+  const { result, notes } = await runJob(options, (job) => run({ ...job, store }));
+  const { manifest, copiedBytes } = result;
+  const summary = summaryOf(manifest);
+  if (options.json) printJson({ ...summary, copiedBytes, notes });
+  else {
+    const row = { ...summary, size: formatBytes(summary.bytes), copied: formatBytes(copiedBytes) };
+    printRows([row], { json: false, columns: [...SUMMARY_COLUMNS, 'copied'] });
+  }
+}
+
+/** Connects, shows progress and notes, and stops at a signal. */
+export async function runJob<Result>(
+  options: ClientOptions,
+  run: (job: ClusterJob) => Promise<Result>,
+): Promise<{ result: Result; notes: readonly string[] }> {
   await using cluster = await openCluster(options, 'sluice-backup');
   const display = new BackupDisplay(options);
   const stop = new AbortController();
   const removeHandlers = onStopSignal(() => stop.abort());
   const { note, notes, onProgress } = display;
-  const { manifest, copiedBytes } = await run({ cluster, store, signal: stop.signal, note, onProgress })
+  const result = await run({ cluster, signal: stop.signal, note, onProgress })
     .catch((error: unknown) => {
       if (!stop.signal.aborted) throw error;
       throw new SluiceError('INTERRUPTED', 'interrupted before the end', {
@@ -90,10 +107,5 @@ async function transfer(
       removeHandlers();
       display.end();
     });
-  const summary = summaryOf(manifest);
-  if (options.json) printJson({ ...summary, copiedBytes, notes });
-  else {
-    const row = { ...summary, size: formatBytes(summary.bytes), copied: formatBytes(copiedBytes) };
-    printRows([row], { json: false, columns: [...SUMMARY_COLUMNS, 'copied'] });
-  }
+  return { result, notes };
 }

@@ -29,7 +29,10 @@ export function addBucketCommands(tier: Command): void {
     .option('--allow-expired', 'also if retention will delete restored records at once', false)
     .option('--allow-gaps', 'also if segments are missing', false)
     .option('--dry-run', 'check the manifests and the cluster without changing anything', false)
-    .addHelpText('after', '\nThe command only reads the bucket. If it is interrupted, run it again. See docs/tiered-storage.md.')
+    .addHelpText(
+      'after',
+      '\nThe command only reads the bucket. If it is interrupted, run it again. See docs/tiered-storage.md.',
+    )
     .action(async (url: string, options: RestoreOptions) => {
       const { restore } = await import('./bucket.ts');
       await restore(url, options);

@@ -37,7 +37,9 @@ export async function list(url: string, options: ListOptions): Promise<void> {
 export async function restore(url: string, options: RestoreOptions): Promise<void> {
   const parsed = { ...restoreOptionsOf(options), allowGaps: options.allowGaps };
   const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
-  const { result, notes } = await runJob(options, (job) => restoreTier(job, store, parsed)).finally(() => store.close());
+  const { result, notes } = await runJob(options, (job) => restoreTier(job, store, parsed)).finally(() =>
+    store.close(),
+  );
   print(result.flatMap(rowsOf), notes, options);
   if (options.dryRun && !options.json) printMessage(DRY_RUN_MESSAGE);
 }
@@ -55,6 +57,9 @@ function print(partitions: readonly Row[], notes: readonly string[], { json }: J
   if (json) printJson({ partitions, notes });
   else {
     const rows = partitions.map((row) => ({ ...row, size: formatBytes(row.bytes) }));
-    printRows(rows, { json, columns: ['topic', 'id', 'partition', 'startOffset', 'endOffset', 'segments', 'size', 'gaps'] });
+    printRows(rows, {
+      json,
+      columns: ['topic', 'id', 'partition', 'startOffset', 'endOffset', 'segments', 'size', 'gaps'],
+    });
   }
 }

@@ -1,6 +1,7 @@
 /** `sluice tier` */
 import type { Command } from 'commander';
 import { addClientOptions, type ClientOptions } from '../../connection/connection-options.ts';
+import { addBucketCommands } from './bucket-commands.ts';
 
 export function addTierCommand(program: Command): void {
   const tier = program.command('tier').description('show and restore the records in object storage');
@@ -13,4 +14,5 @@ export function addTierCommand(program: Command): void {
     const { printTierStatus } = await import('./status.ts');
     await printTierStatus(topics, options);
   });
+  addBucketCommands(tier);
 }

@@ -20,13 +20,21 @@ export function controllerChecks(
 ): ControllerChecks {
   const ask = async ({ topicId, partition }: TopicIdPartition, leaderEpoch: LeaderEpoch) => {
     const partitions = [
-      { partitionIndex: partition, leaderEpoch, partitionEpoch: -1, newIsr: [], newIsrWithEpochs: [], leaderRecoveryState: 0 },
+      {
+        partitionIndex: partition,
+        leaderEpoch,
+        partitionEpoch: -1,
+        newIsr: [],
+        newIsrWithEpochs: [],
+        leaderRecoveryState: 0,
+      },
     ];
     const response = await alterPartition({ brokerId, brokerEpoch: brokerEpoch(), topics: [{ topicId, partitions }] });
     return response.topics[0]?.partitions[0]?.errorCode;
   };
   return {
-    isLeader: async (partition, leaderEpoch) => (await ask(partition, leaderEpoch)) === ErrorCode.INVALID_UPDATE_VERSION,
+    isLeader: async (partition, leaderEpoch) =>
+      (await ask(partition, leaderEpoch)) === ErrorCode.INVALID_UPDATE_VERSION,
     isDeleted: async (partition) => (await ask(partition, -1)) === ErrorCode.UNKNOWN_TOPIC_ID,
   };
 }

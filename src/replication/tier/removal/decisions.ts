@@ -81,7 +81,8 @@ export function isCovered(log: TieredLog, from: Offset, last: Offset): boolean {
 
 /** The first offset from the start on that the tier or the disk has. */
 export function firstAvailableOffset(log: TieredLog): Offset {
-  for (const { baseOffset } of partsOf(log)) return Math.max(log.startOffset, Math.min(baseOffset, log.localStartOffset));
+  for (const { baseOffset } of partsOf(log))
+    return Math.max(log.startOffset, Math.min(baseOffset, log.localStartOffset));
   return log.localStartOffset;
 }
 

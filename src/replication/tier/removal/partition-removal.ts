@@ -98,14 +98,18 @@ export class PartitionRemoval {
     const { log, topic, partition } = this.#partition;
     if (offset <= log.startOffset) return;
     log.advanceStartOffset(offset);
-    this.#context.logger.info(`${partitionName(topic, partition)} starts at offset ${log.startOffset} because ${reason}`);
+    this.#context.logger.info(
+      `${partitionName(topic, partition)} starts at offset ${log.startOffset} because ${reason}`,
+    );
   }
 
   async #removeSegments(): Promise<void> {
     if (!this.isCurrent) return;
     const catalog = this.#catalog;
     const log = this.#log();
-    const removable = this.#isTiered ? removableSegments(log, catalog.unfinished(), this.#leaderEpoch) : catalog.segments();
+    const removable = this.#isTiered
+      ? removableSegments(log, catalog.unfinished(), this.#leaderEpoch)
+      : catalog.segments();
     const segments = firstOf(removable, MAX_SEGMENTS_PER_ROUND);
     if (segments.length === 0 || !(await this.#mayDelete(log.startOffset))) return;
     for (const segment of segments) {
@@ -126,7 +130,8 @@ export class PartitionRemoval {
     const partition = this.#partition;
     if (!(await partition.log.persistStartOffset()) || !this.isCurrent) return false;
     const { followers, inSync } = partition.leadership!;
-    if (followers.some((each) => each.startOffset < startOffset && inSync.maximal.includes(each.brokerId))) return false;
+    if (followers.some((each) => each.startOffset < startOffset && inSync.maximal.includes(each.brokerId)))
+      return false;
     return (await this.#context.controller.isLeader(partition, this.#leaderEpoch)) && this.isCurrent;
   }
 
@@ -175,15 +180,19 @@ export class PartitionRemoval {
     const suspects: { name: RemoteSegmentName & { kind: string }; remove(): Promise<void> }[] = [];
     const check = (key: string, remove: () => Promise<void>): void => {
       const name = parseObjectName(key);
-      if (name !== undefined && suspects.length < MAX_LEFTOVERS_PER_SWEEP && !this.#isKnown(name)) suspects.push({ name, remove });
+      if (name !== undefined && suspects.length < MAX_LEFTOVERS_PER_SWEEP && !this.#isKnown(name))
+        suspects.push({ name, remove });
     };
     for await (const { key } of listObjects(store, prefix, signal)) check(key, () => store.delete(key, signal));
-    for (const upload of await store.listUploads(prefix, signal)) check(upload.key, () => store.abortUpload(upload, signal));
+    for (const upload of await store.listUploads(prefix, signal))
+      check(upload.key, () => store.abortUpload(upload, signal));
     await this.#catalog.catchUp(signal);
     if (!this.isCurrent) return false;
     const log = this.#log();
     const unknown = suspects.filter(({ name }) => !this.#isKnown(name));
-    const leftovers = unknown.filter(({ name }) => !this.#isTiered || isCovered(log, name.startOffset, name.startOffset));
+    const leftovers = unknown.filter(
+      ({ name }) => !this.#isTiered || isCovered(log, name.startOffset, name.startOffset),
+    );
     const available = firstAvailableOffset(log);
     const mayHaveRecords = unknown.some(({ name }) => name.kind === 'rsm-manifest' && name.startOffset < available);
     // After an unclean election, the leader may not have heard of the start offset up to which segments were deleted.

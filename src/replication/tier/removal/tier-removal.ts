@@ -40,7 +40,8 @@ export class TierRemoval {
 
   #tasks(run: (removal: PartitionRemoval) => Promise<void>): Task[] {
     const wanted = new Set<Partition>();
-    for (const partition of this.#partitions()) if (partition.isLeader && this.#usesTier(partition)) wanted.add(partition);
+    for (const partition of this.#partitions())
+      if (partition.isLeader && this.#usesTier(partition)) wanted.add(partition);
     for (const [partition, removal] of this.#led) {
       if (wanted.has(partition) && removal.isCurrent) continue;
       removal.close();
@@ -67,13 +68,17 @@ export class TierRemoval {
   async #repeat(findTasks: () => Promise<Task[]>): Promise<void> {
     const { clock, config, signal } = this.#context;
     for (;;) {
-      await sleep(clock, config().get('remote.log.manager.task.interval.ms'), { signals: [signal], keepsProcessAlive: false });
+      await sleep(clock, config().get('remote.log.manager.task.interval.ms'), {
+        signals: [signal],
+        keepsProcessAlive: false,
+      });
       if (signal.aborted) return;
       const tasks = (await findTasks().catch((error: unknown) => this.#report('deleted topics', error))) ?? [];
       const queue = tasks.values();
       const work = async (): Promise<void> => {
         for (const [{ topic, partition }, run] of queue) {
-          if (!signal.aborted) await run().catch((error: unknown) => this.#report(partitionName(topic, partition), error));
+          if (!signal.aborted)
+            await run().catch((error: unknown) => this.#report(partitionName(topic, partition), error));
         }
       };
       const length = Math.min(tasks.length, config().get('remote.log.manager.expiration.thread.pool.size'));

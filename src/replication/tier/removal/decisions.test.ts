@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { type RemoteSegment, RemoteSegmentState } from '../../../storage/remote/remote-segment.ts';
+import { firstAvailableOffset, removableSegments, retainedStart, type TieredLog } from './decisions.ts';
+
+const { COPY_SEGMENT_STARTED, COPY_SEGMENT_FINISHED, DELETE_SEGMENT_STARTED } = RemoteSegmentState;
+const NO_LIMITS = { retentionMs: -1, retentionBytes: -1, keepFrom: 40 };
+
+/** Each offset has one byte, and the time of a record is its offset. */
+function segment(
+  startOffset: number,
+  next: number,
+  epoch = 1,
+  state: RemoteSegmentState = COPY_SEGMENT_FINISHED,
+): RemoteSegment {
+  return {
+    topicId: 'id',
+    topic: 'events',
+    partition: 0,
+    segmentId: `${startOffset}-${next}@${epoch}`,
+    startOffset,
+    endOffset: next - 1,
+    maxTimestampMs: next - 1,
+    brokerId: 1,
+    eventTimestampMs: 0,
+    leaderEpochs: [{ epoch, startOffset }],
+    sizeBytes: next - startOffset,
+    customMetadata: null,
+    isTransactionIndexEmpty: true,
+    state,
+  };
+}
+
+/** The offsets 20 to 39 are on the disk. */
+function logWith(segments: RemoteSegment[], startOffset = 0): TieredLog {
+  return {
+    startOffset,
+    localStartOffset: 20,
+    lineage: { epochs: [{ epoch: 1, startOffset }], logEndOffset: 40 },
+    remoteSegments: (from) =>
+      segments.filter(({ endOffset }) => endOffset >= from).sort((a, b) => a.startOffset - b.startOffset),
+    localSegments: [20, 30].map((baseOffset) => ({
+      baseOffset,
+      nextOffset: baseOffset + 10,
+      sizeBytes: 10,
+      maxTimestamp: baseOffset + 9,
+    })),
+  };
+}
+
+function removed(segments: RemoteSegment[], startOffset = 0): string[] {
+  const unfinished = segments.filter(({ state }) => state !== COPY_SEGMENT_FINISHED);
+  return [...removableSegments(logWith(segments, startOffset), unfinished, 2)].map(({ segmentId }) => segmentId);
+}
+
+describe('retention of a tiered log', () => {
+  const log = logWith([segment(0, 10), segment(10, 20), segment(20, 30)]);
+
+  it('expires by time, first in the tier and then on the disk', () => {
+    const starts = [109, 110, 125, 130, 200].map((nowMs) =>
+      retainedStart(log, { ...NO_LIMITS, retentionMs: 100 }, nowMs),
+    );
+    assert.deepEqual(starts, [0, 10, 20, 30, 40]);
+    assert.equal(retainedStart(log, NO_LIMITS, 1e15), 0);
+  });
+
+  it('keeps records that are not committed or not delivered', () => {
+    assert.equal(retainedStart(log, { retentionMs: 0, retentionBytes: 0, keepFrom: 19 }, 1000), 10);
+  });
+
+  it('counts each offset once, and no copy that is unfinished or of a lost lineage', () => {
+    const others = [segment(0, 10), segment(5, 20), segment(0, 20, 0), segment(0, 20, 1, COPY_SEGMENT_STARTED)];
+    const overlapping = logWith([...log.remoteSegments(0), ...others]);
+    for (const each of [log, overlapping]) {
+      const starts = [40, 31, 30, 20].map((retentionBytes) => retainedStart(each, { ...NO_LIMITS, retentionBytes }, 0));
+      assert.deepEqual(starts, [0, 0, 10, 20]);
+    }
+  });
+
+  it('finds the first offset that can be read', () => {
+    assert.deepEqual([log, logWith([segment(10, 20)]), logWith([])].map(firstAvailableOffset), [0, 10, 20]);
+  });
+});
+
+describe('removal of remote segments', () => {
+  it('takes those that are wholly below the start, and those of epochs that the log has left behind', () => {
+    assert.deepEqual(removed([segment(0, 10), segment(5, 90, 0), segment(10, 20)], 19), ['0-10@1', '5-90@0']);
+  });
+
+  it('keeps a lost lineage while an unclean election could bring it back', () => {
+    assert.deepEqual(removed([segment(0, 10), segment(0, 10, 2)]), []);
+  });
+
+  it('takes an unfinished copy only when finished ones have all its offsets', () => {
+    const abandoned = segment(5, 20, 1, COPY_SEGMENT_STARTED);
+    assert.deepEqual(removed([abandoned, segment(0, 10), segment(11, 20), segment(10, 20, 2)]), []);
+    assert.deepEqual(removed([abandoned, segment(0, 10), segment(10, 20)]), ['5-20@1']);
+  });
+
+  it('finishes a deletion, and leaves the segments of later leaders alone', () => {
+    const later = [segment(0, 10, 3), segment(0, 10, 3, COPY_SEGMENT_STARTED)];
+    assert.deepEqual(removed([...later, segment(20, 30, 1, DELETE_SEGMENT_STARTED)], 15), ['20-30@1']);
+  });
+});
