@@ -129,6 +129,22 @@ const GROUP_LAG = {
   'stuckValue?': 'string?',
 } as const;
 
+const STORED_TOPICS = {
+  partitions: [
+    {
+      topic: 'string',
+      id: 'string',
+      partition: 'number',
+      startOffset: 'number',
+      endOffset: 'number',
+      segments: 'number',
+      bytes: 'number',
+      gaps: 'number',
+    },
+  ],
+  notes: ['string'],
+} as const;
+
 const BACKUP = {
   id: 'string',
   clusterId: 'string?',
@@ -706,6 +722,8 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     problems: [{ file: 'string', problem: 'string' }],
   }),
   'backup prune': value({ backups: ['string'], files: 'number', bytes: 'number' }),
+  'tier list': value(STORED_TOPICS),
+  'tier restore': value(STORED_TOPICS),
   'log dump': lines(new Alternatives(DUMPED, { file: 'string' })),
   'log restore-strays': value({
     metadataLog: 'string?',
