@@ -61,9 +61,10 @@ export class PartitionRemoval {
     await this.#untilLoaded();
     if (!this.isCurrent) return;
     if (!this.#isTiered) this.#advanceStart(this.#partition.log.localStartOffset, 'tiering is turned off');
+    const log = this.#log();
     // The start offset in the store moves before the segments below it go.
     await this.#describe();
-    await this.#removeSegments();
+    await this.#removeSegments(log);
     await this.#describe();
     if (--this.#roundsToSweep > 0) return;
     if (await this.#sweep()) this.#roundsToSweep = ROUNDS_PER_SWEEP;
@@ -103,10 +104,9 @@ export class PartitionRemoval {
     );
   }
 
-  async #removeSegments(): Promise<void> {
+  async #removeSegments(log: TieredLog): Promise<void> {
     if (!this.isCurrent) return;
     const catalog = this.#catalog;
-    const log = this.#log();
     const removable = this.#isTiered
       ? removableSegments(log, catalog.unfinished(), this.#leaderEpoch)
       : catalog.segments();
