@@ -161,6 +161,16 @@ test('a read at any offset gives the bytes of the log, through a cache that stay
     );
   }));
 
+test('downloads ahead of a reader do not evict the range that it is reading', () =>
+  withTier(async ({ log, local, read }) => {
+    for (let step = 0; step < 60; step++) {
+      const offset = ((step >> 1) * 37) % local.localStartOffset;
+      const outcome = await read(offset);
+      assert.ok(outcome.ok);
+      assert.deepEqual(take(outcome.region), readAll(log, offset).subarray(0, outcome.bytes));
+    }
+  }));
+
 test('ranges are downloaded ahead of the reader, and get the leader epoch of their source', () =>
   withTier(async ({ state, read }) => {
     state.epoch = 5;

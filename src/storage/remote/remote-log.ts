@@ -57,7 +57,6 @@ export class RemoteLog {
     if (located instanceof Download) return this.#refuse(located);
     if ('localOffset' in located) return located.localOffset;
     const { cached } = located;
-    if (readsAhead) this.#loadAhead(located);
     const upTo = Math.min(options.upTo, located.endOffset);
     try {
       const aborted = options.collectAborted === true ? this.#abortedIn(cached, offset) : undefined;
@@ -69,6 +68,8 @@ export class RemoteLog {
         cached.isClaimed = false;
         cached.wasReadToEnd = first.position + length === cached.length;
       }
+      // Not before the region keeps this range in the cache, because these downloads evict others.
+      if (readsAhead && region !== undefined) this.#loadAhead(located);
       const startOffset = first.baseOffset;
       return { ok: true, region, copy: undefined, bytes: length, startOffset, tooLarge, reachesEnd: false, aborted };
     } catch (error) {
