@@ -255,7 +255,7 @@ function checkNotNeeded(image: MetadataImage, name: string): ApiError | undefine
   if (name !== REMOTE_LOG_METADATA_TOPIC) return undefined;
   const isTiered = (topic: string): boolean =>
     topicConfigsOf(image, topic).get('remote.storage.enable')?.trim().toLowerCase() === 'true';
-  const tiered = [...image.topics.byName.values()].find((topic) => isTiered(topic.name));
+  const tiered = [...image.topics.byName.values()].find((topic) => topic.name !== name && isTiered(topic.name));
   if (tiered === undefined) return undefined;
   const why = `${name} lists the remote segments of tiered topics such as ${tiered.name}. Delete those topics first.`;
   return apiError(ErrorCode.POLICY_VIOLATION, why);

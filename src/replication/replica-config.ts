@@ -11,7 +11,13 @@ import type { ReplicaConfig } from './replicas.ts';
  * Only the share coordinator knows which records of its topic are still needed. The broker's log.retention.bytes, or a
  * config that is meant to save space, would delete the state of queues.
  */
-const PRUNED_BY_COORDINATOR = { retentionMs: -1, retentionBytes: -1, deletePolicy: true, compactPolicy: false };
+const PRUNED_BY_COORDINATOR = {
+  retentionMs: -1,
+  retentionBytes: -1,
+  deletePolicy: true,
+  compactPolicy: false,
+  tier: undefined,
+};
 /** The same holds for the list of remote segments, which its leaders prune. */
 const PRUNED_TOPICS: ReadonlySet<string> = new Set([SHARE_GROUP_STATE_TOPIC, REMOTE_LOG_METADATA_TOPIC]);
 

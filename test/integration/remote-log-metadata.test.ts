@@ -10,9 +10,12 @@ import type { BrokerServices } from '../../src/broker/services.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { decodeInternalRecord } from '../../src/client/schemas/internal-topics/internal-topics.ts';
 import { REMOTE_LOG_METADATA_TOPIC as METADATA } from '../../src/config/remote-log-topic.ts';
+import { resolveTopicConfig } from '../../src/config/topic-config.ts';
 import { topicConfigsOf } from '../../src/metadata/image.ts';
+import { replicaConfigOf } from '../../src/replication/replica-config.ts';
 import type { PartitionCatalog } from '../../src/replication/tier/metadata/catalog.ts';
 import { encodeUpdate } from '../../src/replication/tier/metadata/metadata-records.ts';
+import { RemoteSegmentState } from '../../src/storage/remote/remote-segment.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
@@ -117,6 +120,28 @@ test('mistakes of clients do not damage the topic, and people can read it', asyn
   );
   const shown = decodeInternalRecord(METADATA, null, encodeUpdate(catalogs[0]![0]!.covering(0)[0]!))?.value;
   assert.match((shown as { json: string }).json, /"name":"orders".*"remoteLogSegmentState":"CopyFinished"/);
+});
+
+test('the leader prunes the topic, and a config cannot make its records expire', async () => {
+  const configs = new Map([
+    ['retention.ms', '1'],
+    ['cleanup.policy', 'compact'],
+    ['remote.storage.enable', 'true'],
+  ]);
+  const { log } = replicaConfigOf(METADATA, resolveTopicConfig(services[0]!.config(), configs));
+  assert.deepEqual([log.retentionMs, log.compactPolicy, log.tier], [-1, false, undefined]);
+  for (const catalog of catalogs[0]!) {
+    const oldest = catalog.covering(0)[0]!;
+    await catalog.update(oldest, RemoteSegmentState.DELETE_SEGMENT_STARTED);
+    await catalog.update(oldest, RemoteSegmentState.DELETE_SEGMENT_FINISHED);
+  }
+  for (const _ of [1, 2]) await Promise.all(services.map(({ tier }) => tier!.context.catalog.prune()));
+  const replicas = PARTITIONS.map((partition) => services[0]!.replicas.find(METADATA, partition));
+  assert.ok(replicas.some((replica) => typeof replica !== 'number' && replica.startOffset > 0));
+  for (const catalog of catalogs.flat()) {
+    await catalog.catchUp();
+    assert.deepEqual([catalog.covering(0).length, catalog.covering(1).length], [0, 1]);
+  }
 });
 
 test('the catalog goes on after a leader of the topic has stopped', async () => {

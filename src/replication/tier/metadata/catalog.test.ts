@@ -276,4 +276,8 @@ test('pruning keeps the records of all segments, and a broker that missed a dele
   await catalog.prune();
   assert.equal(topic.start, 20);
   assert.deepEqual(ranges((await open('/away')).orders.segments()), ['50-59']);
+  await topic.append(0, batchOf(Buffer.from(KAFKA.partitionDeletion, 'hex')));
+  await catalog.prune();
+  await catalog.prune();
+  assert.equal(topic.start, topic.batches.length - 1);
 });

@@ -42,7 +42,7 @@ interface Route extends Leader {
 }
 
 /** A response is applied in one turn of the event loop. This many bytes take a few milliseconds. */
-const CHUNK_BYTES = 64 * 1024;
+const CHUNK_BYTES = 32 * 1024;
 const COMMIT_TIMEOUT_MS = 15_000;
 const READS = { lane: 'tierReads', timeoutMs: 5000 } as const;
 const WRITES = { lane: 'tierWrites', timeoutMs: COMMIT_TIMEOUT_MS + 3000 } as const;

@@ -53,9 +53,15 @@ export class ShardState {
     return [...this.#partitions.values()].map(({ partition }) => partition);
   }
 
-  /** The records before it are only about segments that are gone. */
+  /**
+   * The records before it are only about segments that are gone. The last record always stays: a broker of Kafka that is
+   * starting waits until it has read that offset.
+   */
   firstNeededOffset(): Offset {
-    return this.#pages().reduce((first, { summary }) => Math.min(first, summary.minRecordOffset), this.position.offset);
+    return this.#pages().reduce(
+      (first, { summary }) => Math.min(first, summary.minRecordOffset),
+      this.position.offset - 1,
+    );
   }
 
   /** Returns the key of the partition. */
