@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { devNull, tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -213,7 +213,14 @@ async function runGroup(paths: readonly string[], { isolation, concurrency }: Su
 
 /** Random tests use many more seeds outside the quick suites. */
 function environmentFor(isolation: Suite['isolation']): NodeJS.ProcessEnv {
-  return isolation === 'shared' ? process.env : { ...process.env, SLUICE_TEST_DEPTH: 'thorough' };
+  // No test may find the AWS account of this machine, or ask its metadata service.
+  const env = {
+    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('AWS_'))),
+    AWS_EC2_METADATA_DISABLED: 'true',
+    AWS_CONFIG_FILE: devNull,
+    AWS_SHARED_CREDENTIALS_FILE: devNull,
+  };
+  return isolation === 'shared' ? env : { ...env, SLUICE_TEST_DEPTH: 'thorough' };
 }
 
 /** Writes the modules that the shared processes run, and returns their paths. */

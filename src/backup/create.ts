@@ -86,7 +86,7 @@ async function saveCluster(given: Job, options: CreateOptions) {
   };
   const job = { ...given, note };
   const { cluster, store, signal } = job;
-  using _lock = await store.lock();
+  await using _lock = await store.lock();
   await cluster.retrying(signal, () => cluster.fetchMetadata([]));
   const newestId = (await listBackupIds(store)).at(-1);
   // The order of the ids must hold if the clock is set back.

@@ -27,7 +27,7 @@ export async function pruneBackups(
 ): Promise<Pruned> {
   // The lock would create a directory whose name is mistyped.
   await requireBackupIds(store);
-  using _lock = await store.lock();
+  await using _lock = await store.lock();
   const ids = await requireBackupIds(store);
   const unused = await store.list(RECORDS_FOLDER);
   await requireFiles(store, ids.at(-1)!, unused);

@@ -12,5 +12,5 @@ export interface BackupStore {
   /** Does nothing if the file is absent. */
   remove(name: string): Promise<void>;
   /** Excludes other writers until the result is disposed of. Readers need no lock. */
-  lock(): Promise<Disposable>;
+  lock(): Promise<Disposable | AsyncDisposable>;
 }

@@ -8,7 +8,10 @@ import type { CreateCommandOptions, RestoreCommandOptions } from './transfer.ts'
 export function addBackupCommand(program: Command): void {
   const backup = program.command('backup').description('back up a running cluster, and restore it');
   const command = (name: string, description: string): Command =>
-    backup.command(name).argument('<directory>', 'directory with the backups of one cluster').description(description);
+    backup
+      .command(name)
+      .argument('<directory>', 'directory or s3://bucket/prefix with the backups of one cluster')
+      .description(description);
 
   addClientOptions(command('create', 'save topics, records, group offsets, configs, users, ACLs and quotas'))
     .option('--topic <name>', 'only this topic and its group offsets (repeatable)', collect, [])

@@ -1,8 +1,8 @@
 /** `sluice backup list`, `verify` and `prune`, which need no cluster. */
 import { isDamage, manifestName, readManifest, requireBackupIds } from '../../../backup/manifest.ts';
+import { openBackupStore } from '../../../backup/open-backup-store.ts';
 import { pruneBackups } from '../../../backup/prune.ts';
 import { verifyBackups } from '../../../backup/verify.ts';
-import { DirectoryStore } from '../../../base/directory-store.ts';
 import type { JsonOptions } from '../../connection/connection-options.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { wholeNumber } from '../../input/arguments.ts';
@@ -20,7 +20,7 @@ export interface PruneOptions extends JsonOptions {
 }
 
 export async function list(directory: string, { json }: JsonOptions): Promise<void> {
-  const store = new DirectoryStore(directory);
+  const store = openBackupStore(directory);
   const summaries = [];
   for (const id of await requireBackupIds(store)) {
     try {
@@ -35,7 +35,7 @@ export async function list(directory: string, { json }: JsonOptions): Promise<vo
 }
 
 export async function verify(directory: string, options: VerifyOptions): Promise<void> {
-  const store = new DirectoryStore(directory);
+  const store = openBackupStore(directory);
   const backups = await requireBackupIds(store, options.backup);
   const display = new BackupDisplay(options);
   const job = { store, signal: new AbortController().signal, onProgress: display.onProgress };
@@ -50,7 +50,7 @@ export async function verify(directory: string, options: VerifyOptions): Promise
 }
 
 export async function prune(directory: string, { keep, dryRun, json }: PruneOptions): Promise<void> {
-  const pruned = await pruneBackups(new DirectoryStore(directory), { keep: wholeNumber('--keep', keep, 1), dryRun });
+  const pruned = await pruneBackups(openBackupStore(directory), { keep: wholeNumber('--keep', keep, 1), dryRun });
   if (json) printJson(pruned);
   else {
     printLine(`${dryRun ? 'Would remove' : 'Removed'} ${describe(pruned)}.`);

@@ -8,9 +8,9 @@ import {
   readManifest,
   requireBackupIds,
 } from '../../../backup/manifest.ts';
+import { openBackupStore } from '../../../backup/open-backup-store.ts';
 import { restoreBackup } from '../../../backup/restore.ts';
 import type { BackupStore } from '../../../backup/store.ts';
-import { DirectoryStore } from '../../../base/directory-store.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -44,14 +44,14 @@ export interface RestoreCommandOptions extends ClientOptions, RestoreFlags {
 }
 
 export function create(directory: string, options: CreateCommandOptions): Promise<void> {
-  return transfer(new DirectoryStore(directory), options, (job) =>
+  return transfer(openBackupStore(directory), options, (job) =>
     createBackup(job, { ...options, topics: options.topic }),
   );
 }
 
 export async function restore(directory: string, options: RestoreCommandOptions): Promise<void> {
   const parsed = restoreOptionsOf(options);
-  const store = new DirectoryStore(directory);
+  const store = openBackupStore(directory);
   const backup = await readManifest(store, manifestName((await requireBackupIds(store, options.backup)).at(-1)!));
   await transfer(store, options, (job) => {
     for (const text of backup.notes) job.note(`From the backup: ${text}`);

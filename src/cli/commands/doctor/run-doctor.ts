@@ -1,7 +1,9 @@
 /** Runs all checks of `sluice doctor`, and prints the findings with the causes first. */
 
 import { resolve } from 'node:path';
+import { systemClock } from '../../../base/clock.ts';
 import { disk } from '../../../base/disk.ts';
+import { systemRandom } from '../../../base/random.ts';
 import type { UsedResources } from '../../../client/checks/access-checks.ts';
 import {
   type Check,
@@ -11,6 +13,7 @@ import {
 } from '../../../client/checks/check-cluster.ts';
 import { type Findings, withCommandsInRemedy } from '../../../client/checks/findings.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { tierLocation } from '../../../config/tiered-storage.ts';
 import { configuredDirectories } from '../../../repair/stopped-node.ts';
 import { type ClientOptions, clusterOptionsOf } from '../../connection/connection-options.ts';
 import { createCluster } from '../../connection/open-cluster.ts';
@@ -28,6 +31,7 @@ import {
   checkRecordFormats,
   checkTopicConfigs,
 } from './migration-checks.ts';
+import { checkStore } from './store-checks.ts';
 import { StrayChecks } from './stray-checks.ts';
 import { checkWrites } from './write-check.ts';
 
@@ -41,6 +45,8 @@ export interface DoctorOptions extends ClientOptions, UsedResources {
   readonly config: readonly string[];
   /** Data directories to check for stray logs. */
   readonly dataDir: readonly string[];
+  /** URLs of object stores to test. */
+  readonly remoteStorage: readonly string[];
 }
 
 /** Shorter than for other commands, because a check must not hang where a client does. */
@@ -51,10 +57,14 @@ export async function runDoctor(options: DoctorOptions): Promise<void> {
   const stuckAfterMs = duration('--stuck-after', options.stuckAfter);
   checkMachine(thisMachine(), findings);
   const strays = new StrayChecks(findings, disk);
+  const storeOptions = { write: options.write, clock: systemClock, random: systemRandom };
   for (const path of options.config) {
     const config = await checkConfigFile(path, findings);
     for (const directory of config === undefined ? [] : configuredDirectories(config)) strays.checkDirectory(directory);
+    const location = config && tierLocation(config);
+    if (location !== undefined) await checkStore({ ...location, ...storeOptions }, findings);
   }
+  for (const url of options.remoteStorage) await checkStore({ url, ...storeOptions }, findings);
   for (const path of options.dataDir) strays.checkGiven(resolve(path));
   const clusterOptions = clusterOptionsOf({ ...options, timeout: options.timeout ?? DEFAULT_TIMEOUT }, 'sluice-doctor');
   await using cluster = createCluster(clusterOptions, options);
