@@ -17,6 +17,7 @@ export const NAMED_TYPES: Readonly<Record<string, Fields>> = {
   Acl: objectAt('acls list'),
   BrokerLoad: objectAt('cluster balancer', 'brokers', 'now'),
   BackupResult: objectAt('backup create'),
+  StoredTopics: objectAt('tier list'),
   ConfigValue: objectAt('topics describe', 'configs'),
   DecodedPart: objectAt('consume --decode', 'decoded?', 'key?'),
   Deletion: objectAt('topics delete'),

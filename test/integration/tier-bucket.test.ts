@@ -7,6 +7,9 @@ import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { eventually } from '../../src/base/until.test-support.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import { Client } from '../../src/index.ts';
+import { controllerChecks } from '../../src/replication/tier/removal/controller-checks.ts';
+import { objectName } from '../../src/storage/remote/object-names.ts';
+import { RemoteSegmentState } from '../../src/storage/remote/remote-segment.ts';
 import { blocksOf } from '../deploy/recipes.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { argumentsOf } from '../harness/sluice/suggestions.ts';
@@ -136,6 +139,31 @@ describe('removal from the store', { concurrency: true }, () => {
     const expected = [...objectsOf('late'), ahead!].sort();
     for (const name of [ahead!, late!]) writeFileSync(join(bucket, name), 'late');
     await eventually(async () => assert.deepEqual(objectsOf('late'), expected));
+  });
+
+  it('takes an abandoned copy, and asks the controller who leads', async () => {
+    await fill('abandoned', 2);
+    const expected = objectsOf('abandoned');
+    const { controller, quorum } = services[0]!;
+    const { partition, catalog } = [...services[0]!.tier!.partitions()].find(
+      (each) => each.partition.topic === 'abandoned',
+    )!;
+    await catalog.catchUp();
+    const segment = { ...catalog.covering(0)[0]!, segmentId: OTHER_ID, state: RemoteSegmentState.COPY_SEGMENT_STARTED };
+    writeFileSync(join(bucket, objectName(segment, 'log')), 'a part');
+    await catalog.add(segment);
+    await eventually(async () => assert.deepEqual([objectsOf('abandoned'), catalog.unfinished()], [expected, []]));
+
+    const { leader, leaderEpoch } = quorum.image().topics.byId.get(partition.topicId)!.partitions[0]!;
+    for (const id of [1, 2, 3]) {
+      const checks = controllerChecks(id, {
+        alterPartition: (request) => controller.alterPartition(request),
+        brokerEpoch: () => quorum.image().brokers.get(id)!.epoch,
+      });
+      assert.equal(await checks.isLeader(partition, leaderEpoch), id === leader);
+      assert.equal(await checks.isLeader(partition, leaderEpoch - 1), false);
+      assert.equal(await checks.isDeleted(partition), false);
+    }
   });
 
   it('takes a deleted topic, and leaves one of the same name that it does not know', async () => {
