@@ -40,6 +40,8 @@ export interface WorkloadOptions {
   readonly transactionalRate?: number;
   /** Whether transactional producers and their processors run too. Default: true. */
   readonly hasTransactions?: boolean;
+  /** Replicas of a tiered topic keep different parts of it, so only what all have on disk is compared. */
+  readonly isTiered?: boolean;
 }
 
 export interface RunReport {
@@ -281,8 +283,10 @@ export class Workload {
       if (wasKilled && !mayWait) problems.push(`broker ${brokers[index]!.id} did not exit after SIGTERM`);
     });
     const environments = brokers.map(({ environment }) => environment);
-    for (const line of storedReplicas(environments, this.options.topic, monotonicMicroseconds()))
-      this.recorder.add(line);
+    for (const line of storedReplicas(environments, this.options.topic, monotonicMicroseconds())) {
+      const isTiered = this.options.isTiered === true && typeof line.partition === 'number';
+      this.recorder.add(isTiered ? { ...line, startOffset: line.batches[0]?.[0] ?? line.highWatermark } : line);
+    }
   }
 
   async #waitForFullRead(

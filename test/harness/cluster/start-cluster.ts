@@ -8,7 +8,7 @@ import { ClusterSecurity } from './cluster-security.ts';
 import { buildFaultyMachine, createFaultyMachine } from './faulty-machine.ts';
 import { startKafkaSystem } from './kafka-system.ts';
 import { type Layout, PLAIN_LAYOUT } from './layouts.ts';
-import { createNetwork } from './network.ts';
+import { createNetwork, type Host } from './network.ts';
 import { CONTROLLERS, isBroker, REGISTRY_PORT } from './node-properties.ts';
 import { createCluster } from './origins.ts';
 import { SluiceSystem, startSluiceSystem } from './sluice-system.ts';
@@ -40,6 +40,8 @@ export type ClusterOptions = ClusterSetup & {
   /** Allows disk and clock faults, if the machine has a C compiler. */
   readonly faultyMachines?: boolean;
   readonly settings?: Readonly<Record<string, string>>;
+  /** Starts a server that the brokers need on the host of the test, and returns the settings that name it. */
+  readonly startServer?: (hub: Host) => Promise<Readonly<Record<string, string>>>;
   /** Each broker serves a schema registry, at `registryUrls`. In a secured cluster it has the users and the TLS of clients. */
   readonly schemaRegistry?: boolean;
   /** Default 'tests'. */
@@ -67,7 +69,8 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     const host = await network.addHost(`b${id}`);
     environments.push({ id, host, port: PORT, home: directory, dataDirectory, disk, machine });
   }
-  const { settings = {}, flags = 'tests', kafka, schemaRegistry } = options;
+  const settings = { ...options.settings, ...(await options.startServer?.(network.hub)) };
+  const { flags = 'tests', kafka, schemaRegistry } = options;
   const ofBrokers = environments.filter(({ id }) => isBroker(layout, id));
   const security = layout.security === 'secured' ? new ClusterSecurity(home, environments, ofBrokers) : undefined;
   const parts = { network, home, environments, settings, flags, security, kafka, schemaRegistry };

@@ -1,4 +1,4 @@
-/** An HTTP proxy on loopback that stands before an S3 server and injects faults. It keeps all headers, so signatures hold. */
+/** An HTTP proxy that stands before an S3 server and injects faults. It keeps all headers, so signatures hold. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Agent, createServer, type IncomingMessage, type ServerResponse, request as send } from 'node:http';
@@ -34,7 +34,7 @@ export interface ProxiedRequest {
 }
 
 export interface FaultyProxy extends AsyncDisposable {
-  /** http://127.0.0.1:PORT */
+  /** http://ADDRESS:PORT */
   readonly endpoint: string;
   /** The fault of every request, or a function that chooses one for each. undefined forwards requests unchanged. */
   fault: ProxyFault | undefined | ((request: ProxiedRequest) => ProxyFault | undefined);
@@ -48,7 +48,8 @@ export interface FaultyProxy extends AsyncDisposable {
 
 const SLOW_DOWN = '<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>';
 
-export async function startFaultyProxy(serverEndpoint: string): Promise<FaultyProxy> {
+/** Brokers in the namespaces of a sandbox reach the proxy at the `address` of their network's hub. */
+export async function startFaultyProxy(serverEndpoint: string, address = '127.0.0.1'): Promise<FaultyProxy> {
   const { hostname, port } = new URL(serverEndpoint);
   assert.equal(hostname, '127.0.0.1', 'tests talk only to stores on loopback');
   const agent = new Agent({ keepAlive: true });
@@ -73,7 +74,7 @@ export async function startFaultyProxy(serverEndpoint: string): Promise<FaultyPr
       response.on('close', () => clearTimeout(timer));
     } else start();
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await once(server.listen(0, address), 'listening');
   const counts: Record<string, number> = {};
   const stop = async (): Promise<void> => {
     const closed = new Promise((resolve) => server.close(resolve));
@@ -82,7 +83,7 @@ export async function startFaultyProxy(serverEndpoint: string): Promise<FaultyPr
     await closed;
   };
   const proxy: FaultyProxy = {
-    endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    endpoint: `http://${address}:${(server.address() as AddressInfo).port}`,
     fault: undefined,
     slowMs: 500,
     counts,
