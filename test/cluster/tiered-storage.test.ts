@@ -159,7 +159,7 @@ async function killLeaderDuringUpload(cluster: Cluster, proxy: FaultyProxy, { lo
 async function deleteTopic(cluster: Cluster, server: S3Server): Promise<void> {
   await cluster.startAll();
   await cluster.waitUntil('the bucket has only whole segments', TIMEOUT_MS, async () => {
-    const objects = (await server.keys()).map((key) => parseObjectName(key.slice(PREFIX.length))!);
+    const objects = (await server.keys()).flatMap((key) => parseObjectName(key.slice(PREFIX.length)) ?? []);
     return objects.length > 0 && objects.length === 3 * new Set(objects.map(({ segmentId }) => segmentId)).size;
   });
   await using client = new Client({ brokers: cluster.bootstrap });

@@ -73,6 +73,10 @@ export class ClusterInvariants {
   onIsrExpansion: (expansion: IsrExpansion) => void = () => undefined;
   /** Called when the decision to commit or abort a transaction is committed. */
   onDecision: (coordinator: SimulatedHost) => void = () => undefined;
+  /** Called once for each batch that is committed. */
+  onCommit: (partition: Partition, bytes: Buffer, at: number) => void = () => undefined;
+  /** Topics that may lose committed records, because they allow unclean elections. Only their epochs are checked. */
+  readonly uncleanTopics = new Set<string>();
   readonly transactions = new TransactionInvariants();
   readonly #partitions = new Map<string, PartitionHistory>();
   readonly #replicas = new WeakMap<Partition, ReplicaState>();
@@ -193,6 +197,7 @@ export class ClusterInvariants {
     if (partition.log.failure !== undefined || partition.log.offline) return;
     const before = replica.partitionEpoch;
     this.#checkEpochs(host, history, replica, partition);
+    if (this.uncleanTopics.has(partition.topic)) return;
     const { highWatermark } = partition;
     // After a power loss, the high watermark can be above the end of the log. Nobody reads there before the leader has
     // truncated the log.
@@ -301,10 +306,13 @@ export class ClusterInvariants {
 
   #commit(host: SimulatedHost, history: PartitionHistory, partition: Partition): void {
     const { log, highWatermark } = partition;
-    const from = Math.max(history.committed.endOffset, log.startOffset);
+    const from = Math.max(history.committed.endOffset, log.localStartOffset);
     const contents: (() => string | undefined)[] = [];
     const batches = batchesBetween(log, from, highWatermark, (bytes, at) => {
-      contents.push(() => this.transactions.add(partition.topic, partition.partition, bytes, at));
+      contents.push(() => {
+        this.onCommit(partition, bytes, at);
+        return this.transactions.add(partition.topic, partition.partition, bytes, at);
+      });
     });
     // The log of a stopping broker may be closed already, although it still raises its high watermark. Another leader
     // then commits these batches.
@@ -341,7 +349,7 @@ export class ClusterInvariants {
       );
     }
     const violation = committed.findDifference(
-      batchesBetween(log, Math.max(replica.verifiedEnd, log.startOffset), upTo),
+      batchesBetween(log, Math.max(replica.verifiedEnd, log.localStartOffset), upTo),
     );
     if (violation !== undefined) this.#fail(host, violation);
     replica.verifiedEnd = upTo;

@@ -531,13 +531,13 @@ export class ClusterRun {
         for (const partition of host.services!.replicas.partitions()) {
           if (partition.topic !== topic.name) continue;
           const { highWatermark, log } = partition;
-          const batches = batchesBetween(log, log.startOffset, highWatermark);
+          const batches = batchesBetween(log, log.localStartOffset, highWatermark);
           history.push({
             type: 'replica',
             at,
             partition: `${topic.name}/${partition.partition}`,
             broker: host.brokerId,
-            startOffset: log.startOffset,
+            startOffset: log.localStartOffset,
             highWatermark,
             batches: batches.map(({ base, last, epoch, crc }) => [base, last, `${epoch}/${crc}`]),
           });

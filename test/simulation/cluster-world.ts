@@ -10,6 +10,7 @@ import type { BrokerServices } from '../../src/broker/services.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { connect } from '../../src/network/channel.ts';
 import { forgetAllCopyBuffers } from '../../src/network/copy-buffers.ts';
+import { SimulatedBucket } from '../../src/object-store/simulated-object-store.test-support.ts';
 import { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
 import { type KillableClient, QUEUE_WORKLOAD_SETTINGS } from '../cluster/queue/queue-workload.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
@@ -65,6 +66,7 @@ export class ClusterWorld {
   readonly trace: Trace;
   readonly network: SimulatedNetwork;
   readonly ensemble: SimulatedEnsemble | undefined;
+  readonly bucket: SimulatedBucket;
   readonly hosts: SimulatedHost[] = [];
   /** Machines that were cloned from one of `hosts`. */
   readonly copies: SimulatedHost[] = [];
@@ -91,6 +93,7 @@ export class ClusterWorld {
       random: this.randomFor('network'),
       onArrival: (_from, _to, bytes) => this.trace.arrival(bytes),
     });
+    this.bucket = new SimulatedBucket(this.clock, this.randomFor('bucket'));
     if (this.layout.nodes === 'zookeeper' || this.layout.nodes === 'migrating') {
       this.ensemble = new SimulatedEnsemble({}, { clock: this.clock, random: this.randomFor('ensemble') });
     }
@@ -126,6 +129,7 @@ export class ClusterWorld {
         clock: this.clock,
         network: this.network,
         ensemble: this.ensemble,
+        bucket: this.bucket,
         logger: this.trace.logger(),
         onServices: (host, services) => this.onServices(host, services),
       },

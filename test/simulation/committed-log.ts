@@ -123,7 +123,7 @@ export function batchesBetween(
     region.release();
     const before = offset;
     for (let at = 0; at + batch.LOG_OVERHEAD <= bytes.length && at + batch.batchBytes(bytes, at) <= bytes.length; ) {
-      const each = describe(bytes, at);
+      const each = describeBatch(bytes, at);
       offset = each.last + 1;
       if (each.last >= from && each.base < to) {
         found.push(each);
@@ -136,7 +136,7 @@ export function batchesBetween(
   return found;
 }
 
-function describe(bytes: Buffer, at: number): CommittedBatch {
+export function describeBatch(bytes: Buffer, at: number): CommittedBatch {
   return {
     base: batch.baseOffset(bytes, at),
     last: batch.lastOffset(bytes, at),

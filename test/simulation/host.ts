@@ -14,6 +14,7 @@ import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import type { RaftState } from '../../src/metadata/quorums/raft/raft-state.ts';
 import type { TransportSocket } from '../../src/network/transport.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
+import type { SimulatedBucket } from '../../src/object-store/simulated-object-store.test-support.ts';
 import type { Partition } from '../../src/replication/partition.ts';
 import type { SimulatedEnsemble } from '../../src/zookeeper/ensemble.test-support.ts';
 import { withEnsembleConnections } from './ensemble-transport.ts';
@@ -37,6 +38,8 @@ export interface HostDependencies {
   readonly network: SimulatedNetwork;
   /** Set if the quorum is ZooKeeper. */
   readonly ensemble: SimulatedEnsemble | undefined;
+  /** For brokers with tiered storage. */
+  readonly bucket: SimulatedBucket;
   readonly logger: Logger;
   /** Called for each new broker before it starts. */
   readonly onServices: (host: SimulatedHost, services: BrokerServices) => void;
@@ -149,7 +152,7 @@ export class SimulatedHost {
   /** Starts a broker. Then `hasStarted` or `failure` is set. */
   start(): void {
     if (this.isUp) return;
-    const { clock, network, ensemble, logger, onServices } = this.#dependencies;
+    const { clock, network, ensemble, bucket, logger, onServices } = this.#dependencies;
     this.startCount++;
     this.startedMs = clock.monotonicMs();
     this.failure = undefined;
@@ -174,6 +177,7 @@ export class SimulatedHost {
           ensemble === undefined
             ? network.transportOf(process)
             : withEnsembleConnections(network.transportOf(process), ensemble, process, this.#ensembleSockets),
+        openObjectStore: () => bucket.open(process.clock),
         logger: logger.with({ host: this.name }),
         onFailure: (error) => process.clock.after(0, () => this.stop(error)),
         onServices: (services) => {

@@ -1,13 +1,14 @@
 /**
- * Runs simulations of the storage engine or of a whole cluster.
+ * Runs simulations of the storage engine, of a whole cluster, or of one with tiered topics.
  *
- * usage: run [log | cluster] [--seed N] [--seeds COUNT] [--steps M]
+ * usage: run [log | cluster | tier] [--seed N] [--seeds COUNT] [--steps M]
  *
  * Runs COUNT seeds from N on with M steps each. A cluster draws its layout from the seed. --layout VALUE,... narrows the choice,
  * and --quorum one-voter | raft | zookeeper | migrating takes a plain layout without operator actions.
  * --only KIND,... takes only these kinds of steps. --queue adds a queue with its workers.
  * --trace prints every event, --shorten looks for fewer steps with the same failure. --log FILE adds a line for each seed to
  * a file, also for those that fail. The next run with this file continues after its last seed.
+ * `tier` takes --layout and --trace, and prints a line for each seed.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -23,6 +24,7 @@ import {
   shortenClusterHistory,
   stepCount,
 } from './simulate-cluster.ts';
+import { simulateTier } from './tier-run.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -130,7 +132,24 @@ async function runClusters(): Promise<string> {
   );
 }
 
+async function runTiers(): Promise<string> {
+  const steps = values.steps === undefined ? undefined : Number(values.steps);
+  let failures = 0;
+  for (let seed = first; seed <= last; seed++) {
+    const layout = drawLayout(seed, choices);
+    const running = simulateTier(seed, layout, { steps, print: values.trace ? console.log : undefined });
+    const outcome = await running.then(JSON.stringify, (error: Error) => {
+      failures++;
+      return `FAILED ${values.trace ? error.stack : error.message}`;
+    });
+    console.log(`seed ${seed} ${clusterOption(layout)}: ${outcome}`);
+  }
+  if (failures > 0) process.exitCode = 1;
+  return `${failures} failures`;
+}
+
 async function runAll(): Promise<string> {
+  if (positionals[0] === 'tier') return runTiers();
   if (positionals[0] !== 'cluster') return runLogs(Number(values.steps ?? 1000));
   if (values.log !== undefined) return logClusters(values.log);
   return runClusters();
