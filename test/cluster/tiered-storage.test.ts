@@ -3,7 +3,7 @@
  * projects write and read. At the end a new client reads everything, nearly all of it from the bucket.
  */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -34,7 +34,7 @@ const SETTINGS = {
   'rlmm.config.remote.log.metadata.topic.num.partitions': '3',
   'log.retention.check.interval.ms': '200',
 };
-const CONFIGS = { 'remote.storage.enable': 'true', 'segment.ms': '1000', 'local.retention.bytes': '1' };
+const CONFIGS = { 'remote.storage.enable': 'true', 'segment.ms': '1000', 'local.retention.ms': '1500' };
 /** A broker waits long for a silent server, so only the outage has that fault. */
 const RANDOM_FAULTS = PROXY_FAULTS.filter((fault) => fault !== 'silent');
 
@@ -61,6 +61,7 @@ for (const name of S3_SERVERS) {
     workload.startClient('confluent-kafka', 'read');
     await workload.waitForProducers(TIMEOUT_MS);
     await waitForLocalDeletions(cluster);
+    await workload.waitForReaders(TIMEOUT_MS);
 
     await outlastOutage(workload, proxy);
     await killLeaderDuringUpload(cluster, proxy, { losesDisk: false });
@@ -105,7 +106,8 @@ async function startTieredCluster(context: TestContext, server: S3Server) {
 
 /** The base offsets of a replica's segments, rising. */
 function localSegments({ environment }: Broker, partition: number): number[] {
-  const names = readdirSync(join(environment.dataDirectory, `${TOPIC}-${partition}`));
+  const directory = join(environment.dataDirectory, `${TOPIC}-${partition}`);
+  const names = existsSync(directory) ? readdirSync(directory) : [];
   return names.flatMap((name) => (name.endsWith('.log') ? [Number.parseInt(name, 10)] : [])).sort((a, b) => a - b);
 }
 
