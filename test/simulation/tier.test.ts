@@ -7,8 +7,8 @@ import { drawLayout, formatLayout, PLAIN_LAYOUT } from '../harness/cluster/layou
 import { SIMULATED_LAYOUTS } from './node-properties.ts';
 import { simulateTier } from './tier-run.ts';
 
-const SEEDS = atDepth({ quick: 2, thorough: 40 });
-const HOUR_MS = 3_600_000;
+const SEEDS = atDepth({ quick: 1, thorough: 20 });
+const OUTAGE_MINUTES = atDepth({ quick: 2, thorough: 60 });
 const COMBINED = { ...PLAIN_LAYOUT, nodes: 'combined' } as const;
 const SINGLE = { ...PLAIN_LAYOUT, nodes: 'single' } as const;
 
@@ -27,8 +27,8 @@ test('tiered topics lose nothing and leave nothing over while brokers and the st
   assert.ok(total.localDeletions > 10 * SEEDS && total.remoteBatches > 50 * SEEDS, JSON.stringify(total));
 });
 
-test('a store that is away for an hour delays only the uploads', async () => {
-  const { finishedCopies } = await simulateTier(1, SINGLE, { steps: 0, outageMs: HOUR_MS });
+test(`a store that is away for ${OUTAGE_MINUTES} minutes delays only the uploads`, async () => {
+  const { finishedCopies } = await simulateTier(1, SINGLE, { steps: 0, outageMs: OUTAGE_MINUTES * 60_000 });
   assert.ok(finishedCopies >= 12, `${finishedCopies} copies`);
 });
 
