@@ -115,13 +115,16 @@ export class TierInvariants {
       const name = `the segment ${objectName(segment, 'log')}`;
       const leader = leaders.find((each) => keyOf(each) === keyOf(segment));
       if (leader === undefined) return `${name} belongs to a deleted topic`;
-      if (!this.#isSafe(segment)) return `${name} is incomplete, in state ${segment.state}`;
+      // An abandoned copy goes only when finished ones have its offsets, so it can wait for the leader's next roll.
+      const isStarted = segment.state === RemoteSegmentState.COPY_SEGMENT_STARTED;
+      const awaitsRoll = isStarted && segment.endOffset >= leader.log.segmentSummaries().at(-1)!.baseOffset;
+      if (!this.#isSafe(segment) && !awaitsRoll) return `${name} is incomplete, in state ${segment.state}`;
       if (segment.endOffset < leader.log.startOffset) return `${name} ends before the log starts`;
       for (const kind of OBJECT_KINDS) needed.add(objectName(segment, kind));
     }
     const { objects, uploads } = this.#run.world.bucket;
     for (const key of objects.keys()) if (!needed.has(key)) return `the object ${key} belongs to no segment`;
-    for (const { key } of uploads.values()) return `the upload of ${key} is unfinished`;
+    for (const { key } of uploads.values()) if (!needed.has(key)) return `the upload of ${key} is unfinished`;
     return undefined;
   }
 

@@ -1,6 +1,6 @@
 /** Reads the batches that each broker of a stopped cluster has on disk, as lines of a history. */
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as batch from '../../../src/records/batch.ts';
 import type { BrokerEnvironment } from '../../harness/cluster/broker.ts';
@@ -33,6 +33,7 @@ export function storedReplicas(environments: readonly BrokerEnvironment[], topic
     for (const name of readdirSync(dataDirectory)) {
       const [, topicName, number] = PARTITION_DIRECTORY.exec(name) ?? [];
       if (topicName === undefined || topicName === METADATA_TOPIC) continue;
+      if (!statSync(join(dataDirectory, name)).isDirectory()) continue;
       const replica: Replica = {
         broker: id,
         directory: join(dataDirectory, name),
