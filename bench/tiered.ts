@@ -3,7 +3,7 @@
  * that are only in the store, and the memory and the time to add a replica with ten times the segments.
  *
  * usage: node dist/bench/tiered.js [MIB] [PART...]
- *   MIB   the size of the topic of each round (default 384)
+ *   MIB   the size of the topic of each round (default 256)
  *   PART  directory, kafka, minio or growth (default: all)
  */
 import assert from 'node:assert/strict';
@@ -30,10 +30,10 @@ import { replay, writeFrames } from './recorded-frames.ts';
 import { machine, median } from './results.ts';
 
 const MEBIBYTE = 2 ** 20;
-const TOPIC_MEBIBYTES = Number(process.argv[2] ?? 384);
+const TOPIC_MEBIBYTES = Number(process.argv[2] ?? 256);
 const PARTS = process.argv.length > 3 ? process.argv.slice(3) : ['directory', 'kafka', 'minio', 'growth'];
 const SEGMENT_MEBIBYTES = 32;
-const ROUNDS = 3;
+const ROUNDS = 4;
 const RECORDS_PER_BATCH = 125;
 const BATCHES_PER_MEBIBYTE = 8;
 /** Of 1 MiB each. */
@@ -112,11 +112,13 @@ async function measureRounds(broker: RunningBroker, s3?: S3Server): Promise<Rate
         { name: topic, partitions: 1, configs: { ...segments, ...TIERED } },
       ]);
       await touchFreeMemory(4 * TOPIC_MEBIBYTES * MEBIBYTE);
-      rates.plain.push(await write(broker, plain, TOPIC_MEBIBYTES));
+      // The two topics take turns at being first.
+      if (round % 2 === 0) rates.plain.push(await write(broker, plain, TOPIC_MEBIBYTES));
       const startedMs = performance.now();
       rates.tiered.push(await write(broker, topic, TOPIC_MEBIBYTES));
       const records = await untilOnlyRemote(broker, topic, TOPIC_MEBIBYTES - SEGMENT_MEBIBYTES);
       rates.sustained.push((1000 * TOPIC_MEBIBYTES) / (performance.now() - startedMs));
+      if (round % 2 === 1) rates.plain.push(await write(broker, plain, TOPIC_MEBIBYTES));
       const read = await drain({ bootstrap: broker.bootstrap, topic, partitions: 1, records });
       rates.read.push(read.bytesPerSecond / MEBIBYTE);
       if (s3 !== undefined) rates.download.push(await download(s3, topic));
