@@ -3,7 +3,7 @@
  * that are only in the store, and the memory and the time to add a replica with ten times the segments.
  *
  * usage: node dist/bench/tiered.js [MIB] [PART...]
- *   MIB   the size of the topic of each round (default 256)
+ *   MIB   the size of the topic of each round (default 128)
  *   PART  directory, kafka, minio or growth (default: all)
  */
 import assert from 'node:assert/strict';
@@ -30,14 +30,14 @@ import { replay, writeFrames } from './recorded-frames.ts';
 import { machine, median } from './results.ts';
 
 const MEBIBYTE = 2 ** 20;
-const TOPIC_MEBIBYTES = Number(process.argv[2] ?? 256);
+const TOPIC_MEBIBYTES = Number(process.argv[2] ?? 128);
 const PARTS = process.argv.length > 3 ? process.argv.slice(3) : ['directory', 'kafka', 'minio', 'growth'];
 const SEGMENT_MEBIBYTES = 32;
 const ROUNDS = 4;
 const RECORDS_PER_BATCH = 125;
 const BATCHES_PER_MEBIBYTE = 8;
 /** Of 1 MiB each. */
-const SEGMENT_COUNTS = [100, 1000];
+const SEGMENT_COUNTS = [30, 300];
 const EARLIEST_LOCAL = -4;
 const WAIT = { timeoutMs: 120_000, pauseMs: 10 };
 const TIERED = { 'remote.storage.enable': 'true', 'local.retention.bytes': '1' };
