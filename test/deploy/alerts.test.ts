@@ -209,6 +209,8 @@ test('each outage fires its alerts, which end with it', async (context) => {
     settings: {
       'sluice.http.listener': `0.0.0.0:${HTTP_PORT}`,
       'sluice.remote.storage.url': `file://${BUCKET}`,
+      // The cache leaves more space free than these disks have.
+      'sluice.remote.storage.cache.dir': join(STORE, 'cache'),
       'remote.log.manager.task.interval.ms': '500',
       'log.retention.check.interval.ms': '500',
       'log.cleaner.backoff.ms': '500',
