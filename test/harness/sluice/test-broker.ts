@@ -9,7 +9,7 @@ import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts
 import type { BrokerServices } from '../../../src/broker/services.ts';
 import { loadBrokerConfig } from '../../../src/config/load-broker-config.ts';
 import type { Transport } from '../../../src/network/transport.ts';
-import { startNode } from '../../../src/node/node.ts';
+import { type NodeDependencies, startNode } from '../../../src/node/node.ts';
 import { createTopics } from '../../../src/protocol/apis/create-topics.ts';
 import { metadata } from '../../../src/protocol/apis/metadata.ts';
 import { type Body, TestConnection } from '../protocol/test-connection.ts';
@@ -30,6 +30,7 @@ export interface TestBrokerOptions {
   readonly fileSystem?: FileSystem;
   readonly clock?: Clock;
   readonly transport?: Transport;
+  readonly openObjectStore?: NodeDependencies['openObjectStore'];
   /** Called for each option that the running broker reads, with its value. */
   readonly onRead?: OptionReadListener;
   readonly onServices?: (services: BrokerServices) => void;
@@ -76,10 +77,13 @@ export async function startTestBroker(options: TestBrokerOptions = {}): Promise<
     },
   });
   try {
-    const { fileSystem, clock, transport, onServices = () => undefined } = options;
+    const { fileSystem, clock, transport, openObjectStore, onServices = () => undefined } = options;
     const replaced = { ...(fileSystem && { fileSystem }), ...(clock && { clock }), ...(transport && { transport }) };
     const read = options.onRead === undefined ? config : recordReads(config, options.onRead);
-    const broker = await startNode({ config: read }, { logger: collect(lines), onServices, ...replaced });
+    const broker = await startNode(
+      { config: read },
+      { logger: collect(lines), onServices, openObjectStore, ...replaced },
+    );
     const { port } = broker.advertised[0]!;
     const ports = new Map(broker.advertised.map(({ listener, port: each }) => [listener, each]));
     const close = (): Promise<void> => broker.close().finally(removeData);
