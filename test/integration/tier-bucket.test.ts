@@ -86,12 +86,14 @@ function objectsOf(topic: string, root = bucket): string[] {
 
 function untilSegments(topic: string, expected: readonly number[]): Promise<void> {
   return eventually(async () => {
-    const offsets = objectsOf(topic).flatMap((name) => /(\d{20})-/.exec(name)?.[1] ?? []);
+    const names = objectsOf(topic);
+    const offsets = names.flatMap((name) => /(\d{20})-/.exec(name)?.[1] ?? []);
     assert.deepEqual(
       offsets.map(Number),
       expected.flatMap((offset) => [offset, offset, offset]),
     );
-    assert.equal(objectsOf(topic).length, offsets.length + Math.min(offsets.length, 1));
+    assert.equal(names.length, offsets.length + Math.min(offsets.length, 1));
+    assert.ok(!names.join().includes('.sluice-upload-'), 'an upload is under way');
   });
 }
 
