@@ -105,7 +105,9 @@ export function* removableSegments(
   }
   const [first] = log.lineage.epochs;
   // Epochs that were rebuilt from the local segments say nothing about older records.
-  const firstEpoch = first !== undefined && first.startOffset <= log.startOffset ? first.epoch : -1;
+  // Nor do those of a log that began again at 0 on an empty disk: then the store has the only copy of the earlier records.
+  const hasLeftEpochs = first !== undefined && first.startOffset <= log.startOffset && log.startOffset > 0;
+  const firstEpoch = hasLeftEpochs ? first.epoch : -1;
   for (const segment of log.remoteSegments(0)) {
     if (segment.state !== RemoteSegmentState.COPY_SEGMENT_FINISHED || lastEpochOf(segment) > leaderEpoch) continue;
     if (segment.endOffset < log.startOffset || lastEpochOf(segment) < firstEpoch) yield segment;
