@@ -6,7 +6,7 @@ import type { Partition } from '../partition.ts';
 import { Copier } from './copier.ts';
 import { applyLocalRetention } from './local-retention.ts';
 import type { PartitionCatalog } from './metadata/catalog.ts';
-import { restoreEpochs } from './restore-epochs.ts';
+import { epochRestorer } from './restore-epochs.ts';
 import type { TierContext } from './tier-context.ts';
 import type { PartitionFigures } from './tier-figures.ts';
 import type { TieredReplica } from './tiered-replica.ts';
@@ -32,7 +32,8 @@ export class TieredPartition implements TieredReplica {
     this.#stopListening = partition.onLeadershipChange(() => this.followLeadership());
     this.followLeadership();
     void this.#repeat('Deleting local copies of tiered segments failed', this.signal, () => this.#freeDisk());
-    void this.#repeat('Restoring leader epochs failed', this.signal, async () => restoreEpochs(this));
+    const restoreEpochs = epochRestorer(this);
+    void this.#repeat('Restoring leader epochs failed', this.signal, async () => restoreEpochs());
   }
 
   /** Fires when the replica is removed, its topic is no longer tiered, or the broker stops. */
