@@ -124,7 +124,7 @@ describe('the console of three secured brokers', () => {
 
   it('names the configs without effect', async () => {
     for (const [resource, without, effective] of [
-      ['topic/ledger', 'local.retention.ms', 'retention.ms'],
+      ['topic/ledger', 'preallocate', 'retention.ms'],
       ['broker/2', 'num.io.threads', 'num.partitions'],
     ]) {
       const entries = await page.call<ConfigEntry[]>('GET', `/api/configs/${resource}`);

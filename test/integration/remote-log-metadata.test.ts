@@ -130,8 +130,10 @@ test('the leader prunes the topic, and a config cannot make its records expire',
   ]);
   const { log } = replicaConfigOf(METADATA, resolveTopicConfig(services[0]!.config(), configs));
   assert.deepEqual([log.retentionMs, log.compactPolicy, log.tier], [-1, false, undefined]);
+  const deleted = new Set();
   for (const catalog of catalogs[0]!) {
     const oldest = catalog.covering(0)[0]!;
+    deleted.add(oldest.segmentId);
     await catalog.update(oldest, RemoteSegmentState.DELETE_SEGMENT_STARTED);
     await catalog.update(oldest, RemoteSegmentState.DELETE_SEGMENT_FINISHED);
   }
@@ -140,7 +142,9 @@ test('the leader prunes the topic, and a config cannot make its records expire',
   assert.ok(replicas.some((replica) => typeof replica !== 'number' && replica.startOffset > 0));
   for (const catalog of catalogs.flat()) {
     await catalog.catchUp();
-    assert.deepEqual([catalog.covering(0).length, catalog.covering(1).length], [0, 1]);
+    // The leader still has these records, so it may have copied them again.
+    const left = catalog.covering(0).filter(({ segmentId }) => deleted.has(segmentId));
+    assert.deepEqual([left.length, catalog.covering(1).length], [0, 1]);
   }
 });
 

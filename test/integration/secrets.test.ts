@@ -75,7 +75,13 @@ test('errors about misspelt and misplaced options do not repeat the secret', asy
     .map((name) => `listener.name.nowhere.${name}`);
   const set = (names: readonly string[]): string[] => names.flatMap((name) => ['--set', `${name}=${SECRET}`]);
   const explained = await run('config', 'explain', '--changed', ...set(unknown));
-  for (const name of unknown) assert.ok(explained.includes(`${name}=[hidden]`), name);
+  // A plug-in for tiered storage has options that Sluice does not know, so those are listed as ignored and not refused.
+  const isOfPlugIn = (name: string): boolean => name.startsWith('rsm.config.');
+  const lines = unknown.filter(isOfPlugIn).map((name) => `${name}=${SECRET}`);
+  const ignored = await run('doctor', '--config', secretFile('plug-in.properties', lines.join('\n')));
+  for (const name of unknown) {
+    assert.ok(isOfPlugIn(name) ? ignored.includes(name) : explained.includes(`${name}=[hidden]`), name);
+  }
   assert.match(await run('config', 'explain', ...set(misplaced)), /NOWHERE/);
   for (const name of [unknown[0]!, misplaced[0]!]) await run('config', 'alter', 'broker', '1', ...set([name]));
 });
