@@ -86,7 +86,7 @@ export function testRetention(context: Context): void {
     assert.match(await page.apply('Create topic'), /retention\.ms=259200000 --config retention\.bytes=1073741824 /);
     await page.open(served, '/topics/short-lived/config');
     await page.button('retention.ms').click();
-    assert.equal(await page.button('local.retention.ms').count(), 0, 'it has no effect');
+    assert.equal(await page.button('preallocate').count(), 0, 'it has no effect');
     await page.field('Value').fill('36h');
     await page.photograph('config-duration');
     assert.match(await page.apply('Save'), / retention\.ms=129600000 /);

@@ -1,6 +1,6 @@
 /** Options of tiered storage: Sluice's own, Kafka's, and those of Aiven's plug-in that name a store. */
 import { refused } from '../effect.ts';
-import { bool, className, double, int, LONG_MAX, long, password, short, string } from '../option.ts';
+import { bool, double, int, LONG_MAX, long, password, short, string } from '../option.ts';
 
 const GIB = 2 ** 30;
 const CLUSTER_WIDE = 'cluster-wide';
@@ -134,7 +134,7 @@ export const tieredStorageOptions = {
     { default: 2, min: 1 },
     'min.insync.replicas with which __remote_log_metadata is created.',
   ),
-  'remote.log.storage.manager.class.name': className(
+  'remote.log.storage.manager.class.name': string(
     {
       default: null,
       ...only(
@@ -145,7 +145,7 @@ export const tieredStorageOptions = {
     },
     'The plug-in with which Kafka stores segments.',
   ),
-  'remote.log.metadata.manager.class.name': className(
+  'remote.log.metadata.manager.class.name': string(
     {
       default: null,
       ...only(
