@@ -6,7 +6,7 @@ import { openObjectStore } from '../object-store/open-object-store.ts';
 import { BucketStore } from './bucket-store.ts';
 import type { BackupStore } from './store.ts';
 
-/** A backup has nobody who tries again later, so it outlasts about 15 seconds of failures. */
+/** A failed request ends the backup, so requests are retried for about 15 seconds. */
 const MAX_ATTEMPTS = 9;
 
 /** `place` is a directory or `s3://bucket/prefix`. Idle connections to a bucket do not keep the process alive. */

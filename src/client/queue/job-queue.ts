@@ -123,7 +123,7 @@ export class JobQueue<V> {
     this.#hasDelays = false;
   }
 
-  /** A topic that somebody has created again may lack the config that holds back jobs for later. */
+  /** A recreated topic may lack the config for delayed delivery. */
   #checkTopicId(): void {
     const id = this.#cluster.lastKnownTopic(this.#name)?.id;
     if (id === undefined || id === this.#topicId) return;

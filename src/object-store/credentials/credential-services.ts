@@ -18,7 +18,7 @@ export interface CredentialContext {
 }
 
 const SERVICE_TIMEOUT_MS = 10_000;
-/** As in AWS's tools. Outside AWS nobody responds. */
+/** As in AWS's tools. Outside AWS there is no metadata service to respond. */
 const INSTANCE_TIMEOUT_MS = 1000;
 const PROCESS_TIMEOUT_MS = 60_000;
 const ECS_AGENT = '169.254.170.2';

@@ -89,7 +89,7 @@ function encodePart(encoder: PartEncoder, part: Part, content: Uint8Array | stri
   }
 }
 
-/** Keys are often strings, which nobody types with quotes. */
+/** Keys are often strings, and users type those without quotes. */
 function encodedAsString(encoder: PartEncoder, text: string): Buffer | undefined {
   try {
     return encoder.encodeText(JSON.stringify(text));
