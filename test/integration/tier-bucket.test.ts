@@ -134,12 +134,12 @@ describe('removal from the store', { concurrency: true }, () => {
     assert.equal(await startOf(topic), 6);
   });
 
-  it('takes objects that arrive late, but none whose records it may need', async () => {
+  it('takes objects that arrive late, whatever their offsets', async () => {
     await fill('late', 3);
     const folder = dirname(objectsOf('late')[0]!);
-    const [late, ahead] = [1, 77].map((offset) => `${folder}/${String(offset).padStart(20, '0')}-${OTHER_ID}.log`);
-    const expected = [...objectsOf('late'), ahead!].sort();
-    for (const name of [ahead!, late!]) writeFileSync(join(bucket, name), 'late');
+    const expected = objectsOf('late');
+    const late = [1, 2, 77].map((offset) => `${folder}/${String(offset).padStart(20, '0')}-${OTHER_ID}.log`);
+    for (const name of late) writeFileSync(join(bucket, name), 'late');
     await eventually(async () => assert.deepEqual(objectsOf('late'), expected));
   });
 
@@ -151,7 +151,8 @@ describe('removal from the store', { concurrency: true }, () => {
       (each) => each.partition.topic === 'abandoned',
     )!;
     await catalog.catchUp();
-    const segment = { ...catalog.covering(0)[0]!, segmentId: OTHER_ID, state: RemoteSegmentState.COPY_SEGMENT_STARTED };
+    const inActiveSegment = { segmentId: OTHER_ID, startOffset: 1, endOffset: 1 };
+    const segment = { ...catalog.covering(0)[0]!, ...inActiveSegment, state: RemoteSegmentState.COPY_SEGMENT_STARTED };
     writeFileSync(join(bucket, objectName(segment, 'log')), 'a part');
     await catalog.add(segment);
     await eventually(async () => assert.deepEqual([objectsOf('abandoned'), catalog.unfinished()], [expected, []]));

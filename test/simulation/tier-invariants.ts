@@ -7,7 +7,7 @@ import { REMOTE_LOG_METADATA_TOPIC } from '../../src/config/remote-log-topic.ts'
 import * as batch from '../../src/records/batch.ts';
 import { openRecords, viewRecord } from '../../src/records/reader.ts';
 import type { Partition } from '../../src/replication/partition.ts';
-import { decodeEvent } from '../../src/replication/tier/metadata/metadata-records.ts';
+import { decodeEvent, IF_UNFINISHED_MS } from '../../src/replication/tier/metadata/metadata-records.ts';
 import { OBJECT_KINDS, objectName } from '../../src/storage/remote/object-names.ts';
 import { descriptionName } from '../../src/storage/remote/partition-description.ts';
 import { epochInSegment, type RemoteSegment, RemoteSegmentState } from '../../src/storage/remote/remote-segment.ts';
@@ -61,9 +61,10 @@ export class TierInvariants {
       this.counts.begunCopies++;
     }
     if (record.kind !== 'update') return;
-    const { segmentId, state } = record.update;
+    const { segmentId, state, eventTimestampMs } = record.update;
     const segment = this.#segments.get(segmentId);
     if (segment === undefined || state <= segment.state) return;
+    if (eventTimestampMs === IF_UNFINISHED_MS && segment.state !== RemoteSegmentState.COPY_SEGMENT_STARTED) return;
     if (state === RemoteSegmentState.COPY_SEGMENT_FINISHED) this.counts.finishedCopies++;
     else this.#removals++;
     if (state === RemoteSegmentState.DELETE_SEGMENT_FINISHED) this.#segments.delete(segmentId);
@@ -115,16 +116,13 @@ export class TierInvariants {
       const name = `the segment ${objectName(segment, 'log')}`;
       const leader = leaders.find((each) => keyOf(each) === keyOf(segment));
       if (leader === undefined) return `${name} belongs to a deleted topic`;
-      // An abandoned copy goes only when finished ones have its offsets, so it can wait for the leader's next roll.
-      const isStarted = segment.state === RemoteSegmentState.COPY_SEGMENT_STARTED;
-      const awaitsRoll = isStarted && segment.endOffset >= leader.log.segmentSummaries().at(-1)!.baseOffset;
-      if (!this.#isSafe(segment) && !awaitsRoll) return `${name} is incomplete, in state ${segment.state}`;
+      if (!this.#isSafe(segment)) return `${name} is incomplete, in state ${segment.state}`;
       if (segment.endOffset < leader.log.startOffset) return `${name} ends before the log starts`;
       for (const kind of OBJECT_KINDS) needed.add(objectName(segment, kind));
     }
     const { objects, uploads } = this.#run.world.bucket;
     for (const key of objects.keys()) if (!needed.has(key)) return `the object ${key} belongs to no segment`;
-    for (const { key } of uploads.values()) if (!needed.has(key)) return `the upload of ${key} is unfinished`;
+    for (const { key } of uploads.values()) return `the upload of ${key} is unfinished`;
     return undefined;
   }
 

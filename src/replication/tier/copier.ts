@@ -85,10 +85,15 @@ export class Copier {
       throw new SluiceError('STORAGE_FAILED', `the segment at ${due.baseOffset} changed before its copy`);
     }
     const segment = this.#describe(local);
-    await catalog.add(segment, this.#signal);
-    if (!(await this.#upload(segment, local))) return;
-    this.#signal.throwIfAborted();
-    await catalog.update(segment, RemoteSegmentState.COPY_SEGMENT_FINISHED, this.#signal);
+    context.runningCopies.add(segment.segmentId);
+    try {
+      await catalog.add(segment, this.#signal);
+      if (!(await this.#upload(segment, local))) return;
+      this.#signal.throwIfAborted();
+      await catalog.update(segment, RemoteSegmentState.COPY_SEGMENT_FINISHED, this.#signal);
+    } finally {
+      context.runningCopies.delete(segment.segmentId);
+    }
     this.#copiedTo = Math.max(this.#copiedTo, local.nextOffset);
     context.counters.succeeded('copy', segment.sizeBytes);
     const { topic, startOffset, endOffset } = segment;
@@ -134,11 +139,21 @@ export class Copier {
     const file = fileSystem.openReadOnly(local.path);
     try {
       const throttle = (bytes: number) => copyLimits.throttle(bytes, signal);
-      await uploadSegment(store, segment, { file, indexes }, { signal, throttle });
+      const beforeManifest = () => this.#checkWanted(segment);
+      await uploadSegment(store, segment, { file, indexes }, { signal, throttle, beforeManifest });
     } finally {
       file.close();
     }
     return local.isUnchanged();
+  }
+
+  /** A later leader may have removed the copy. Its objects must then stay incomplete, or they would look like another cluster's. */
+  async #checkWanted({ segmentId }: RemoteSegment): Promise<void> {
+    const { catalog } = this.#replica;
+    await catalog.catchUp(this.#signal);
+    const state = catalog.unfinished().find((each) => each.segmentId === segmentId)?.state;
+    if (state !== RemoteSegmentState.COPY_SEGMENT_STARTED)
+      throw new SluiceError('STORAGE_FAILED', `another broker has given up the copy ${segmentId}`);
   }
 
   figures(): Pick<PartitionFigures, 'waitingBytes' | 'waitingSegments' | 'waitingSinceMs' | 'uploadError'> {

@@ -3,6 +3,7 @@ import type { FileSystem } from '../../base/file-system.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
 import type { BrokerId } from '../../base/units.ts';
+import type { Uuid } from '../../base/uuid.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
@@ -27,6 +28,8 @@ export interface TierDependencies {
 export interface TierContext extends TierDependencies {
   readonly counters: TierCounters;
   readonly copyLimits: CopyLimits;
+  /** The ids of the segments that this broker is copying. The removal takes all other unfinished copies. */
+  readonly runningCopies: Set<Uuid>;
   /** Fires when the broker stops. */
   readonly signal: AbortSignal;
 }

@@ -30,6 +30,7 @@ export class Tier implements ReplicaObserver {
       logger: suppressRepeats(dependencies.logger, dependencies.clock),
       counters: this.counters,
       copyLimits: new CopyLimits(dependencies),
+      runningCopies: new Set(),
       signal: this.#stopped.signal,
     };
     this.downloads = createDownloads(this.context);

@@ -29,10 +29,11 @@ export async function uploadSegment(
   store: ObjectStore,
   segment: RemoteSegment,
   { file, indexes }: SegmentContent,
-  options: PutOptions = {},
+  { beforeManifest, ...options }: PutOptions & { readonly beforeManifest?: () => Promise<void> } = {},
 ): Promise<void> {
   await store.put(objectName(segment, 'log'), { file, position: 0, length: segment.sizeBytes }, options);
   await store.put(objectName(segment, 'indexes'), joinIndexes(indexes), options);
+  await beforeManifest?.();
   await store.put(objectName(segment, 'rsm-manifest'), encodeManifest(segment, indexes), options);
 }
 

@@ -78,6 +78,21 @@ function setUp(t: TestContext) {
   return { topic, disk, fileSystem, write, fill, open };
 }
 
+test('the order of the records decides between giving up a copy and finishing it', async (t) => {
+  const { write, open } = setUp(t);
+  const [late, early] = [write(segmentOf(0, 9), 0), write(segmentOf(10, 19), 0)];
+  const { orders } = await open();
+  write(early, 1);
+  assert.deepEqual([await orders.abandon(early), await orders.abandon(late)], [false, true]);
+  await assert.rejects(orders.update(late, 1), { code: 'INVALID_REQUEST' });
+  write(late, 1);
+  const { orders: other } = await open('/other');
+  assert.deepEqual(
+    [...other.segments()].map(({ state }) => state),
+    [2, 1],
+  );
+});
+
 test('records and their partitions are those of Apache Kafka', () => {
   const segment = { ...segmentOf(100, 199, { 2: 100, 4: 150 }), segmentId: 'c2VnbWVudC1pZC0wMDAwMQ' };
   const change = { brokerId: 2, eventTimestampMs: 7000, customMetadata: Buffer.of(7), state: 1 } as const;

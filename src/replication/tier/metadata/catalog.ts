@@ -38,6 +38,8 @@ export interface PartitionCatalog {
    * has begun to delete it. It is no error to repeat a step, or to delete a segment that is gone.
    */
   update(segment: RemoteSegment, state: RemoteSegmentState, signal?: AbortSignal): Promise<void>;
+  /** Starts to delete an unfinished copy. Resolves with false, and changes nothing, if its leader has finished it first. */
+  abandon(segment: RemoteSegment, signal?: AbortSignal): Promise<boolean>;
   /**
    * All segments that end at or after `from`, by start offset: of every lineage, and in every state but that of a finished
    * deletion. The catalog may change between two steps.

@@ -13,7 +13,7 @@ import {
 } from '../../../storage/remote/remote-segment.ts';
 import type { Lineage, PartitionCatalog, SegmentTotals } from './catalog.ts';
 import type { CatalogShard } from './catalog-shard.ts';
-import { encodeAddition, encodeUpdate } from './metadata-records.ts';
+import { encodeAddition, encodeUpdate, IF_UNFINISHED_MS } from './metadata-records.ts';
 import { unavailable } from './metadata-topic.ts';
 import { NEXT_STATES, type PartitionSegments } from './partition-segments.ts';
 import { keyOf } from './shard-state.ts';
@@ -81,6 +81,13 @@ export class FollowedPartition implements PartitionCatalog {
     const names = Object.keys(RemoteSegmentState);
     const message = `The remote segment ${segment.segmentId} cannot go from ${names[reached]} to ${names[state]}.`;
     throw new SluiceError('INVALID_REQUEST', message);
+  }
+
+  async abandon(segment: RemoteSegment, signal?: AbortSignal): Promise<boolean> {
+    const state = RemoteSegmentState.DELETE_SEGMENT_STARTED;
+    const update = { ...segment, state, brokerId: this.#context.brokerId, eventTimestampMs: IF_UNFINISHED_MS };
+    await this.#write(segment, encodeUpdate(update), signal);
+    return this.#stateOf(segment) >= state;
   }
 
   *segments(from: Offset = 0): Generator<RemoteSegment, void, void> {

@@ -46,6 +46,12 @@ export function encodeAddition(segment: RemoteSegment): Buffer {
   return Buffer.concat([Buffer.of(FRAME_VERSION, additionRecord.type, 0), body]);
 }
 
+/**
+ * The event time of a DELETE_SEGMENT_STARTED that gives up an unfinished copy. It has no effect after COPY_SEGMENT_FINISHED,
+ * because replicas may have deleted their files by then. Kafka's records have no field for such a condition.
+ */
+export const IF_UNFINISHED_MS = -1;
+
 export function encodeUpdate(update: SegmentUpdate): Buffer {
   const body = encodeToBuffer(updateRecord, 0, {
     remoteLogSegmentId: idOf(update),

@@ -8,7 +8,7 @@ import {
 } from '../../../storage/remote/remote-segment.ts';
 import type { Lineage, SegmentTotals } from './catalog.ts';
 import { isInLineage } from './lineage.ts';
-import type { SegmentUpdate } from './metadata-records.ts';
+import { IF_UNFINISHED_MS, type SegmentUpdate } from './metadata-records.ts';
 import { compareKeys, type Entry, Page, type PageStorage, type SavedPage, type SegmentKey } from './segment-page.ts';
 
 const { COPY_SEGMENT_STARTED, COPY_SEGMENT_FINISHED, DELETE_SEGMENT_STARTED, DELETE_SEGMENT_FINISHED } =
@@ -54,6 +54,7 @@ export class PartitionSegments {
   update({ segmentId, state, brokerId, eventTimestampMs, customMetadata }: SegmentUpdate): void {
     const entry = this.#findById(segmentId);
     if (entry === undefined || !NEXT_STATES[entry.segment.state].includes(state)) return;
+    if (eventTimestampMs === IF_UNFINISHED_MS && isFinished(entry.segment)) return;
     const index = this.#pageIndexOf(entry.segment);
     const entries = this.#pages[index]!.entries();
     const at = entries.findIndex(({ segment }) => segment.segmentId === segmentId);

@@ -91,10 +91,10 @@ describe('removal of remote segments', () => {
     assert.deepEqual(removed([segment(0, 10), segment(0, 10, 2)]), []);
   });
 
-  it('takes an unfinished copy only when finished ones have all its offsets', () => {
-    const abandoned = segment(5, 20, 1, COPY_SEGMENT_STARTED);
-    assert.deepEqual(removed([abandoned, segment(0, 10), segment(11, 20), segment(10, 20, 2)]), []);
-    assert.deepEqual(removed([abandoned, segment(0, 10), segment(10, 20)]), ['5-20@1']);
+  it('takes an unfinished copy, also if no other copy has its offsets', () => {
+    const inActiveSegment = segment(30, 35, 1, COPY_SEGMENT_STARTED);
+    const ofLostLineage = segment(35, 60, 0, COPY_SEGMENT_STARTED);
+    assert.deepEqual(removed([segment(0, 10), inActiveSegment, ofLostLineage]), ['30-35@1', '35-60@0']);
   });
 
   it('finishes a deletion, and leaves the segments of later leaders alone', () => {

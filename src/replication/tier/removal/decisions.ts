@@ -87,11 +87,12 @@ export function firstAvailableOffset(log: TieredLog): Offset {
 }
 
 /**
- * The segments that nobody needs, if all in-sync replicas have the start offset of `log`. `unfinished` are the catalog's.
+ * The segments that nobody needs, if all in-sync replicas have the start offset of `log`. `unfinished` are the catalog's,
+ * without the copies that this broker is making.
  *
- * An unfinished copy goes only when finished ones have its offsets. Until then its leader may finish it at any moment, after
- * which replicas delete their files. A finished copy of a lost lineage may be the only one of its first records, or become
- * valid again by an unclean election, so it stays until the start has passed its offsets or its epochs.
+ * No replica relies on an unfinished copy, and an earlier leader cannot finish one that the catalog has given up. A finished
+ * copy of a lost lineage may be the only one of its first records, or become valid again by an unclean election, so it stays
+ * until the start has passed its offsets or its epochs.
  */
 export function* removableSegments(
   log: TieredLog,
@@ -99,8 +100,7 @@ export function* removableSegments(
   leaderEpoch: LeaderEpoch,
 ): Generator<RemoteSegment> {
   for (const segment of unfinished) {
-    const isDeleting = segment.state === RemoteSegmentState.DELETE_SEGMENT_STARTED;
-    if (isDeleting || (lastEpochOf(segment) <= leaderEpoch && isCovered(log, segment.startOffset, segment.endOffset)))
+    if (segment.state === RemoteSegmentState.DELETE_SEGMENT_STARTED || lastEpochOf(segment) <= leaderEpoch)
       yield segment;
   }
   const [first] = log.lineage.epochs;

@@ -107,9 +107,8 @@ export class PartitionRemoval {
   async #removeSegments(log: TieredLog): Promise<void> {
     if (!this.isCurrent) return;
     const catalog = this.#catalog;
-    const removable = this.#isTiered
-      ? removableSegments(log, catalog.unfinished(), this.#leaderEpoch)
-      : catalog.segments();
+    const unfinished = catalog.unfinished().filter(({ segmentId }) => !this.#context.runningCopies.has(segmentId));
+    const removable = this.#isTiered ? removableSegments(log, unfinished, this.#leaderEpoch) : catalog.segments();
     const segments = firstOf(removable, MAX_SEGMENTS_PER_ROUND);
     if (segments.length === 0 || !(await this.#mayDelete(log.startOffset))) return;
     for (const segment of segments) {
@@ -119,7 +118,7 @@ export class PartitionRemoval {
     }
     if (!this.#isTiered || catalog.totals().segments === 0) this.#roundsToSweep = 0;
     // An abandoned copy may have left parts of an upload.
-    else if (segments.some(({ endOffset }) => endOffset >= log.startOffset)) this.#roundsToSweep = 0;
+    else if (unfinished.length > 0) this.#roundsToSweep = 0;
   }
 
   /**
@@ -170,8 +169,8 @@ export class PartitionRemoval {
 
   /**
    * Removes objects that arrived after their segment was deleted, and unfinished uploads. The catalog learns of a copy before
-   * its first byte is sent. Still, an unknown object stays unless the tier has its offset anyway or the log has given that up,
-   * so that a lost catalog does not cost the records. Resolves with whether it is done.
+   * its first byte is sent. Still, an unknown segment that is complete stays unless the tier has its offset anyway or the log
+   * has given that up, so that a lost catalog does not cost the records. Resolves with whether it is done.
    */
   async #sweep(): Promise<boolean> {
     const { store } = this.#context;
@@ -190,8 +189,12 @@ export class PartitionRemoval {
     if (!this.isCurrent) return false;
     const log = this.#log();
     const unknown = suspects.filter(({ name }) => !this.#isKnown(name));
+    const idsWith = (kind: string) => unknown.flatMap(({ name }) => (name.kind === kind ? [name.segmentId] : []));
+    const withRecords = new Set(idsWith('log'));
+    const complete = new Set(idsWith('rsm-manifest').filter((id) => withRecords.has(id)));
     const leftovers = unknown.filter(
-      ({ name }) => !this.#isTiered || isCovered(log, name.startOffset, name.startOffset),
+      ({ name }) =>
+        !this.#isTiered || !complete.has(name.segmentId) || isCovered(log, name.startOffset, name.startOffset),
     );
     const available = firstAvailableOffset(log);
     const mayHaveRecords = unknown.some(({ name }) => name.kind === 'rsm-manifest' && name.startOffset < available);

@@ -1,6 +1,7 @@
 /** What the tasks that remove objects share. */
 import type { Clock } from '../../../base/clock.ts';
 import type { Logger } from '../../../base/logger.ts';
+import type { Uuid } from '../../../base/uuid.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import type { ObjectStore } from '../../../object-store/object-store.ts';
@@ -14,6 +15,7 @@ export interface RemovalContext {
   readonly catalog: Catalog;
   readonly controller: ControllerChecks;
   readonly counters: TierCounters;
+  readonly runningCopies: ReadonlySet<Uuid>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly config: () => BrokerConfig;
@@ -38,9 +40,10 @@ export async function removeSegment(
   segment: RemoteSegment,
   { deleteObjects, signal }: { deleteObjects?: () => Promise<void>; readonly signal: AbortSignal },
 ): Promise<void> {
-  const { DELETE_SEGMENT_STARTED, DELETE_SEGMENT_FINISHED } = RemoteSegmentState;
+  const { COPY_SEGMENT_STARTED, DELETE_SEGMENT_STARTED, DELETE_SEGMENT_FINISHED } = RemoteSegmentState;
   signal.throwIfAborted();
-  if (segment.state !== DELETE_SEGMENT_STARTED) await catalog.update(segment, DELETE_SEGMENT_STARTED, signal);
+  if (segment.state !== COPY_SEGMENT_STARTED) await catalog.update(segment, DELETE_SEGMENT_STARTED, signal);
+  else if (!(await catalog.abandon(segment, signal))) return;
   await deleteObjects?.();
   await catalog.update(segment, DELETE_SEGMENT_FINISHED, signal);
   counters.succeeded('delete', segment.sizeBytes);
