@@ -3,7 +3,7 @@ import { SluiceError } from '../../base/errors.ts';
 import type { Offset } from '../../base/units.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import type { Log } from '../../storage/log/log.ts';
-import type { FoundSegment, SegmentSource } from '../../storage/remote/segment-source.ts';
+import type { FoundSegment, SegmentSource, SegmentTraits } from '../../storage/remote/segment-source.ts';
 import { storedSegment } from '../../storage/remote/stored-segment.ts';
 import type { Lineage, PartitionCatalog } from './metadata/catalog.ts';
 import { findInLineage, sharedEndOffset } from './metadata/lineage.ts';
@@ -25,6 +25,10 @@ export class CatalogSource implements SegmentSource {
       const endOffset = segment === undefined ? offset : sharedEndOffset(segment, lineage);
       return endOffset > offset ? { segment: storedSegment(this.#store, segment!), endOffset } : undefined;
     });
+  }
+
+  skip(from: Offset, matches: (traits: SegmentTraits) => boolean): Offset {
+    return this.#ifKnown(() => this.#catalog.skip(from, matches)) ?? from;
   }
 
   highestOffset(): Offset | undefined {

@@ -23,9 +23,8 @@ export function copyAt(
   offset: Offset,
 ): { readonly segment: RemoteSegment; readonly nextOffset: Offset } | undefined {
   const lineage = lineageOf(partition.log);
-  // A log that was compacted or restored can begin with offsets that have no record and no epoch.
-  const segment = findInLineage(catalog, lineage, Math.max(offset, lineage.epochs[0]?.startOffset ?? 0));
-  if (segment === undefined || segment.startOffset > offset) return undefined;
+  const segment = findInLineage(catalog, lineage, offset);
+  if (segment === undefined) return undefined;
   const nextOffset = sharedEndOffset(segment, lineage);
   return nextOffset > offset ? { segment, nextOffset } : undefined;
 }

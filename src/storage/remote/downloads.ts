@@ -5,6 +5,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { isObjectNotFound } from '../../object-store/object-store.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { CachedRange, RangeCache } from './range-cache.ts';
 import { downloadBytes, RangeCheck } from './range-check.ts';
@@ -60,9 +61,11 @@ const STEP_BYTES = 512 * 1024;
 const MAX_WAITING = 4096;
 const POLL_MS = 20;
 const RETRY_MS = 500;
+const RETRY_DAMAGED_MS = 100;
 const RETRY_CORRUPT_MS = 5000;
-/** The network may be at fault, and not the object. */
-const ATTEMPTS_IF_CORRUPT = 2;
+/** The network may be at fault, or the segment may just have expired. So an object must fail this often in the same way. */
+const FAILURES_IF_CORRUPT = 3;
+const MAX_SUSPECTS = 4096;
 const WARNING_INTERVAL_MS = 60_000;
 
 function isDamage(error: unknown): boolean {
@@ -80,11 +83,13 @@ export class Downloads {
   /** The least recently used comes first. */
   readonly #layouts = new Map<string, SegmentLayout>();
   #layoutBytes = 0;
+  /** The downloads whose last attempts found their object damaged or missing. The oldest comes first. */
+  readonly #suspects = new Map<string, { readonly reason: string; readonly count: number }>();
   readonly #waiting: (() => void)[] = [];
   readonly #waits = new Set<AbortController>();
   #running = 0;
   #pause: Download | undefined;
-  readonly #nextWarningMs = { corrupt: 0, failed: 0 };
+  readonly #nextReportMs = { error: 0, warn: 0 };
 
   constructor(options: DownloadOptions, dependencies: DownloadDependencies) {
     this.cache = dependencies.cache;
@@ -169,7 +174,10 @@ export class Downloads {
     const download = new Download();
     this.#downloads.set(key, download);
     void this.#inPlace(load)
-      .catch((error: unknown) => this.#fail(download, segment, error))
+      .then(
+        () => void this.#suspects.delete(key),
+        (error: unknown) => this.#fail(download, segment, key, error),
+      )
       .then(() => {
         this.#downloads.delete(key);
         download.finish();
@@ -181,14 +189,8 @@ export class Downloads {
     if (this.#running < this.options.maxConcurrent()) this.#running++;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
     try {
-      for (let attempt = 1; ; attempt++) {
-        try {
-          this.#abort.signal.throwIfAborted();
-          return await load();
-        } catch (error) {
-          if (!isDamage(error) || attempt === ATTEMPTS_IF_CORRUPT) throw error;
-        }
-      }
+      this.#abort.signal.throwIfAborted();
+      await load();
     } finally {
       const next = this.#waiting.shift();
       if (next === undefined) this.#running--;
@@ -196,25 +198,48 @@ export class Downloads {
     }
   }
 
-  async #fail(download: Download, { name }: StoredSegment, error: unknown): Promise<void> {
+  async #fail(download: Download, { name }: StoredSegment, key: string, error: unknown): Promise<void> {
     if (this.isClosed) return;
-    const { clock, counters, logger } = this.#dependencies;
+    const { clock, counters } = this.#dependencies;
     const reason = messageOf(error);
-    const isCorrupt = isDamage(error);
-    const kind = isCorrupt ? 'corrupt' : 'failed';
-    if (clock.monotonicMs() >= this.#nextWarningMs[kind]) {
-      this.#nextWarningMs[kind] = clock.monotonicMs() + WARNING_INTERVAL_MS;
-      if (isCorrupt) logger.error('A remote segment is corrupt and is not served', { segment: name, reason });
-      else logger.warn('A remote segment cannot be read now', { segment: name, reason });
-    }
-    if (isCorrupt) {
+    const remedy = error instanceof SluiceError ? error.remedy : undefined;
+    const isRepeated = this.#suspects.has(key);
+    const isProven = (isDamage(error) || isObjectNotFound(error)) && this.#suspect(key, reason) >= FAILURES_IF_CORRUPT;
+    if (isProven) {
       counters.foundCorrupt(name, clock.wallMs());
+      const message = `A remote segment is ${isDamage(error) ? 'corrupt' : 'missing'} and is not served`;
+      this.#report('error', message, { segment: name, reason, remedy });
+    } else {
+      const fields = isDamage(error) ? { reason: `a download of ${name} has failed its checks` } : { reason, remedy };
+      counters.failed('fetch', fields.reason, clock.wallMs());
+      this.#report('warn', 'A remote segment cannot be read now', { segment: name, ...fields });
+    }
+    // Readers of a missing object keep waiting, because the cause may be this broker's URL.
+    if (!isDamage(error)) return this.#sleep(RETRY_MS);
+    if (isProven) {
       download.damage = `remote segment ${name} is corrupt: ${reason}`;
       for (const listener of download.listeners) listener();
-    } else counters.failed('fetch', reason, clock.wallMs());
-    await this.#sleep(isCorrupt ? RETRY_CORRUPT_MS : RETRY_MS);
+    }
+    if (isRepeated) await this.#sleep(isProven ? RETRY_CORRUPT_MS : RETRY_DAMAGED_MS);
     // The indexes may be what is wrong, and the operator may have replaced the objects.
-    if (isCorrupt) this.#dropLayout(name);
+    this.#dropLayout(name);
+  }
+
+  /** Returns how many attempts in a row have failed for this reason. */
+  #suspect(key: string, reason: string): number {
+    const previous = this.#suspects.get(key);
+    const count = previous?.reason === reason ? previous.count + 1 : 1;
+    this.#suspects.delete(key);
+    if (this.#suspects.size === MAX_SUSPECTS) this.#suspects.delete(this.#suspects.keys().next().value!);
+    this.#suspects.set(key, { reason, count });
+    return count;
+  }
+
+  #report(level: 'error' | 'warn', message: string, fields: Record<string, string | undefined>): void {
+    const { clock, logger } = this.#dependencies;
+    if (clock.monotonicMs() < this.#nextReportMs[level]) return;
+    this.#nextReportMs[level] = clock.monotonicMs() + WARNING_INTERVAL_MS;
+    logger[level](message, fields);
   }
 
   #dropLayout(name: string): void {

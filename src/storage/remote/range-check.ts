@@ -7,6 +7,7 @@ import type { Offset } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { matchesChecksum, wholeBatchBytes } from '../../records/bounds.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
+import { crc32c } from '../../records/crc32c.ts';
 import { OFFSET_ENTRY_BYTES } from '../segment/offset-index.ts';
 import type { SegmentLayout, SegmentRange } from './segment-layout.ts';
 import type { StoredSegment } from './segment-source.ts';
@@ -65,7 +66,10 @@ export class RangeCheck implements RangeContent {
     const bytes = this.#bytes;
     const size = wholeBatchBytes(bytes, at, this.#range.length);
     if (size <= 0 || batch.magic(bytes, at) !== batch.MAGIC_V2) throw this.#corrupt('there is no whole batch');
-    if (!matchesChecksum(bytes, at)) throw this.#corrupt('a batch has the wrong checksum');
+    if (!matchesChecksum(bytes, at)) {
+      // The value tells damage that is the same in each download from that of the network.
+      throw this.#corrupt(`a batch has the wrong checksum ${crc32c(bytes, at + batch.CRC_START, at + size)}`);
+    }
     const baseOffset = batch.baseOffset(bytes, at);
     const lastOffset = batch.lastOffset(bytes, at);
     if (baseOffset < this.endOffset || lastOffset > this.#segment.lastOffset) {

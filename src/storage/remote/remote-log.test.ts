@@ -5,6 +5,8 @@ import { systemClock } from '../../base/clock.ts';
 import { disk } from '../../base/disk.ts';
 import type { FileRegion } from '../../base/file-region.ts';
 import { silentLogger } from '../../base/logger.ts';
+import { until } from '../../base/until.test-support.ts';
+import { objectNotFound } from '../../object-store/object-store.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { buildBatch } from '../../records/builder.ts';
@@ -15,6 +17,7 @@ import type { ReadOptions } from '../log/log-read.ts';
 import { Downloads } from './downloads.ts';
 import { RangeCache } from './range-cache.ts';
 import { RemoteLog } from './remote-log.ts';
+import { SegmentLayout } from './segment-layout.ts';
 import type { StoredSegment } from './segment-source.ts';
 
 const LEADER = { leaderEpoch: 0, origin: 'coordinator' } as const;
@@ -132,7 +135,7 @@ async function openTier(directory: string) {
     const outcome = readNow(offset);
     return !outcome.ok && outcome.isPending === true;
   };
-  return { log, local, state, objects, cache, cacheDirectory, downloads, remote, owner, read, isPending };
+  return { log, local, state, objects, segments, cache, cacheDirectory, downloads, remote, owner, read, isPending };
 }
 
 function take(region: FileRegion | undefined): Buffer {
@@ -246,3 +249,61 @@ for (const [what, trouble] of Object.entries(TROUBLES)) {
       assert.equal(batch.baseOffset(take(outcome.region), 0), 0);
     }));
 }
+
+test('damage on the way from the store is not taken for a corrupt object', () =>
+  withTier(async ({ log, segments, objects, state, read }) => {
+    const { readRange, readIndexes } = segments[0]!;
+    let indexReads = 0;
+    segments[0]!.readIndexes = async (signal) => {
+      const offset = Buffer.from(objects[0]!.offset);
+      // Only the batches show that this position is wrong.
+      if (indexReads++ === 0) offset.writeInt32BE(offset.readInt32BE(4) + 1, 4);
+      return { ...(await readIndexes(signal)), offset };
+    };
+    segments[0]!.readRange = async (position, length, signal) => {
+      const bytes = await readRange(position, length, signal);
+      return state.rangeReads > 1 && state.rangeReads < 7 ? bytes.fill(0, 100 + state.rangeReads, 110) : bytes;
+    };
+    const outcome = await read(0, { upTo: 1 });
+    assert.ok(outcome.ok);
+    assert.deepEqual(take(outcome.region), readAll(log, 0, 1));
+    assert.equal(state.corrupt, 0);
+  }));
+
+test('an object that stays missing is reported, and its readers wait', () =>
+  withTier(async ({ segments, state, isPending, read }) => {
+    const { readRange } = segments[0]!;
+    segments[0]!.readRange = () => Promise.reject(objectNotFound('the store', 'segment-0'));
+    await until(() => isPending(0) && state.corrupt > 0);
+    segments[0]!.readRange = readRange;
+    const outcome = await read(0);
+    assert.ok(outcome.ok);
+    outcome.region?.release();
+  }));
+
+test('a search downloads a range again if its file in the cache has changed', () =>
+  withTier(async ({ remote, cacheDirectory }) => {
+    const search = () => remote.search(0, (signal) => remote.offsetForTimestamp(FIRST_TIMESTAMP + 10, signal));
+    assert.equal((await search())?.offset, 1);
+    for (const name of readdirSync(cacheDirectory)) writeFileSync(`${cacheDirectory}/${name}`, '');
+    assert.equal((await search())?.offset, 1);
+  }));
+
+test('the indexes of a segment of 1 GiB take little memory, so that many partitions can be read at once', () =>
+  withTier(async ({ segments }) => {
+    const entries = 2 ** 18 - 1;
+    const [offset, timestamp] = [Buffer.alloc(8 * entries), Buffer.alloc(12 * entries)];
+    for (let entry = 1; entry <= entries; entry++) {
+      offset.writeInt32BE(entry, 8 * entry - 8);
+      offset.writeInt32BE(4096 * entry, 8 * entry - 4);
+      timestamp.writeInt32BE(entry, 12 * entry - 8);
+      timestamp.writeInt32BE(entry, 12 * entry - 4);
+    }
+    const segment = { ...segments[0]!, lastOffset: entries, sizeBytes: 2 ** 30 };
+    const layout = new SegmentLayout(segment, { offset, timestamp, transaction: Buffer.of() }, 4 * 2 ** 20);
+    assert.ok(layout.memoryBytes < 128 * 1024);
+    assert.equal(layout.ranges.length, 256);
+    assert.equal(layout.rangeAt(5000), 4);
+    const found = layout.timeEntryBefore(5000)!;
+    assert.ok(found.timestamp === found.offset && found.offset < 5000 && found.offset >= 5000 - 256);
+  }));

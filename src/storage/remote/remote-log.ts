@@ -15,7 +15,7 @@ import { Download, type Downloads } from './downloads.ts';
 import type { CachedRange } from './range-cache.ts';
 import { findBatch, hasBatchWithTime, readBounds, searchRange } from './range-search.ts';
 import type { SegmentLayout } from './segment-layout.ts';
-import type { FoundSegment, SegmentSource, StoredSegment } from './segment-source.ts';
+import type { FoundSegment, SegmentSource, SegmentTraits } from './segment-source.ts';
 
 /** The partition. Its log is replaced when it moves to another directory. */
 export interface RemoteLogOwner {
@@ -115,16 +115,21 @@ export class RemoteLog {
 
   /** The largest timestamp of the segments below the local log, or -1. Rejects like `offsetForTimestamp`. */
   async largestTimestamp(signal: AbortSignal): Promise<Int64> {
-    let largest: Int64 = -1;
-    await this.#findSegment(0, signal, ({ maxTimestamp }) => {
-      if (maxTimestamp > largest) largest = maxTimestamp;
-      return false;
-    });
-    return largest;
+    // It is usually in the last segment, and then the others are skipped.
+    const last = await this.#findSegment(this.#owner.log.localStartOffset - 1, signal, () => true);
+    let largest: Int64 = last?.segment.maxTimestamp ?? -1;
+    const isLarger = ({ maxTimestamp }: SegmentTraits): boolean => maxTimestamp > largest;
+    for (let offset = 0, count = 1; ; count++) {
+      const found = await this.#findSegment(offset, signal, isLarger);
+      if (found === undefined) return largest;
+      largest = found.segment.maxTimestamp;
+      offset = found.endOffset;
+      if (count % MAX_SEGMENTS_PER_TURN === 0) await this.#downloads.nextTurn().done;
+    }
   }
 
   /** The first matching segment from `from` on, with the first offset that counts in it. */
-  #findSegment(from: Offset, signal: AbortSignal, matches: (segment: StoredSegment) => boolean) {
+  #findSegment(from: Offset, signal: AbortSignal, matches: (traits: SegmentTraits) => boolean) {
     let offset = from;
     return this.#until<(FoundSegment & { offset: Offset }) | undefined>(signal, () => {
       const { log } = this.#owner;
@@ -134,10 +139,14 @@ export class RemoteLog {
         const found = this.source.find(offset);
         if (found === undefined) return this.#downloads.pause();
         if (matches(found.segment)) return { ...found, offset };
-        offset = found.endOffset;
+        offset = this.#skip(found.endOffset, matches);
       }
       return undefined;
     });
+  }
+
+  #skip(from: Offset, matches: (traits: SegmentTraits) => boolean): Offset {
+    return Math.max(from, Math.min(this.source.skip?.(from, matches) ?? from, this.#owner.log.localStartOffset));
   }
 
   /** The time index has no checksum, so its entry counts only if the batches confirm it. */
@@ -150,15 +159,25 @@ export class RemoteLog {
   }
 
   /** Calls `search` in the turn in which the range is found, so that it is not evicted before. Undefined in the local log. */
-  #inRange<T>(offset: Offset, signal: AbortSignal, search: (cached: CachedRange, from: Offset) => Promise<T>) {
-    return this.#until(signal, () => {
+  async #inRange<T>(offset: Offset, signal: AbortSignal, search: (cached: CachedRange, from: Offset) => Promise<T>) {
+    let used: CachedRange | undefined;
+    const attempt = () => {
       const from = Math.max(offset, this.#owner.log.startOffset);
       const located = this.#locate(from);
       if (located instanceof Download) return located;
       if ('localOffset' in located) return undefined;
-      const endOffset = Math.min(located.cached.content!.endOffset, located.endOffset);
-      return search(located.cached, from).then((result) => ({ result, endOffset }));
-    });
+      used = located.cached;
+      const endOffset = Math.min(used.content!.endOffset, located.endOffset);
+      return search(used, from).then((result) => ({ result, endOffset }));
+    };
+    try {
+      return await this.#until(signal, attempt);
+    } catch (error) {
+      if (used === undefined) throw error;
+      this.#discard(used, error);
+      // Only once, because a producer may have written a batch whose records cannot be read.
+      return this.#until(signal, attempt);
+    }
   }
 
   async #until<T>(signal: AbortSignal, attempt: () => T | Promise<T> | Download): Promise<T> {
@@ -242,11 +261,12 @@ export class RemoteLog {
         aborts.isComplete = abort.lastStableOffset >= endOffset;
         if (aborts.isComplete) break;
       }
+      const to = aborts.isComplete ? found.endOffset : this.#skip(found.endOffset, (each) => each.mayHaveAborts);
       if (layout?.hasAborts !== true) {
         const from = known.epoch === epoch && known.to === aborts.searchedTo ? known.from : aborts.searchedTo;
-        this.#withoutAborts = { epoch, from, to: found.endOffset };
+        this.#withoutAborts = { epoch, from, to };
       }
-      aborts.searchedTo = found.endOffset;
+      aborts.searchedTo = to;
     }
     const local = aborts.isComplete ? [] : log.abortedTransactions(aborts.searchedTo, endOffset);
     return [...aborts.found, ...local].filter(({ lastOffset }) => lastOffset >= offset);

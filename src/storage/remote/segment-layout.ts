@@ -1,4 +1,7 @@
-/** The indexes of a remote segment, and the ranges of whole batches into which its offset index divides it. */
+/**
+ * The indexes of a remote segment, and the ranges of whole batches into which its offset index divides it. It keeps only some
+ * entries: the whole indexes of a segment have up to 5 MiB, and readers of many partitions would evict each other's.
+ */
 import { readExactInt64 } from '../../base/big-endian.ts';
 import type { Int64 } from '../../base/int64.ts';
 import type { Offset } from '../../base/units.ts';
@@ -19,26 +22,32 @@ export interface SegmentRange {
   readonly length: number;
   /** No earlier range has this offset or a later one. The range itself can begin earlier. */
   readonly indexedOffset: Offset;
-  /** The entries of the offset index that point into the range. */
+  /** Some entries of the offset index that point into the range. */
   readonly entries: Buffer;
   /** The offset after its last batch, once a download has shown it. */
   endOffset: Offset | undefined;
 }
 
 const BYTES_PER_LAYOUT = 1024;
+const BYTES_PER_RANGE = 256;
+const OFFSET_ENTRIES_PER_RANGE = 16;
+const MAX_TIME_ENTRIES = 1024;
 
 export class SegmentLayout {
   readonly ranges: readonly SegmentRange[];
   readonly memoryBytes: number;
   readonly #baseOffset: Offset;
-  readonly #indexes: StoredIndexes;
+  readonly #indexes: Omit<StoredIndexes, 'offset'>;
 
   /** Throws CorruptRecords if the indexes cannot be those of the segment. */
   constructor(segment: StoredSegment, indexes: StoredIndexes, rangeBytes: number) {
     this.#baseOffset = segment.baseOffset;
-    this.#indexes = indexes;
-    this.ranges = divide(segment, indexes.offset, rangeBytes);
-    this.memoryBytes = BYTES_PER_LAYOUT + indexes.offset.length + indexes.timestamp.length + indexes.transaction.length;
+    const offset = thinOffsetIndex(segment, indexes.offset, rangeBytes);
+    const timestamp = thinTimeIndex(segment, indexes.timestamp);
+    this.#indexes = { timestamp, transaction: indexes.transaction };
+    this.ranges = divide(segment, offset, rangeBytes);
+    const indexBytes = offset.length + timestamp.length + indexes.transaction.length;
+    this.memoryBytes = BYTES_PER_LAYOUT + this.ranges.length * BYTES_PER_RANGE + indexBytes;
     this.#checkTransactions(segment);
   }
 
@@ -54,7 +63,7 @@ export class SegmentLayout {
     return index;
   }
 
-  /** The last entry of the time index that is earlier than `timestamp`. Nothing has checked it against the batches. */
+  /** An entry of the time index shortly before `timestamp`. Nothing has checked it against the batches. */
   timeEntryBefore(timestamp: Int64): TimestampOffset | undefined {
     const bytes = this.#indexes.timestamp;
     const timeAt = (entry: number): Int64 => readExactInt64(bytes, entry * TIME_ENTRY_BYTES);
@@ -90,17 +99,14 @@ export class SegmentLayout {
   }
 }
 
-function divide({ name, baseOffset, lastOffset, sizeBytes }: StoredSegment, index: Buffer, rangeBytes: number) {
+/** Checks all entries. Those that begin a range stay. */
+function thinOffsetIndex({ baseOffset, lastOffset, sizeBytes }: StoredSegment, index: Buffer, rangeBytes: number) {
   if (index.length % OFFSET_ENTRY_BYTES !== 0) throw new CorruptRecords('the offset index is cut short');
-  const ranges: SegmentRange[] = [];
-  let start = { position: 0, indexedOffset: baseOffset, at: 0 };
-  const endRange = (end: number, endAt: number): void => {
-    const { position, indexedOffset, at } = start;
-    const [key, entries] = [`${name}@${position}`, index.subarray(at, endAt)];
-    ranges.push({ key, position, length: end - position, indexedOffset, entries, endOffset: undefined });
-  };
+  const kept: number[] = [];
   let previousOffset = baseOffset - 1;
   let previousPosition = -1;
+  let nextPosition = 0;
+  let nextRange = rangeBytes;
   for (let at = 0; at < index.length; at += OFFSET_ENTRY_BYTES) {
     const offset = baseOffset + index.readInt32BE(at);
     const position = index.readInt32BE(at + 4);
@@ -109,9 +115,46 @@ function divide({ name, baseOffset, lastOffset, sizeBytes }: StoredSegment, inde
     }
     previousOffset = offset;
     previousPosition = position;
+    if (position < nextPosition) continue;
+    kept.push(at);
+    if (position >= nextRange) nextRange = position + rangeBytes;
+    nextPosition = Math.min(nextRange, position + rangeBytes / OFFSET_ENTRIES_PER_RANGE);
+  }
+  return entriesAt(index, kept, OFFSET_ENTRY_BYTES);
+}
+
+function thinTimeIndex({ baseOffset, lastOffset }: StoredSegment, index: Buffer): Buffer {
+  const kept: number[] = [];
+  const step = Math.ceil((lastOffset + 1 - baseOffset) / MAX_TIME_ENTRIES);
+  let nextOffset = 0;
+  for (let at = 0; at + TIME_ENTRY_BYTES <= index.length; at += TIME_ENTRY_BYTES) {
+    const offset = index.readInt32BE(at + 8);
+    if (offset < nextOffset || offset > lastOffset - baseOffset) continue;
+    kept.push(at);
+    nextOffset = offset + step;
+  }
+  return entriesAt(index, kept, TIME_ENTRY_BYTES);
+}
+
+function entriesAt(index: Buffer, positions: readonly number[], entryBytes: number): Buffer {
+  const entries = Buffer.alloc(positions.length * entryBytes);
+  for (const [entry, at] of positions.entries()) index.copy(entries, entry * entryBytes, at, at + entryBytes);
+  return entries;
+}
+
+function divide({ name, baseOffset, sizeBytes }: StoredSegment, index: Buffer, rangeBytes: number) {
+  const ranges: SegmentRange[] = [];
+  let start = { position: 0, indexedOffset: baseOffset, at: 0 };
+  const endRange = (end: number, endAt: number): void => {
+    const { position, indexedOffset, at } = start;
+    const [key, entries] = [`${name}@${position}`, index.subarray(at, endAt)];
+    ranges.push({ key, position, length: end - position, indexedOffset, entries, endOffset: undefined });
+  };
+  for (let at = 0; at < index.length; at += OFFSET_ENTRY_BYTES) {
+    const position = index.readInt32BE(at + 4);
     if (position - start.position < rangeBytes) continue;
     endRange(position, at);
-    start = { position, indexedOffset: offset, at };
+    start = { position, indexedOffset: baseOffset + index.readInt32BE(at), at };
   }
   endRange(sizeBytes, index.length);
   return ranges;

@@ -56,9 +56,8 @@ export async function loadIndex(
   const key = objectName(manifest.segment, 'indexes');
   const { position, size, crc32c: expected } = manifest.indexes[kind];
   const bytes = size === 0 ? Buffer.alloc(0) : await store.read(key, { position, length: size }, signal);
-  if (expected !== undefined && crc32c(bytes, 0, bytes.length) !== expected) {
-    throw corruptObject(key, `the checksum of its ${kind} index is wrong`);
-  }
+  const actual = expected === undefined ? undefined : crc32c(bytes, 0, bytes.length);
+  if (actual !== expected) throw corruptObject(key, `the checksum of its ${kind} index is ${actual}, not ${expected}`);
   return bytes;
 }
 

@@ -5,9 +5,16 @@ import type { LeaderEpoch, Offset } from '../../base/units.ts';
 export interface SegmentSource {
   /** The segment with `offset`, or the next one if a gap is known to be there. Undefined means "not known now". */
   find(offset: Offset): FoundSegment | undefined;
+  /**
+   * An offset from `from` on, up to which all records are known to be in segments that do not match. `matches` also gets the
+   * largest values of several segments. It spares a search the look at each of many thousands.
+   */
+  skip?(from: Offset, matches: (traits: SegmentTraits) => boolean): Offset;
   /** The last offset in the store: -1 if there is none, undefined if that is not known now. */
   highestOffset(): Offset | undefined;
 }
+
+export type SegmentTraits = Pick<StoredSegment, 'maxTimestamp' | 'mayHaveAborts'>;
 
 export interface FoundSegment {
   readonly segment: StoredSegment;

@@ -17,7 +17,7 @@ export class DamagedCatalog extends Error {}
 /** The magic number (4 bytes), then the root's position (6), length (4) and checksum (4). */
 const HEADER_BYTES = 18;
 /** Changes with the format of any block. */
-const MAGIC = 0x53544331;
+const MAGIC = 0x53544332;
 
 export class CatalogFile {
   readonly #fileSystem: FileSystem;

@@ -52,8 +52,8 @@ export class CatalogShard {
   constructor(index: number, context: ShardContext) {
     this.#index = index;
     this.#context = context;
-    // A plain file, because Kafka does not start if a log directory has a folder that is no log.
-    const file = new CatalogFile(context.fileSystem, join(context.directory, `sluice-remote-segments-${index}`));
+    // A plain file, because Kafka does not start if a log directory has a folder that is no log. No log can have its name.
+    const file = new CatalogFile(context.fileSystem, join(context.directory, `remote-segments-${index}.catalog`));
     this.#state = new ShardState(file, context.cache);
   }
 

@@ -5,6 +5,7 @@ import { SimulatedDisk } from '../../../base/simulated-disk.test-support.ts';
 import { until } from '../../../base/until.test-support.ts';
 import { newUuid } from '../../../base/uuid.ts';
 import { buildBatch } from '../../../records/builder.ts';
+import { parsePartitionDirectory } from '../../../storage/log/log-files.ts';
 import type { RemoteSegment, RemoteSegmentState } from '../../../storage/remote/remote-segment.ts';
 import { areMetadataRecords } from './check-records.ts';
 import { findInLineage, isInLineage, segmentsInLineage, sharedEndOffset } from './lineage.ts';
@@ -13,7 +14,7 @@ import { decodeEvent, encodeAddition, encodeUpdate, metadataPartitionOf } from '
 import { PageCache } from './segment-page.ts';
 
 const ORDERS = { topic: 'orders', topicId: '8vXk3u2_Rk6xq0Zr-9LmAw', partition: 3 };
-const FILE = '/catalog/sluice-remote-segments-0';
+const FILE = '/catalog/remote-segments-0.catalog';
 const NOT_AVAILABLE = { code: 'REPLICA_NOT_AVAILABLE', retriable: true };
 const random = seededRandom(1);
 
@@ -172,6 +173,41 @@ test('look-ups follow the lineage after an unclean election', async (t) => {
   assert.deepEqual(ranges(segmentsInLineage(orders, lineage)), ['0-99', '90-169']);
   assert.ok(!isInLineage(old, { epochs: epochsOf({ 0: 0, 1: 180 }), logEndOffset: 199 }));
   assert.ok(isInLineage(old, { epochs: epochsOf({ 1: 190 }), logEndOffset: 200 }));
+});
+
+test('offsets before the first leader epoch, which compaction has emptied, lead to their segment', async (t) => {
+  const { open, write } = setUp(t);
+  write(segmentOf(10, 99, { 3: 50 }), 0, 1);
+  const { orders } = await open();
+  const lineage = { epochs: epochsOf({ 3: 50 }), logEndOffset: 300 };
+  assert.equal(findInLineage(orders, lineage, 10)?.endOffset, 99);
+  assert.equal(findInLineage(orders, lineage, 9), undefined);
+});
+
+test('no partition can have the name of a file of the catalog', async (t) => {
+  const { open, fill, fileSystem } = setUp(t);
+  fill(1);
+  await (await open()).catalog.close();
+  assert.deepEqual(
+    fileSystem.list('/catalog').map(({ name }) => parsePartitionDirectory(name)),
+    [undefined],
+  );
+});
+
+test('a search skips whole pages, but never a matching segment or a gap', async (t) => {
+  const { open, write } = setUp(t);
+  const traits = (at: number) => ({ maxTimestampMs: at === 300 ? 9000 : at, isTransactionIndexEmpty: at !== 700 });
+  for (let at = 0; at < 1200; at++)
+    write({ ...segmentOf(at * 10, at * 10 + 9), ...traits(at) }, 0, at === 1000 ? 0 : 1);
+  write({ ...segmentOf(1275, 2000), maxTimestampMs: 0 }, 0, 1);
+  const { orders } = await open();
+  const fromTime = (from: number, time: number) => orders.skip(from, ({ maxTimestamp }) => maxTimestamp >= time);
+  assert.deepEqual([fromTime(5, 0), fromTime(5, 130), fromTime(5, 5000), fromTime(2600, 5000)], [5, 1280, 2560, 2600]);
+  assert.equal(
+    orders.skip(0, ({ mayHaveAborts }) => mayHaveAborts),
+    6400,
+  );
+  assert.deepEqual([fromTime(0, 9001), fromTime(10_240, 9001)], [10_000, 12_000]);
 });
 
 test('the catalog agrees with a list through random changes and restarts', async (t) => {

@@ -1,6 +1,7 @@
 /** Which segments are in the tier, according to `__remote_log_metadata`. `TopicCatalog` implements this. */
 import type { LeaderEpoch, Offset } from '../../../base/units.ts';
 import type { RemoteSegment, RemoteSegmentState, TopicIdPartition } from '../../../storage/remote/remote-segment.ts';
+import type { SegmentTraits } from '../../../storage/remote/segment-source.ts';
 
 export interface Catalog {
   /** Returns at once and loads in the background. Each call needs its own `release`. */
@@ -51,6 +52,8 @@ export interface PartitionCatalog {
   covering(offset: Offset): RemoteSegment[];
   /** The first of `covering` that has this leader epoch at the offset. */
   find(offset: Offset, epoch: LeaderEpoch): RemoteSegment | undefined;
+  /** An offset from `from` on, up to which finished copies have all offsets and none of them matches. It reads no file. */
+  skip(from: Offset, matches: (traits: SegmentTraits) => boolean): Offset;
   /** The end of the last finished copy that `isInLineage`, with the epoch there. There may be gaps before it. */
   highestOffset(lineage: Lineage): { readonly offset: Offset; readonly epoch: LeaderEpoch } | undefined;
   /** Of the finished copies of all lineages. It reads no file. */

@@ -11,6 +11,7 @@ import {
   RemoteSegmentState,
   type TopicIdPartition,
 } from '../../../storage/remote/remote-segment.ts';
+import type { SegmentTraits } from '../../../storage/remote/segment-source.ts';
 import type { Lineage, PartitionCatalog, SegmentTotals } from './catalog.ts';
 import type { CatalogShard } from './catalog-shard.ts';
 import { encodeAddition, encodeUpdate, IF_UNFINISHED_MS } from './metadata-records.ts';
@@ -113,6 +114,10 @@ export class FollowedPartition implements PartitionCatalog {
 
   find(offset: Offset, epoch: LeaderEpoch): RemoteSegment | undefined {
     return this.covering(offset).find((segment) => epochInSegment(segment, offset) === epoch);
+  }
+
+  skip(from: Offset, matches: (traits: SegmentTraits) => boolean): Offset {
+    return this.#lookUp((segments) => segments.skip(from, matches)) ?? from;
   }
 
   highestOffset(lineage: Lineage): { readonly offset: Offset; readonly epoch: LeaderEpoch } | undefined {

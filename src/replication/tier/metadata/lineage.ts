@@ -42,8 +42,13 @@ export function sharedEndOffset(segment: RemoteSegment, lineage: Lineage): Offse
  * lineage, so a reader must stop at `sharedEndOffset`.
  */
 export function findInLineage(catalog: PartitionCatalog, lineage: Lineage, offset: Offset): RemoteSegment | undefined {
-  const epoch = epochAt(lineage, offset);
-  const matching = catalog.covering(offset).filter((each) => epoch >= 0 && epochInSegment(each, offset) === epoch);
+  // A log that was compacted or restored can begin with offsets that have no record and no epoch.
+  const known = Math.max(offset, lineage.epochs[0]?.startOffset ?? 0);
+  const epoch = epochAt(lineage, known);
+  if (epoch < 0) return undefined;
+  const matching = catalog
+    .covering(known)
+    .filter((each) => each.startOffset <= offset && epochInSegment(each, known) === epoch);
   return matching.find((segment) => isInLineage(segment, lineage)) ?? matching[0];
 }
 

@@ -6,6 +6,7 @@ import {
   RemoteSegmentState,
   type TopicIdPartition,
 } from '../../../storage/remote/remote-segment.ts';
+import type { SegmentTraits } from '../../../storage/remote/segment-source.ts';
 import type { Lineage, SegmentTotals } from './catalog.ts';
 import { isInLineage } from './lineage.ts';
 import { IF_UNFINISHED_MS, type SegmentUpdate } from './metadata-records.ts';
@@ -96,6 +97,17 @@ export class PartitionSegments {
       .filter(({ summary }) => summary.first.startOffset <= offset && offset <= summary.maxEndOffset)
       .flatMap((page) => segmentsOf(page).filter(covers))
       .sort((left, right) => right.endOffset - left.endOffset);
+  }
+
+  skip(from: Offset, matches: (traits: SegmentTraits) => boolean): Offset {
+    let offset = from;
+    for (const { summary } of this.#pages) {
+      if (summary.maxEndOffset < from) continue;
+      const { startOffset } = summary.first;
+      if (startOffset > offset || matches(summary)) return Math.min(offset, Math.max(from, startOffset));
+      offset = Math.max(offset, summary.coveredTo);
+    }
+    return offset;
   }
 
   /** The finished copy of the lineage that reaches furthest. */

@@ -25,6 +25,11 @@ export function compareKeys(left: SegmentKey, right: SegmentKey): number {
 export interface PageSummary {
   readonly first: SegmentKey;
   readonly maxEndOffset: Offset;
+  /** Finished copies have all offsets from the start of the first segment up to here. */
+  readonly coveredTo: Offset;
+  /** Of the finished copies, like the next field. */
+  readonly maxTimestamp: number;
+  readonly mayHaveAborts: boolean;
   readonly minRecordOffset: Offset;
   readonly finishedCount: number;
   readonly finishedBytes: number;
@@ -141,18 +146,34 @@ function summarize(entries: readonly Entry[]): PageSummary {
   const { startOffset, segmentId } = entries[0]!.segment;
   let maxEndOffset = -1;
   let minRecordOffset = Number.POSITIVE_INFINITY;
+  let coveredTo = startOffset;
+  let maxTimestamp = -1;
+  let mayHaveAborts = false;
   let finishedCount = 0;
   let finishedBytes = 0;
   for (const { segment, recordOffset } of entries) {
     maxEndOffset = Math.max(maxEndOffset, segment.endOffset);
     minRecordOffset = Math.min(minRecordOffset, recordOffset);
     if (segment.state !== RemoteSegmentState.COPY_SEGMENT_FINISHED) continue;
+    if (segment.startOffset <= coveredTo) coveredTo = Math.max(coveredTo, segment.endOffset + 1);
+    maxTimestamp = Math.max(maxTimestamp, segment.maxTimestampMs);
+    mayHaveAborts ||= !segment.isTransactionIndexEmpty;
     finishedCount++;
     finishedBytes += segment.sizeBytes;
   }
   const first = { startOffset, segmentId };
   const unfinishedCount = entries.length - finishedCount;
-  return { first, maxEndOffset, minRecordOffset, finishedCount, finishedBytes, unfinishedCount };
+  return {
+    first,
+    maxEndOffset,
+    coveredTo,
+    maxTimestamp,
+    mayHaveAborts,
+    minRecordOffset,
+    finishedCount,
+    finishedBytes,
+    unfinishedCount,
+  };
 }
 
 type Row = [
