@@ -29,7 +29,7 @@ import { dirname, join } from 'node:path';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import { messageOf } from './errors.ts';
 import { dependenciesOf, filesIn, type InstalledPackage, loadableFilesIn } from './installed-files.ts';
-import type { Logger } from './logger.ts';
+import { type Logger, silentLogger } from './logger.ts';
 
 /** The start of a process does not pay for the opening, and neither does a process that ends soon. */
 const OPEN_DELAY_MS = 1000;
@@ -46,16 +46,20 @@ interface OpenFiles {
   copy: string;
 }
 
-export interface KeepOptions {
+export interface KeptPackage {
   /** The directory of the package. */
   readonly root: string;
   /** The folder with the files that the program loads from the package. */
   readonly folder: string;
+}
+
+export interface KeepOptions extends KeptPackage {
   readonly maxOpenFiles: () => number;
   readonly logger: Logger;
 }
 
 let kept: OpenFiles | undefined;
+let location: KeptPackage | undefined;
 let pending: KeepOptions | undefined;
 let logger: Logger | undefined;
 let isChecked = false;
@@ -79,6 +83,7 @@ export function openInstallation(): void {
     options.logger.info('Stop this process before you upgrade its package', { reason: messageOf(error) });
     return;
   }
+  location = options;
   setEnvironmentData(THREAD_DATA, kept);
   redirectRequire(kept);
   process.once('exit', removeCopies);
@@ -89,6 +94,17 @@ export function openInstallation(): void {
 export function keepInstallationInThread(): void {
   kept = getEnvironmentData(THREAD_DATA) as OpenFiles | undefined;
   if (kept !== undefined) redirectRequire(kept);
+}
+
+/** Where a child process finds the version of this one. Undefined if this one does not keep its files. */
+export function keptPackage(): KeptPackage | undefined {
+  return location && { root: installedPath(location.root), folder: installedPath(location.folder) };
+}
+
+/** A child process that loads code late calls this first. Its parent has checked the limit of open files. */
+export function keepInstallationInChild(ofParent: KeptPackage): void {
+  keepInstallation({ ...ofParent, maxOpenFiles: () => Number.POSITIVE_INFINITY, logger: silentLogger });
+  openInstallation();
 }
 
 /** Where a file or folder of the package is now, with the content that it had at the start. Use the result at once. */
@@ -208,9 +224,9 @@ function cacheDirectory(): string {
   return join(CACHE_DIRECTORY?.split(':')[0] || XDG_CACHE_HOME || join(homedir(), '.cache'), 'sluice');
 }
 
-/** Threads make copies too. */
+/** Threads make copies too, and so do child processes, which are killed before they can remove theirs. */
 function removeCopies(): void {
-  removeCopiesOf((pid) => pid === process.pid);
+  removeCopiesOf((pid) => pid === process.pid || !isRunning(pid));
 }
 
 /** A process whose copy is removed by mistake makes a new one. */

@@ -12,7 +12,7 @@ import { ConsoleConnection } from './api/console-connection.ts';
 import { recordRoutes } from './api/records/routes.ts';
 import type { Route } from './api/route.ts';
 import { schemaRoutes } from './api/schemas/routes.ts';
-import { SchemaThreads } from './api/schemas/schema-threads.ts';
+import { SchemaProcesses } from './api/schemas/schema-processes.ts';
 import type { SchemaSources } from './api/schemas/user-schemas.ts';
 import { brokerRoutes } from './api/views/brokers.ts';
 import { clusterClientRoutes } from './api/views/clients.ts';
@@ -62,7 +62,7 @@ export const ROUTES: readonly Route[] = [
 
 export class WebConsole {
   readonly #logins: Logins<ConsoleConnection>;
-  readonly #threads: SchemaThreads;
+  readonly #processes: SchemaProcesses;
   readonly #pages: Pages;
   readonly #basePath: string;
   readonly #routes: readonly HttpRoute[];
@@ -71,13 +71,13 @@ export class WebConsole {
     const { pagesDirectory, history, routes = [], basePath = '' } = options;
     const logins = new Logins(options, ConsoleConnection, dependencies);
     const all = [...routes, ...ROUTES, ...(history === undefined ? [] : historyRoutes(history))];
-    const threads = new SchemaThreads(dependencies.clock);
+    const processes = new SchemaProcesses(dependencies.clock);
     const api = new ApiServer(
-      { ...options, routes: all, hasHistory: history !== undefined, logins, threads },
+      { ...options, routes: all, hasHistory: history !== undefined, logins, processes },
       dependencies,
     );
     this.#logins = logins;
-    this.#threads = threads;
+    this.#processes = processes;
     this.#pages = new Pages(pagesDirectory, basePath, dependencies.fileSystem);
     this.#basePath = basePath;
     const table: HttpRoute[] = [
@@ -95,7 +95,7 @@ export class WebConsole {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#logins.close(), this.#threads.close()]);
+    await Promise.all([this.#logins.close(), this.#processes.close()]);
   }
 
   async #finishLogin(exchange: Exchange): Promise<void> {

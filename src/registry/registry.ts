@@ -25,7 +25,7 @@ export const ROUTES: readonly Route[] = [...SCHEMA_ROUTES, ...SUBJECT_ROUTES, ..
 
 /** The largest schema fits, also with its quotes escaped. */
 const MAX_BODY_BYTES = 4 * 2 ** 20;
-/** Of all requests that wait for the leader or for a thread. */
+/** Of all requests that wait for the leader or for the checker. */
 const MAX_PENDING_BYTES = 64 * 2 ** 20;
 const NO_BODY: OtherFields = {};
 

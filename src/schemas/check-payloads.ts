@@ -1,4 +1,4 @@
-/** Checks payloads against a schema. It takes and returns plain data, so that a thread can do it. */
+/** Checks payloads against a schema. It takes and returns plain data, so that another process can do it. */
 import type { ParsedSchema, SchemaCodec, SchemaSource } from './format.ts';
 import { formatOf } from './formats.ts';
 

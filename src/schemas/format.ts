@@ -7,7 +7,7 @@ import type { SchemaLimits } from './limits.ts';
 /** The `schemaType` of the registry's API. */
 export type SchemaType = 'AVRO' | 'PROTOBUF' | 'JSON';
 
-/** A schema with the text of everything that it refers to. It is plain data, so it can be sent to a worker thread. */
+/** A schema with the text of everything that it refers to. It is plain data, so it can be sent to another process. */
 export interface SchemaSource {
   readonly text: string;
   /**

@@ -122,6 +122,33 @@ for (const [name, change] of Object.entries(CHANGES)) {
     assert.deepEqual(existsSync(cache) ? readdirSync(cache) : [], []);
   });
 
+  it(`the processes for schemas work after the package is ${name}`, async (t) => {
+    const { sluice, root, cache, port, url, logs } = await start(t, [], (port) => ({
+      ...plaintext(port),
+      'sluice.schema.registry.enable': 'true',
+      'sluice.schema.registry.listener': `localhost:${port + 3}`,
+    }));
+    const register = async (schemaType: string, schema: string) => {
+      const [headers, body] = [{ 'content-type': 'application/json' }, JSON.stringify({ schemaType, schema })];
+      const path = `/subjects/${schemaType}/versions`;
+      const response = await fetch(`http://localhost:${port + 3}${path}`, { method: 'POST', headers, body });
+      assert.equal(response.status, 200, await response.text());
+    };
+    await logs(/kept open/);
+    // In one case, the registry's process runs already, and has not loaded the other libraries.
+    if (name === 'replaced') await register('AVRO', '"int"');
+    change(root);
+    await register('PROTOBUF', 'syntax = "proto3"; message Order { int32 id = 1; }');
+    await register('JSON', '{"type":"object"}');
+    await using client = new Client({ brokers: `localhost:${port}` });
+    await client.producer().send({ topic: 'orders', value: '{"item":"lamp"}' });
+    const filter = encodeURIComponent('value.item == "lamp"');
+    const records = await fetch(`${url}/api/topics/orders/records?filter=${filter}`);
+    assert.equal(records.status, 200, await records.text());
+    await sluice.end('SIGTERM');
+    assert.deepEqual(readdirSync(cache), []);
+  });
+
   it(`a library in ES modules verifies the first token after the package is ${name}`, async (t) => {
     await using provider = await IdentityProvider.start();
     const { root, port, logs } = await start(t, [], (port) => ({

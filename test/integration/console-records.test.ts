@@ -12,7 +12,7 @@ import { PartitionReader } from '../../src/client/consumer/reader.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
 import type { BrowsedRecord, RecordsEvent } from '../../src/console/api/api-types.ts';
 import { recordRoutes } from '../../src/console/api/records/routes.ts';
-import { SchemaThreads } from '../../src/console/api/schemas/schema-threads.ts';
+import { SchemaProcesses } from '../../src/console/api/schemas/schema-processes.ts';
 import { UserSchemas } from '../../src/console/api/schemas/user-schemas.ts';
 import { SnapshotReader } from '../../src/console/api/snapshot/snapshot-reader.ts';
 import { Snapshots } from '../../src/console/api/snapshot/snapshots.ts';
@@ -65,7 +65,7 @@ describe('the records of the console', () => {
       logger: silentLogger,
       schemas: new UserSchemas(
         { cluster, target: { options: { bootstrapServers: broker.bootstrapServers } }, guard: undefined },
-        { sources: {}, threads: new SchemaThreads(systemClock), hasLoggedIn: false },
+        { sources: {}, processes: new SchemaProcesses(systemClock), hasLoggedIn: false },
       ),
       snapshots: new Snapshots(new SnapshotReader(cluster, admin), systemClock),
     });

@@ -21,7 +21,7 @@ import type {
   SubjectList,
   TopicSchemas,
 } from '../../src/console/api/api-types.ts';
-import { MAX_WORK_MS } from '../../src/console/api/schemas/schema-threads.ts';
+import { MAX_WORK_MS } from '../../src/console/api/schemas/schema-processes.ts';
 import { brokerAccess } from '../../src/console/broker-access.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
 import type { BrokerStatus } from '../../src/node/http/broker-status.ts';
@@ -292,7 +292,7 @@ describe('schemas in the console', () => {
     );
   });
 
-  it('ends work that exceeds its deadline, and continues with a new thread', async () => {
+  it('ends work that exceeds its deadline, and continues with a new process', async () => {
     let isLate = true;
     const after: typeof systemClock.after = (ms, ...rest) =>
       systemClock.after(ms === MAX_WORK_MS && isLate ? 0 : ms, ...rest);

@@ -1,4 +1,4 @@
-/** The thread that checks schemas is a file of its own in each build of the package. */
+/** The process that checks schemas is a file of its own in each build of the package. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -11,11 +11,14 @@ const IMPORTS = {
 };
 
 for (const [type, firstLine] of Object.entries(IMPORTS)) {
-  test(`the first schema starts a thread, which ends with the broker (${type})`, async () => {
+  test(`the first schema starts a process, which ends with the broker (${type})`, async () => {
     const program = `${firstLine}
       const events = [];
-      process.on('worker', (worker) => worker.on('exit', () => events.push('exit')) && events.push('thread'));
-      startBroker({ schemaRegistry: true, config: { 'sluice.log.writer.thread': 'never' } }).then(async (broker) => {
+      process.getBuiltinModule('diagnostics_channel').subscribe('child_process', ({ process: child }) => {
+        events.push('process');
+        child.on('exit', () => events.push('exit'));
+      });
+      startBroker({ schemaRegistry: true }).then(async (broker) => {
         events.push('started');
         const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ schema: '"int"' }) };
         const response = await fetch(broker.schemaRegistryUrl + '/subjects/s/versions', request);
@@ -24,6 +27,6 @@ for (const [type, firstLine] of Object.entries(IMPORTS)) {
         console.log(JSON.stringify(events));
       });`;
     const { stdout } = await runSuccessfully(process.execPath, [`--input-type=${type}`, '-e', program]);
-    assert.deepEqual(JSON.parse(stdout.toString()), ['started', 'thread', 1, 'exit']);
+    assert.deepEqual(JSON.parse(stdout.toString()), ['started', 'process', 1, 'exit']);
   });
 }

@@ -145,7 +145,7 @@ test('payloads must match their schema in all formats, also through references',
   assert.match(found[1]!, /the value does not match schema \d+: .*count/);
 });
 
-test('a very large schema can be demanded by its id, and a thread checks its payloads', async () => {
+test('a very large schema can be demanded by its id, and a child process checks its payloads', async () => {
   const { id } = await registry.register('large-value', { ...recordSchema('Large'), doc: 'x'.repeat(200_000) });
   await makeTopic(connection, 'large', { configs: BY_ID });
   assert.deepEqual(await refusals('large', [{ value: framed(id) }]), []);
@@ -234,7 +234,7 @@ test('with the registry off, the schemas of another registry count', async () =>
   to.close();
 });
 
-test('an idempotent producer keeps its order around refusals by the thread, and shows the reason once', async () => {
+test('an idempotent producer keeps its order around refusals by the child process, and shows the reason once', async () => {
   const schema = JSON.stringify({ type: 'string', pattern: '^[0-9]+$' });
   const { id } = await registry.register('digits-value', schema, { schemaType: 'JSON' });
   await makeTopic(connection, 'digits', { configs: BY_PAYLOAD });

@@ -13,7 +13,7 @@ import { readJson } from '../../http/validation.ts';
 import type { ErrorResponse, OidcLoginResponse, Session } from './api-types.ts';
 import type { ConsoleConnection } from './console-connection.ts';
 import type { Route } from './route.ts';
-import type { SchemaThreads } from './schemas/schema-threads.ts';
+import type { SchemaProcesses } from './schemas/schema-processes.ts';
 import type { SchemaSources } from './schemas/user-schemas.ts';
 
 export interface ApiServerOptions extends ConsoleSettings {
@@ -22,7 +22,7 @@ export interface ApiServerOptions extends ConsoleSettings {
   readonly routes: readonly Route[];
   readonly hasHistory: boolean;
   readonly schemaSources?: SchemaSources | undefined;
-  readonly threads: SchemaThreads;
+  readonly processes: SchemaProcesses;
   readonly logins: Logins<ConsoleConnection>;
 }
 
@@ -127,12 +127,12 @@ export class ApiServer {
       const remedy = 'Use the command line, or a console without sluice.console.read.only.';
       throw new RequestError(403, 'READ_ONLY', 'This console makes no changes.', remedy);
     }
-    const { logins, schemaSources: sources = {}, threads } = this.#options;
+    const { logins, schemaSources: sources = {}, processes } = this.#options;
     const session = await logins.sessionOf(exchange, { isChange });
     if (session === undefined) throw new RequestError(401, 'LOGIN_REQUIRED', 'The session has ended.', 'Log in again.');
     const { connection, user } = session;
     const { cluster, admin, snapshots } = connection;
-    const schemas = connection.schemas({ sources, threads, hasLoggedIn: user !== null });
+    const schemas = connection.schemas({ sources, processes, hasLoggedIn: user !== null });
     exchange.keepConnection();
     const closed = new AbortController();
     response.once('close', () => closed.abort());

@@ -1,4 +1,4 @@
-/** The slow work on schemas, as pure functions of plain data, so that a thread can do it. */
+/** The slow work on schemas, as pure functions of plain data, so that another process can do it. */
 import { createHash } from 'node:crypto';
 import { compareText } from '../../base/compare-text.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';

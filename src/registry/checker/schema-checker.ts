@@ -3,7 +3,7 @@ import { type Clock, systemClock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
 import { invalidSchema } from '../errors.ts';
 import type { JobInput, JobName, JobOutput, TypedSource } from './jobs.ts';
-import { hasWorkerFile, type JobRunner, ThreadPool } from './thread-pool.ts';
+import { hasWorkerFile, type JobRunner, ProcessPool } from './process-pool.ts';
 
 /** A job has one deadline, and other subjects get their turn between jobs. */
 const MAX_BATCH_SCHEMAS = 32;
@@ -12,7 +12,7 @@ const MAX_BATCH_CHARACTERS = 256 * 1024;
 export interface CheckerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** By default, threads do the jobs if the clock is real. A simulation must not wait for them. */
+  /** By default, child processes do the jobs if the clock is real. A simulation must not wait for them. */
   readonly runner?: JobRunner | undefined;
 }
 
@@ -26,7 +26,7 @@ export class SchemaChecker {
   readonly #runner: JobRunner;
 
   constructor({ clock, logger, runner }: CheckerOptions) {
-    this.#runner = runner ?? (hasWorkerFile && clock === systemClock ? new ThreadPool({ clock, logger }) : IN_PROCESS);
+    this.#runner = runner ?? (hasWorkerFile && clock === systemClock ? new ProcessPool({ clock, logger }) : IN_PROCESS);
   }
 
   /** Rejects with a RegistryError. */

@@ -1,8 +1,5 @@
-/** Entry point of the threads that thread-pool.ts starts. */
-import { parentPort } from 'node:worker_threads';
-import { keepInstallationInThread } from '../../base/installation.ts';
+/** Entry point of the processes that process-pool.ts starts. */
+import { sendToParent, serveParent } from '../../base/serve-parent.ts';
 import { type Job, runJob } from './jobs.ts';
 
-keepInstallationInThread();
-parentPort!.on('message', (job: Job) => parentPort!.postMessage(runJob(job)));
-parentPort!.postMessage('ready');
+serveParent((job: Job) => sendToParent(runJob(job)));

@@ -1,7 +1,6 @@
-/** The thread that decodes, filters, encodes and compares for the console. See schema-threads.ts. */
-import { parentPort } from 'node:worker_threads';
+/** The process that decodes, filters, encodes and compares for the console. See schema-processes.ts. */
 import { SluiceError } from '../../../base/errors.ts';
-import { keepInstallationInThread } from '../../../base/installation.ts';
+import { sendToParent, serveParent } from '../../../base/serve-parent.ts';
 import { compileFieldFilter, type FieldFilter } from '../../../client/field-filter/field-filter.ts';
 import { BoundedCache } from '../../../client/schemas/bounded-cache.ts';
 import { loadSchema, loadSchemaFiles } from '../../../client/schemas/load-schema.ts';
@@ -18,28 +17,27 @@ import {
   type DecodeJob,
   errorData,
   errorFrom,
-  type FromThread,
+  type FromWorker,
   type Job,
   type Lookup,
   type Outcome,
   type Part,
   type SchemaJob,
   type SentRecord,
-  type ToThread,
-} from './thread-messages.ts';
+  type ToWorker,
+} from './worker-messages.ts';
 
 const MAX_DECODERS = 16;
 const MAX_FILTERS = 16;
-/** A few bytes can decode to much JSON, which the console's own thread would have to hold. */
+/** A few bytes can decode to much JSON, which the console's own process would have to hold. */
 const MAX_RESULT_CHARS = 64 * 1024 * 1024;
 
-keepInstallationInThread();
 const decoders = new BoundedCache<RecordDecoder>(MAX_DECODERS);
 const filters = new BoundedCache<FieldFilter>(MAX_FILTERS);
 const openLookups = new Map<number, (outcome: Outcome) => void>();
 let lookups = 0;
 
-parentPort!.on('message', (message: ToThread) => {
+serveParent((message: ToWorker) => {
   if ('job' in message) {
     run(message.job).then(
       (result) => send({ result }),
@@ -51,8 +49,8 @@ parentPort!.on('message', (message: ToThread) => {
   openLookups.delete(message.number);
 });
 
-function send(message: FromThread): void {
-  parentPort!.postMessage(message);
+function send(message: FromWorker): void {
+  sendToParent(message);
 }
 
 function ask<Result>(call: Lookup): Promise<Result> {
@@ -73,8 +71,7 @@ async function run({ name, input }: Job): Promise<unknown> {
     case 'decode':
       return decode(input);
     case 'encode':
-      // A copy, because a message would carry the whole pool that a small buffer is a part of.
-      return new Uint8Array((await openEncoder(input)).encoder.encodeText(input.json));
+      return (await openEncoder(input)).encoder.encodeText(input.json);
     case 'example':
       return example(input);
     case 'compare':

@@ -1,12 +1,12 @@
-/** Decodes and filters the records of one topic for one request. Records without a schema cost no work in a thread. */
+/** Decodes and filters the records of one topic for one request. Records without a schema cost no work in a worker. */
 import { SluiceError } from '../../../base/errors.ts';
 import { isDecodedInternalTopic } from '../../../client/schemas/internal-topics/internal-topics.ts';
 import type { RecordCursor } from '../../../records/record-cursor.ts';
 import { SCHEMA_ID_HEADERS } from '../../../schemas/framing.ts';
 import type { DecodedData } from '../api-types.ts';
 import { matchesTexts } from '../records/record-filter.ts';
-import type { DecodedParts, DecodeSettings, Part, SentRecord } from './thread-messages.ts';
 import type { UserSchemas } from './user-schemas.ts';
+import type { DecodedParts, DecodeSettings, Part, SentRecord } from './worker-messages.ts';
 
 export type Decoded = Readonly<Partial<Record<Part, DecodedData>>>;
 
@@ -29,7 +29,7 @@ export class TopicDecoder {
   readonly #hasRegistry: boolean;
   /** Whether records are decoded although they name no schema. */
   readonly #decodesAll: boolean;
-  /** Set once a thread was ended, so that the other records do not wait for the same deadline. */
+  /** Set once a worker was ended, so that the other records do not wait for the same deadline. */
   #givenUp: DecodedData | undefined;
 
   /** Rejects with INVALID_ARGUMENT if the filter is wrong. */
@@ -113,7 +113,7 @@ export class TopicDecoder {
     const { signal, ...settings } = this.#options;
     const { scope } = this.#schemas;
     const files = this.#schemas.filesOf(settings.topic);
-    const job = { ...settings, scope, files, hasRegistry: this.#hasRegistry, records: packed(records) };
+    const job = { ...settings, scope, files, hasRegistry: this.#hasRegistry, records: records.map(toSent) };
     return this.#schemas.run('decode', job, signal);
   }
 
@@ -144,22 +144,7 @@ function nextJob(records: readonly BufferedRecord[], from: number): readonly Buf
   return records.slice(from, end);
 }
 
-/** Records are views of a whole fetch response, all of which a message to a thread would copy. */
-function packed(records: readonly SentRecord[]): SentRecord[] {
-  const memory = new Uint8Array(records.reduce((sum, record) => sum + sizeOf(record), 0));
-  let end = 0;
-  const copy = (bytes: Uint8Array | null): Uint8Array | null => {
-    if (bytes === null) return null;
-    memory.set(bytes, end);
-    end += bytes.length;
-    return memory.subarray(end - bytes.length, end);
-  };
-  return records.map(({ partition, offset, timestamp, key, value, headers }) => ({
-    partition,
-    offset,
-    timestamp,
-    key: copy(key),
-    value: copy(value),
-    headers: headers.map((header) => ({ key: header.key, value: copy(header.value) })),
-  }));
+/** Leaves out the other fields, because a message carries all that it can reach. */
+function toSent({ partition, offset, timestamp, key, value, headers }: SentRecord): SentRecord {
+  return { partition, offset, timestamp, key, value, headers };
 }

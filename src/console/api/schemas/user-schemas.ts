@@ -11,8 +11,8 @@ import type { SubjectVersion } from '../../../client/schemas/registry-types.ts';
 import type { UserConnection } from '../../../http/login/user-connection.ts';
 import { RequestError } from '../../../http/request-error.ts';
 import type { DecodedData, SchemaChoice, SchemaExample } from '../api-types.ts';
-import type { SchemaThreads } from './schema-threads.ts';
-import type { DecodedParts, Job, Jobs, Lookup, Part, TopicFiles } from './thread-messages.ts';
+import type { SchemaProcesses } from './schema-processes.ts';
+import type { DecodedParts, Job, Jobs, Lookup, Part, TopicFiles } from './worker-messages.ts';
 
 /** Where schemas come from. Only who starts the console chooses that. */
 export interface SchemaSources {
@@ -26,7 +26,7 @@ export interface SchemaSources {
 
 export interface UserSchemasOptions {
   readonly sources: SchemaSources;
-  readonly threads: SchemaThreads;
+  readonly processes: SchemaProcesses;
   readonly hasLoggedIn: boolean;
 }
 
@@ -50,7 +50,7 @@ export class UserSchemas {
     this.#options = options;
   }
 
-  /** Names what a thread may keep for this user. It changes when the cache expires. */
+  /** Names what a worker may keep for this user. It changes when the cache expires. */
   get scope(): string {
     return this.#currentCache().scope;
   }
@@ -152,10 +152,10 @@ export class UserSchemas {
     return this.run('example', { part, choice, file: this.filesOf(topic)[part] });
   }
 
-  /** Runs a job in a thread. */
+  /** Runs a job in a worker. */
   run<Name extends keyof Jobs>(name: Name, input: Jobs[Name]['input'], signal?: AbortSignal) {
     const lookUp = (lookup: Lookup) => this.ask<unknown>((registry) => answer(registry, lookup), signal);
-    return this.#options.threads.run({ name, input } as Job, { lookUp, signal }) as Promise<Jobs[Name]['output']>;
+    return this.#options.processes.run({ name, input } as Job, { lookUp, signal }) as Promise<Jobs[Name]['output']>;
   }
 
   async #registryOptions(ended: Promise<void>): Promise<RegistryOptions> {

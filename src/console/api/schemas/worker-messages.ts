@@ -1,4 +1,4 @@
-/** What the console and its schema threads send to each other. Everything is plain data. */
+/** What the console and its worker processes send to each other. Everything is plain data. */
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import type { FileSchema } from '../../../client/schemas/record-decoder.ts';
 import type { SchemaLookup, SchemaText } from '../../../client/schemas/registry-types.ts';
@@ -52,9 +52,9 @@ export interface SentRecord {
   readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
 }
 
-/** A thread leaves subject and version null. */
-export type DecodedParts = Readonly<Partial<Record<Part, ThreadData>>>;
-type ThreadData = DecodedData & { readonly guid?: string | undefined; readonly isRegistryAway?: boolean };
+/** A worker leaves subject and version null. */
+export type DecodedParts = Readonly<Partial<Record<Part, WorkerData>>>;
+type WorkerData = DecodedData & { readonly guid?: string | undefined; readonly isRegistryAway?: boolean };
 
 export interface SchemaJob {
   readonly part: Part;
@@ -62,7 +62,7 @@ export interface SchemaJob {
   readonly file: FileSchema | undefined;
 }
 
-/** A call of the registry, which the console makes for a thread as the user of its job. */
+/** A call of the registry, which the console makes for a worker as the user of its job. */
 export type Lookup = {
   [Method in keyof SchemaLookup]: { readonly method: Method; readonly parameters: Parameters<SchemaLookup[Method]> };
 }[keyof SchemaLookup];
@@ -72,8 +72,8 @@ export interface Outcome {
   readonly error?: ErrorData;
 }
 
-export type ToThread = { readonly job: Job } | (Outcome & { readonly number: number });
-export type FromThread = { readonly lookup: Lookup; readonly number: number } | Outcome;
+export type ToWorker = { readonly job: Job } | (Outcome & { readonly number: number });
+export type FromWorker = { readonly lookup: Lookup; readonly number: number } | Outcome;
 
 type ErrorData = Pick<SluiceError, 'code' | 'message' | 'remedy' | 'retriable'>;
 

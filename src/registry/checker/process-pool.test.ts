@@ -1,24 +1,23 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { systemClock } from '../../base/clock.ts';
+import { fileBeside } from '../../base/limited-process.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { record, TestRegistry } from '../registry.test-support.ts';
-import { THREAD_LIMITS, ThreadPool } from './thread-pool.ts';
+import { POOL_LIMITS, ProcessPool } from './process-pool.ts';
 
-function openPool(t: TestContext, limits: Partial<typeof THREAD_LIMITS> = {}) {
+function openPool(t: TestContext, limits: Partial<typeof POOL_LIMITS> = {}, name = 'stubborn-worker.test-support') {
   const clock = new SimulatedClock();
-  const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'));
-  const file = fileURLToPath(new URL(`./stubborn-worker.test-support${extension}`, import.meta.url));
-  const pool = new ThreadPool({ clock, logger: silentLogger, file, limits: { ...THREAD_LIMITS, ...limits } });
+  const file = fileBeside(import.meta.url, `../../base/${name}`);
+  const pool = new ProcessPool({ clock, logger: silentLogger, file, limits: { ...POOL_LIMITS, ...limits } });
   t.after(() => pool.close());
   return { clock, pool, run: (input: string, subject = 's') => pool.run({ name: 'spell', input }, subject) };
 }
 
-describe('the threads that check schemas', () => {
+describe('the processes that check schemas', () => {
   it('parse and compare for the registry', async (t) => {
-    const registry = await TestRegistry.open(t, new ThreadPool({ clock: systemClock, logger: silentLogger }));
+    const registry = await TestRegistry.open(t, new ProcessPool({ clock: systemClock, logger: silentLogger }));
     await registry.register('s', record('a'));
     await registry.fails(409, 'POST /subjects/s/versions', record('b'));
     await registry.fails(42201, 'POST /subjects/s/versions', { schema: '{' });
@@ -26,25 +25,31 @@ describe('the threads that check schemas', () => {
 
   it('serve other subjects while one is stuck, stop it at the deadline, and end when idle', async (t) => {
     const { clock, pool, run } = openPool(t);
-    assert.equal(pool.threadCount, 0);
+    assert.equal(pool.processCount, 0);
     await run('first');
     const stuck = assert.rejects(run('hang'), { code: 42201, message: /takes more than 10 s/ });
     const [same, other] = [run('same'), run('other', 'other')];
-    assert.equal(pool.threadCount, 1);
-    clock.advance(THREAD_LIMITS.slowMs);
+    assert.equal(pool.processCount, 1);
+    clock.advance(POOL_LIMITS.slowMs);
     assert.deepEqual(await Promise.race([same, other]), { output: 'other' });
-    clock.advance(THREAD_LIMITS.deadlineMs - THREAD_LIMITS.slowMs);
+    clock.advance(POOL_LIMITS.deadlineMs - POOL_LIMITS.slowMs);
     await stuck;
     assert.deepEqual(await same, { output: 'same' });
-    clock.advance(THREAD_LIMITS.idleMs);
-    assert.equal(pool.threadCount, 0);
+    clock.advance(POOL_LIMITS.idleMs);
+    assert.equal(pool.processCount, 0);
   });
 
-  it('go on after a job has used up the memory or ended its thread', async (t) => {
+  it('go on after a job has used up the memory or ended its process', async (t) => {
     const { run } = openPool(t, { maxHeapMiB: 16 });
     await assert.rejects(run('grow'), { code: 42201, message: /more than 16 MiB/ });
-    await assert.rejects(run('exit'), { code: 50001 });
+    await assert.rejects(run('allocate'), { code: 42201, message: /more than 16 MiB/ });
+    await assert.rejects(run('throw'), { code: 50001, message: /has failed/ });
     assert.deepEqual(await run('next'), { output: 'next' });
+  });
+
+  it('say that they cannot be started', async (t) => {
+    const { run } = openPool(t, {}, 'missing');
+    await assert.rejects(run('any'), { code: 50001, message: /cannot be started/ });
   });
 
   it('refuse jobs beyond the queue, and all that is left at the close', async (t) => {
