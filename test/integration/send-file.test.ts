@@ -16,7 +16,7 @@ import { makeTopic } from '../harness/sluice/test-broker.ts';
 const directory = mkdtempSync(join(tmpdir(), 'sluice-trace-'));
 after(() => rmSync(directory, { recursive: true, force: true }));
 
-const CALLS = 'sendfile,read,readv,pread64,preadv,write,writev,sendto,sendmsg';
+const CALLS = 'sendfile,read,readv,pread64,preadv,preadv2,write,writev,sendto,sendmsg';
 const BATCHES = 10;
 const VALUE_BYTES = 500_000;
 const strace = spawnSync('strace', ['-V']).status === 0;
@@ -24,7 +24,7 @@ const strace = spawnSync('strace', ['-V']).status === 0;
 test('a fetch sends records by sendfile alone', {
   skip: libc === undefined ? 'koffi is not available' : !strace && 'strace is not installed',
 }, async (context) => {
-  // The console would load its code from files during the trace.
+  // Nothing but the fetches is to write during the trace.
   const config = { 'sluice.http.listener': 'none' };
   const broker = await startBrokerProcess(join(directory, 'data'), { settings: config });
   context.after(() => broker.kill());
@@ -37,9 +37,9 @@ test('a fetch sends records by sendfile alone', {
   }
   await fetchFrom(connection, target, 0);
   const trace = join(directory, 'trace');
-  const tracer = spawn('strace', ['-f', '-qq', '-p', String(broker.child.pid), '-o', trace, '-e', `trace=${CALLS}`], {
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
+  // With -y, a descriptor has its path. With -s 0, no data is shown, which could look like a part of a line.
+  const options = ['-f', '-qq', '-y', '-s', '0', '-o', trace, '-e', `trace=${CALLS}`];
+  const tracer = spawn('strace', [...options, '-p', String(broker.child.pid)], { stdio: ['ignore', 'ignore', 'pipe'] });
   await waitUntilTraced(trace, async () => {
     await fetchFrom(connection, target, BATCHES);
   });
@@ -53,7 +53,7 @@ test('a fetch sends records by sendfile alone', {
   const { bySendfile, written, read } = countTraced(readFileSync(trace, 'latin1'));
   assert.ok(bySendfile >= total * 0.99, `${bySendfile} of ${total} bytes by sendfile`);
   assert.ok(written <= total / 100, `${written} bytes were written`);
-  assert.ok(read <= total / 100, `${read} bytes were read`);
+  assert.ok(read <= total / 100, `${read} bytes were read from segments`);
 });
 
 /** strace is attached once a system call appears in its output, so `makeCalls` is repeated until one does. */
@@ -68,16 +68,21 @@ async function waitUntilTraced(trace: string, makeCalls: () => Promise<void>): P
   );
 }
 
-/** Counts bytes by kind of call. If strace splits a call into two lines, the second one has the result. */
+/**
+ * Counts bytes by kind of call. The broker may read its code or /proc at any time, so sendfile and reads count only if they are
+ * from the files of the partition. If strace splits a call, the first line has the path and the thread's next line the result.
+ */
 function countTraced(trace: string): { bySendfile: number; written: number; read: number } {
   const counts = { bySendfile: 0, written: 0, read: 0 };
+  const unfinished = new Map<string, string>();
   for (const line of trace.split('\n')) {
-    const call = /^(?:\d+\s+)?(?:<\.\.\. )?(\w+)[( ].*=\s+(\d+)\s*$/.exec(line);
-    if (call === null) continue;
-    const count = Number(call[2]);
-    if (call[1] === 'sendfile') counts.bySendfile += count;
-    else if (/^(write|writev|sendto|sendmsg)$/.test(call[1]!)) counts.written += count;
-    else counts.read += count;
+    const [, thread = '', text = ''] = /^(\d*)\s*(.*)$/.exec(line)!;
+    if (text.endsWith('<unfinished ...>')) unfinished.set(thread, text);
+    const whole = text.startsWith('<...') ? unfinished.get(thread) + text : text;
+    const [, name, count] = /^(\w+)\(.*=\s+(\d+)\s*$/.exec(whole) ?? [];
+    if (name === undefined) continue;
+    if (/^(write|writev|sendto|sendmsg)$/.test(name)) counts.written += Number(count);
+    else if (whole.includes('/traced-0/')) counts[name === 'sendfile' ? 'bySendfile' : 'read'] += Number(count);
   }
   return counts;
 }
