@@ -13,20 +13,26 @@ export const ISOLATION_LEVELS = { read_uncommitted: 0, read_committed: 1 } as co
 export type Isolation = keyof typeof ISOLATION_LEVELS;
 
 const SPECIAL_TIMESTAMPS = { latest: -1, earliest: -2, 'max-timestamp': -3 } as const;
+const TIER_IS_AWAY = 'the search needs records in object storage, and the broker cannot read them at the moment';
 
 export interface ListOffsetsSettings {
   readonly isolation?: Isolation;
   readonly signal?: AbortSignal;
 }
 
+interface TimedSettings extends ListOffsetsSettings {
+  /** Default: `operationTimeoutMs` of the cluster. */
+  readonly timeoutMs?: number | undefined;
+}
+
 /** Returns the results in the order of the requests. Rejects with the first error that a retry cannot solve. */
 export async function listOffsets(
   cluster: Cluster,
   requests: readonly OffsetRequest[],
-  settings: ListOffsetsSettings = {},
+  settings: TimedSettings = {},
 ): Promise<FoundOffset[]> {
   const results = new Map<OffsetRequest, FoundOffset>();
-  await cluster.retrying(settings.signal, async () => {
+  await cluster.retrying({ signal: settings.signal, timeoutMs: settings.timeoutMs }, async () => {
     const remaining = requests.filter((request) => !results.has(request));
     const pending = (await groupByLeader(cluster, remaining, settings.signal)).map(({ leader, requests: group }) =>
       requestFromLeader(cluster, leader, group, settings, results),
@@ -69,7 +75,7 @@ async function requestFromLeader(
   cluster: Cluster,
   leader: BrokerId,
   requests: readonly OffsetRequest[],
-  settings: ListOffsetsSettings,
+  settings: TimedSettings,
   results: Map<OffsetRequest, FoundOffset>,
 ): Promise<void> {
   const connection = await cluster.connection(leader);
@@ -86,6 +92,10 @@ async function requestFromLeader(
     for (const [index, request] of searched.entries()) results.set(request, highest[index]!);
     if (sent.length === 0) return;
   }
+  const {
+    operationTimeoutMs,
+    connection: { requestTimeoutMs },
+  } = cluster.options;
   const response = await connection.request(api, {
     replicaId: -1,
     isolationLevel: ISOLATION_LEVELS[settings.isolation ?? 'read_uncommitted'],
@@ -93,7 +103,8 @@ async function requestFromLeader(
       partitionIndex: partition,
       timestamp: typeof at === 'number' ? at : SPECIAL_TIMESTAMPS[at],
     })),
-    timeoutMs: cluster.options.operationTimeoutMs,
+    // The broker must give up on its object store before the client gives up on the broker.
+    timeoutMs: Math.ceil(Math.min(settings.timeoutMs ?? operationTimeoutMs, requestTimeoutMs) / 2),
   });
   let failure: Error | undefined;
   for (const request of sent) {
@@ -105,7 +116,11 @@ async function requestFromLeader(
       const { offset, timestamp, leaderEpoch } = found;
       results.set(request, { topic, partition, offset, timestamp: Number(timestamp), leaderEpoch });
     } else if (failure === undefined || !isRetriable(code)) {
-      failure = brokerError(code, partitionName(topic, partition));
+      failure = brokerError(
+        code,
+        partitionName(topic, partition),
+        code === ErrorCode.REQUEST_TIMED_OUT ? TIER_IS_AWAY : null,
+      );
     }
   }
   if (failure !== undefined) throw failure;

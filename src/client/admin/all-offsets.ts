@@ -24,6 +24,8 @@ export type OffsetsByTopic = ReadonlyMap<string, readonly (PartitionOffset | und
 const TIMESTAMPS: Readonly<Record<OffsetPlace, number>> = { latest: -1, earliest: -2, newest: -3 };
 /** A broker blocks other clients while it looks up the partitions of one request. */
 const MAX_PARTITIONS_PER_REQUEST = 1000;
+/** How long a broker may look for the newest record in its object store. Later responses on the connection wait for it. */
+const TIER_TIMEOUT_MS = 1000;
 
 interface TopicPartitions {
   readonly name: string;
@@ -46,8 +48,7 @@ export async function allOffsets(
           const connection = await cluster.connection(leader);
           if (place === 'newest' && connection.versions.choose(api) < api.since.maxTimestamp) return;
           for (const batch of batches) {
-            const { requestTimeoutMs: timeoutMs } = cluster.options.connection;
-            const request = { replicaId: -1, isolationLevel: 0, topics: batch, timeoutMs };
+            const request = { replicaId: -1, isolationLevel: 0, topics: batch, timeoutMs: TIER_TIMEOUT_MS };
             const response = await connection.request(api, request);
             for (const { name, partitions } of response.topics) {
               const offsets = found.get(name);

@@ -16,6 +16,9 @@ export interface Lag extends TopicPartition {
 }
 
 const DEFAULT_MAX_READS = 50;
+/** A broker holds a fetch back while its object store is slow or away. These limit the time of such fetches in one call. */
+const MAX_TOPIC_WAIT_MS = 400;
+const MAX_BROKER_WAIT_MS = 1500;
 
 /** Remembers when the records at committed offsets were written, because each time costs the transfer of a batch. */
 export class LagTimes {
@@ -54,6 +57,7 @@ function keyOf({ topic, partition, committed }: Lag): string {
 
 /** Adds nothing to `times` for a partition whose leader does not respond. */
 async function readTimes(cluster: Cluster, lags: readonly Lag[], times: Map<string, Timestamp>): Promise<void> {
+  const { clock } = cluster.dependencies;
   const byLeader = new Map<BrokerId, Lag[]>();
   for (const each of lags) {
     const leader = cluster.lastKnownTopic(each.topic)?.partitions[each.partition]?.leader ?? -1;
@@ -64,9 +68,16 @@ async function readTimes(cluster: Cluster, lags: readonly Lag[], times: Map<stri
       unlessSilent(cluster, leader, async () => {
         const connection = await cluster.connection(leader);
         // A response contains a whole batch only for its first partition, so each partition needs a request.
+        const waitsMs = new Map<string, number>();
+        let totalWaitMs = 0;
         for (const each of own) {
+          const [topicWaitMs, beganMs] = [waitsMs.get(each.topic) ?? 0, clock.monotonicMs()];
+          if (topicWaitMs >= MAX_TOPIC_WAIT_MS || totalWaitMs >= MAX_BROKER_WAIT_MS) continue;
           const time = await timeAt(connection, each).catch(() => undefined);
           if (time !== undefined) times.set(keyOf(each), time);
+          const waitMs = time === undefined ? clock.monotonicMs() - beganMs : 0;
+          waitsMs.set(each.topic, topicWaitMs + waitMs);
+          totalWaitMs += waitMs;
         }
       }).catch(() => undefined),
     ),

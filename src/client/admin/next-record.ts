@@ -78,7 +78,7 @@ async function firstRecord(
   at: TopicPartition,
   { from, isolation, signal }: { readonly from: Offset; readonly isolation: Isolation; readonly signal: AbortSignal },
 ): Promise<NextRecord | undefined> {
-  const limits = { maxWaitMs: 0, partitionMaxBytes: FETCH_BYTES, prefetchBytes: FETCH_BYTES };
+  const limits = { maxWaitMs: 0, tierTimeoutMs: 0, partitionMaxBytes: FETCH_BYTES, prefetchBytes: FETCH_BYTES };
   await using reader = await PartitionReader.open(cluster, {
     ...limits,
     partitions: [at],

@@ -63,10 +63,11 @@ export async function stuckPartitions(
     .sort((left, right) => right.lag - left.lag);
   const stuck: StuckPartition[] = [];
   let reads = 0;
+  const unreadableTopics = new Set<string>();
   for (const candidate of candidates) {
     const { group, topic, partition, seen, since } = candidate;
     if (clock.monotonicMs() - (seen.read?.atMs ?? -Infinity) > MAX_READ_AGE_MS && reads++ < MAX_READS) {
-      seen.read = { atMs: clock.monotonicMs(), found: examine(cluster, candidate) };
+      seen.read = { atMs: clock.monotonicMs(), found: examine(cluster, candidate, unreadableTopics) };
     }
     const found = await seen.read?.found;
     if (found === undefined) continue;
@@ -123,13 +124,20 @@ function observe(cluster: Cluster, { group, topic, partition, offset }: Waiting,
   return seen;
 }
 
-async function examine(cluster: Cluster, waiting: Waiting): Promise<Obstacle | undefined> {
-  const { offset, lag } = waiting;
+/** A read takes seconds to fail while the object store is away, so it is tried for only one partition of a topic. */
+async function examine(
+  cluster: Cluster,
+  waiting: Waiting,
+  unreadableTopics: Set<string>,
+): Promise<Obstacle | undefined> {
+  const { topic, offset, lag } = waiting;
+  if (unreadableTopics.has(topic)) return undefined;
   try {
     const { next, aborted } = await nextRecords(cluster, waiting, offset);
     return next && { at: next, aborted };
   } catch (error) {
     if (!(error instanceof SluiceError)) throw error;
+    if (error.code === 'OBJECT_STORE_UNAVAILABLE') unreadableTopics.add(topic);
     // A lag of 1 can be the marker of a transaction. Other checks report an unavailable partition.
     if (error.code !== 'TOPIC_AUTHORIZATION_FAILED' || lag <= 1) return undefined;
     return { at: { cause: 'unreadable', offset }, aborted: undefined };

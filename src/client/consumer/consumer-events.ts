@@ -31,6 +31,8 @@ export interface ConsumerEvents {
   };
   /** The next record to read is not in the log. The consumer continues at another offset, as `offsetReset` says. */
   'out-of-range': TopicPartition & { readonly position: bigint; readonly newPosition: bigint };
+  /** The next record to read is in tiered storage, and the broker's object store is slow or away. The consumer waits. */
+  'waiting-for-tier': TopicPartition & { readonly position: bigint };
   failed: GroupEvent & { readonly error: SluiceError };
   /** Subscribed topics that did not exist when the consumer looked for them first. */
   missing: GroupEvent & { readonly topics: readonly string[]; readonly isCreated: boolean };
@@ -44,6 +46,7 @@ const CHANNELS = {
   'commit-failed': channel('sluice:consumer:commit-failed'),
   truncated: channel('sluice:consumer:truncated'),
   'out-of-range': channel('sluice:consumer:out-of-range'),
+  'waiting-for-tier': channel('sluice:consumer:waiting-for-tier'),
   failed: channel('sluice:consumer:failed'),
   missing: channel('sluice:consumer:missing'),
 } as const;

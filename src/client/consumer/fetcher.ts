@@ -33,6 +33,7 @@ import { joinBatches } from './joined-batch.ts';
 import type { FetchOptions } from './options.ts';
 import { isFinished, isOfDeletedTopic, type ReadPosition } from './read-position.ts';
 import { type OutOfRangePolicy, resolveReset } from './start-position.ts';
+import { localStartOffsets, tierTimeoutError } from './tier-waits.ts';
 import { checkPositions, type Divergence, distrustDenial, leaderEpochOf, needsValidation } from './truncation-check.ts';
 
 /**
@@ -307,24 +308,53 @@ export class Fetcher {
       if (fetched.errorCode === ErrorCode.NONE) this.#onRecords(each, fetched);
       else this.#onPartitionError(broker, each, fetched, response);
     }
-    if (hasNoRecords(response)) this.#onNoRecords(targets.map(({ position }) => position));
+    if (hasNoRecords(response))
+      this.#onNoRecords(
+        broker,
+        targets.map(({ position }) => position),
+      );
   }
 
   /**
    * Finishes reading partitions that have no record left below `position.before`, the offset at which reading should
-   * stop: compaction may have removed the last ones, and a truncated log is shorter than it was. One response does not
-   * prove it, because a broker also answers without records if remote storage is slow.
+   * stop: compaction may have removed the last ones, and a truncated log is shorter than it was.
    */
-  #onNoRecords(positions: readonly ReadPosition[]): void {
+  #onNoRecords(broker: BrokerId, positions: readonly ReadPosition[]): void {
+    const withheld: ReadPosition[] = [];
     const shorter: ReadPosition[] = [];
     for (const position of positions) {
-      if (position.before === Infinity || isFinished(position) || position.isDropped) continue;
+      const isBehind = position.next < position.endOffset;
+      if ((position.before === Infinity && !isBehind) || isFinished(position) || position.isDropped) continue;
       if (++position.emptyResponses < EMPTY_RESPONSES_BEFORE_CHECK) continue;
       position.emptyResponses = 0;
-      if (position.endOffset >= position.before) position.before = position.next;
-      else shorter.push(position);
+      if (isBehind) withheld.push(position);
+      if (position.before !== Infinity && position.endOffset < position.before) shorter.push(position);
     }
+    if (withheld.length > 0) void this.#findWhereRecordsAre(broker, withheld);
     if (shorter.length > 0) void this.#findEndsAgain(shorter);
+  }
+
+  /** Responses without records prove that there are none only if the offset is on the broker's disk. */
+  async #findWhereRecordsAre(broker: BrokerId, positions: readonly ReadPosition[]): Promise<void> {
+    const seen = positions.map(({ next, endOffset }) => ({ next, endOffset }));
+    // After an error, the next responses without records lead to another request.
+    const starts = await localStartOffsets(this.#cluster, broker, positions).catch(() => []);
+    for (const [index, localStart] of starts.entries()) {
+      const [position, { next, endOffset }] = [positions[index]!, seen[index]!];
+      if (localStart === undefined || position.next !== next || position.isDropped || this.#stopped) continue;
+      if (next < localStart) this.#onWaitForTier(position);
+      else if (endOffset >= position.before) position.before = next;
+    }
+    this.#resolveReady?.();
+  }
+
+  #onWaitForTier(position: ReadPosition): void {
+    const { topic, partition, next, before } = position;
+    if (position.tierWaitSinceMs === undefined)
+      publish('waiting-for-tier', { topic, partition, position: BigInt(next) });
+    position.tierWaitSinceMs ??= this.#nowMs;
+    if (before !== Infinity && this.#nowMs - position.tierWaitSinceMs >= this.#options.tierTimeoutMs)
+      this.#failPartition(position, tierTimeoutError(position));
   }
 
   async #findEndsAgain(positions: readonly ReadPosition[]): Promise<void> {
@@ -362,6 +392,7 @@ export class Fetcher {
       return;
     }
     position.emptyResponses = 0;
+    position.tierWaitSinceMs = undefined;
     const { topic, partition } = position;
     const { checkCrcs, maxUncompressedBytes, keepsAborted } = this.#options;
     const aborted = response.abortedTransactions ?? [];

@@ -50,6 +50,8 @@ export interface ReaderOptions extends FetchSettings {
   readonly until?: 'end' | 'forever' | ((partition: TopicPartition) => Offset);
   /** Where to continue if the fetch offset is out of range. Default `'fail'`. */
   readonly whenOutOfRange?: OutOfRangePolicy;
+  /** See `FetchOptions`. Default: `operationTimeoutMs` of the cluster. */
+  readonly tierTimeoutMs?: number;
   /** When it fires, reading fails with ABORTED. */
   readonly signal?: AbortSignal;
 }
@@ -73,12 +75,17 @@ export interface FetchOptions {
   readonly joinsBatches: boolean;
   /** Whether `read_committed` delivers aborted transactions too, see `AbortedBatch`. */
   readonly keepsAborted: boolean;
+  /** How long a partition with an end waits for records in tiered storage, before it fails with OBJECT_STORE_UNAVAILABLE. */
+  readonly tierTimeoutMs: number;
 }
 
 export function resolveFetchOptions(
   options: FetchSettings &
     Partial<
-      Pick<FetchOptions, 'whenOutOfRange' | 'connectionName' | 'waitsForTopics' | 'joinsBatches' | 'keepsAborted'>
+      Pick<
+        FetchOptions,
+        'whenOutOfRange' | 'connectionName' | 'waitsForTopics' | 'joinsBatches' | 'keepsAborted' | 'tierTimeoutMs'
+      >
     >,
 ): FetchOptions {
   return {
@@ -96,5 +103,6 @@ export function resolveFetchOptions(
     waitsForTopics: options.waitsForTopics ?? false,
     joinsBatches: options.joinsBatches ?? false,
     keepsAborted: options.keepsAborted ?? false,
+    tierTimeoutMs: options.tierTimeoutMs ?? Infinity,
   };
 }

@@ -19,8 +19,10 @@ export interface ReadPosition extends TopicPartition {
   hasPendingFailure: boolean;
   /** Fetching ends before this offset; Infinity without an end. */
   before: Offset;
-  /** Successive responses without records, if there is an end. */
+  /** Successive responses without records, although some are expected. */
   emptyResponses: number;
+  /** Since when the broker is known to wait for its object store; undefined if it does not. */
+  tierWaitSinceMs: number | undefined;
   /** How often in a row a former leader has denied that the position exists. */
   staleDenials: number;
   /** Size of the batches that are fetched but not taken yet. */
@@ -66,6 +68,7 @@ export function readPosition(
     hasPendingFailure: false,
     before,
     emptyResponses: 0,
+    tierWaitSinceMs: undefined,
     staleDenials: 0,
     bufferedBytes: 0,
     highWatermark: -1,

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { test } from 'node:test';
 import { SluiceError } from '../../base/errors.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
@@ -19,6 +20,8 @@ class ScriptedRecords {
   start = 0;
   /** Offsets after the last batch whose records were compacted. */
   compactedAtEnd = 0;
+  /** Earlier offsets are in an object store that is away. */
+  localStart = 0;
   /** Error codes for the next fetches of a partition. */
   refusals: number[] = [];
   largestRequest = 0;
@@ -51,6 +54,7 @@ class ScriptedRecords {
   #serveOffsets(broker: ScriptedBroker): void {
     const offsetAt = (partition: number, timestamp: number): number => {
       if (timestamp === -2) return this.start;
+      if (timestamp === -4) return this.localStart;
       if (timestamp === -1) return this.end(partition);
       return timestamp - 1000 < this.end(partition) ? Math.max(0, timestamp - 1000) : -1;
     };
@@ -89,6 +93,7 @@ class ScriptedRecords {
     const refusal = this.refusals.shift();
     if (refusal !== undefined) return { ...about, errorCode: refusal, records: Buffer.alloc(0) };
     if (offset < this.start || offset > highWatermark) return { ...about, errorCode: 1, records: Buffer.alloc(0) };
+    if (offset < this.localStart) return { ...about, errorCode: 0, records: Buffer.alloc(0) };
     const found: Buffer[] = [];
     let bytes = 0;
     for (const each of this.batches[partitionIndex]!.slice(Math.floor(offset / 3))) {
@@ -169,6 +174,20 @@ test('stops at the end if compaction removed the last records', () =>
   withRecords(2, 3, async ({ open, records }) => {
     records.compactedAtEnd = 4;
     assert.deepEqual(await offsetsOf(await open()), range(0, 9));
+  }));
+
+test('records in an object store that is away are waited for, and never taken for the end', () =>
+  withRecords(1, 3, async ({ open, records }) => {
+    records.localStart = 6;
+    await assert.rejects(offsetsOf(await open({ tierTimeoutMs: 0 })), failsWith('OBJECT_STORE_UNAVAILABLE'));
+    const repair = (): void => {
+      records.localStart = 0;
+    };
+    subscribe('sluice:consumer:waiting-for-tier', repair);
+    const offsets = await offsetsOf(await open()).finally(() =>
+      unsubscribe('sluice:consumer:waiting-for-tier', repair),
+    );
+    assert.deepEqual(offsets, range(0, 9));
   }));
 
 test('stops at the end of a log that was truncated after reading started', () =>

@@ -28,7 +28,7 @@ export class PartitionReader implements AsyncIterable<ConsumedRecord>, AsyncDisp
   /** Finds the partitions and their start offsets. The cluster is shared and stays open when the reader is closed. */
   static async open(cluster: Cluster, options: ReaderOptions): Promise<PartitionReader> {
     const { signal, from = 'earliest', until = 'forever' } = options;
-    const fetchOptions = resolveFetchOptions(options);
+    const fetchOptions = resolveFetchOptions({ tierTimeoutMs: cluster.options.operationTimeoutMs, ...options });
     const partitions = (await partitionsOf(cluster, options)).map((each) => ({
       ...each,
       from: typeof from === 'function' ? from(each) : from,

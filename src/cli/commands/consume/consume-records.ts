@@ -1,6 +1,6 @@
 /** Prints records, either by reading partitions directly or as a member of a consumer group. */
 
-import { subscribe } from 'node:diagnostics_channel';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { systemClock, type Timer } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { TopicPartition } from '../../../base/units.ts';
@@ -59,6 +59,7 @@ export async function consumeRecords(topics: readonly string[], options: Consume
   if (printer.max === 0) return;
   await using cluster = await openCluster(options, 'sluice-consume');
   decoding?.connect(cluster);
+  using _ = reportTierWaits();
   if (options.group !== undefined) {
     await consumeAsMember(cluster, patterns === undefined ? topics : anyOf(patterns), settings, printer);
   } else {
@@ -246,6 +247,16 @@ function reportOutOfRange(message: unknown): void {
   printMessage(
     `${topic}-${partition}: offset ${position} is not in the log any more; reading continues at offset ${newPosition}`,
   );
+}
+
+function reportTierWaits(): Disposable {
+  const name = 'sluice:consumer:waiting-for-tier';
+  const report = (message: unknown): void => {
+    const { topic, partition, position } = message as ConsumerEvents['waiting-for-tier'];
+    printMessage(`${topic}-${partition}: offset ${position} is only in object storage, which is slow or away; waiting`);
+  };
+  subscribe(name, report);
+  return { [Symbol.dispose]: () => void unsubscribe(name, report) };
 }
 
 function offsetResetOf(range: OffsetRange | undefined): OffsetReset {

@@ -26,6 +26,8 @@ export interface RangeReaderOptions {
   readonly topic: string;
   /** Leaves out the records of aborted transactions. */
   readonly hidesAborted: boolean;
+  /** How long to wait for a broker that cannot read its object store. */
+  readonly tierTimeoutMs: number;
   readonly signal: AbortSignal;
   readonly clock: Clock;
 }
@@ -120,6 +122,7 @@ export class RangeReader implements AsyncDisposable {
     return resolveFetchOptions({
       isolation,
       keepsAborted: !this.#options.hidesAborted,
+      tierTimeoutMs: this.#options.tierTimeoutMs,
       connectionName: this.#connectionName,
       maxBytes: MAX_BUFFERED_BYTES,
       prefetchBytes: MAX_BUFFERED_BYTES,

@@ -43,6 +43,8 @@ export interface RecordSearch<T> {
   readonly isLive: boolean;
   /** Called once for each matching record. Its buffers are valid only during the call. */
   readonly render: (record: ConsumedRecord, transaction: TransactionOutcome | null, decoded: Decoded | undefined) => T;
+  /** How long to wait for a broker that cannot read its object store. */
+  readonly tierTimeoutMs: number;
   readonly signal: AbortSignal;
   readonly clock: Clock;
 }
@@ -300,6 +302,7 @@ async function openScans<T>({
   topic,
   partitions,
   start,
+  tierTimeoutMs,
   signal,
 }: RecordSearch<T>): Promise<PartitionScan<T>[]> {
   const { base, continued } = start;
@@ -307,7 +310,7 @@ async function openScans<T>({
     listOffsets(
       cluster,
       partitions.map((partition) => ({ topic, partition, at })),
-      { signal },
+      { signal, timeoutMs: typeof at === 'number' ? tierTimeoutMs : undefined },
     );
   const [starts, ends, times] = await Promise.all([
     find('earliest'),

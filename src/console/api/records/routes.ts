@@ -37,6 +37,9 @@ const MAX_SHOWN_BYTES = 16 * 1024;
 const MAX_SINGLE_BYTES = 1024 * 1024;
 /** Each search buffers up to 8 MiB, and takes time that the clients of the broker need. */
 const MAX_SEARCHES = 12;
+/** A person waits for a page, but a long export should outlast a short outage of the object store. */
+const PAGE_TIER_TIMEOUT_MS = 7000;
+const EXPORT_TIER_TIMEOUT_MS = 60_000;
 
 let searches = 0;
 
@@ -183,7 +186,22 @@ async function searchOf<T>(
   const opened = needsDecoder ? await TopicDecoder.open(schemas, { ...decoding, topic, maxChars, signal }) : undefined;
   const decoder = opened?.hasWork ? opened : undefined;
   const hidesAborted = choiceParameter(query, 'aborted', ['show', 'hide'], 'show') === 'hide';
-  return { cluster, topic, partitions, start, filter, decoder, hidesAborted, limit, isLive, render, signal, clock };
+  const tierTimeoutMs = limit <= MAX_LIMIT ? PAGE_TIER_TIMEOUT_MS : EXPORT_TIER_TIMEOUT_MS;
+  return {
+    cluster,
+    topic,
+    partitions,
+    start,
+    filter,
+    decoder,
+    hidesAborted,
+    limit,
+    isLive,
+    tierTimeoutMs,
+    render,
+    signal,
+    clock,
+  };
 }
 
 async function* runCountedSearch<T>(search: RecordSearch<T>): AsyncGenerator<SearchEvent<T>, void, void> {

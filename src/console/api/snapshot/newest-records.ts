@@ -5,7 +5,7 @@ import type { Cluster } from '../../../client/cluster.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
 
 interface Newest {
-  /** The sum of the ends of all partitions, when the timestamp was read. */
+  /** The sum of the ends of all partitions, when the timestamp was read; -1 if it must be read again. */
   readonly endOffsets: number;
   /** Undefined if the topic is empty. */
   readonly timestamp: Timestamp | undefined;
@@ -48,7 +48,12 @@ export class NewestRecords {
     );
     for (const { info, endOffsets } of asked) {
       const timestamp = Math.max(...found.get(info.name)!.map((each) => each?.timestamp ?? -1));
-      known.set(info.name, { endOffsets, timestamp: timestamp < 0 ? undefined : timestamp });
+      // A leader that knows its end may have failed to read its object store, and is asked again.
+      const isComplete = found.get(info.name)!.every((each, at) => each !== undefined || !ends.get(info.name)![at]);
+      known.set(info.name, {
+        endOffsets: isComplete ? endOffsets : -1,
+        timestamp: timestamp < 0 ? undefined : timestamp,
+      });
     }
   }
 }

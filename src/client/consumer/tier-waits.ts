@@ -1,0 +1,47 @@
+/**
+ * Tells records that are gone from records that are in tiered storage. A broker responds without records both if compaction has
+ * removed the last ones and if its object store is slow or away.
+ */
+import { SluiceError } from '../../base/errors.ts';
+import { type BrokerId, type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
+import { listOffsets } from '../../protocol/apis/list-offsets.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { Cluster } from '../cluster.ts';
+import { PartitionError } from '../errors.ts';
+import { groupByTopic } from '../group-by-topic.ts';
+import { OUTAGE_REMEDY } from '../silent-brokers.ts';
+import type { ReadPosition } from './read-position.ts';
+
+const EARLIEST_LOCAL = -4;
+/** With this id a follower responds too. */
+const DEBUGGING_REPLICA = -2;
+
+/** The first offset of each partition on the disk of `broker`. Undefined where the broker reports an error. */
+export async function localStartOffsets(
+  cluster: Cluster,
+  broker: BrokerId,
+  partitions: readonly TopicPartition[],
+): Promise<(Offset | undefined)[]> {
+  const connection = await cluster.connection(broker);
+  // Older brokers have no tiered storage.
+  if (connection.versions.choose(listOffsets) < listOffsets.since.earliestLocal) return partitions.map(() => 0);
+  const { topics } = await connection.request(listOffsets, {
+    replicaId: DEBUGGING_REPLICA,
+    isolationLevel: 0,
+    topics: groupByTopic(partitions, ({ partition }) => ({ partitionIndex: partition, timestamp: EARLIEST_LOCAL })),
+    timeoutMs: cluster.options.connection.requestTimeoutMs,
+  });
+  return partitions.map(({ topic, partition }) => {
+    const found = topics
+      .find(({ name }) => name === topic)
+      ?.partitions.find(({ partitionIndex }) => partitionIndex === partition);
+    return found?.errorCode === ErrorCode.NONE ? found.offset : undefined;
+  });
+}
+
+export function tierTimeoutError(position: ReadPosition): PartitionError {
+  const about = `offset ${position.next} of ${partitionName(position.topic, position.partition)}`;
+  const message = `${about} is only in object storage, and the broker cannot read it from there at the moment`;
+  const error = new SluiceError('OBJECT_STORE_UNAVAILABLE', message, { remedy: OUTAGE_REMEDY });
+  return new PartitionError(error, position, { offset: position.next });
+}
