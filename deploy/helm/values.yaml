@@ -17,6 +17,11 @@ controllers: 3
 config: {}
 # Further variables of the containers, in the form of Kubernetes. `config` can refer to them as ${env:NAME}.
 env: []
+# An existing service account of the pods, such as one with a role for the bucket of tiered storage.
+serviceAccountName: ""
+# Further volumes and where the containers mount them, in the form of Kubernetes.
+volumes: []
+volumeMounts: []
 
 # One volume for each broker. Kubernetes does not let these values change after the installation.
 storage:

@@ -8,6 +8,8 @@ export interface TierLocation {
   readonly url: string;
   readonly endpoint: string | undefined;
   readonly region: string | undefined;
+  /** Whether the bucket's name is in the path. Undefined leaves it to the store's client. */
+  readonly pathStyle: boolean | undefined;
   /** Undefined if they are found as AWS's tools find them. */
   readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string } | undefined;
 }
@@ -29,8 +31,19 @@ export function tierLocation(config: BrokerConfig): TierLocation | undefined {
     endpoint:
       config.get('sluice.remote.storage.endpoint') || config.get('rsm.config.storage.s3.endpoint.url') || undefined,
     region: config.get('sluice.remote.storage.region') || config.get('rsm.config.storage.s3.region') || undefined,
+    pathStyle: usesPathStyle(config),
     credentials: accessKeyId && secretAccessKey ? { accessKeyId, secretAccessKey } : undefined,
   };
+}
+
+function usesPathStyle(config: BrokerConfig): boolean | undefined {
+  const style = config.get('sluice.remote.storage.addressing.style');
+  if (style !== 'auto') return style === 'path';
+  if (config.get('rsm.config.storage.s3.path.style.access.enabled')) return true;
+  // Aiven's plug-in puts the bucket into the host name of an endpoint too.
+  const hasAivenEndpoint =
+    !config.get('sluice.remote.storage.endpoint') && config.get('rsm.config.storage.s3.endpoint.url');
+  return hasAivenEndpoint ? false : undefined;
 }
 
 function aivenUrl(config: BrokerConfig): string | undefined {

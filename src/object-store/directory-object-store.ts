@@ -35,6 +35,7 @@ const MAX_CREATE_ATTEMPTS = 3;
 export interface DirectoryStoreOptions {
   readonly random: Random;
   readonly hasObjects?: (() => boolean) | undefined;
+  readonly leavesNoMarker?: boolean | undefined;
 }
 
 export class DirectoryObjectStore implements ObjectStore {
@@ -56,7 +57,7 @@ export class DirectoryObjectStore implements ObjectStore {
   put(key: string, content: Uint8Array | FileRange, options: PutOptions = {}): Promise<void> {
     return this.#run('write', key, options.signal, async (signal) => {
       const path = this.#pathOf(key);
-      if (!(await this.#checkMounted(signal))) await this.#mark(signal);
+      if (!(await this.#checkMounted(signal)) && !this.#options.leavesNoMarker) await this.#mark(signal);
       const temporary = path + UPLOAD_INFIX + this.#options.random.bytes(8).toString('hex');
       try {
         const file = await this.#create(key, temporary, signal);

@@ -14,6 +14,8 @@ export interface HttpRequest {
   readonly body?: Uint8Array | undefined;
   /** Takes the body of a successful response. What it or its result throws ends the request. */
   readonly receive?: ((response: ResponseHead) => (chunk: Buffer) => void) | undefined;
+  /** Whether the server may refuse the request before the body is sent (`Expect: 100-continue`). */
+  readonly asksFirst?: boolean;
   /** How long no byte may be sent or received. */
   readonly stallTimeoutMs: number;
   readonly signal: AbortSignal;
@@ -38,6 +40,10 @@ const MAX_CONNECTIONS = 128;
 const IDLE_TIMEOUT_MS = 15_000;
 /** Several checks in a row must see no progress, so that a pause of this process is not taken for a stall. */
 const STALL_CHECKS = 4;
+/** As in AWS's tools. Some servers ignore the question. */
+const CONTINUE_TIMEOUT_MS = 1000;
+/** Node gives each address of a host only 250 ms, which is too little for another continent. */
+const CONNECT_ATTEMPT_MS = 2000;
 
 export class HttpConnections {
   readonly #clock: Clock;
@@ -51,12 +57,25 @@ export class HttpConnections {
   }
 
   /** Resolves with the response, whatever its status, once its body is whole. Follows no redirect. */
-  exchange({ url, method, headers, body, receive, stallTimeoutMs, signal }: HttpRequest): Promise<HttpResponse> {
+  exchange({
+    url,
+    method,
+    headers,
+    body,
+    receive,
+    asksFirst,
+    stallTimeoutMs,
+    signal,
+  }: HttpRequest): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
       const length = body === undefined ? {} : { 'content-length': body.length };
       const agent = this.#agentOf(url);
-      const request = moduleOf(url).request(url, { method, headers: { ...headers, ...length }, agent });
+      const request = moduleOf(url).request(url, {
+        method,
+        headers: { 'user-agent': 'sluice', ...headers, ...length, ...(asksFirst && { expect: '100-continue' }) },
+        agent,
+      });
       let idleChecks = 0;
       let hasFailed = false;
       const progress = (): void => {
@@ -104,7 +123,9 @@ export class HttpConnections {
           resolve({ ...head, text: text.toString() });
         });
       });
-      writeBody(request, body ?? new Uint8Array(), progress);
+      const write = (): void => writeBody(request, body ?? new Uint8Array(), progress);
+      if (asksFirst) whenAllowed(request, this.#clock, write);
+      else write();
     });
   }
 
@@ -113,7 +134,13 @@ export class HttpConnections {
   }
 
   #agentOf(url: URL): Http.Agent {
-    const options = { keepAlive: true, maxSockets: MAX_CONNECTIONS, timeout: IDLE_TIMEOUT_MS, ca: this.#authorities };
+    const options = {
+      keepAlive: true,
+      maxSockets: MAX_CONNECTIONS,
+      timeout: IDLE_TIMEOUT_MS,
+      ca: this.#authorities,
+      autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
+    };
     const agent = this.#agents.get(url.protocol) ?? new (moduleOf(url).Agent)(options);
     this.#agents.set(url.protocol, agent);
     return agent;
@@ -123,6 +150,19 @@ export class HttpConnections {
 /** Loaded by the first request, because most brokers send none. */
 function moduleOf(url: URL): typeof Https {
   return loadPackage(url.protocol === 'https:' ? 'node:https' : 'node:http') as typeof Https;
+}
+
+function whenAllowed(request: Http.ClientRequest, clock: Clock, write: () => void): void {
+  const start = (): void => {
+    cancel();
+    write();
+  };
+  const timer = clock.after(CONTINUE_TIMEOUT_MS, start);
+  const cancel = (): void => {
+    timer.cancel();
+    request.off('continue', start);
+  };
+  request.on('continue', start).on('response', cancel).on('close', cancel);
 }
 
 function writeBody(request: Http.ClientRequest, rest: Uint8Array, onProgress: () => void): void {
@@ -163,8 +203,12 @@ export const ADDRESS_REMEDY = 'Check the address of the endpoint, and that this 
 function connectionFailure(url: URL, cause: unknown): SluiceError {
   const code = systemErrorCode(cause) ?? '';
   const message = `the connection to ${url.origin} failed: ${messageOf(cause).split('\n')[0] || code}`;
+  if (/CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/.test(code))
+    return storeMisconfigured(message, "Renew the store's certificate, or correct the clock of this machine.", cause);
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return storeMisconfigured(message, "Use a host name of the store's certificate in the endpoint.", cause);
   if (/CERT|SELF_SIGNED|UNABLE_TO_VERIFY/.test(code)) {
-    const remedy = "Use the host name of the store's certificate, and set AWS_CA_BUNDLE to the file of its authority.";
+    const remedy = "Set AWS_CA_BUNDLE to the file of the authority that has signed the store's certificate.";
     return storeMisconfigured(message, remedy, cause);
   }
   if (/wrong.version.number|packet.length.too.long/i.test(message)) {

@@ -59,6 +59,8 @@ export interface ObjectInfo {
   readonly size: number;
   /** By the store's clock. */
   readonly modifiedMs: number;
+  /** Set by `head` if the store keeps the object after its deletion, as an old version. */
+  readonly isVersioned?: true;
 }
 
 export interface ListOptions {

@@ -22,6 +22,8 @@ export interface ObjectStoreOptions {
    * is written to it.
    */
   readonly hasObjects?: () => boolean;
+  /** For a test of a directory. The file that marks it as a store would hide a missing mount from the brokers. */
+  readonly leavesNoMarker?: boolean;
   /** How often a request to a bucket is sent before its failure is reported. Default 5. */
   readonly maxAttempts?: number;
   /** How long a request to a bucket may make no progress. Default 30,000. */
@@ -33,7 +35,7 @@ export interface ObjectStoreOptions {
 /** Does no I/O, so a store in trouble delays no start. Throws OBJECT_STORE_MISCONFIGURED if the URL is malformed. */
 export function openObjectStore(url: string, options: ObjectStoreOptions = {}): ObjectStore {
   const parsed = parseStoreUrl(url);
-  const { env = process.env, clock = systemClock, random = systemRandom, hasObjects } = options;
-  if (parsed.kind === 'file') return new DirectoryObjectStore(url, parsed, { random, hasObjects });
+  const { env = process.env, clock = systemClock, random = systemRandom, hasObjects, leavesNoMarker } = options;
+  if (parsed.kind === 'file') return new DirectoryObjectStore(url, parsed, { random, hasObjects, leavesNoMarker });
   return new S3ObjectStore(url, parsed, { ...options, env, clock, random });
 }

@@ -39,5 +39,14 @@ it('the chart passes the linter, writes options as they are meant, and refuses m
   assert.equal(withRegistry.match(/\n +- \{ name: registry, \w+: 8081/g)?.length, 3, 'both services and the pod');
   const { version } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
   assert.ok(rendered.includes(`image: "sluice:${version}"`), 'appVersion in Chart.yaml is that of the package');
+  const page = readFileSync(join(projectRoot, 'docs', 'kubernetes.md'), 'utf8');
+  const input = /## Tiered storage\n[^`]+```yaml\n([^`]+)```/.exec(page)![1]!;
+  const more = ['serviceAccountName=tier', 'volumes[0].name=authority', 'volumeMounts[0].mountPath=/mnt/authority'];
+  const flags = ['image.repository=sluice', ...more].flatMap((each) => ['--set', each]);
+  const args = ['template', join(projectRoot, 'deploy', 'helm'), '--values', '-', ...flags];
+  const tiered = (await runSuccessfully(helm, args, { input })).stdout.toString();
+  assert.match(tiered, / sluice\.remote\.storage\.url=s3:\/\/acme\/kafka\n/);
+  assert.match(tiered, /\n {6}serviceAccountName: "tier"\n.*\n {12}- name: AWS_SECRET_ACCESS_KEY\n/s);
+  assert.match(tiered, /\n {12}- mountPath: \/mnt\/authority\n {6}volumes:\n.*\n {8}- name: authority\n/s);
   for (const [values, message] of MISTAKES) await assert.rejects(run(['template'], values), message);
 });

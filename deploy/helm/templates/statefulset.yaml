@@ -37,7 +37,7 @@ spec:
         - name: {{ quote . }}
         {{- end }}
       {{- end }}
-      {{- range $field := list "nodeSelector" "tolerations" "priorityClassName" "topologySpreadConstraints" "affinity" }}
+      {{- range $field := list "serviceAccountName" "nodeSelector" "tolerations" "priorityClassName" "topologySpreadConstraints" "affinity" }}
       {{- with get $.Values $field }}
       {{ $field }}: {{ toJson . }}
       {{- end }}
@@ -113,6 +113,7 @@ spec:
             {{- if $hasExternalCertificate }}
             - { name: external-tls, mountPath: /mnt/external-tls, readOnly: true }
             {{- end }}
+            {{- with .Values.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: config
           configMap: { name: {{ $name }} }
@@ -124,6 +125,7 @@ spec:
         - name: external-tls
           secret: { secretName: {{ $name }}-external-tls }
         {{- end }}
+        {{- with .Values.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -42,6 +42,10 @@ export const tieredStorageOptions = {
     "Address of a store that is compatible with S3. Default: as for AWS's tools.",
   ),
   'sluice.remote.storage.region': string({ default: null }, "Region of the bucket. Default: as for AWS's tools."),
+  'sluice.remote.storage.addressing.style': string(
+    { default: 'auto', allowed: ['auto', 'path', 'virtual'] },
+    "Whether the bucket's name goes into the path or into the host name (virtual). auto: into the path if there is an endpoint.",
+  ),
   'sluice.remote.storage.cache.bytes': long(
     { default: GIB, min: 2 ** 24 },
     'Maximum size of the files that hold records downloaded from tiered storage.',
@@ -172,6 +176,10 @@ export const tieredStorageOptions = {
   'rsm.config.storage.s3.endpoint.url': string(
     { default: null, check: endpointUrl },
     'Address of a store that is compatible with S3.',
+  ),
+  'rsm.config.storage.s3.path.style.access.enabled': bool(
+    { default: false },
+    "Whether the bucket's name goes into the path, and not into the host name.",
   ),
   'rsm.config.storage.aws.access.key.id': password({}, "Access key for the bucket. Default: as for AWS's tools."),
   'rsm.config.storage.aws.secret.access.key': password({}, 'Secret of that access key.'),

@@ -2,16 +2,34 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { disk } from '../../base/disk.ts';
-import { messageOf, systemErrorCode } from '../../base/errors.ts';
 import { storeMisconfigured } from '../object-store.ts';
+import { type Profiles, parseProfiles, readAuthorities, unreadable } from './aws-files.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 export type Profile = ReadonlyMap<string, string>;
 
+/** Which of AWS's endpoints of a region to use. */
+export interface HostVariant {
+  readonly fips: boolean;
+  readonly dualStack: boolean;
+}
+
+/** For each start of a region's name: the domain, and that of STS with IPv6. */
+const DOMAINS = [
+  ['cn-', 'amazonaws.com.cn', 'api.amazonwebservices.com.cn'],
+  ['eusc-', 'amazonaws.eu', 'api.amazonwebservices.eu'],
+  ['us-iso-', 'c2s.ic.gov', 'api.aws.ic.gov'],
+  ['us-isob-', 'sc2s.sgov.gov', 'api.aws.scloud'],
+  ['eu-isoe-', 'cloud.adc-e.uk', 'api.cloud-aws.adc-e.uk'],
+  ['us-isof-', 'csp.hci.ic.gov', 'api.aws.hci.ic.gov'],
+  ['', 'amazonaws.com', 'api.aws'],
+] as const;
+const KEY_SETTINGS = ['aws_access_key_id', 'aws_secret_access_key', 'aws_session_token'];
+
 /** Each instance reads the files once, when it first needs them. */
 export class AwsSettings {
   readonly env: Environment;
-  #profiles: Map<string, Map<string, string>> | undefined;
+  #profiles: Profiles | undefined;
 
   constructor(env: Environment) {
     this.env = env;
@@ -20,6 +38,15 @@ export class AwsSettings {
   /** An empty variable counts as unset. */
   variable(name: string): string | undefined {
     return this.env[name]?.trim() || undefined;
+  }
+
+  /** A setting of the profile, or the variable of the same name after `AWS_`. */
+  setting(name: string): string | undefined {
+    return this.variable(`AWS_${name.toUpperCase()}`) ?? this.profile().get(name);
+  }
+
+  isOn(name: string): boolean {
+    return this.setting(name)?.toLowerCase() === 'true';
   }
 
   get profileName(): string {
@@ -42,7 +69,7 @@ export class AwsSettings {
   }
 
   endpoint(service: 'S3' | 'STS'): string | undefined {
-    if (this.variable('AWS_IGNORE_CONFIGURED_ENDPOINT_URLS')?.toLowerCase() === 'true') return undefined;
+    if (this.isOn('ignore_configured_endpoint_urls')) return undefined;
     const variable = this.variable(`AWS_ENDPOINT_URL_${service}`) ?? this.variable('AWS_ENDPOINT_URL');
     if (variable !== undefined) return variable;
     const profile = this.profile();
@@ -50,78 +77,52 @@ export class AwsSettings {
     return services?.get(`${service.toLowerCase()}.endpoint_url`) ?? profile.get('endpoint_url');
   }
 
-  get authorities(): Buffer | undefined {
-    const path = this.variable('AWS_CA_BUNDLE') ?? this.profile().get('ca_bundle');
-    return path === undefined ? undefined : Buffer.from(readSettingFile(path, 'the certificates of AWS_CA_BUNDLE'));
+  get hostVariant(): HostVariant {
+    return { fips: this.isOn('use_fips_endpoint'), dualStack: this.isOn('use_dualstack_endpoint') };
   }
 
-  #readProfiles(): Map<string, Map<string, string>> {
-    const profiles = new Map<string, Map<string, string>>();
-    // The file of credentials comes last, because its values win.
-    for (const [variable, name] of [
-      ['AWS_CONFIG_FILE', 'config'],
-      ['AWS_SHARED_CREDENTIALS_FILE', 'credentials'],
-    ] as const) {
-      const path = (this.variable(variable) ?? join('~', '.aws', name)).replace(
-        /^~(?=[/\\])/,
-        () => this.variable('HOME') ?? homedir(),
-      );
-      try {
-        parseProfiles(disk.readFile(path).toString(), profiles);
-      } catch (error) {
-        // A service often may not enter its home directory.
-        const isOptional = systemErrorCode(error) === 'EACCES' && this.variable(variable) === undefined;
-        if (!isOptional && !['ENOENT', 'ENOTDIR'].includes(systemErrorCode(error) ?? ''))
-          throw unreadable(path, 'AWS profiles', error);
-      }
+  get authorities(): Buffer | undefined {
+    const path = this.setting('ca_bundle');
+    return path === undefined ? undefined : readAuthorities(this.#expandHome(path));
+  }
+
+  /** The file of credentials wins. Keys never come from both files, and a program wins over those of the config file. */
+  #readProfiles(): Profiles {
+    const profiles = this.#readFile('AWS_CONFIG_FILE', 'config');
+    const shared = this.#readFile('AWS_SHARED_CREDENTIALS_FILE', 'credentials');
+    for (const name of new Set([...profiles.keys(), ...shared.keys()])) {
+      const [config, credentials] = [profiles.get(name) ?? new Map(), shared.get(name) ?? new Map()];
+      const hasProgram = config.has('credential_process') || credentials.has('credential_process');
+      if (hasProgram || credentials.has('aws_access_key_id')) for (const key of KEY_SETTINGS) config.delete(key);
+      profiles.set(name, new Map([...config, ...credentials]));
     }
     return profiles;
   }
-}
 
-/** A setting that is indented below `s3 =` gets the name `s3.NAME`. */
-function parseProfiles(text: string, profiles: Map<string, Map<string, string>>): void {
-  let profile = new Map<string, string>();
-  let parent: { readonly name: string; readonly indent: number } | undefined;
-  for (const line of text.split('\n')) {
-    const content = line.replace(/(^|\s)[#;].*/s, '').trim();
-    const section = /^\[(.*)\]$/
-      .exec(content)?.[1]
-      ?.trim()
-      .replace(/^profile\s+/, '')
-      .replace(/^"(.*)"$/, '$1');
-    const equals = content.indexOf('=');
-    if (section !== undefined) {
-      profile = profiles.get(section) ?? new Map();
-      profiles.set(section, profile);
-      parent = undefined;
-    } else if (equals > 0) {
-      const [name, value] = [content.slice(0, equals).trim().toLowerCase(), content.slice(equals + 1).trim()];
-      const indent = line.search(/\S/);
-      if (parent !== undefined && indent <= parent.indent) parent = undefined;
-      if (value !== '') profile.set(parent === undefined ? name : `${parent.name}.${name}`, value);
-      else parent ??= { name, indent };
+  #readFile(variable: string, name: string): Profiles {
+    const path = this.variable(variable) ?? join('~', '.aws', name);
+    try {
+      return parseProfiles(disk.readFile(this.#expandHome(path)));
+    } catch (error) {
+      const code = (error as NodeJS.ErrnoException).code ?? '';
+      // A service often may not enter its home directory, and the user of a container may have none.
+      const isOptional = ['EACCES', 'ERR_SYSTEM_ERROR'].includes(code) && this.variable(variable) === undefined;
+      if (isOptional || ['ENOENT', 'ENOTDIR'].includes(code)) return new Map();
+      throw unreadable(path, 'AWS profiles', error);
     }
   }
-}
 
-export function readSettingFile(path: string, what: string): string {
-  try {
-    return disk.readFile(path).toString().trim();
-  } catch (error) {
-    throw unreadable(path, what, error);
+  #expandHome(path: string): string {
+    return path.replace(/^~(?=[/\\])/, () => this.variable('HOME') ?? homedir());
   }
-}
-
-function unreadable(path: string, what: string, cause: unknown): Error {
-  return storeMisconfigured(
-    `cannot read ${what}: ${messageOf(cause)}`,
-    `Make ${path} a file that this user may read.`,
-    cause,
-  );
 }
 
 /** The host of a service of AWS itself. */
-export function awsHost(service: 's3' | 'sts', region: string): string {
-  return `${service}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+export function awsHost(service: 's3' | 'sts', region: string, variant?: HostVariant): string {
+  const [, domain, dualStackDomain] = DOMAINS.find(([start]) => region.startsWith(start))!;
+  const name = variant?.fips ? `${service}-fips` : service;
+  if (service === 's3') return `${name}.${variant?.dualStack ? 'dualstack.' : ''}${region}.${domain}`;
+  if (variant?.dualStack) return `${name}.${region}.${dualStackDomain}`;
+  // In GovCloud, the ordinary endpoint of STS meets FIPS.
+  return `${region.startsWith('us-gov-') ? service : name}.${region}.${domain}`;
 }

@@ -6,7 +6,8 @@ import { loadPackage } from '../../base/load-package.ts';
 import { type HttpConnections, type HttpRequest, type HttpResponse, parseHttpUrl } from '../http-exchange.ts';
 import { storeMisconfigured, storeUnavailable } from '../object-store.ts';
 import { textOf } from '../xml.ts';
-import { type AwsSettings, awsHost, readSettingFile } from './aws-settings.ts';
+import { readToken } from './aws-files.ts';
+import { type AwsSettings, awsHost } from './aws-settings.ts';
 import { type Credentials, signRequest } from './sign-request.ts';
 
 export interface CredentialContext {
@@ -32,7 +33,10 @@ export async function assumeRole(
   caller?: Credentials,
 ): Promise<Credentials> {
   const { settings, region, clock } = context;
-  const url = parseHttpUrl(settings.endpoint('STS') ?? `https://${awsHost('sts', region)}`, 'the endpoint of STS');
+  const url = parseHttpUrl(
+    settings.endpoint('STS') ?? `https://${awsHost('sts', region, settings.hostVariant)}`,
+    'the endpoint of STS',
+  );
   const form = new URLSearchParams({
     Action: caller === undefined ? 'AssumeRoleWithWebIdentity' : 'AssumeRole',
     Version: '2011-06-15',
@@ -70,7 +74,7 @@ export function containerUrl(settings: AwsSettings): URL | undefined {
 export async function containerCredentials(context: CredentialContext, url: URL): Promise<Credentials> {
   const file = context.settings.variable('AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE');
   const authorization = file
-    ? readSettingFile(file, "the container's token")
+    ? readToken(file, "the container's token")
     : context.settings.variable('AWS_CONTAINER_AUTHORIZATION_TOKEN');
   const source = "the container's agent";
   return fromJson(
@@ -82,11 +86,10 @@ export async function containerCredentials(context: CredentialContext, url: URL)
 /** Undefined if the instance metadata service is turned off. */
 export function instanceUrl(settings: AwsSettings): URL | undefined {
   if (settings.variable('AWS_EC2_METADATA_DISABLED')?.toLowerCase() === 'true') return undefined;
-  const setting = (name: string): string | undefined =>
-    settings.variable(`AWS_${name.toUpperCase()}`) ?? settings.profile().get(name);
-  const usesIpv6 = setting('ec2_metadata_service_endpoint_mode')?.toLowerCase() === 'ipv6';
+  const usesIpv6 = settings.setting('ec2_metadata_service_endpoint_mode')?.toLowerCase() === 'ipv6';
   const text =
-    setting('ec2_metadata_service_endpoint') ?? (usesIpv6 ? 'http://[fd00:ec2::254]' : 'http://169.254.169.254');
+    settings.setting('ec2_metadata_service_endpoint') ??
+    (usesIpv6 ? 'http://[fd00:ec2::254]' : 'http://169.254.169.254');
   return parseHttpUrl(text, 'AWS_EC2_METADATA_SERVICE_ENDPOINT');
 }
 

@@ -7,7 +7,8 @@ import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
 import { HttpConnections } from '../http-exchange.ts';
 import { NO_AWS_SETUP, startMockServer } from '../mock-server.test-support.ts';
-import { AwsSettings, type Environment } from './aws-settings.ts';
+import { readAuthorities, readToken } from './aws-files.ts';
+import { AwsSettings, awsHost, type Environment } from './aws-settings.ts';
 import { CredentialCache } from './credential-cache.ts';
 import { containerUrl } from './credential-services.ts';
 import { findCredentials } from './find-credentials.ts';
@@ -16,7 +17,7 @@ const directory = makeTemporaryDirectory('sluice-aws');
 after(() => rmSync(directory, { recursive: true }));
 const EXPIRATION = '2099-01-01T00:00:00Z';
 
-function file(name: string, content: string): string {
+function file(name: string, content: string | Buffer): string {
   writeFileSync(join(directory, name), content);
   return join(directory, name);
 }
@@ -75,7 +76,12 @@ test('the sources of credentials are tried in the order of the AWS tools', async
     ],
     [
       'shared',
-      { AWS_SHARED_CREDENTIALS_FILE: file('shared', '# keys\n[default]\n  aws_access_key_id = shared ; new\n') },
+      {
+        AWS_SHARED_CREDENTIALS_FILE: file(
+          'shared',
+          '# keys\n[default]\n  aws_access_key_id = shared ; new\n  aws_secret_access_key = s\n',
+        ),
+      },
     ],
     ['web-by-jwt', { AWS_WEB_IDENTITY_TOKEN_FILE: file('jwt', 'jwt'), AWS_ROLE_ARN: 'web' }],
     ['variable', { AWS_ACCESS_KEY_ID: 'variable', AWS_SECRET_ACCESS_KEY: 's' }],
@@ -97,12 +103,15 @@ test('profiles run programs and assume roles, and name what is wrong with them',
     denied: 'role_arn = denied\nsource_profile = program',
     broken: 'credential_process = echo no session >&2; exit 1',
     sso: 'sso_session = company',
+    mfa: 'mfa_serial = phone\naws_access_key_id = plain\naws_secret_access_key = s',
+    helped: `sso_session = company\ncredential_process = true ; cat "${file('output', json('program'))}"`,
     half: 'aws_access_key_id = key',
   };
   const text = Object.entries(profiles).map(([name, lines]) => `[profile ${name}]\n${lines}\n`);
   const env = { AWS_CONFIG_FILE: file('profiles', text.join('')), PATH: process.env.PATH };
   const idOf = async (name: string) => (await find({ ...env, AWS_PROFILE: name })).accessKeyId;
   assert.deepEqual([await idOf('second'), await idOf('own')], ['two-by-one-by-program', 'own-by-key']);
+  assert.deepEqual([await idOf('mfa'), await idOf('helped')], ['plain', 'program']);
   for (const [name, message] of [
     ['circle', /no credentials to assume/],
     ['denied', /403 AccessDenied/],
@@ -151,4 +160,33 @@ test('credentials are renewed early, and used while their source is away', async
   isAway = true;
   assert.equal(await idsAfter(55), 'key-2 after 3');
   await assert.rejects(idsAfter(5), /away/);
+});
+
+test('profiles and tokens may be saved and typed in other ways', async (context) => {
+  const { find } = await setUp(context);
+  const text = '[profile  "a b"]# old\nAWS_ACCESS_KEY_ID: key\naws_secret_access_key = #a=b;c\n';
+  const config = file('stale', '[profile a b]\naws_session_token = stale\n');
+  const latin = Buffer.from(`# für Köln\n${text}`, 'latin1');
+  for (const content of [text, latin, text.replaceAll('\n', '\r'), Buffer.from(`\ufeff${text}`, 'utf16le')]) {
+    const env = { AWS_CONFIG_FILE: config, AWS_SHARED_CREDENTIALS_FILE: file('typed', content), AWS_PROFILE: 'a b' };
+    assert.deepEqual(await find(env), { accessKeyId: 'key', secretAccessKey: '#a=b;c', sessionToken: undefined });
+  }
+  assert.equal(readToken(file('wide', Buffer.from('\ufeffa.b\r\n', 'utf16le')), 'a token'), 'a.b');
+  for (const content of ['', 'secret\nsecret'])
+    assert.throws(() => readToken(file('bad', content), 'a token'), /bad does not contain a token$/);
+  assert.throws(() => readAuthorities(file('key', '-----BEGIN PRIVATE KEY-----')), /has no certificate/);
+});
+
+test('the hosts of AWS depend on the partition, on FIPS and on IPv6', () => {
+  for (const [region, variables, s3, sts] of [
+    ['cn-north-1', [], 's3.R.amazonaws.com.cn', 'sts.R.amazonaws.com.cn'],
+    ['eusc-de-east-1', [], 's3.R.amazonaws.eu', 'sts.R.amazonaws.eu'],
+    ['us-gov-west-1', ['FIPS'], 's3-fips.R.amazonaws.com', 'sts.R.amazonaws.com'],
+    ['us-east-2', ['FIPS', 'DUALSTACK'], 's3-fips.dualstack.R.amazonaws.com', 'sts-fips.R.api.aws'],
+  ] as const) {
+    const env = Object.fromEntries(variables.map((name) => [`AWS_USE_${name}_ENDPOINT`, 'true']));
+    const { hostVariant } = new AwsSettings({ ...NO_AWS_SETUP, ...env });
+    const hosts = (['s3', 'sts'] as const).map((each) => awsHost(each, region, hostVariant).replace(region, 'R'));
+    assert.deepEqual(hosts, [s3, sts]);
+  }
 });

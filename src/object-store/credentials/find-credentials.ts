@@ -1,7 +1,8 @@
 /** Looks for credentials in the order of AWS's command line. A source that is set up but fails ends the search. */
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { storeMisconfigured, storeUnavailable } from '../object-store.ts';
-import { type AwsSettings, type Profile, readSettingFile } from './aws-settings.ts';
+import { readToken } from './aws-files.ts';
+import type { AwsSettings, Profile } from './aws-settings.ts';
 import {
   assumeRole,
   type CredentialContext,
@@ -15,7 +16,7 @@ import type { Credentials } from './sign-request.ts';
 
 const REMEDY = 'Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or give the machine or pod a role.';
 /** These need a person or a browser. */
-const UNSUPPORTED_SETTINGS = ['sso_session', 'sso_start_url', 'login_session', 'mfa_serial'];
+const LOGIN_SETTINGS = ['sso_session', 'sso_start_url', 'login_session'];
 const MAX_ROLE_CHAIN = 8;
 
 export async function findCredentials(context: CredentialContext): Promise<Credentials> {
@@ -55,7 +56,7 @@ function fromWebIdentity(context: CredentialContext): Promise<Credentials> | und
   return assumeRole(context, {
     RoleArn: role,
     RoleSessionName: settings.variable('AWS_ROLE_SESSION_NAME'),
-    WebIdentityToken: readSettingFile(file, 'the web identity token'),
+    WebIdentityToken: readToken(file, 'the web identity token'),
   });
 }
 
@@ -64,14 +65,20 @@ async function fromProfile(context: CredentialContext, name: string, depth: numb
   const keys = keysOf(`the AWS profile ${name}`, (setting) => profile.get(setting));
   // The keys of a source profile win over its role, so a profile can be its own source.
   if (keys !== undefined && depth > 0) return keys;
-  const unsupported = UNSUPPORTED_SETTINGS.find((setting) => profile.has(setting));
-  if (unsupported !== undefined) {
-    const remedy = `Use another profile with: credential_process = aws configure export-credentials --profile ${name}`;
-    throw storeMisconfigured(`the AWS profile ${name} has ${unsupported}, which is not supported`, remedy);
+  const refuse = (setting: string): Error =>
+    storeMisconfigured(
+      `the AWS profile ${name} has ${setting}, which is not supported`,
+      `Use another profile with: credential_process = aws configure export-credentials --profile ${name}`,
+    );
+  if (profile.has('role_arn')) {
+    if (profile.has('mfa_serial')) throw refuse('mfa_serial');
+    return fromRole(context, name, profile, depth);
   }
-  if (profile.has('role_arn')) return fromRole(context, name, profile, depth);
   const command = profile.get('credential_process');
-  return keys ?? (command === undefined ? undefined : processCredentials(context, command));
+  if (keys !== undefined || command !== undefined) return keys ?? processCredentials(context, command!);
+  const login = LOGIN_SETTINGS.find((setting) => profile.has(setting));
+  if (login !== undefined) throw refuse(login);
+  return undefined;
 }
 
 async function fromRole(
@@ -87,7 +94,7 @@ async function fromRole(
   };
   const file = profile.get('web_identity_token_file');
   if (file !== undefined)
-    return assumeRole(context, { ...role, WebIdentityToken: readSettingFile(file, 'the web identity token') });
+    return assumeRole(context, { ...role, WebIdentityToken: readToken(file, 'the web identity token') });
   const [parent, source] = [profile.get('source_profile'), profile.get('credential_source')];
   let caller: Credentials | undefined;
   if (parent !== undefined && depth < MAX_ROLE_CHAIN) caller = await fromProfile(context, parent, depth + 1);
@@ -111,7 +118,8 @@ function fromInstance(context: CredentialContext): Promise<Credentials> | undefi
   if (url === undefined) return undefined;
   return instanceCredentials(context, url).catch((cause: unknown) => {
     const message = `found no credentials for the bucket, also not in the instance metadata: ${messageOf(cause)}`;
-    if (cause instanceof SluiceError && cause.retriable) throw storeUnavailable(message, { remedy: REMEDY, cause });
+    const remedy = `${REMEDY} A container on EC2 needs a hop limit of 2 for the metadata.`;
+    if (cause instanceof SluiceError && cause.retriable) throw storeUnavailable(message, { remedy, cause });
     throw storeMisconfigured(message, REMEDY, cause);
   });
 }

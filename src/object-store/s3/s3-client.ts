@@ -3,13 +3,13 @@ import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
 import { backoffMs, sleep } from '../../base/waiting.ts';
-import { AwsSettings, awsHost, type Environment } from '../credentials/aws-settings.ts';
+import { AwsSettings, awsHost, type Environment, type HostVariant } from '../credentials/aws-settings.ts';
 import { CredentialCache } from '../credentials/credential-cache.ts';
 import { findCredentials } from '../credentials/find-credentials.ts';
 import { type Credentials, signRequest } from '../credentials/sign-request.ts';
 import { HttpConnections, type HttpRequest, type HttpResponse, parseHttpUrl } from '../http-exchange.ts';
 import { storeMisconfigured } from '../object-store.ts';
-import { type Action, errorCodeOf, expectedRegion, failureOf, hasExpired, isRegion } from './s3-errors.ts';
+import { type Action, errorCodeOf, expectedRegion, failureOf, isRegion, refusesCredentials } from './s3-errors.ts';
 
 export interface S3Options {
   readonly endpoint?: string | undefined;
@@ -38,12 +38,18 @@ export interface BucketAddress {
   readonly region: string;
   readonly endpoint: URL | undefined;
   readonly pathStyle: boolean | undefined;
+  readonly variant?: HostVariant;
 }
 
 interface Session {
   address: BucketAddress;
   /** Without a configured region, the store may name the right one. */
   readonly learnsRegion: boolean;
+  /**
+   * Set after a connection failed during a large body. A store that refuses a request may close the connection before it has
+   * read the body, which hides its response.
+   */
+  asksFirst: boolean;
   readonly connections: HttpConnections;
   readonly credentials: CredentialCache;
 }
@@ -51,6 +57,7 @@ interface Session {
 const DEFAULT_REGION = 'us-east-1';
 const DEFAULT_MAX_ATTEMPTS = 5;
 const DEFAULT_STALL_TIMEOUT_MS = 30_000;
+const LARGE_BODY_BYTES = 64 * 1024;
 const BACKOFF = { firstMs: 100, maxMs: 5000 };
 
 export class S3Client {
@@ -108,13 +115,22 @@ export class S3Client {
         'Remove line breaks and other odd characters from them.',
       );
     });
-    const response = await session.connections.exchange({ ...request, url, headers, stallTimeoutMs });
+    const isLarge = (request.body?.length ?? 0) > LARGE_BODY_BYTES;
+    const asksFirst = isLarge && session.asksFirst;
+    const response = await session.connections
+      .exchange({ ...request, url, headers, asksFirst, stallTimeoutMs })
+      .catch((error: unknown) => {
+        if (isLarge && !request.signal.aborted) session.asksFirst = true;
+        throw error;
+      });
+    if (asksFirst && response.status < 300) session.asksFirst = false;
     // The completion of an upload can fail after its status is sent.
     if (response.status < 300 && !response.text.includes('<Error>')) return response;
     const rightRegion = session.learnsRegion ? expectedRegion(response, region) : undefined;
     if (rightRegion !== undefined) session.address = { ...session.address, region: rightRegion };
-    if (hasExpired(response)) session.credentials.forget(credentials);
-    if (!isCorrected && (rightRegion !== undefined || hasExpired(response))) return this.sendOnce(request, true);
+    const isRefused = refusesCredentials(response);
+    if (isRefused) session.credentials.forget(credentials);
+    if (!isCorrected && (rightRegion !== undefined || isRefused)) return this.sendOnce(request, true);
     if (request.accepts?.(response.status, errorCodeOf(response))) return response;
     const subject = `s3://${bucket}/${key ?? query?.prefix ?? ''}`;
     throw failureOf(response, { action, subject, bucket, region, origin: url.origin, nowMs: clock.wallMs() });
@@ -146,7 +162,9 @@ export class S3Client {
         region,
         endpoint,
         pathStyle: pathStyle ?? (style === 'auto' ? undefined : style === 'path'),
+        variant: settings.hostVariant,
       },
+      asksFirst: false,
       learnsRegion: configured === undefined,
       connections,
       credentials: new CredentialCache(find, clock),
@@ -157,12 +175,14 @@ export class S3Client {
 
 /** By default the bucket is a part of the host name only at AWS, and only if AWS's certificate covers that name. */
 export function objectUrl(
-  { bucket, region, endpoint, pathStyle }: BucketAddress,
+  { bucket, region, endpoint, pathStyle, variant }: BucketAddress,
   key?: string,
   query: S3Request['query'] = {},
 ): URL {
-  const { protocol, host, hostname, pathname } = endpoint ?? new URL(`https://${awsHost('s3', region)}`);
-  const canBeHost = /^[a-z\d][a-z\d-]*$/.test(bucket) && !/^[\d.]+$|^\[/.test(hostname);
+  const { protocol, host, hostname, pathname } = endpoint ?? new URL(`https://${awsHost('s3', region, variant)}`);
+  const labels = protocol === 'http:' ? bucket.split('.') : [bucket];
+  const canBeHost =
+    labels.every((label) => /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/.test(label)) && !/^[\d.]+$|^\[/.test(hostname);
   const isInPath = !canBeHost || (pathStyle ?? endpoint !== undefined);
   const names = [...(isInPath ? [bucket] : []), ...(key?.split('/') ?? [])];
   const path = `${pathname.replace(/\/$/, '')}/${names.map(encode).join('/')}`;

@@ -26,7 +26,7 @@ export interface FailedRequest {
 
 /** A body that was damaged or held up on its way causes some of these. */
 const PASSING =
-  /^(InternalError|SlowDown|ServiceUnavailable|RequestTimeout|OperationAborted|BadDigest|IncompleteBody|InvalidDigest)$/;
+  /^(InternalError|SlowDown|ServiceUnavailable|RequestTimeout|OperationAborted|BadDigest|IncompleteBody|InvalidDigest|ConditionalRequestConflict)$|Throttl|TooManyRequests|(Request|Bandwidth)LimitExceeded/;
 const EXPIRED = /^(ExpiredToken|TokenRefreshRequired)$/;
 const WRONG_KEY = /InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|Invalid signature|No such key: /;
 /** What S3 allows. */
@@ -36,7 +36,12 @@ export function errorCodeOf({ text }: HttpResponse): string {
   return textOf(text, 'Code') ?? '';
 }
 
-export function hasExpired(response: HttpResponse): boolean {
+/** New credentials may help: a file may have been changed, and some stores have no code for expired ones. */
+export function refusesCredentials(response: HttpResponse): boolean {
+  return hasExpired(response) || /^(InvalidAccessKeyId|InvalidToken)/.test(errorCodeOf(response));
+}
+
+function hasExpired(response: HttpResponse): boolean {
   return EXPIRED.test(errorCodeOf(response));
 }
 
@@ -57,6 +62,8 @@ export function failureOf(response: HttpResponse, request: FailedRequest): Sluic
   const code = errorCodeOf(response);
   const detail = clipText([status, code, textOf(text, 'Message')].filter(Boolean).join(' ').replace(/\s+/g, ' '));
   const wrong = (problem: string, remedy: string): SluiceError => storeMisconfigured(`${problem} (${detail})`, remedy);
+  // An endpoint that contains the bucket makes a key of the bucket's name.
+  if (code === 'NoSuchKey' && action.startsWith('List')) return notS3(origin, detail);
   if (code === 'NoSuchKey') return new SluiceError('OBJECT_NOT_FOUND', `there is no object ${subject}`);
   if (code === 'NoSuchBucket')
     return wrong(`${origin} has no bucket ${bucket}`, 'Create the bucket, or correct its name.');
@@ -64,7 +71,7 @@ export function failureOf(response: HttpResponse, request: FailedRequest): Sluic
   if (region !== undefined) {
     return wrong(
       `the bucket ${bucket} is in the region ${region}, not ${request.region}`,
-      `Set the region to ${region}.`,
+      `Set AWS_REGION, or sluice.remote.storage.region of a broker, to ${region}.`,
     );
   }
   if (hasExpired(response)) return wrong('the credentials have expired', 'Renew them, or use a role.');
@@ -78,8 +85,17 @@ export function failureOf(response: HttpResponse, request: FailedRequest): Sluic
     return wrong(`the clock of this machine differs from the store's${amount}`, 'Synchronize the clocks, with NTP.');
   }
   if (WRONG_KEY.test(detail))
-    return wrong(`${origin} does not accept the credentials`, 'Check the access key and its secret.');
+    return wrong(
+      `${origin} does not accept the credentials`,
+      'Check the access key and its secret. AWS in China and GovCloud also needs the region.',
+    );
+  if (origin.startsWith('http:') && (/HTTPS (server|port)/.test(text) || headers.location?.startsWith('https:')))
+    return wrong(`${origin} needs TLS`, 'Start the address with https://.');
   if (code === '' || status === 301) return notS3(origin, detail);
+  if (/^KMS\.|\bkms:\w/.test(`${code} ${textOf(text, 'Message')}`)) {
+    const remedy = "Enable the bucket's key in KMS, and allow kms:GenerateDataKey and kms:Decrypt for it.";
+    return wrong(`the key that encrypts ${subject} cannot be used`, remedy);
+  }
   if (code === 'InvalidObjectState') {
     return wrong(`${subject} is archived`, 'Restore it, and remove the lifecycle rule that archives these objects.');
   }

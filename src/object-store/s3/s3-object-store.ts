@@ -83,7 +83,12 @@ export class S3ObjectStore implements ObjectStore {
         const response = await this.#client.sendOnce({ ...request, method: 'HEAD', accepts: (status) => status < 500 });
         if (response.status === 200) {
           this.#checkIsObject(response);
-          return this.#infoOf(key, response.headers['content-length'], response.headers['last-modified']);
+          const {
+            'content-length': size,
+            'last-modified': modified,
+            'x-amz-version-id': version = 'null',
+          } = response.headers;
+          return { ...this.#infoOf(key, size, modified), ...(version !== 'null' && { isVersioned: true as const }) };
         }
         // The response to HEAD has no body, so it does not tell a missing object from a missing bucket.
         try {

@@ -1,5 +1,8 @@
 /** Responses that real servers give too rarely. test/cluster/object-store.test.ts uses MinIO and Garage. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { temporaryFile } from '../../../test/harness/object-store/store-contract.ts';
 import { NO_AWS_SETUP, startMockServer } from '../mock-server.test-support.ts';
@@ -84,11 +87,46 @@ test('a completion that fails with status 200 fails the upload and aborts it', a
   ]);
 });
 
-test('credentials that the store calls expired are looked up again', async (context) => {
-  const { store, env } = await storeBehind(context, ({ headers }, response) => {
-    env.AWS_ACCESS_KEY_ID = 'new';
-    if (headers.authorization?.includes('=old/')) response.writeHead(400).end(error('ExpiredToken'));
-    else response.setHeader('etag', 'e').end('content');
+test('credentials that the store calls expired or unknown are looked up again', async (context) => {
+  for (const code of ['ExpiredToken', 'InvalidAccessKeyId']) {
+    const { store, env } = await storeBehind(context, ({ headers }, response) => {
+      env.AWS_ACCESS_KEY_ID = 'new';
+      if (headers.authorization?.includes('=old/')) response.writeHead(400).end(error(code));
+      else response.setHeader('etag', 'e').end('content');
+    });
+    assert.equal(String(await store.get('a', 100)), 'content');
+  }
+});
+
+test('refusals name their cause', async (context) => {
+  const denial = '<Error><Code>AccessDenied</Code><Message>not authorized to perform: kms:Decrypt</Message></Error>';
+  for (const [status, headers, text, expected] of [
+    [403, {}, denial, { remedy: /kms:GenerateDataKey/ }],
+    [400, {}, error('KMS.DisabledException'), { remedy: /Enable the bucket's key/ }],
+    [400, {}, error('KMS.ThrottlingException'), { retriable: true }],
+    [308, { location: 'https://store.invalid/' }, '', { message: /needs TLS/ }],
+    [404, {}, error('NoSuchKey'), { remedy: /without the bucket/ }],
+  ] as const) {
+    const { store } = await storeBehind(context, (_, response) => response.writeHead(status, headers).end(text));
+    await assert.rejects(store.list(''), expected);
+  }
+});
+
+test('the region is learned from a store that closes the connection during a body that it refuses', async (context) => {
+  const server = createServer((request) => request.socket.destroy());
+  server.on('checkContinue', (request, response) => {
+    if (!request.headers.authorization?.includes('/eu-west-3/'))
+      return void response.writeHead(301, { 'x-amz-bucket-region': 'eu-west-3' }).end(error('PermanentRedirect'));
+    response.writeContinue();
+    request.resume().on('end', () => response.setHeader('etag', 'e').end());
   });
-  assert.equal(String(await store.get('a', 100)), 'content');
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const credentials = { accessKeyId: 'a', secretAccessKey: 's' };
+  const store = openObjectStore('s3://acme', { endpoint, credentials, env: NO_AWS_SETUP, maxAttempts: 2 });
+  context.after(() => {
+    store.close();
+    server.close().closeAllConnections();
+  });
+  await assert.doesNotReject(store.put('a', Buffer.alloc(2 ** 20)));
 });

@@ -14,7 +14,7 @@ Checks
   - partitions: leaders, in-sync replicas, replication factor
   - groups: missing coordinators, members that are stuck at a record or behind an open transaction
   - with --config: what sluice start checks, such as options, key stores, users, hosts and directories; not whether ports are free
-  - the bucket or directory of --remote-storage and --config: address, region, credentials, rights, clock
+  - the bucket or directory of --remote-storage and --config: address, region, credentials, rights, clock, the brokers' uploads
   - stray logs: in the directories of --config and --data-dir, and of brokers on this machine
   - with --migration: feature levels, broker options, topic configs, groups and record formats that Sluice does not support
 

@@ -31,7 +31,7 @@ import {
   checkRecordFormats,
   checkTopicConfigs,
 } from './migration-checks.ts';
-import { checkStore } from './store-checks.ts';
+import { checkStore, compareStore, type StoreCheckOptions } from './store-checks.ts';
 import { StrayChecks } from './stray-checks.ts';
 import { checkWrites } from './write-check.ts';
 
@@ -58,13 +58,15 @@ export async function runDoctor(options: DoctorOptions): Promise<void> {
   checkMachine(thisMachine(), findings);
   const strays = new StrayChecks(findings, disk);
   const storeOptions = { write: options.write, clock: systemClock, random: systemRandom };
+  const stores: StoreCheckOptions[] = [];
   for (const path of options.config) {
     const config = await checkConfigFile(path, findings);
     for (const directory of config === undefined ? [] : configuredDirectories(config)) strays.checkDirectory(directory);
     const location = config && tierLocation(config);
-    if (location !== undefined) await checkStore({ ...location, ...storeOptions }, findings);
+    if (location !== undefined) stores.push({ ...location, ...storeOptions });
   }
-  for (const url of options.remoteStorage) await checkStore({ url, ...storeOptions }, findings);
+  for (const url of options.remoteStorage) stores.push({ url, ...storeOptions });
+  for (const store of stores) await checkStore(store, findings);
   for (const path of options.dataDir) strays.checkGiven(resolve(path));
   const clusterOptions = clusterOptionsOf({ ...options, timeout: options.timeout ?? DEFAULT_TIMEOUT }, 'sluice-doctor');
   await using cluster = createCluster(clusterOptions, options);
@@ -72,6 +74,7 @@ export async function runDoctor(options: DoctorOptions): Promise<void> {
   if (reachable !== undefined) {
     const moreChecks = (found: CheckedCluster): Check[] => [
       ['stray-logs', () => strays.checkBrokers(found.admin, found.brokers, found.state.clusterId)],
+      ...stores.map((store): Check => ['remote-storage', () => compareStore(store, found.admin, findings)]),
       ...(options.migration ? migrationChecks(cluster, found, findings) : []),
       ...(options.write ? [writeCheck(cluster, found, findings)] : []),
     ];

@@ -2,9 +2,13 @@
 import type { Clock } from '../../../base/clock.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import type { Random } from '../../../base/random.ts';
+import type { TopicPartition } from '../../../base/units.ts';
+import type { Admin } from '../../../client/admin/admin.ts';
+import { formatPartitions } from '../../../client/admin/availability.ts';
 import type { Findings } from '../../../client/checks/findings.ts';
 import type { ObjectStore } from '../../../object-store/object-store.ts';
 import { type ObjectStoreOptions, openObjectStore } from '../../../object-store/open-object-store.ts';
+import { partitionPrefix } from '../../../storage/remote/object-names.ts';
 
 const CHECK = 'remote-storage';
 const PROBE_BYTES = 1024;
@@ -12,7 +16,8 @@ const PROBE_RANGE = { position: 100, length: 200 };
 /** S3 refuses requests at 15 minutes. */
 const MAX_CLOCK_DIFFERENCE_MS = 5 * 60_000;
 const STEP_TIMEOUT_MS = 30_000;
-const IMPATIENT = { maxAttempts: 2, stallTimeoutMs: 5000 };
+const PROBING = { maxAttempts: 2, stallTimeoutMs: 5000, leavesNoMarker: true };
+const MAX_COMPARED_PARTITIONS = 20;
 
 export interface StoreCheckOptions extends ObjectStoreOptions {
   readonly url: string;
@@ -24,7 +29,7 @@ export interface StoreCheckOptions extends ObjectStoreOptions {
 export async function checkStore(options: StoreCheckOptions, findings: Findings): Promise<void> {
   let store: ObjectStore;
   try {
-    store = openObjectStore(options.url, { ...IMPATIENT, ...options });
+    store = openObjectStore(options.url, { ...PROBING, ...options });
   } catch (error) {
     return findings.error(CHECK, messageOf(error), remedyOf(error));
   }
@@ -33,6 +38,37 @@ export async function checkStore(options: StoreCheckOptions, findings: Findings)
   } finally {
     store.close();
   }
+}
+
+/** Finds a store that works, but is not the one to which the brokers upload, such as a directory that is not shared. */
+export async function compareStore(options: StoreCheckOptions, admin: Admin, findings: Findings): Promise<void> {
+  const { brokers, partitions } = await admin.describeTieredStorage();
+  const users = new Set(brokers.filter(({ url }) => url === options.url).map(({ broker }) => broker));
+  const uploaded = partitions.filter(({ leader, remoteSegments }) => users.has(leader) && (remoteSegments ?? 0) > 0);
+  if (uploaded.length === 0) return;
+  const ids = new Map((await admin.listTopics()).map(({ name, id }) => [name, id]));
+  const store = openObjectStore(options.url, { ...PROBING, ...options });
+  const signal = AbortSignal.timeout(STEP_TIMEOUT_MS);
+  const missing: TopicPartition[] = [];
+  try {
+    for (const { topic, partition } of uploaded.slice(0, MAX_COMPARED_PARTITIONS)) {
+      const topicId = ids.get(topic);
+      if (topicId === undefined) continue;
+      const { objects, next } = await store.list(partitionPrefix({ topic, topicId, partition }), { signal });
+      if (objects.length === 0 && next === undefined) missing.push({ topic, partition });
+    }
+  } catch {
+    // `checkStore` has reported the cause.
+    return;
+  } finally {
+    store.close();
+  }
+  if (missing.length === 0) return findings.ok(CHECK, `finds the uploads of the brokers in ${store.location}`);
+  findings.error(
+    CHECK,
+    `this machine finds no objects of ${formatPartitions(missing)} in ${store.location}, although brokers have uploaded there`,
+    'Mount the same shared volume on all brokers, or give them the same endpoint. Then copy the objects there.',
+  );
 }
 
 class StoreCheck {
@@ -73,6 +109,14 @@ class StoreCheck {
       const found = await store.head(key, signal);
       if (found?.size !== content.length) throw new Error('the store does not know its size');
       this.#checkClock(found.modifiedMs);
+      if (found.isVersioned) {
+        const message = `${store.location} has versioning, so deleted segments still take space`;
+        this.#findings.note(
+          CHECK,
+          message,
+          'Add a lifecycle rule that expires noncurrent versions and delete markers.',
+        );
+      }
     });
     this.#isAway = false;
     await this.#step(`delete the object ${key}`, (signal) => store.delete(key, signal));
