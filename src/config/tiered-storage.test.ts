@@ -35,12 +35,26 @@ test("the options of Aiven's plug-in name a store, and its credentials stay hidd
   assert.doesNotMatch(JSON.stringify([config.explain(), describeBrokerConfigs(config)]), /the-id|the-secret/);
 });
 
+test('the addressing style is that of the option, or that of the plug-in for its own endpoint', () => {
+  const aiven = { 'rsm.config.storage.s3.endpoint.url': 'https://store.invalid' };
+  const cases: [Values, boolean | undefined][] = [
+    [{}, undefined],
+    [{ 'sluice.remote.storage.addressing.style': 'virtual' }, false],
+    [aiven, false],
+    [{ ...aiven, 'rsm.config.storage.s3.path.style.access.enabled': 'true' }, true],
+    [{ ...aiven, 'sluice.remote.storage.addressing.style': 'path' }, true],
+  ];
+  for (const [values, expected] of cases)
+    assert.equal(tierLocation(load({ ...STORE, ...values }))?.pathStyle, expected);
+});
+
 test('a broker does not start with options of tiered storage that it cannot honour', () => {
   const cases: [Values, RegExp][] = [
     [{ 'rsm.config.compression.enabled': 'true' }, /rsm.config.compression.enabled=true: refused .* compressed/],
     [{ 'rsm.config.encryption.enabled': 'true' }, /rsm.config.encryption.enabled=true: refused .* encrypted/],
     [{ 'remote.log.storage.manager.class.name': 'com.example.Store' }, /refused because/],
     [{ 'sluice.remote.storage.url': 's3://id:pass/word@bucket' }, /url=\[hidden\]: not allowed/],
+    [{ 'sluice.remote.storage.endpoint': 'https://id:secret@store.invalid' }, /endpoint=\[hidden\]: not allowed/],
     [{ 'sluice.remote.storage.url': '/mnt/tier' }, /allowed: s3:/],
     [{ 'remote.log.storage.system.enable': 'false' }, /contradicts/],
     [{ 'log.retention.ms': '10', 'log.local.retention.ms': '11' }, /log.local.retention.ms=11/],

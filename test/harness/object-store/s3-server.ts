@@ -2,11 +2,15 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { request as sendWithTls } from 'node:https';
 import { devNull, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AwsClient } from 'aws4fetch';
+import type { TestAuthority } from '../security/certificates.ts';
 import { findCondaProgram } from '../system/conda-program.ts';
 import { unusedPorts } from '../system/ports.ts';
 import { endChild, endWithThisProcess, runSuccessfully } from '../system/program.ts';
@@ -22,7 +26,7 @@ const START_TIMEOUT_MS = 60_000;
 const MAX_OUTPUT_CHARACTERS = 4000;
 
 export interface S3Server extends AsyncDisposable {
-  /** http://127.0.0.1:PORT */
+  /** http://127.0.0.1:PORT, or https:// */
   readonly endpoint: string;
   readonly bucket: string;
   readonly region: string;
@@ -43,12 +47,28 @@ export function findS3Program(name: S3ServerName): Promise<Available<string>> {
   return findCondaProgram(name, PACKAGES[name]);
 }
 
-export async function startS3Server(name: S3ServerName, program: string): Promise<S3Server> {
+/** Only for MinIO. */
+export interface S3ServerOptions {
+  readonly region?: string;
+  /** Signs a certificate for 127.0.0.1, with which the server speaks only TLS. */
+  readonly authority?: TestAuthority;
+}
+
+export async function startS3Server(
+  name: S3ServerName,
+  program: string,
+  { region = REGION, authority }: S3ServerOptions = {},
+): Promise<S3Server> {
   const [port, otherPort] = (await unusedPorts(2)) as [number, number];
   const home = mkdtempSync(join(tmpdir(), `sluice-${name}-`));
   // Garage accepts only keys of this form.
   const credentials = { accessKeyId: `GK${randomHex(12)}`, secretAccessKey: randomHex(32) };
-  const setup = { program, home, port, otherPort, ...credentials };
+  if (authority !== undefined) {
+    authority.certify('store', { hosts: ['127.0.0.1'] });
+    cpSync(authority.path('store.crt'), join(home, '.minio', 'certs', 'public.crt'));
+    cpSync(authority.path('store.key'), join(home, '.minio', 'certs', 'private.key'));
+  }
+  const setup = { program, home, port, otherPort, region, ...credentials };
   const { parameters, environment, prepare } = name === 'minio' ? minioLaunch(setup) : garageLaunch(setup);
   // The server inherits no variable, so it finds no proxy, no account and no collector of traces.
   const child = spawn(program, parameters, { env: { HOME: home, ...environment }, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -60,9 +80,12 @@ export async function startS3Server(name: S3ServerName, program: string): Promis
   child.on('error', keep);
   for (const stream of [child.stdout, child.stderr]) stream.on('data', keep);
 
-  const endpoint = `http://127.0.0.1:${port}`;
-  const signer = new AwsClient({ ...credentials, service: 's3', region: REGION, retries: 0 });
-  const request: S3Server['request'] = (path, init) => signer.fetch(`${endpoint}/${BUCKET}${path}`, init);
+  const endpoint = `${authority ? 'https' : 'http'}://127.0.0.1:${port}`;
+  const signer = new AwsClient({ ...credentials, service: 's3', region, retries: 0 });
+  const request: S3Server['request'] = async (path, init) => {
+    const signed = await signer.sign(`${endpoint}/${BUCKET}${path}`, init);
+    return authority === undefined ? fetch(signed) : fetchTrusting(authority, signed);
+  };
   const stop = async (): Promise<void> => {
     await endChild(child, 0);
     rmSync(home, { recursive: true, force: true });
@@ -89,9 +112,9 @@ export async function startS3Server(name: S3ServerName, program: string): Promis
   return {
     endpoint,
     bucket: BUCKET,
-    region: REGION,
+    region,
     ...credentials,
-    environment: awsEnvironment(credentials),
+    environment: { ...awsEnvironment(credentials), AWS_REGION: region },
     request,
     keys,
     stop,
@@ -99,11 +122,22 @@ export async function startS3Server(name: S3ServerName, program: string): Promis
   };
 }
 
+/** `fetch` takes no authority. */
+async function fetchTrusting(authority: TestAuthority, request: Request): Promise<Response> {
+  const options = { method: request.method, headers: Object.fromEntries(request.headers), agent: false };
+  const body = Buffer.from(await request.arrayBuffer());
+  const sent = sendWithTls(request.url, { ...options, ca: readFileSync(authority.path('ca.crt')) }).end(body);
+  const [response] = await once(sent, 'response');
+  const content = await buffer(response);
+  return new Response(content.length === 0 ? null : content, { status: response.statusCode });
+}
+
 type Credentials = Pick<S3Server, 'accessKeyId' | 'secretAccessKey'>;
 
 interface Setup extends Credentials {
   readonly program: string;
   readonly home: string;
+  readonly region: string;
   readonly port: number;
   /** For MinIO's console, or for Garage's own protocol. */
   readonly otherPort: number;
@@ -116,14 +150,14 @@ interface Launch {
   prepare(retry: (step: () => Promise<unknown>) => Promise<void>, request: S3Server['request']): Promise<void>;
 }
 
-function minioLaunch({ home, port, otherPort, accessKeyId, secretAccessKey }: Setup): Launch {
+function minioLaunch({ home, region, port, otherPort, accessKeyId, secretAccessKey }: Setup): Launch {
   const addresses = ['--address', `127.0.0.1:${port}`, '--console-address', `127.0.0.1:${otherPort}`];
   return {
     parameters: ['server', '--quiet', ...addresses, join(home, 'data')],
     environment: {
       MINIO_ROOT_USER: accessKeyId,
       MINIO_ROOT_PASSWORD: secretAccessKey,
-      MINIO_SITE_REGION: REGION,
+      MINIO_SITE_REGION: region,
       MINIO_UPDATE: 'off',
       MINIO_CALLHOME_ENABLE: 'off',
       MINIO_BROWSER: 'off',
@@ -175,7 +209,6 @@ function awsEnvironment({ accessKeyId, secretAccessKey }: Credentials): Record<s
     ...Object.fromEntries(inherited.map((name) => [name, ''])),
     AWS_ACCESS_KEY_ID: accessKeyId,
     AWS_SECRET_ACCESS_KEY: secretAccessKey,
-    AWS_REGION: REGION,
     AWS_EC2_METADATA_DISABLED: 'true',
     AWS_CONFIG_FILE: devNull,
     AWS_SHARED_CREDENTIALS_FILE: devNull,
