@@ -1,5 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import { SluiceError } from '../base/errors.ts';
+import { ATTACHMENT_CONFIG } from '../config/attachment.ts';
 import type { InternalTopic } from '../coordinator/group/modern/streams/subtopology.ts';
 import { ErrorCode, errorName } from '../protocol/error-codes.ts';
 import type { CreateTopics } from './membership/controller-requests.ts';
@@ -57,6 +58,10 @@ export class StreamsTopicCreation {
 
   /** Returns the reasons of failures by topic. */
   async #request(topics: readonly InternalTopic[]): Promise<ReadonlyMap<string, string>> {
+    // The request has the rights of the broker, but the configs are those of a client.
+    if (topics.some(({ topicConfigs }) => topicConfigs.some(({ key }) => key === ATTACHMENT_CONFIG))) {
+      return new Map(topics.map(({ name }) => [name, `a topology cannot set ${ATTACHMENT_CONFIG}`]));
+    }
     try {
       const response = await this.#createTopics(
         topics.map(({ name, partitions, replicationFactor, topicConfigs }) => ({

@@ -4,6 +4,7 @@
  * or none.
  */
 
+import { ATTACHMENT_CONFIG } from './attachment.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { findBrokerOption, isBrokerOption, listenerValueProblem } from './broker-options.ts';
 import { brokerRuleViolations } from './broker-rules.ts';
@@ -65,7 +66,7 @@ export function alterIncrementally(
     if (typeof outcome === 'object' && outcome !== null) return outcome;
     changes.push({ name: operation.name, value: outcome });
   }
-  return validateChanges(target, current, changes);
+  return validateAlteration(target, current, changes);
 }
 
 /** AlterConfigs, the older API: replaces all values. Configs that the request omits are removed. */
@@ -78,7 +79,7 @@ export function alterWholly(
   if (malformed !== undefined) return malformed;
   const kept = new Set(values.map(({ name }) => name));
   const removed = [...current.keys()].filter((name) => !kept.has(name)).map((name) => ({ name, value: null }));
-  return validateChanges(target, current, [...values, ...removed]);
+  return validateAlteration(target, current, [...values, ...removed]);
 }
 
 /** Checks the values of a new topic. If a name appears twice, the last value counts. */
@@ -140,6 +141,18 @@ function listOption({ kind }: AlterTarget, name: string): Option | undefined {
 
 function elements(text: string): string[] {
   return text.split(',').filter((item) => item !== '');
+}
+
+function validateAlteration(
+  target: AlterTarget,
+  current: ReadonlyMap<string, string>,
+  changes: readonly ConfigChange[],
+): AlterResult {
+  const isFixed = ({ name, value }: ConfigChange) =>
+    name === ATTACHMENT_CONFIG && value !== (current.get(name) ?? null);
+  if (target.kind !== 'topic' || !changes.some(isFixed)) return validateChanges(target, current, changes);
+  const why = 'only sluice tier attach sets it, for a new topic, and it cannot change. To detach a topic, delete it';
+  return refused('INVALID_CONFIG', `${ATTACHMENT_CONFIG}: ${why}`);
 }
 
 /** Checks the resulting values, and leaves out changes without effect. */

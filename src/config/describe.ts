@@ -1,4 +1,5 @@
 /** Creates DescribeConfigs responses: each config of a topic, broker or group with its value, source and synonyms. */
+import { ATTACHMENT_CONFIG } from './attachment.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { brokerOptionNames, brokerOptions, brokerSynonyms, findBrokerOption } from './broker-options.ts';
 import { clientMetricsOptions } from './client-metrics-config.ts';
@@ -80,7 +81,8 @@ export function describeTopicConfigs(
     const option: Option = topicOptions[name];
     const value = isSensitive(option) ? null : config.text(name);
     const synonyms = topicSynonymList(broker, overrides, name, value);
-    return entry(name, option, value, synonyms, false, options);
+    // MirrorMaker does not copy a config that is read-only.
+    return entry(name, option, value, synonyms, name === ATTACHMENT_CONFIG, options);
   });
 }
 

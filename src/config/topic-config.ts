@@ -1,5 +1,6 @@
 /** The configuration of a topic. Its own values override those of the broker. */
 import { SluiceError } from '../base/errors.ts';
+import { ATTACHMENT_CONFIG, attachedTopicProblem } from './attachment.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import type { BrokerOptionName } from './broker-options.ts';
 import { refusalOf } from './effect.ts';
@@ -91,6 +92,10 @@ export function validateTopicConfigs(broker: BrokerConfig, values: ReadonlyMap<s
     const problem = validateTopicConfig(name, value);
     if (problem !== undefined) return problem;
   }
+  if (values.has(ATTACHMENT_CONFIG)) {
+    if (isTieredStorageEnabled(broker)) return attachedTopicProblem(values);
+    return `${ATTACHMENT_CONFIG}: the cluster has no store. Set sluice.remote.storage.url on all brokers and controllers.`;
+  }
   const config = resolveTopicConfig(broker, values);
   const minLagMs = config.get('min.compaction.lag.ms');
   const maxLagMs = config.get('max.compaction.lag.ms');
@@ -149,6 +154,9 @@ export function validateTopicChange(
   const isTurnedOff = (name: TopicOptionName) => isOn(current, name) && !isOn(next, name);
   if (isOn(next, 'remote.storage.enable') && LOCAL_TOPICS.includes(topic)) {
     return `remote.storage.enable=true: not allowed for ${topic}, which brokers read from their own disks`;
+  }
+  if (next.has(ATTACHMENT_CONFIG) && LOCAL_TOPICS.includes(topic)) {
+    return `${ATTACHMENT_CONFIG}: not allowed for ${topic}, to which brokers write. Attach it under another name`;
   }
   if (isTurnedOff('remote.storage.enable') && !isOn(next, 'remote.log.delete.on.disable')) {
     return 'remote.storage.enable: turning it off deletes the records in tiered storage. Confirm that with remote.log.delete.on.disable=true, or keep them and set remote.log.copy.disable=true';

@@ -2,6 +2,7 @@
  * All topic configs (Kafka's TopicConfig and LogConfig) with the broker options that have their defaults. The defaults
  * here apply only if there is no such option.
  */
+import { parseAttachment } from './attachment.ts';
 import type { BrokerOptionName } from './broker-options.ts';
 import { bool, double, int, LONG_MAX, list, long, type Option, string, type ValueOf } from './option.ts';
 import { logOptions, MAX_RECORD_BYTES } from './options/log.ts';
@@ -135,6 +136,14 @@ export const topicOptions = {
     'Maximum random time by which segment.ms is reduced, so that not all logs start a new segment at once.',
   ),
   'segment.ms': long({ default: 7 * DAY_MS, min: 1 }, 'Time after which a log starts a new segment.'),
+  'sluice.attachment': string(
+    {
+      default: null,
+      internal: true,
+      check: { accepts: (text) => parseAttachment(text) !== undefined, allowed: 'what sluice tier attach sets' },
+    },
+    'The objects that a read-only topic serves. sluice tier attach sets it, with Alter on the cluster, and it cannot change.',
+  ),
   'sluice.delayed.delivery.enable': bool(
     { default: false },
     'Whether share groups get a record with the header sluice-deliver-at only at that time. It cannot be turned off again, and the topic cannot be compacted.',

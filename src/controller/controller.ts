@@ -170,9 +170,13 @@ export class Controller {
   }
 
   /** Creates topics. The response has the id, partitions and configs of each topic, or an error. */
-  createTopics(request: CreateTopicsRequest, quota?: PartitionQuota): Promise<CreateTopicsResponse> {
+  createTopics(
+    request: CreateTopicsRequest,
+    quota?: PartitionQuota,
+    { mayAttach = false } = {},
+  ): Promise<CreateTopicsResponse> {
     const unreadableTopics = this.#quorum.unreadableTopics?.reasons;
-    const policies = { config: this.#config(), random: this.#random, unreadableTopics, quota };
+    const policies = { config: this.#config(), random: this.#random, unreadableTopics, quota, mayAttach };
     return this.#respond(
       (image) => createTopics(image, request, policies),
       (error) => createTopicsErrorResponse(request, error),

@@ -2,8 +2,9 @@
 
 import { pushAll } from '../base/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
+import { ATTACHMENT_CONFIG, READ_ONLY_REASON } from '../config/attachment.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
-import type { MetadataImage } from '../metadata/image.ts';
+import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import type { CreatePartitionsRequest, CreatePartitionsResponse } from '../protocol/apis/create-partitions.ts';
 import { ErrorCode, errorMessage } from '../protocol/error-codes.ts';
@@ -67,6 +68,9 @@ function increase(
   if (count < now) {
     const why = `The topic ${name} currently has ${now} partition(s); ${count} would not be an increase.`;
     return apiError(ErrorCode.INVALID_PARTITIONS, why);
+  }
+  if (topicConfigsOf(image, name).has(ATTACHMENT_CONFIG)) {
+    return apiError(ErrorCode.INVALID_PARTITIONS, `The partitions of ${name} cannot change: ${READ_ONLY_REASON}.`);
   }
   if (isInternalTopic(name)) {
     const why = `The number of partitions of ${name} cannot change: it decides which partition has the state of a group.`;

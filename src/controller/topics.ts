@@ -5,6 +5,7 @@ import type { Random } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
 import { newUuid, ZERO_UUID } from '../base/uuid.ts';
 import { checkNewTopicConfigs } from '../config/alter.ts';
+import { ATTACHMENT_CONFIG, parseAttachment } from '../config/attachment.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { describeTopicConfigs } from '../config/describe.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
@@ -38,6 +39,8 @@ export interface TopicPolicies {
   readonly unreadableTopics?: ReadonlyMap<string, string> | undefined;
   /** Undefined if the client has none. */
   readonly quota?: PartitionQuota | undefined;
+  /** Whether the client has Alter on the cluster. */
+  readonly mayAttach?: boolean | undefined;
 }
 
 /** The names and replicas that earlier topics of the request have added. */
@@ -95,15 +98,22 @@ function excessPartitions(topics: readonly NewTopic[], config: BrokerConfig): Ap
 function createTopic(
   image: MetadataImage,
   topic: NewTopic,
-  { config, random, unreadableTopics, quota }: TopicPolicies,
+  { config, random, unreadableTopics, quota, mayAttach }: TopicPolicies,
   granted: AddedTopics,
 ): Decision<CreateResult> | ApiError {
   const nameRefusal = checkName(image, topic.name, granted) ?? checkUnreadable(topic.name, unreadableTopics);
   if (nameRefusal !== undefined) return nameRefusal;
+  const attachment = topic.configs.findLast(({ name }) => name === ATTACHMENT_CONFIG);
+  if (attachment !== undefined && mayAttach !== true) {
+    return apiError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, `${ATTACHMENT_CONFIG} needs Alter on the cluster.`);
+  }
   const configs = checkNewTopicConfigs(config, topic.configs, topic.name);
   if (!configs.ok) return apiError(ErrorCode[configs.error], configs.message);
   const assignments = assignReplicas(image, topic, config, random);
   if (isApiError(assignments)) return assignments;
+  if (attachment !== undefined && parseAttachment(attachment.value!)?.partitions.length !== assignments.length) {
+    return apiError(ErrorCode.INVALID_PARTITIONS, `${ATTACHMENT_CONFIG} has another number of partitions.`);
+  }
   const overload = checkReplicaLimit(
     image,
     assignments,

@@ -24,8 +24,21 @@ export function createTier(context: NodeContext, { image, replicas, createCatalo
   const hasObjects = (): boolean => tier.hasObjects();
   const store =
     context.openObjectStore?.(location) ?? openObjectStore(location.url, { ...location, clock, random, hasObjects });
+  const openStore = (url: string) =>
+    context.openObjectStore?.({ ...location, url }) ?? openObjectStore(url, { ...location, clock, random });
   const catalog = createCatalog();
-  const tier: Tier = new Tier({ brokerId, store, catalog, config, image, clock, random, logger, fileSystem });
+  const tier: Tier = new Tier({
+    brokerId,
+    store,
+    openStore,
+    catalog,
+    config,
+    image,
+    clock,
+    random,
+    logger,
+    fileSystem,
+  });
   replicas.observer = tier;
   lifecycle.onStop(() => tier.close());
   return tier;
@@ -35,10 +48,11 @@ export function createTier(context: NodeContext, { image, replicas, createCatalo
 export function refuseTieredTopics({ nodeId, staticConfig }: NodeContext, image: MetadataImage): void {
   if (tierLocation(staticConfig) !== undefined) return;
   for (const { name, partitions } of image.topics.byName.values()) {
-    if (!resolveTopicConfig(staticConfig, topicConfigsOf(image, name)).get('remote.storage.enable')) continue;
+    const config = resolveTopicConfig(staticConfig, topicConfigsOf(image, name));
+    if (!config.get('remote.storage.enable') && config.get('sluice.attachment') === null) continue;
     if (!partitions.some((partition) => partition?.replicas.includes(nodeId))) continue;
     throw new SluiceError('INVALID_CONFIG', `the topic ${name} uses tiered storage, but this broker has no store`, {
-      remedy: 'Set sluice.remote.storage.url. Remove it only after no topic has remote.storage.enable.',
+      remedy: 'Set sluice.remote.storage.url. Remove it only after no topic has remote.storage.enable or is attached.',
     });
   }
 }

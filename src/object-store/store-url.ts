@@ -47,3 +47,12 @@ export function checkKey(key: string): void {
     throw storeMisconfigured(`${JSON.stringify(key)} is not a valid key`, 'Use names that are not empty, . or ..');
   }
 }
+
+/** Whether both URLs name the same objects. Throws like `parseStoreUrl`. */
+export function isSameStore(left: string, right: string): boolean {
+  const [first, second] = [left, right].map(parseStoreUrl).map((url) => {
+    if (url.kind === 's3') return `s3://${url.bucket}/${url.prefix}`;
+    return `${url.directory}/${url.prefix}`.replace(/\/+/g, '/');
+  });
+  return first === second;
+}

@@ -10,6 +10,7 @@ import { assert } from '../base/assert.ts';
 import type { Int64 } from '../base/int64.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
+import { READ_ONLY_REASON } from '../config/attachment.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { EpochEnd } from '../storage/log/leader-epochs.ts';
 import type { Log } from '../storage/log/log.ts';
@@ -62,6 +63,7 @@ export interface PartitionOptions {
 }
 
 const UNKNOWN_BYTES = Number.POSITIVE_INFINITY;
+const NO_BATCHES = Buffer.alloc(0);
 
 export class Partition implements ServedPartition {
   readonly topic: string;
@@ -115,7 +117,8 @@ export class Partition implements ServedPartition {
     this.throttle = options.throttle ?? NO_THROTTLE;
     this.#statistics = options.statistics ?? new TopicStatistics();
     const { startOffset, endOffset } = this.log;
-    this.log.updateHighWatermark(Math.min(Math.max(options.highWatermark ?? 0, startOffset), endOffset));
+    const committed = this.log.isAttached ? endOffset : (options.highWatermark ?? 0);
+    this.log.updateHighWatermark(Math.min(Math.max(committed, startOffset), endOffset));
     this.log.onTrim(this.#noteTrim);
     this.#state = options.state;
     if (this.#canLead(options.state)) this.#lead(options.state, { isNewEpoch: true });
@@ -253,6 +256,11 @@ export class Partition implements ServedPartition {
     if (leadership === undefined) {
       return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition');
     }
+    if (this.log.config.attachment !== undefined) {
+      // A transaction on an earlier topic with this name may end now. Its coordinator would retry the marker for ever.
+      if (options.origin === 'coordinator') return this.log.appendAsFollower(NO_BATCHES);
+      return refuseAppend(ErrorCode.POLICY_VIOLATION, READ_ONLY_REASON);
+    }
     if (this.log.config.restoreId !== undefined) {
       this.log.expectRetry(batches);
       // All producers and coordinators retry after this error.
@@ -375,6 +383,7 @@ export class Partition implements ServedPartition {
   }
 
   beginVerification(request: VerificationRequest): Verified | AppendRefused {
+    if (this.log.config.attachment !== undefined) return refuseAppend(ErrorCode.POLICY_VIOLATION, READ_ONLY_REASON);
     return this.log.beginVerification(request);
   }
 
@@ -623,8 +632,9 @@ export class Partition implements ServedPartition {
   }
 
   #advanceStartOffset(offset: Offset): ErrorCode {
-    const { compactPolicy, deletePolicy, restoreId } = this.log.config;
+    const { compactPolicy, deletePolicy, restoreId, attachment } = this.log.config;
     if (!this.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    if (attachment !== undefined) return ErrorCode.POLICY_VIOLATION;
     if (compactPolicy && !deletePolicy && restoreId === undefined) return ErrorCode.POLICY_VIOLATION;
     return offset < 0 ? ErrorCode.OFFSET_OUT_OF_RANGE : this.log.advanceStartOffset(offset);
   }

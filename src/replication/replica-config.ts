@@ -1,4 +1,5 @@
 /** Converts the configuration of a topic to the options of its replicas. */
+import { parseAttachment } from '../config/attachment.ts';
 import { MAX_RECORD_BYTES } from '../config/options/log.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../config/share-state-topic.ts';
@@ -33,6 +34,7 @@ export function replicaConfigOf(topic: string, config: TopicConfig): ReplicaConf
 
 function logConfigOf(config: TopicConfig): LogConfig {
   const policies = config.get('cleanup.policy');
+  const attachment = config.get('sluice.attachment');
   const tier = config.get('remote.storage.enable') ? tierConfigOf(config) : undefined;
   return {
     // Kafka's tests use this option for segments below the minimum of segment.bytes.
@@ -53,6 +55,7 @@ function logConfigOf(config: TopicConfig): LogConfig {
     // The topic cannot ask for both, but the broker's log.cleanup.policy can change.
     compactPolicy: policies.includes('compact') && !config.get('sluice.delayed.delivery.enable') && tier === undefined,
     tier,
+    attachment: attachment === null ? undefined : parseAttachment(attachment),
     restoreId: config.get('sluice.restore.id') || undefined,
     delaysDelivery: config.get('sluice.delayed.delivery.enable'),
     compression: compressionOf(config),

@@ -198,7 +198,12 @@ export class Replicas implements ServedPartitions {
 
   #notifyObserver(partition: Partition): void {
     if (this.observer !== undefined) this.observer.onChanged(partition);
-    else if (partition.log.config.tier !== undefined) {
+    else if (partition.log.isAttached) {
+      this.#logger.error('The topic is attached, but this broker has no store and cannot serve it', {
+        topic: partition.topic,
+        remedy: 'Set sluice.remote.storage.url, and restart the broker.',
+      });
+    } else if (partition.log.config.tier !== undefined) {
       this.#logger.error(
         'The topic uses tiered storage, but this broker has no store; it keeps all records on its disk',
         {

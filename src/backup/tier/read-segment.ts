@@ -4,7 +4,7 @@ import * as batch from '../../records/batch.ts';
 import { matchesChecksum, PARTIAL, wholeBatchBytes } from '../../records/bounds.ts';
 import { corruptObject } from '../../storage/remote/manifest.ts';
 import { objectName } from '../../storage/remote/object-names.ts';
-import type { SegmentPart } from './resolve-segments.ts';
+import type { SegmentPart } from '../../storage/remote/resolve-segments.ts';
 
 const PIECE_BYTES = 8 * 2 ** 20;
 /** A damaged length must not fill the memory. */

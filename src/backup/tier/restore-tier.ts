@@ -1,16 +1,23 @@
 /** Restores topics from the objects of tiered storage. Each topic becomes a backup of its own, whose files are segments. */
-import { SluiceError } from '../../base/errors.ts';
 import { listTopics } from '../../client/admin/topics.ts';
 import { isTopicOption } from '../../config/topic-options.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
+import type { ResolvedLog, SegmentPart } from '../../storage/remote/resolve-segments.ts';
+import { endOf, type LogEnd } from '../../storage/remote/scan-partition.ts';
 import { type ClusterJob, someOf } from '../job.ts';
 import { type Configs, type Manifest, RESTORE_ID_CONFIG, type RecordFile, recordFilesOf } from '../manifest.ts';
 import { type RecordSource, restoreFrom } from '../restore.ts';
 import type { RestoreOptions } from '../restore-plan.ts';
-import { NO_SETTINGS } from '../save-settings.ts';
+import { describeAll, NO_SETTINGS } from '../save-settings.ts';
 import { readSegmentPart } from './read-segment.ts';
-import type { ResolvedLog, SegmentPart } from './resolve-segments.ts';
-import { listTopicNames, readStoredTopic, type StoredTopic, type TopicName } from './stored-topics.ts';
+import {
+  listTopicNames,
+  readStoredTopic,
+  refusal,
+  type StoredTopic,
+  selectTopics,
+  type TopicName,
+} from './stored-topics.ts';
 
 export interface TierRestoreOptions extends Omit<RestoreOptions, 'groups' | 'acls' | 'settings'> {
   /** Whether to restore a topic of which the store lacks records. */
@@ -19,6 +26,8 @@ export interface TierRestoreOptions extends Omit<RestoreOptions, 'groups' | 'acl
 
 /** Without a description, the retention is unknown, and the default of the brokers might delete everything. */
 const KEEP_ALL: Configs = { 'retention.ms': '-1', 'retention.bytes': '-1' };
+/** Every request of the restore has the id. */
+const MAX_ID_LENGTH = 16_384;
 
 /** `options.topics` are names or ids. Resolves with the topics that it has restored. */
 export async function restoreTier(
@@ -29,7 +38,9 @@ export async function restoreTier(
   const topics: StoredTopic[] = [];
   const stored = await listTopicNames(store, job.signal);
   // The cluster may use the same store, and have uploaded what an earlier run has restored.
-  const ownIds = new Set((await listTopics(job.cluster, { signal: job.signal })).map(({ id }) => id));
+  const existing = await listTopics(job.cluster, { signal: job.signal });
+  const ownIds = new Set(existing.map(({ id }) => id));
+  const restoreIds = new Map<StoredTopic, string>();
   const isCopy = (name: TopicName): boolean =>
     ownIds.has(name.topicId) && stored.some((other) => other !== name && other.topic === name.topic);
   for (const name of selectTopics(
@@ -37,12 +48,17 @@ export async function restoreTier(
     stored.filter((each) => !isCopy(each)),
     options.topics,
   )) {
-    const topic = await readStoredTopic(store, name, job.signal);
+    const earlierId = existing.some((each) => each.name === name.topic) ? await restoreIdIn(job, name.topic) : '';
+    const ends = endsIn(earlierId, name);
+    const topic = await readStoredTopic(store, name, job.signal, ends);
+    restoreIds.set(topic, ends === undefined ? restoreIdOf(topic) : earlierId);
+    if (ends !== undefined)
+      job.note(`The restore of ${name.topic} continues, up to the ends that its first run has found.`);
     if (topic.partitions.length > 0) topics.push(topic);
   }
   const problems = topics.flatMap((topic) => topic.problems);
   if (problems.length > 0 && !options.allowGaps)
-    throw cannotRestore(someOf(problems), 'Put the objects back, or restore the other records with --allow-gaps.');
+    throw refusal(someOf(problems), 'Put the objects back, or restore the other records with --allow-gaps.');
   for (const problem of problems) job.note(problem);
 
   const restore = async (topic: StoredTopic, dryRun: boolean): Promise<boolean> => {
@@ -53,7 +69,7 @@ export async function restoreTier(
       read: (_plan, file, signal) => readSegmentPart(store, parts.get(file)!, signal),
     };
     const all = { ...options, topics: [], groups: false, acls: false, settings: false, dryRun };
-    const { manifest } = await restoreFrom(job, asBackup(topic, parts), all, source);
+    const { manifest } = await restoreFrom(job, asBackup(restoreIds.get(topic)!, topic, parts), all, source);
     return manifest.topics.length > 0;
   };
   // All topics are checked before the first one is created.
@@ -69,25 +85,32 @@ export async function restoreTier(
   return restored;
 }
 
-function selectTopics(store: ObjectStore, all: readonly TopicName[], wanted: readonly string[]): readonly TopicName[] {
-  const isNamed = (name: TopicName, text: string): boolean => name.topic === text || name.topicId === text;
-  const unknown = wanted.filter((text) => !all.some((name) => isNamed(name, text)));
-  if (all.length === 0 || unknown.length > 0) {
-    const reason = all.length === 0 ? 'has no tiered topics' : `lacks these topics: ${someOf(unknown)}`;
-    throw cannotRestore(`${store.location} ${reason}`, 'Check the URL and the names with sluice tier list.');
-  }
-  const selected = all.filter((name) => wanted.length === 0 || wanted.some((text) => isNamed(name, text)));
-  const names = selected.map(({ topic }) => topic);
-  const twice = names.find((topic, at) => names.indexOf(topic) !== at);
-  if (twice === undefined) return selected;
-  const ids = someOf(selected.filter(({ topic }) => topic === twice).map(({ topicId }) => topicId));
-  throw cannotRestore(
-    `${store.location} has several topics with the name ${twice}`,
-    `Give --topic with one of their ids: ${ids}.`,
-  );
+async function restoreIdIn(job: ClusterJob, name: string): Promise<string> {
+  const [described] = await describeAll(job, [{ type: 'topic', name }]);
+  return described!.entries.find((entry) => entry.name === RESTORE_ID_CONFIG)?.value ?? '';
+}
+
+/**
+ * A restore that has aborted the open transactions at one end cannot go on to a later end, so the id has the ends. With very
+ * many partitions it has only their sum, and the restore continues only if the store has not grown.
+ */
+function restoreIdOf({ topicId, partitions }: StoredTopic): string {
+  const ends = partitions.map(endOf).map(({ endOffset, lastEpoch }) => `${endOffset}@${lastEpoch}`);
+  const id = `tier-${topicId}-${ends.join('.')}`;
+  if (id.length <= MAX_ID_LENGTH) return id;
+  return `tier-${topicId}-${partitions.reduce((sum, { endOffset }) => sum + endOffset, 0)}`;
+}
+
+function endsIn(restoreId: string, { topicId }: TopicName): LogEnd[] | undefined {
+  const prefix = `tier-${topicId}-`;
+  if (!restoreId.startsWith(prefix)) return undefined;
+  const ends = restoreId.slice(prefix.length).split('.');
+  if (!ends.every((end) => /^\d{1,16}@-?\d{1,10}$/.test(end))) return undefined;
+  return ends.map((end) => ({ endOffset: Number.parseInt(end, 10), lastEpoch: Number(end.split('@')[1]) }));
 }
 
 function asBackup(
+  id: string,
   { topic, topicId, description, partitions }: StoredTopic,
   parts: Map<RecordFile, SegmentPart>,
 ): Manifest {
@@ -106,8 +129,7 @@ function asBackup(
     });
   return {
     ...NO_SETTINGS,
-    // A restore that has aborted the open transactions at one end cannot go on to a later end.
-    id: `tier-${topicId}-${partitions.reduce((sum, { endOffset }) => sum + endOffset, 0)}`,
+    id,
     clusterId: description?.clusterId ?? null,
     topics: [
       {
@@ -124,8 +146,4 @@ function asBackup(
     groups: [],
     notes: [],
   };
-}
-
-function cannotRestore(reason: string, remedy: string): SluiceError {
-  return new SluiceError('CANNOT_RESTORE', `${reason}; nothing was changed`, { remedy });
 }

@@ -1,19 +1,12 @@
 /** Finds the tiered topics in a store, by the names of their objects and their manifests. */
 import { SluiceError } from '../../base/errors.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { listFolders, listObjects, type ObjectStore } from '../../object-store/object-store.ts';
-import type { EpochStart } from '../../storage/directories/checkpoint-file.ts';
-import type { Manifest } from '../../storage/remote/manifest.ts';
-import { objectName, parseObjectName, partitionPrefix, topicPrefix } from '../../storage/remote/object-names.ts';
-import {
-  loadDescription,
-  MAX_PARTITIONS,
-  type PartitionDescription,
-} from '../../storage/remote/partition-description.ts';
-import type { TopicIdPartition } from '../../storage/remote/remote-segment.ts';
-import { loadIndex, loadManifest } from '../../storage/remote/segment-objects.ts';
-import { inParallel } from '../job.ts';
-import { newestSegment, type ResolvedLog, resolveSegments } from './resolve-segments.ts';
+import { listFolders, type ObjectStore } from '../../object-store/object-store.ts';
+import { topicPrefix } from '../../storage/remote/object-names.ts';
+import { MAX_PARTITIONS, type PartitionDescription } from '../../storage/remote/partition-description.ts';
+import { type ResolvedLog, resolveSegments } from '../../storage/remote/resolve-segments.ts';
+import { type LogEnd, scanPartition } from '../../storage/remote/scan-partition.ts';
+import { inParallel, someOf } from '../job.ts';
 
 export interface TopicName {
   readonly topic: string;
@@ -28,14 +21,7 @@ export interface StoredTopic extends TopicName {
   readonly problems: readonly string[];
 }
 
-interface Scan {
-  readonly store: ObjectStore;
-  readonly signal: AbortSignal;
-  readonly problems: string[];
-}
-
 const TOPIC_FOLDER = /^([\w.-]{1,249})-([\w-]{22})\/$/;
-const OF_ONE_OBJECT = new Set<string>(['OBJECT_DAMAGED', 'OBJECT_NOT_FOUND', 'UNSUPPORTED_REMOTE_SEGMENT']);
 
 export async function listTopicNames(store: ObjectStore, signal: AbortSignal): Promise<TopicName[]> {
   const names: TopicName[] = [];
@@ -46,65 +32,65 @@ export async function listTopicNames(store: ObjectStore, signal: AbortSignal): P
   return names;
 }
 
-export async function readStoredTopic(store: ObjectStore, name: TopicName, signal: AbortSignal): Promise<StoredTopic> {
-  const scan: Scan = { store, signal, problems: [] };
-  const found = new Map<number, ResolvedLog>();
+/** `wanted` are names or ids, or empty for all. */
+export function selectTopics(
+  store: ObjectStore,
+  all: readonly TopicName[],
+  wanted: readonly string[],
+): readonly TopicName[] {
+  const isNamed = (name: TopicName, text: string): boolean => name.topic === text || name.topicId === text;
+  const unknown = wanted.filter((text) => !all.some((name) => isNamed(name, text)));
+  if (all.length === 0 || unknown.length > 0) {
+    const reason = all.length === 0 ? 'has no tiered topics' : `lacks these topics: ${someOf(unknown)}`;
+    throw refusal(`${store.location} ${reason}`, 'Check the URL and the names with sluice tier list.');
+  }
+  const selected = all.filter((name) => wanted.length === 0 || wanted.some((text) => isNamed(name, text)));
+  const names = selected.map(({ topic }) => topic);
+  const twice = names.find((topic, at) => names.indexOf(topic) !== at);
+  if (twice === undefined) return selected;
+  const ids = someOf(selected.filter(({ topic }) => topic === twice).map(({ topicId }) => topicId));
+  throw refusal(
+    `${store.location} has several topics with the name ${twice}`,
+    `Give --topic with one of their ids: ${ids}.`,
+  );
+}
+
+/** With `ends`, it has only those partitions, and nothing that was uploaded after them. */
+export async function readStoredTopic(
+  store: ObjectStore,
+  name: TopicName,
+  signal: AbortSignal,
+  ends?: readonly LogEnd[],
+): Promise<StoredTopic> {
+  const numbers: number[] = [];
+  for await (const folder of listFolders(store, topicPrefix(name), signal)) {
+    const number = Number(/\/(0|[1-9]\d*)\/$/.exec(folder)?.[1]);
+    if (number < (ends?.length ?? MAX_PARTITIONS)) numbers.push(number);
+  }
+  const found = new Map<number, { log: ResolvedLog; problems: readonly string[] }>();
   let description: PartitionDescription | undefined;
   let count = 0;
-  for await (const folder of listFolders(store, topicPrefix(name), signal)) {
-    const number = /\/(0|[1-9]\d*)\/$/.exec(folder)?.[1];
-    if (number === undefined || Number(number) >= MAX_PARTITIONS) continue;
-    const partition = { ...name, partition: Number(number) };
-    const described = await unlessUnusable(scan, loadDescription(store, partition, signal));
+  await inParallel(numbers, signal, async (partition, stop) => {
+    const options = { signal: stop, end: ends?.[partition] };
+    const { description: described, log, problems } = await scanPartition(store, { ...name, partition }, options);
     if (described !== undefined && described.partitions > (description?.partitions ?? 0)) description = described;
-    found.set(partition.partition, await readPartition(scan, partition, described));
-    count = Math.max(count, partition.partition + 1, described?.partitions ?? 0);
-  }
-  const partitions = Array.from({ length: count }, (_, at) => found.get(at) ?? resolveSegments([], [], undefined));
-  for (const [at, { gaps }] of partitions.entries()) {
-    for (const gap of gaps)
-      scan.problems.push(`${name.topic}-${at} lacks the offsets ${gap.baseOffset} to ${gap.endOffset - 1}`);
-  }
-  return { ...name, description, partitions, problems: scan.problems };
-}
-
-async function readPartition(
-  scan: Scan,
-  partition: TopicIdPartition,
-  description: PartitionDescription | undefined,
-): Promise<ResolvedLog> {
-  const { store, signal } = scan;
-  const sizes = new Map<string, number>();
-  for await (const { key, size } of listObjects(store, partitionPrefix(partition), signal)) sizes.set(key, size);
-  const names = [...sizes.keys()]
-    .flatMap((key) => parseObjectName(key) ?? [])
-    .filter(({ kind }) => kind === 'rsm-manifest');
-  const manifests = new Map<Uuid, Manifest>();
-  await inParallel(names, signal, async (name, stop) => {
-    const manifest = await unlessUnusable(scan, loadManifest(store, name, stop));
-    if (manifest === undefined) return;
-    const key = objectName(name, 'log');
-    if (sizes.get(key) === manifest.segment.sizeBytes) manifests.set(name.segmentId, manifest);
-    else scan.problems.push(`The object ${key} is missing or has the wrong size`);
+    found.set(partition, { log, problems });
+    count = Math.max(count, partition + 1, described?.partitions ?? 0);
   });
-  const segments = names.flatMap(({ segmentId }) => manifests.get(segmentId)?.segment ?? []);
-  const newest = newestSegment(segments);
-  const index =
-    newest && (await unlessUnusable(scan, loadIndex(store, manifests.get(newest.segmentId)!, 'leaderEpoch', signal)));
-  return resolveSegments(segments, epochsIn(index), description?.startOffset);
-}
-
-/** The lines of a checkpoint file, of which only the entries have two numbers. */
-function epochsIn(index: Buffer | undefined): EpochStart[] {
-  const entries = (index?.toString('latin1') ?? '').matchAll(/^(\d+) (\d+)$/gm);
-  return Array.from(entries, (match) => ({ epoch: Number(match[1]), startOffset: Number(match[2]) }));
-}
-
-/** A store that does not answer is no problem of one object, and must not look like a gap. */
-function unlessUnusable<T>({ problems }: Scan, loading: Promise<T>): Promise<T | undefined> {
-  return loading.catch((error: unknown) => {
-    if (!(error instanceof SluiceError) || !OF_ONE_OBJECT.has(error.code)) throw error;
-    problems.push(error.message);
-    return undefined;
+  const length = ends?.length ?? count;
+  const partitions = Array.from({ length }, (_, at) => found.get(at)?.log ?? resolveSegments([], [], undefined));
+  const problems = partitions.flatMap(({ gaps, endOffset }, at) => {
+    const lostEnd = { baseOffset: endOffset, endOffset: ends?.[at]?.endOffset ?? endOffset };
+    const missing = [...gaps, lostEnd].filter((gap) => gap.baseOffset < gap.endOffset);
+    return [
+      ...(found.get(at)?.problems ?? []),
+      ...missing.map((gap) => `${name.topic}-${at} lacks the offsets ${gap.baseOffset} to ${gap.endOffset - 1}`),
+    ];
   });
+  return { ...name, description, partitions, problems };
+}
+
+/** For what a restore or an attach finds before it changes the cluster. */
+export function refusal(reason: string, remedy: string): SluiceError {
+  return new SluiceError('CANNOT_RESTORE', `${reason}; nothing was changed`, { remedy });
 }

@@ -724,6 +724,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   'backup prune': value({ backups: ['string'], files: 'number', bytes: 'number' }),
   'tier list': value(STORED_TOPICS),
   'tier restore': value(STORED_TOPICS),
+  'tier attach': value(STORED_TOPICS),
   'log dump': lines(new Alternatives(DUMPED, { file: 'string' })),
   'log restore-strays': value({
     metadataLog: 'string?',

@@ -1,6 +1,6 @@
 /** Options of tiered storage: Sluice's own, Kafka's, and those of Aiven's plug-in that name a store. */
 import { refused } from '../effect.ts';
-import { bool, double, int, LONG_MAX, long, password, short, string } from '../option.ts';
+import { bool, double, int, LONG_MAX, list, long, password, short, string } from '../option.ts';
 
 const GIB = 2 ** 30;
 const CLUSTER_WIDE = 'cluster-wide';
@@ -45,6 +45,14 @@ export const tieredStorageOptions = {
   'sluice.remote.storage.addressing.style': string(
     { default: 'auto', allowed: ['auto', 'path', 'virtual'] },
     "Whether the bucket's name goes into the path or into the host name (virtual). auto: into the path if there is an endpoint.",
+  ),
+  'sluice.remote.storage.attach.urls': list(
+    {
+      default: '',
+      mayBeEmpty: true,
+      check: { ...storeUrl, accepts: (text) => text.split(',').every((url) => storeUrl.accepts(url.trim())) },
+    },
+    "Other stores from which topics may be attached. The broker only reads them, with its own store's endpoint and credentials.",
   ),
   'sluice.remote.storage.cache.bytes': long(
     { default: GIB, min: 2 ** 24 },

@@ -14,6 +14,8 @@ import type { TierCounters } from './tier-figures.ts';
 export interface TierDependencies {
   readonly brokerId: BrokerId;
   readonly store: ObjectStore;
+  /** Opens one of `sluice.remote.storage.attach.urls`. */
+  readonly openStore?: (url: string) => ObjectStore;
   readonly catalog: Catalog;
   /** The current configuration, including dynamic values. */
   readonly config: () => BrokerConfig;

@@ -6,6 +6,7 @@ import { RemoteLog } from '../../storage/remote/remote-log.ts';
 import type { Partition } from '../partition.ts';
 import type { ReplicaObserver } from '../replicas.ts';
 import type { Replication } from '../replication.ts';
+import { AttachedPartitions } from './attached/attached-partitions.ts';
 import { CatalogSource } from './catalog-source.ts';
 import { CopyLimits } from './copy-limits.ts';
 import { createDownloads } from './create-downloads.ts';
@@ -21,6 +22,7 @@ export class Tier implements ReplicaObserver {
   readonly counters = new TierCounters();
   readonly downloads: Downloads;
   readonly #partitions = new Map<Partition, TieredPartition>();
+  readonly #attached: AttachedPartitions;
   readonly #stopped = new AbortController();
   #pruneTimer: Timer | undefined;
 
@@ -34,6 +36,7 @@ export class Tier implements ReplicaObserver {
       signal: this.#stopped.signal,
     };
     this.downloads = createDownloads(this.context);
+    this.#attached = new AttachedPartitions(this.context, this.downloads);
   }
 
   /** Call it when the broker has applied the metadata for the first time. */
@@ -59,7 +62,8 @@ export class Tier implements ReplicaObserver {
 
   onChanged(partition: Partition): void {
     const tiered = this.#partitions.get(partition);
-    if (partition.log.config.tier === undefined || partition.log.offline) this.onRemoved(partition);
+    if (partition.log.isAttached && !partition.log.offline) this.#attached.add(partition);
+    else if (partition.log.config.tier === undefined || partition.log.offline) this.onRemoved(partition);
     else if (tiered !== undefined) tiered.followLeadership();
     else if (!this.context.signal.aborted) this.#attach(partition);
   }
@@ -73,6 +77,7 @@ export class Tier implements ReplicaObserver {
 
   onRemoved(partition: Partition): void {
     partition.remote = undefined;
+    this.#attached.remove(partition);
     this.#partitions.get(partition)?.close();
     this.#partitions.delete(partition);
   }
@@ -98,6 +103,7 @@ export class Tier implements ReplicaObserver {
     this.#stopped.abort();
     this.#pruneTimer?.cancel();
     for (const partition of [...this.#partitions.keys()]) this.onRemoved(partition);
+    this.#attached.close();
     this.downloads.close();
     this.context.store.close();
     await this.context.catalog.close();

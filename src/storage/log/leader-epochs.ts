@@ -10,6 +10,8 @@ import type { DirectoryPath } from '../segment/open-files.ts';
 import { LEADER_EPOCH_FILE } from './log-files.ts';
 
 export const UNKNOWN_EPOCH: LeaderEpoch = -1;
+/** Of all records of an attached topic. Consumers wait for a leader whose epoch is at least that of their last record. */
+export const ATTACHED_EPOCH: LeaderEpoch = 0;
 export const UNKNOWN_OFFSET: Offset = -1;
 
 export interface EpochEnd {

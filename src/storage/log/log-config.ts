@@ -1,5 +1,7 @@
 /** The topic configuration that a log needs. See Kafka's topic options of the same names. */
 
+import type { Attachment } from '../../config/attachment.ts';
+
 export interface LogConfig {
   /** Maximum size of a segment. */
   readonly segmentBytes: number;
@@ -30,6 +32,8 @@ export interface LogConfig {
   readonly delaysDelivery?: boolean;
   /** Undefined unless the topic has `remote.storage.enable`. */
   readonly tier?: TierConfig | undefined;
+  /** The objects that have the records of a read-only topic. Its own files stay empty. */
+  readonly attachment?: Attachment | undefined;
   /** `producer` keeps the producer's codec. Otherwise batches with another codec are recompressed. */
   readonly compression: 'producer' | { readonly codec: number; readonly level?: number };
   readonly timestampType: 'CreateTime' | 'LogAppendTime';

@@ -21,7 +21,7 @@ import type { ActiveProducer } from '../producers/producer-state.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';
 import type { VerificationGuard, VerificationRequest } from '../producers/transaction-verification.ts';
 import { keepRecords } from './keep-records.ts';
-import type { EpochEnd } from './leader-epochs.ts';
+import { ATTACHED_EPOCH, type EpochEnd } from './leader-epochs.ts';
 import type { LogConfig } from './log-config.ts';
 import { isTransient } from './log-health.ts';
 import { type ReadOptions, type ReadOutcome, read, warm } from './log-read.ts';
@@ -57,6 +57,7 @@ export class Log {
   readonly topic: string;
   readonly partition: number;
   readonly #parts: LogState;
+  #isAttached = false;
 
   constructor(parts: LogState) {
     this.topic = parts.topic;
@@ -77,9 +78,28 @@ export class Log {
   setConfig(config: LogConfig): void {
     const isTierDisabled = this.#parts.config.tier !== undefined && config.tier === undefined;
     this.#parts.config = config;
+    const range = config.attachment?.partitions[this.partition];
+    // A broker that does not know the config may have accepted records. They are not deleted.
+    if (range !== undefined && !this.#isAttached && this.size === 0) this.#attach(range[0], range[1]);
     if (!isTierDisabled) return;
     this.#parts.offsets.tieredTo = 0;
     this.#advanceStart(this.localStartOffset);
+  }
+
+  /** Whether the log stands for the records of `config.attachment`, which all lie below its local start. */
+  get isAttached(): boolean {
+    return this.#isAttached;
+  }
+
+  /** The config decides at each start, so every replica has the same offsets, whatever its files and checkpoints say. */
+  #attach(startOffset: Offset, endOffset: Offset): void {
+    const { offsets, epochs } = this.#parts;
+    if (offsets.localStart !== endOffset || offsets.end !== endOffset) this.truncateFullyAndStartAt(endOffset);
+    offsets.restore({ start: startOffset });
+    epochs.clear();
+    if (startOffset < endOffset) epochs.assign(ATTACHED_EPOCH, startOffset);
+    this.updateHighWatermark(endOffset);
+    this.#isAttached = true;
   }
 
   /** Undefined if the directory has no `partition.metadata`. */

@@ -75,14 +75,15 @@ function exceedsAge(nowMs: Timestamp, limitMs: number): IsExpired {
 }
 
 export function retentionRules({ config }: LogState): readonly RetentionRule[] {
-  if (config.restoreId !== undefined) return [BELOW_START];
+  // Local retention loses no record, so it also runs during a restore.
   if (config.tier !== undefined) return [BELOW_START, LOCAL];
+  if (config.restoreId !== undefined) return [BELOW_START];
   return config.deletePolicy ? [BELOW_START, SIZE, TIME] : [BELOW_START];
 }
 
 /** End of the segments of a tiered log that are past the local retention. The active segment can be one of them. */
 export function locallyExpiredTo(log: LogState, nowMs: Timestamp): Offset {
-  const count = log.config.restoreId === undefined ? countExpired(log, LOCAL_LIMITS, nowMs) : 0;
+  const count = countExpired(log, LOCAL_LIMITS, nowMs);
   return log.segments.all[count]?.baseOffset ?? log.offsets.end;
 }
 

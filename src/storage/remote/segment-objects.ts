@@ -5,6 +5,7 @@ import { crc32c } from '../../records/crc32c.ts';
 import { decodeEpochs, type EpochStart } from '../directories/checkpoint-file.ts';
 import type { ProducerEntry } from '../producers/producer-entry.ts';
 import { decodeSnapshot } from '../producers/producer-snapshot.ts';
+import type { AbortedTransaction } from '../producers/transaction-index.ts';
 import {
   corruptObject,
   decodeManifest,
@@ -77,6 +78,23 @@ export async function loadStateAfter(
     throw corruptObject(key, 'its leader epochs do not end with that of the segment');
   }
   return { epochs, producers };
+}
+
+/** The transactions that are open at the end of the segment, as if the next offset had their abort markers. */
+export async function loadOpenTransactions(
+  store: ObjectStore,
+  manifest: Manifest,
+  signal?: AbortSignal,
+): Promise<AbortedTransaction[]> {
+  const { segment } = manifest;
+  const producers = decodeSnapshot(await loadIndex(store, manifest, 'producerSnapshot', signal));
+  if (producers === undefined) throw corruptObject(objectName(segment, 'indexes'), 'its producer snapshot is invalid');
+  const lastOffset = segment.endOffset + 1;
+  return producers
+    .filter(({ transactionStart }) => transactionStart >= 0)
+    .map(({ producerId, transactionStart: firstOffset }) => {
+      return { producerId, firstOffset, lastOffset, lastStableOffset: lastOffset + 1 };
+    });
 }
 
 /**

@@ -1,8 +1,9 @@
 /** CreateTopics (19), versions 2-7. The controller handles it. */
 
+import { ATTACHMENT_CONFIG } from '../../../config/attachment.ts';
 import { type CreateTopicsResponse, createTopics } from '../../../protocol/apis/create-topics.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
-import { ResourceType } from '../../../security/acl-types.ts';
+import { CLUSTER_NAME, ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
 import { withMutationQuota } from '../../quotas/partition-changes.ts';
 import type { BrokerServices } from '../../services.ts';
@@ -15,8 +16,10 @@ export const handleCreateTopics = (services: BrokerServices) =>
     [onTopics(Operation.create, 'topics', 'name', { orOnCluster: Operation.create })],
     async (request, context): Promise<CreateTopicsResponse> => {
       const { access } = context;
+      const attaches = request.topics.some(({ configs }) => configs.some(({ name }) => name === ATTACHMENT_CONFIG));
+      const mayAttach = attaches && access.allows(Operation.alter, ResourceType.cluster, CLUSTER_NAME);
       const response = await withMutationQuota(context, createTopics.since.quotaError, (quota) =>
-        services.controller.createTopics(request, quota),
+        services.controller.createTopics(request, quota, { mayAttach }),
       );
       const topics = response.topics.map((topic) =>
         access.has(Operation.describeConfigs, ResourceType.topic, topic.name) ? topic : withoutConfigs(topic),

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { addClientOptions, jsonOption } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
-import type { ListOptions, RestoreOptions } from './bucket.ts';
+import type { AttachOptions, ListOptions, RestoreOptions } from './bucket.ts';
 
 export function addBucketCommands(tier: Command): void {
   const command = (name: string, description: string): Command =>
@@ -36,5 +36,18 @@ export function addBucketCommands(tier: Command): void {
     .action(async (url: string, options: RestoreOptions) => {
       const { restore } = await import('./bucket.ts');
       await restore(url, options);
+    });
+
+  addClientOptions(command('attach', 'serve topics of a bucket read-only, at their offsets, without a copy'))
+    .option('--topic <name>', 'only the topic with this name or id (repeatable)', collect, [])
+    .option('--as <name>', 'name of the topic in this cluster (default: as before)')
+    .option('--replication-factor <count>', 'number of brokers that can serve a partition (default: up to 3)')
+    .option('--skip-existing', 'leave topics that exist as they are, and attach the rest', false)
+    .option('--allow-gaps', 'if segments are missing, attach the records after the last gap', false)
+    .option('--dry-run', 'check the manifests and the cluster without changing anything', false)
+    .addHelpText('after', '\nNothing changes the bucket. To detach a topic, delete it. See docs/tiered-storage.md.')
+    .action(async (url: string, options: AttachOptions) => {
+      const { attach } = await import('./bucket.ts');
+      await attach(url, options);
     });
 }

@@ -1,8 +1,10 @@
-/** `sluice tier list` and `sluice tier restore` */
+/** `sluice tier list`, `restore` and `attach` */
+import { attachTier } from '../../../backup/tier/attach-tier.ts';
 import { restoreTier } from '../../../backup/tier/restore-tier.ts';
 import { listTopicNames, readStoredTopic, type StoredTopic } from '../../../backup/tier/stored-topics.ts';
 import { openObjectStore } from '../../../object-store/open-object-store.ts';
 import type { ClientOptions, JsonOptions } from '../../connection/connection-options.ts';
+import { wholeNumber } from '../../input/arguments.ts';
 import { DRY_RUN_MESSAGE, printJson, printMessage, printRows } from '../../output/output.ts';
 import { formatBytes } from '../../output/progress.ts';
 import { BackupDisplay } from '../backup/display.ts';
@@ -15,6 +17,15 @@ export interface ListOptions extends JsonOptions {
 
 export interface RestoreOptions extends ClientOptions, ListOptions, RestoreFlags {
   readonly allowGaps: boolean;
+}
+
+export interface AttachOptions extends ClientOptions, ListOptions {
+  readonly topic: readonly string[];
+  readonly as?: string;
+  readonly replicationFactor?: string;
+  readonly skipExisting: boolean;
+  readonly allowGaps: boolean;
+  readonly dryRun: boolean;
 }
 
 export async function list(url: string, options: ListOptions): Promise<void> {
@@ -40,6 +51,16 @@ export async function restore(url: string, options: RestoreOptions): Promise<voi
   const { result, notes } = await runJob(options, (job) => restoreTier(job, store, parsed)).finally(() =>
     store.close(),
   );
+  print(result.flatMap(rowsOf), notes, options);
+  if (options.dryRun && !options.json) printMessage(DRY_RUN_MESSAGE);
+}
+
+export async function attach(url: string, options: AttachOptions): Promise<void> {
+  const count = options.replicationFactor;
+  const replicationFactor = count === undefined ? undefined : wholeNumber('--replication-factor', count, 1);
+  const parsed = { ...options, topics: options.topic, name: options.as, replicationFactor };
+  const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
+  const { result, notes } = await runJob(options, (job) => attachTier(job, store, parsed)).finally(() => store.close());
   print(result.flatMap(rowsOf), notes, options);
   if (options.dryRun && !options.json) printMessage(DRY_RUN_MESSAGE);
 }

@@ -4,7 +4,7 @@ import { addClientOptions, type ClientOptions } from '../../connection/connectio
 import { addBucketCommands } from './bucket-commands.ts';
 
 export function addTierCommand(program: Command): void {
-  const tier = program.command('tier').description('show and restore the records in object storage');
+  const tier = program.command('tier').description('show, restore and attach the records in object storage');
 
   addClientOptions(
     tier

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { RemoteSegment } from '../../storage/remote/remote-segment.ts';
+import type { RemoteSegment } from './remote-segment.ts';
 import { resolveSegments } from './resolve-segments.ts';
 
 /** `1@0 2@5` are the epochs 1 from offset 0 and 2 from offset 5. */

@@ -1,7 +1,7 @@
 /** Makes one log of the segments that the leaders of a partition have uploaded, without their catalog. */
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
-import type { EpochStart } from '../../storage/directories/checkpoint-file.ts';
-import { epochInSegment, type RemoteSegment } from '../../storage/remote/remote-segment.ts';
+import type { EpochStart } from '../directories/checkpoint-file.ts';
+import { epochInSegment, type RemoteSegment } from './remote-segment.ts';
 
 /** From `baseOffset` up to `endOffset`, exclusive. */
 export interface OffsetRange {
@@ -28,19 +28,19 @@ export function newestSegment(segments: readonly RemoteSegment[]): RemoteSegment
 
 /**
  * `history` is the index of leader epochs of the newest segment. It decides between segments that have different records at
- * the same offsets. `knownStart` is the start offset, if a leader has stored it.
+ * the same offsets. `knownStart` is the start offset, if a leader has stored it. With `upTo`, the log and its history end there.
  */
 export function resolveSegments(
   segments: readonly RemoteSegment[],
   history: readonly EpochStart[],
   knownStart: Offset | undefined,
+  upTo: Offset = (newestSegment(segments)?.endOffset ?? -1) + 1,
 ): ResolvedLog {
   const lineage = lineageOf(segments, history);
-  const lastOffset = newestSegment(segments)?.endOffset ?? -1;
   const parts: SegmentPart[] = [];
   for (const segment of segments.toSorted((a, b) => a.startOffset - b.startOffset || b.endOffset - a.endOffset)) {
     const baseOffset = Math.max(segment.startOffset, parts.at(-1)?.endOffset ?? 0);
-    const endOffset = Math.min(sharedEnd(segment, lineage), lastOffset + 1);
+    const endOffset = Math.min(sharedEnd(segment, lineage), upTo);
     if (endOffset > Math.max(baseOffset, knownStart ?? 0)) parts.push({ segment, baseOffset, endOffset });
   }
   const [first] = parts;
