@@ -22,6 +22,8 @@ import {
 export interface TierRestoreOptions extends Omit<RestoreOptions, 'groups' | 'acls' | 'settings'> {
   /** Whether to restore a topic of which the store lacks records. */
   readonly allowGaps: boolean;
+  /** Whether a partition that has begun again at offset 0 gets its earlier records instead of the new ones. */
+  readonly lostRecords?: boolean;
 }
 
 /** Without a description, the retention is unknown, and the default of the brokers might delete everything. */
@@ -50,7 +52,7 @@ export async function restoreTier(
   )) {
     const earlierId = existing.some((each) => each.name === name.topic) ? await restoreIdIn(job, name.topic) : '';
     const ends = endsIn(earlierId, name);
-    const topic = await readStoredTopic(store, name, job.signal, ends);
+    const topic = await readStoredTopic(store, name, job.signal, ends, { wantsLostLog: options.lostRecords });
     restoreIds.set(topic, ends === undefined ? restoreIdOf(topic) : earlierId);
     if (ends !== undefined)
       job.note(`The restore of ${name.topic} continues, up to the ends that its first run has found.`);

@@ -61,6 +61,7 @@ export async function readStoredTopic(
   name: TopicName,
   signal: AbortSignal,
   ends?: readonly LogEnd[],
+  { wantsLostLog = false } = {},
 ): Promise<StoredTopic> {
   const numbers: number[] = [];
   for await (const folder of listFolders(store, topicPrefix(name), signal)) {
@@ -71,7 +72,7 @@ export async function readStoredTopic(
   let description: PartitionDescription | undefined;
   let count = 0;
   await inParallel(numbers, signal, async (partition, stop) => {
-    const options = { signal: stop, end: ends?.[partition] };
+    const options = { signal: stop, end: ends?.[partition], wantsLostLog };
     const { description: described, log, problems } = await scanPartition(store, { ...name, partition }, options);
     if (described !== undefined && described.partitions > (description?.partitions ?? 0)) description = described;
     found.set(partition, { log, problems });

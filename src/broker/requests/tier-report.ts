@@ -32,6 +32,8 @@ export function tierReport(
     followerError: figures.blockedFollowers[0]?.slice(0, MAX_ERROR_LENGTH) ?? null,
     corruptObject: lastCorruptObject?.key ?? null,
     corruptObjectAgeMs: ageOf(lastCorruptObject?.atMs),
+    foreignObject: figures.foreignObject,
+    lostLogs: [...figures.lostLogs],
     partitions: figures.partitions
       .filter(({ topic }) => wanted === null || wanted.has(topic))
       .map(({ logStartOffset, waitingSinceMs, uploadError, ...sizes }) => ({

@@ -108,6 +108,8 @@ const TIERED_BROKER = {
   followerError: 'string?',
   corruptObject: 'string?',
   corruptObjectAgeMs: 'number?',
+  foreignObject: 'string?',
+  lostLogs: [{ topic: 'string', partition: 'number' }],
 } as const;
 
 const GROUP_LAG = {

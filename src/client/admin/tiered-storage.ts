@@ -58,6 +58,10 @@ export interface TieredBrokerDescription {
   /** The key of the last object that failed its checks. */
   readonly corruptObject: string | null;
   readonly corruptObjectAgeMs: number | null;
+  /** The key of an object from another cluster with the same ids, such as a clone. The broker then removes no objects. */
+  readonly foreignObject: string | null;
+  /** The partitions that have begun again at offset 0, and whose earlier records are only in the store. */
+  readonly lostLogs: readonly { readonly topic: string; readonly partition: number }[];
 }
 
 export interface TieredStorageDescription {

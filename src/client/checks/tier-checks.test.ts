@@ -12,7 +12,7 @@ function judge(
 ): string[] {
   const findings = new Findings();
   const idle = { topic: 'orders', partition: 0, leader: 1, waitingBytes: 2048, waitingMs: 0, uploadError: null };
-  const healthy = { broker: 1, lastErrorAgeMs: null, corruptObjectAgeMs: null };
+  const healthy = { broker: 1, lastErrorAgeMs: null, corruptObjectAgeMs: null, foreignObject: null, lostLogs: [] };
   const brokers = [{ ...healthy, ...broker } as TieredBrokerDescription];
   const partitions = [{ ...idle, ...partition } as TieredPartitionDescription];
   judgeTier({ brokers, partitions, unavailableBrokers: [] }, findings);

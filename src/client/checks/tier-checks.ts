@@ -2,6 +2,7 @@
 import { formatBytes, formatCounted } from '../../base/quantities.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { visibleText } from '../../base/visible-text.ts';
+import { SOLE_CLUSTER_MARKER } from '../../config/remote-log-topic.ts';
 import { formatPartitions } from '../admin/availability.ts';
 import {
   describeTieredStorage,
@@ -32,6 +33,7 @@ export function judgeTier({ brokers, partitions }: TieredStorageDescription, fin
     const led = partitions.filter(({ leader }) => leader === broker.broker);
     checkUploads(broker, led, findings);
     checkObjects(broker, findings);
+    checkKept(broker, findings);
   }
   if (brokers.length > 0 && findings.all.length === before) {
     findings.ok('tier-uploads', `uploads keep up in ${formatCounted(partitions.length, 'tiered partition')}`);
@@ -84,4 +86,17 @@ function checkObjects(
     'Put back an intact copy, such as an earlier version in the bucket. Without one, move the consumers past its offsets.',
     broker,
   );
+}
+
+function checkKept({ broker, url, foreignObject, lostLogs }: TieredBrokerDescription, findings: Findings): void {
+  if (foreignObject !== null) {
+    const message = `broker ${broker} removes nothing from ${url}, because ${foreignObject} is not from this cluster: a clone of the disks writes there too, or __remote_log_metadata has lost records`;
+    const remedy = `Stop the clone, or give it a copy of the objects at another URL. Restore what you need of the unknown segments with sluice tier restore (after a loss of the disks with --lost-records), because they will go. Then write an empty object ${SOLE_CLUSTER_MARKER} to each URL.`;
+    findings.error('tier-shared', visibleText(message), remedy, broker);
+  }
+  if (lostLogs.length > 0) {
+    const message = `${formatPartitions(lostLogs)} began again at offset 0 after a loss of all replicas, and only the store has the earlier records`;
+    const remedy = `Copy them to another cluster with: sluice tier restore ${url} --topic ${lostLogs[0]!.topic} --lost-records. They stay until retention.ms has passed, or the topic is deleted.`;
+    findings.warning('tier-lost', visibleText(message), visibleText(remedy), broker);
+  }
 }

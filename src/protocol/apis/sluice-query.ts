@@ -98,6 +98,8 @@ const TIER = {
   followerError: string('3+', { nullable: '3+' }),
   corruptObject: string('3+', { nullable: '3+' }),
   corruptObjectAgeMs: int64('3+'),
+  foreignObject: string('3+', { nullable: '3+' }),
+  lostLogs: array('3+', { topic: string('3+'), partition: int32('3+') }),
   partitions: array('3+', {
     topic: string('3+'),
     partition: int32('3+'),

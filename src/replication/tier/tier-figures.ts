@@ -66,4 +66,8 @@ export interface TierFigures {
   readonly partitions: readonly PartitionFigures[];
   /** One reason for each follower that keeps its local segments, because it does not find their copies in the store. */
   readonly blockedFollowers: readonly string[];
+  /** The key of an object from another cluster with the same ids. While there is one, the broker removes nothing. */
+  readonly foreignObject: string | null;
+  /** The partitions that it leads, and whose records from before a loss of all disks are in the store. */
+  readonly lostLogs: readonly { readonly topic: string; readonly partition: number }[];
 }

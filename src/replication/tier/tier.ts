@@ -10,6 +10,7 @@ import { AttachedPartitions } from './attached/attached-partitions.ts';
 import { CatalogSource } from './catalog-source.ts';
 import { CopyLimits } from './copy-limits.ts';
 import { createDownloads } from './create-downloads.ts';
+import { KeptObjects } from './removal/kept-objects.ts';
 import { TierRemoval } from './removal/tier-removal.ts';
 import type { TierContext, TierDependencies } from './tier-context.ts';
 import { TierCounters, type TierFigures } from './tier-figures.ts';
@@ -24,6 +25,9 @@ export class Tier implements ReplicaObserver {
   readonly #partitions = new Map<Partition, TieredPartition>();
   readonly #attached: AttachedPartitions;
   readonly #stopped = new AbortController();
+  readonly #kept: KeptObjects;
+  readonly #wasOff = new WeakSet<Partition>();
+  #removal: TierRemoval | undefined;
   #pruneTimer: Timer | undefined;
 
   constructor(dependencies: TierDependencies) {
@@ -35,13 +39,16 @@ export class Tier implements ReplicaObserver {
       runningCopies: new Set(),
       signal: this.#stopped.signal,
     };
+    this.#kept = new KeptObjects(this.context);
     this.downloads = createDownloads(this.context);
     this.#attached = new AttachedPartitions(this.context, this.downloads);
   }
 
   /** Call it when the broker has applied the metadata for the first time. */
   start({ replicas, controllerChecks }: Pick<Replication, 'replicas' | 'controllerChecks'>): void {
-    void new TierRemoval({ ...this.context, controller: controllerChecks }, () => replicas.partitions()).run();
+    const context = { ...this.context, kept: this.#kept, controller: controllerChecks };
+    this.#removal = new TierRemoval(context, () => replicas.partitions());
+    void this.#removal.run();
     const { clock, catalog } = this.context;
     catalog.onMetadataChange();
     this.#pruneTimer = clock.every(PRUNE_INTERVAL_MS, () => void catalog.prune(), { keepsProcessAlive: false });
@@ -61,6 +68,8 @@ export class Tier implements ReplicaObserver {
   }
 
   onChanged(partition: Partition): void {
+    this.#removal?.onChanged(partition);
+    if (partition.log.config.tier === undefined) this.#wasOff.add(partition);
     const tiered = this.#partitions.get(partition);
     if (partition.log.isAttached && !partition.log.offline) this.#attached.add(partition);
     else if (partition.log.config.tier === undefined || partition.log.offline) this.onRemoved(partition);
@@ -69,7 +78,7 @@ export class Tier implements ReplicaObserver {
   }
 
   #attach(partition: Partition): void {
-    const tiered = new TieredPartition(partition, this.context);
+    const tiered = new TieredPartition(partition, this.context, { wasOff: this.#wasOff.has(partition) });
     this.#partitions.set(partition, tiered);
     const source = new CatalogSource(partition, tiered.catalog, this.context.store);
     partition.remote = new RemoteLog(source, this.downloads, partition);
@@ -94,6 +103,8 @@ export class Tier implements ReplicaObserver {
       maxCacheBytes: this.context.config().get('sluice.remote.storage.cache.bytes'),
       counters: this.counters,
       partitions: [...this.partitions()].flatMap((tiered) => tiered.figures() ?? []),
+      foreignObject: this.#kept.foreignKey ?? null,
+      lostLogs: [...this.#kept.lostLogs].map(({ topic, partition }) => ({ topic, partition })),
       blockedFollowers: [...this.partitions()].flatMap((tiered) => tiered.followerError ?? []),
     };
   }

@@ -6,6 +6,7 @@ import type { Partition } from '../partition.ts';
 import { Copier } from './copier.ts';
 import { applyLocalRetention } from './local-retention.ts';
 import type { PartitionCatalog } from './metadata/catalog.ts';
+import { untilRemovalsShow } from './removal/turned-on-again.ts';
 import { epochRestorer } from './restore-epochs.ts';
 import type { TierContext } from './tier-context.ts';
 import type { PartitionFigures } from './tier-figures.ts';
@@ -23,7 +24,11 @@ export class TieredPartition implements TieredReplica {
   #leading: { readonly epoch: LeaderEpoch; readonly ended: AbortController; readonly copier: Copier } | undefined;
   #retentionError: string | undefined;
 
-  constructor(partition: Partition, context: TierContext) {
+  /** Whether the replica has run without tiering, until the catalog shows what was removed then. */
+  #wasOff: boolean;
+
+  constructor(partition: Partition, context: TierContext, { wasOff = false } = {}) {
+    this.#wasOff = wasOff;
     const { topicId, topic } = partition;
     this.partition = partition;
     this.context = context;
@@ -61,6 +66,8 @@ export class TieredPartition implements TieredReplica {
 
   async #freeDisk(): Promise<void> {
     try {
+      if (this.#wasOff) await untilRemovalsShow(this, this.signal);
+      this.#wasOff = false;
       await applyLocalRetention(this, this.signal);
       this.#retentionError = undefined;
     } catch (error) {

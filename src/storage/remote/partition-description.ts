@@ -2,7 +2,7 @@
  * What a restore needs and the manifests lack. It is one JSON object beside the segments of a partition, which the leader
  * overwrites. Aiven's plug-in never lists objects, so it does not notice it.
  */
-import type { Offset } from '../../base/units.ts';
+import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import { isObjectNotFound, type ObjectStore } from '../../object-store/object-store.ts';
 import { corruptObject } from './manifest.ts';
 import { partitionPrefix } from './object-names.ts';
@@ -16,6 +16,15 @@ export interface PartitionDescription {
   /** The topic's own configs, and its retention also if that is a default of the brokers. */
   readonly configs: Readonly<Record<string, string>>;
   readonly startOffset: Offset;
+  readonly lostLog?: LostLog;
+}
+
+/** The log that a partition had before all replicas lost their disks and it began again at offset 0. */
+export interface LostLog {
+  /** Its segments are those that end in an earlier epoch. */
+  readonly beforeEpoch: LeaderEpoch;
+  /** Absent if no leader has stored it. */
+  readonly startOffset?: Offset;
 }
 
 const MAX_BYTES = 2 ** 20;
@@ -43,7 +52,7 @@ export async function loadDescription(
 }
 
 function isDescription(value: unknown): value is PartitionDescription {
-  const { version, clusterId, partitions, replicationFactor, configs, startOffset } = Object(value);
+  const { version, clusterId, partitions, replicationFactor, configs, startOffset, lostLog } = Object(value);
   const isWithin = (number: number, min: number, max: number) =>
     Number.isInteger(number) && number >= min && number <= max;
   return (
@@ -52,6 +61,9 @@ function isDescription(value: unknown): value is PartitionDescription {
     isWithin(partitions, 1, MAX_PARTITIONS) &&
     isWithin(replicationFactor, 1, 2 ** 15 - 1) &&
     isWithin(startOffset, 0, Number.MAX_SAFE_INTEGER) &&
+    (lostLog === undefined ||
+      (isWithin(lostLog?.beforeEpoch, 0, 2 ** 31 - 1) &&
+        isWithin(lostLog.startOffset ?? 0, 0, Number.MAX_SAFE_INTEGER))) &&
     Object(configs) === configs &&
     Object.values(configs).every((each) => typeof each === 'string')
   );

@@ -31,6 +31,8 @@ export interface ScanOptions {
   readonly signal: AbortSignal;
   /** Default: the end of the newest segment. */
   readonly end?: LogEnd | undefined;
+  /** Whether to take the log from before a loss of all disks, if the store has one. */
+  readonly wantsLostLog?: boolean | undefined;
   /** From an earlier scan. Manifests never change, so these are not loaded again. */
   readonly known?: ReadonlyMap<Uuid, Manifest> | undefined;
 }
@@ -51,14 +53,26 @@ export async function scanPartition(
   const manifests = await loadManifests(store, partition, options, problems);
   // After the list, because a leader stores the new start before it removes segments.
   const description = await unlessUnusable(problems, loadDescription(store, partition, signal));
-  const segments = Array.from(manifests.values(), ({ segment }) => segment);
+  const all = Array.from(manifests.values(), ({ segment }) => segment);
+  const { segments, startOffset } = (options.wantsLostLog && lostLogIn(all, description)) || {
+    segments: all,
+    startOffset: description?.startOffset,
+  };
   const last = end === undefined ? newestSegment(segments) : segments.find((each) => endsAt(each, end));
   const index =
     last && (await unlessUnusable(problems, loadIndex(store, manifests.get(last.segmentId)!, 'leaderEpoch', signal)));
   // Without the history, nothing tells whether the segments of later leaders have the same records.
   const upToEnd = segments.filter((each) => end === undefined || index !== undefined || isNoNewer(each, end));
-  const log = resolveSegments(upToEnd, epochsIn(index), description?.startOffset, end?.endOffset);
+  const log = resolveSegments(upToEnd, epochsIn(index), startOffset, end?.endOffset);
   return { description, manifests, log, problems };
+}
+
+/** If the catalog was lost too, no leader has described the loss, and the new log shows by its segment at offset 0. */
+function lostLogIn(all: readonly RemoteSegment[], description: PartitionDescription | undefined) {
+  const beforeEpoch = all.reduce((most, each) => Math.max(most, epochInSegment(each, 0)), -1);
+  const lost = description?.lostLog ?? { beforeEpoch, startOffset: description?.startOffset };
+  const segments = all.filter((each) => epochInSegment(each, each.endOffset) < lost.beforeEpoch);
+  return segments.length === 0 ? undefined : { segments, startOffset: lost.startOffset };
 }
 
 export function endsAt(segment: RemoteSegment, { endOffset, lastEpoch }: LogEnd): boolean {

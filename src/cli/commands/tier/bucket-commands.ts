@@ -26,6 +26,7 @@ export function addBucketCommands(tier: Command): void {
     .option('--config <key=value>', 'topic config to set for all topics (repeatable)', collect, [])
     .option('--reset <key>', 'topic config to leave out (repeatable)', collect, [])
     .option('--skip-existing', 'leave topics that exist as they are, and restore the rest', false)
+    .option('--lost-records', 'for a partition that has begun again at offset 0, take the earlier records', false)
     .option('--allow-expired', 'also if retention will delete restored records at once', false)
     .option('--allow-gaps', 'also if segments are missing', false)
     .option('--dry-run', 'check the manifests and the cluster without changing anything', false)

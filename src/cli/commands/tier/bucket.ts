@@ -17,6 +17,7 @@ export interface ListOptions extends JsonOptions {
 
 export interface RestoreOptions extends ClientOptions, ListOptions, RestoreFlags {
   readonly allowGaps: boolean;
+  readonly lostRecords: boolean;
 }
 
 export interface AttachOptions extends ClientOptions, ListOptions {
@@ -46,7 +47,7 @@ export async function list(url: string, options: ListOptions): Promise<void> {
 }
 
 export async function restore(url: string, options: RestoreOptions): Promise<void> {
-  const parsed = { ...restoreOptionsOf(options), allowGaps: options.allowGaps };
+  const parsed = { ...restoreOptionsOf(options), allowGaps: options.allowGaps, lostRecords: options.lostRecords };
   const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
   const { result, notes } = await runJob(options, (job) => restoreTier(job, store, parsed)).finally(() =>
     store.close(),

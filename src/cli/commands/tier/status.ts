@@ -62,7 +62,7 @@ function sizeCells({ localBytes, remoteBytes, waitingBytes, waitingMs }: Omit<Ti
   };
 }
 
-function brokerRow(broker: TieredBrokerDescription) {
+function brokerRow({ lostLogs: _, ...broker }: TieredBrokerDescription) {
   return {
     ...broker,
     uploaded: formatBytes(broker.uploadedBytes),

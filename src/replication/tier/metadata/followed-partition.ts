@@ -87,7 +87,8 @@ export class FollowedPartition implements PartitionCatalog {
   async abandon(segment: RemoteSegment, signal?: AbortSignal): Promise<boolean> {
     const state = RemoteSegmentState.DELETE_SEGMENT_STARTED;
     const update = { ...segment, state, brokerId: this.#context.brokerId, eventTimestampMs: IF_UNFINISHED_MS };
-    await this.#write(segment, encodeUpdate(update), signal);
+    if (this.#stateOf(segment) === RemoteSegmentState.COPY_SEGMENT_STARTED)
+      await this.#write(segment, encodeUpdate(update), signal);
     return this.#stateOf(segment) >= state;
   }
 

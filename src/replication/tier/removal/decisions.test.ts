@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type RemoteSegment, RemoteSegmentState } from '../../../storage/remote/remote-segment.ts';
-import { firstAvailableOffset, removableSegments, retainedStart, type TieredLog } from './decisions.ts';
+import {
+  expiredLostSegments,
+  firstAvailableOffset,
+  removableSegments,
+  retainedStart,
+  type TieredLog,
+} from './decisions.ts';
 
 const { COPY_SEGMENT_STARTED, COPY_SEGMENT_FINISHED, DELETE_SEGMENT_STARTED } = RemoteSegmentState;
 const NO_LIMITS = { retentionMs: -1, retentionBytes: -1, keepFrom: 40 };
@@ -95,6 +101,14 @@ describe('removal of remote segments', () => {
     const inActiveSegment = segment(30, 35, 1, COPY_SEGMENT_STARTED);
     const ofLostLineage = segment(35, 60, 0, COPY_SEGMENT_STARTED);
     assert.deepEqual(removed([segment(0, 10), inActiveSegment, ofLostLineage]), ['30-35@1', '35-60@0']);
+  });
+
+  it('keeps the log from before a loss of all disks, wherever the new one starts, until it is old', () => {
+    const lost = [segment(0, 10, 0), segment(10, 50, 0)];
+    const log = { ...logWith([...lost, segment(0, 12)], 15), lostBeforeEpoch: 1 };
+    assert.deepEqual([...removableSegments(log, [], 2)], [segment(0, 12)]);
+    const expired = [-1, 95, 60, 0].map((retentionMs) => [...expiredLostSegments(log, retentionMs, 100)]);
+    assert.deepEqual(expired, [[], [], [lost[0]], lost]);
   });
 
   it('finishes a deletion, and leaves the segments of later leaders alone', () => {

@@ -11,6 +11,8 @@ export interface TieredLog {
   /** The segments in the catalog that end at or after `from`, by start offset. */
   remoteSegments(from: Offset): Iterable<RemoteSegment>;
   readonly localSegments: readonly LocalSegment[];
+  /** The segments that end in an earlier epoch are from before a loss of all disks, and the only copy of their records. */
+  readonly lostBeforeEpoch?: LeaderEpoch | undefined;
 }
 
 export interface LocalSegment {
@@ -55,8 +57,7 @@ function* partsOf(log: TieredLog): Generator<LocalSegment> {
     const nextOffset = Math.min(readableEnd(segment, log.lineage), log.localStartOffset);
     if (nextOffset <= baseOffset) continue;
     const share = (nextOffset - baseOffset) / (segment.endOffset + 1 - segment.startOffset);
-    const maxTimestamp = segment.maxTimestampMs >= 0 ? segment.maxTimestampMs : segment.eventTimestampMs;
-    yield { baseOffset, nextOffset, sizeBytes: Math.ceil(segment.sizeBytes * share), maxTimestamp };
+    yield { baseOffset, nextOffset, sizeBytes: Math.ceil(segment.sizeBytes * share), maxTimestamp: timeOf(segment) };
     position = nextOffset;
   }
   for (const segment of log.localSegments) {
@@ -105,15 +106,39 @@ export function* removableSegments(
   }
   const [first] = log.lineage.epochs;
   // Epochs that were rebuilt from the local segments say nothing about older records.
-  // Nor do those of a log that began again at 0 on an empty disk: then the store has the only copy of the earlier records.
-  const hasLeftEpochs = first !== undefined && first.startOffset <= log.startOffset && log.startOffset > 0;
+  const hasLeftEpochs = first !== undefined && first.startOffset <= log.startOffset;
   const firstEpoch = hasLeftEpochs ? first.epoch : -1;
   for (const segment of log.remoteSegments(0)) {
     if (segment.state !== RemoteSegmentState.COPY_SEGMENT_FINISHED || lastEpochOf(segment) > leaderEpoch) continue;
-    if (segment.endOffset < log.startOffset || lastEpochOf(segment) < firstEpoch) yield segment;
+    const isBehind = segment.endOffset < log.startOffset || lastEpochOf(segment) < firstEpoch;
+    if (isBehind && !isLost(segment, log)) yield segment;
     // The search ends early, so that its cost does not grow with the log.
     else if (segment.startOffset > log.startOffset) return;
   }
+}
+
+/** The segments of a lost log, by start offset. */
+export function* lostSegments(log: TieredLog): Generator<RemoteSegment> {
+  if (!log.lostBeforeEpoch) return;
+  for (const segment of log.remoteSegments(0)) if (isLost(segment, log)) yield segment;
+}
+
+/** Neither the start offset nor the size of the new log says anything about a lost one, so only its age counts. */
+export function* expiredLostSegments(log: TieredLog, retentionMs: number, nowMs: Timestamp): Generator<RemoteSegment> {
+  if (retentionMs < 0) return;
+  for (const segment of lostSegments(log)) {
+    if (segment.state !== RemoteSegmentState.COPY_SEGMENT_FINISHED) continue;
+    if (nowMs - timeOf(segment) <= retentionMs) return;
+    yield segment;
+  }
+}
+
+function isLost(segment: RemoteSegment, { lostBeforeEpoch = 0 }: TieredLog): boolean {
+  return lastEpochOf(segment) < lostBeforeEpoch;
+}
+
+function timeOf({ maxTimestampMs, eventTimestampMs }: RemoteSegment): Timestamp {
+  return maxTimestampMs >= 0 ? maxTimestampMs : eventTimestampMs;
 }
 
 function lastEpochOf({ leaderEpochs }: RemoteSegment): LeaderEpoch {

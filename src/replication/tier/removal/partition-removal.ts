@@ -1,38 +1,55 @@
 /** Retention and removal for one partition, during one leader epoch on this broker. */
 import { type LeaderEpoch, type Offset, partitionName } from '../../../base/units.ts';
 import { topicConfigsOf } from '../../../metadata/image.ts';
-import { listObjects } from '../../../object-store/object-store.ts';
-import { parseObjectName, partitionPrefix } from '../../../storage/remote/object-names.ts';
-import { descriptionName, type PartitionDescription } from '../../../storage/remote/partition-description.ts';
-import type { RemoteSegmentName } from '../../../storage/remote/remote-segment.ts';
-import { deleteSegmentObjects } from '../../../storage/remote/segment-objects.ts';
+import { MAX_PAGE_KEYS } from '../../../object-store/object-store.ts';
+import {
+  descriptionName,
+  type LostLog,
+  type PartitionDescription,
+} from '../../../storage/remote/partition-description.ts';
+import { type RemoteSegment, RemoteSegmentState } from '../../../storage/remote/remote-segment.ts';
+import { deleteSegmentObjects, hasSegmentObjects } from '../../../storage/remote/segment-objects.ts';
 import type { Partition } from '../../partition.ts';
 import type { PartitionCatalog } from '../metadata/catalog.ts';
-import { firstAvailableOffset, isCovered, removableSegments, retainedStart, type TieredLog } from './decisions.ts';
+import {
+  expiredLostSegments,
+  firstAvailableOffset,
+  isCovered,
+  lostSegments,
+  removableSegments,
+  retainedStart,
+  type TieredLog,
+} from './decisions.ts';
 import { firstOf, MAX_SEGMENTS_PER_ROUND, type RemovalContext, removeSegment } from './removal-context.ts';
-
-/** Lists cost money, and leftovers are rare. By default, this is an hour. */
-const ROUNDS_PER_SWEEP = 120;
-const MAX_LEFTOVERS_PER_SWEEP = 10_000;
+import { readDescription, type Survey, surveyPartition, unlessDamaged } from './survey.ts';
+import { Sweeper } from './sweeper.ts';
 
 export class PartitionRemoval {
   readonly #partition: Partition;
   readonly #context: RemovalContext;
   readonly #catalog: PartitionCatalog;
   readonly #leaderEpoch: LeaderEpoch;
-  /** False if the topic has turned tiering off with `remote.log.delete.on.disable`. */
+  /** False if the topic has turned tiering off. */
   readonly #isTiered: boolean;
   readonly #closed = new AbortController();
   readonly #signal = this.#closed.signal;
   #catchUp: Promise<void> | undefined;
-  #roundsToSweep = 0;
+  readonly #sweeper: Sweeper;
+  /** The epoch in which the log began at offset 0, if this broker has seen that. */
+  readonly #originEpoch: LeaderEpoch;
+  #round = 0;
+  #survey: (Survey & { readonly round: number }) | undefined;
+  #isInspected = false;
+  #lostLog: LostLog | undefined;
   /** What this leader has stored; empty after it has deleted the object. */
   #description: string | undefined;
 
-  constructor(partition: Partition, context: RemovalContext) {
+  constructor(partition: Partition, context: RemovalContext, originEpoch: LeaderEpoch) {
     this.#partition = partition;
     this.#context = context;
     this.#catalog = context.catalog.follow(partition);
+    this.#sweeper = new Sweeper(partition, context, this.#catalog);
+    this.#originEpoch = originEpoch;
     this.#leaderEpoch = partition.state.leaderEpoch;
     this.#isTiered = partition.log.config.tier !== undefined;
   }
@@ -57,22 +74,43 @@ export class PartitionRemoval {
     this.#advanceStart(retainedStart(this.#log(), retention, this.#context.clock.wallMs()), 'of retention');
   }
 
+  /** Learns from the store, once, whether another cluster writes here, and whether the partition has lost an earlier log. */
+  async inspect(): Promise<void> {
+    if (this.#isInspected) return;
+    await this.#untilLoaded();
+    const { kept, image } = this.#context;
+    const listed = (await this.#takeSurvey()).description;
+    const stored = listed && (await readDescription(this.#context, this.#partition, this.#signal));
+    const isForeign = stored !== undefined && stored.clusterId !== image().clusterId;
+    if (listed && isForeign && listed.modifiedMs > (await kept.soleSinceMs(this.#signal))) kept.noteForeign(listed);
+    if (!this.isCurrent) return;
+    if (listed === undefined) this.#description = '';
+    const isNewLoss = this.#originEpoch > (stored?.lostLog?.beforeEpoch ?? 0);
+    const found = { beforeEpoch: this.#originEpoch, ...(stored && { startOffset: stored.startOffset }) };
+    this.#lostLog = isNewLoss ? found : stored?.lostLog;
+    this.#checkLostLog();
+    this.#isInspected = true;
+  }
+
+  /** One round. It does nothing until `inspect` has succeeded. */
   async removeObjects(): Promise<void> {
+    this.#round++;
     await this.#untilLoaded();
     if (!this.isCurrent) return;
     if (!this.#isTiered) this.#advanceStart(this.#partition.log.localStartOffset, 'tiering is turned off');
+    if (!this.#isInspected) return;
     const log = this.#log();
     // The start offset in the store moves before the segments below it go.
     await this.#describe();
     await this.#removeSegments(log);
     await this.#describe();
-    if (--this.#roundsToSweep > 0) return;
-    if (await this.#sweep()) this.#roundsToSweep = ROUNDS_PER_SWEEP;
+    if (this.#round >= this.#sweeper.dueRound) await this.#sweep();
   }
 
   close(): void {
     if (this.#signal.aborted) return;
     this.#closed.abort();
+    this.#context.kept.lostLogs.delete(this.#partition);
     this.#catalog.release();
   }
 
@@ -92,6 +130,7 @@ export class PartitionRemoval {
       lineage: { epochs: [...log.epochStarts], logEndOffset: log.endOffset },
       remoteSegments: (from) => this.#catalog.segments(from),
       localSegments: log.segmentSummaries(),
+      lostBeforeEpoch: this.#lostLog?.beforeEpoch,
     };
   }
 
@@ -104,21 +143,69 @@ export class PartitionRemoval {
     );
   }
 
+  #checkLostLog(): void {
+    if (this.#lostLog === undefined || !this.isCurrent) return;
+    const { kept } = this.#context;
+    const log = this.#log();
+    // An unclean election can bring the lost log back.
+    const isBack = (log.lineage.epochs[0]?.epoch ?? this.#leaderEpoch) < this.#lostLog.beforeEpoch;
+    if (!this.#isTiered || isBack || firstOf(lostSegments(log), 1).length === 0) {
+      this.#lostLog = undefined;
+      kept.lostLogs.delete(this.#partition);
+    } else kept.noteLostLog(this.#partition);
+  }
+
+  async #takeSurvey(): Promise<Survey> {
+    const survey = await surveyPartition(this.#context, this.#partition, this.#catalog, this.#signal);
+    this.#survey = { ...survey, round: this.#round };
+    return survey;
+  }
+
+  /** A survey of many objects serves for several rounds, so that a partition lists at most a page in each, on average. */
+  async #isSoleWriter(): Promise<boolean> {
+    const { kept } = this.#context;
+    const { round = Number.NEGATIVE_INFINITY, objectCount = 0 } = this.#survey ?? {};
+    if (kept.foreignKey !== undefined) this.#survey = undefined;
+    else if (this.#round - round > objectCount / MAX_PAGE_KEYS) await this.#takeSurvey();
+    return kept.foreignKey === undefined;
+  }
+
+  *#removable(log: TieredLog): Generator<RemoteSegment> {
+    const { runningCopies, clock } = this.#context;
+    if (!this.#isTiered) return yield* this.#catalog.segments();
+    const unfinished = this.#catalog.unfinished().filter(({ segmentId }) => !runningCopies.has(segmentId));
+    yield* removableSegments(log, unfinished, this.#leaderEpoch);
+    const { deletePolicy, retentionMs } = this.#partition.log.config;
+    if (deletePolicy) yield* expiredLostSegments(log, retentionMs, clock.wallMs());
+  }
+
   async #removeSegments(log: TieredLog): Promise<void> {
     if (!this.isCurrent) return;
-    const catalog = this.#catalog;
-    const unfinished = catalog.unfinished().filter(({ segmentId }) => !this.#context.runningCopies.has(segmentId));
-    const removable = this.#isTiered ? removableSegments(log, unfinished, this.#leaderEpoch) : catalog.segments();
-    const segments = firstOf(removable, MAX_SEGMENTS_PER_ROUND);
-    if (segments.length === 0 || !(await this.#mayDelete(log.startOffset))) return;
+    const segments = firstOf(this.#removable(log), MAX_SEGMENTS_PER_ROUND);
+    if (segments.length === 0 || !(await this.#isSoleWriter()) || !(await this.#mayDelete(log.startOffset))) return;
+    const signal = this.#signal;
     for (const segment of segments) {
-      if (!this.isCurrent) return;
-      const deleteObjects = () => deleteSegmentObjects(this.#context.store, segment, this.#signal);
-      await removeSegment(this.#context, catalog, segment, { deleteObjects, signal: this.#signal });
+      if (await this.#finishIfComplete(segment)) continue;
+      if (!this.isCurrent || this.#context.kept.foreignKey !== undefined) return;
+      const deleteObjects = async (): Promise<void> => {
+        await deleteSegmentObjects(this.#context.store, segment, signal);
+        // Once the catalog has forgotten the partition, nobody may come for the description.
+        if (this.#catalog.totals().segments === 0) await this.#describe();
+      };
+      await removeSegment(this.#context, this.#catalog, segment, { deleteObjects, signal });
     }
-    if (!this.#isTiered || catalog.totals().segments === 0) this.#roundsToSweep = 0;
-    // An abandoned copy may have left parts of an upload.
-    else if (unfinished.length > 0) this.#roundsToSweep = 0;
+    this.#checkLostLog();
+    // Objects of an abandoned copy may still be on their way.
+    if (segments.some(({ state }) => state !== RemoteSegmentState.COPY_SEGMENT_FINISHED))
+      this.#sweeper.hasten(this.#round);
+  }
+
+  /** If this cluster was cloned during the upload, the original has finished the copy and relies on it. */
+  async #finishIfComplete(segment: RemoteSegment): Promise<boolean> {
+    if (!this.#isTiered || segment.state !== RemoteSegmentState.COPY_SEGMENT_STARTED) return false;
+    if (!(await hasSegmentObjects(this.#context.store, segment, this.#signal).catch(unlessDamaged))) return false;
+    await this.#catalog.update(segment, RemoteSegmentState.COPY_SEGMENT_FINISHED, this.#signal);
+    return true;
   }
 
   /**
@@ -140,7 +227,8 @@ export class PartitionRemoval {
     const { store, controller } = this.#context;
     const hasSegments = this.#isTiered && this.#catalog.totals().segments > 0;
     const text = hasSegments ? JSON.stringify(this.#currentDescription()) : '';
-    if (text === this.#description || !(await controller.isLeader(this.#partition, this.#leaderEpoch))) return;
+    if (text === this.#description || !(await this.#isSoleWriter())) return;
+    if (!(await controller.isLeader(this.#partition, this.#leaderEpoch))) return;
     const key = descriptionName(this.#partition);
     this.#description = undefined;
     await (hasSegments ? store.put(key, Buffer.from(text), { signal: this.#signal }) : store.delete(key, this.#signal));
@@ -164,53 +252,24 @@ export class PartitionRemoval {
         'retention.bytes': limit(log.config.retentionBytes),
       },
       startOffset: log.startOffset,
+      ...(this.#lostLog && { lostLog: this.#lostLog }),
     };
   }
 
-  /**
-   * Removes objects that arrived after their segment was deleted, and unfinished uploads. The catalog learns of a copy before
-   * its first byte is sent. Still, an unknown segment that is complete stays unless the tier has its offset anyway or the log
-   * has given that up, so that a lost catalog does not cost the records. Resolves with whether it is done.
-   */
-  async #sweep(): Promise<boolean> {
-    const { store } = this.#context;
-    const signal = this.#signal;
-    const prefix = partitionPrefix(this.#partition);
-    const suspects: { name: RemoteSegmentName & { kind: string }; remove(): Promise<void> }[] = [];
-    const check = (key: string, remove: () => Promise<void>): void => {
-      const name = parseObjectName(key);
-      if (name !== undefined && suspects.length < MAX_LEFTOVERS_PER_SWEEP && !this.#isKnown(name))
-        suspects.push({ name, remove });
-    };
-    for await (const { key } of listObjects(store, prefix, signal)) check(key, () => store.delete(key, signal));
-    for (const upload of await store.listUploads(prefix, signal))
-      check(upload.key, () => store.abortUpload(upload, signal));
-    await this.#catalog.catchUp(signal);
-    if (!this.isCurrent) return false;
+  /** An unknown segment that is complete stays until the tier has its first offset anyway, or the log has given that up. */
+  async #sweep(): Promise<void> {
+    if (this.#context.kept.foreignKey !== undefined) return;
+    const { unknown } = this.#survey?.round === this.#round ? this.#survey : await this.#takeSurvey();
+    if (!this.isCurrent || this.#context.kept.foreignKey !== undefined) return;
     const log = this.#log();
-    const unknown = suspects.filter(({ name }) => !this.#isKnown(name));
-    const idsWith = (kind: string) => unknown.flatMap(({ name }) => (name.kind === kind ? [name.segmentId] : []));
-    const withRecords = new Set(idsWith('log'));
-    const complete = new Set(idsWith('rsm-manifest').filter((id) => withRecords.has(id)));
     const leftovers = unknown.filter(
-      ({ name }) =>
-        !this.#isTiered || !complete.has(name.segmentId) || isCovered(log, name.startOffset, name.startOffset),
+      ({ isComplete, startOffset }) => !this.#isTiered || !isComplete || isCovered(log, startOffset, startOffset),
     );
     const available = firstAvailableOffset(log);
-    const mayHaveRecords = unknown.some(({ name }) => name.kind === 'rsm-manifest' && name.startOffset < available);
+    const mayHaveRecords = unknown.some(({ isComplete, startOffset }) => isComplete && startOffset < available);
     // After an unclean election, the leader may not have heard of the start offset up to which segments were deleted.
     if (!mayHaveRecords) this.#advanceStart(available, 'an earlier leader has deleted the records before it');
-    if (leftovers.length === 0) return true;
-    if (!(await this.#mayDelete(log.startOffset))) return false;
-    for (const { remove } of leftovers) await remove();
-    return leftovers.length < MAX_LEFTOVERS_PER_SWEEP;
-  }
-
-  #isKnown({ segmentId, startOffset }: RemoteSegmentName): boolean {
-    for (const segment of this.#catalog.segments(startOffset)) {
-      if (segment.segmentId === segmentId) return true;
-      if (segment.startOffset > startOffset) break;
-    }
-    return false;
+    const mayDelete = () => this.#mayDelete(log.startOffset);
+    await this.#sweeper.sweep(leftovers, { round: this.#round, mayDelete, signal: this.#signal });
   }
 }

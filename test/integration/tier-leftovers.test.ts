@@ -1,0 +1,122 @@
+/** What outages, crashes and changes of mind leave in the store goes, and takes no record with it. */
+import assert from 'node:assert/strict';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+import { type Clock, systemClock } from '../../src/base/clock.ts';
+import { until } from '../../src/base/until.test-support.ts';
+import { storeUnavailable } from '../../src/object-store/object-store.ts';
+import { TASK_INTERVAL_MS, TieredSite } from '../harness/object-store/tiered-node.ts';
+
+const LATE_OBJECT = '00000000000000000007-b3RoZXItdG9waWMtaWQtMQ.log';
+const OFF = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' };
+
+describe('leftovers in the store', { concurrency: true }, () => {
+  it('go with a deleted topic that has no segments, and so do empty folders', async (context) => {
+    const site = new TieredSite(context);
+    const node = await site.start('data');
+    await node.create('other', 'a');
+    const folder = await node.create('events');
+    await node.admin.deleteTopic('events');
+    for (const partition of ['0', '1']) mkdirSync(join(site.bucket, folder, partition), { recursive: true });
+    writeFileSync(join(site.bucket, folder, '0', LATE_OBJECT), 'late');
+    await site.untilPaths(folder, []);
+  });
+
+  it('go after a restart, if a topic was replaced or turned tiering off while the store was away', async (context) => {
+    const site = new TieredSite(context);
+    const before = await site.start('data');
+    const [deleted, turnedOff] = await Promise.all([before.create('events', 'a'), before.create('local', 'a')]);
+    renameSync(site.bucket, `${site.bucket}-away`);
+    await before.admin.deleteTopic('events');
+    await before.create('events');
+    await before.configure('local', OFF);
+    await before.admin.alterConfigs([{ type: 'topic', name: 'local', remove: Object.keys(OFF) }]);
+    await before.stop();
+    renameSync(`${site.bucket}-away`, site.bucket);
+
+    const after = await site.start('data');
+    await after.send('events', 'new');
+    await Promise.all([site.untilPaths(deleted, []), site.untilPaths(turnedOff, [])]);
+    await after.outlastRemoval();
+    assert.equal(site.paths(after.folderOf('events')).filter((path) => /\/0{20}-/.test(path)).length, 3);
+  });
+
+  it('include the temporary files of a crash', async (context) => {
+    const site = new TieredSite(context);
+    const node = await site.start('data');
+    const folder = await node.create('events', 'a');
+    await node.stop();
+    const expected = site.paths(folder);
+    for (const path of [...expected.slice(2), `${folder}/0/${LATE_OBJECT}`])
+      writeFileSync(join(site.bucket, `${path}.sluice-upload-0123456789abcdef`), 'a part');
+    await site.start('data');
+    await site.untilPaths(folder, expected);
+  });
+
+  it('do not include a complete copy whose leader has not recorded its end', async (context) => {
+    const site = new TieredSite(context);
+    const node = await site.start('data');
+    const { store } = node.services.tier!.context;
+    const { put } = store;
+    let manifest = '';
+    store.put = async (key, content, options) => {
+      await put.call(store, key, content, options);
+      if (manifest !== '' || !key.endsWith('.rsm-manifest')) return;
+      manifest = key;
+      throw storeUnavailable('the response is lost');
+    };
+    await node.create('events', 'a');
+    const [tiered] = node.services.tier!.partitions();
+    await until(() => tiered!.catalog.unfinished().length === 0);
+    assert.deepEqual(site.paths(manifest), [manifest]);
+  });
+});
+
+it('a copy that is being removed when tiering is turned on again frees no disk', async (context) => {
+  const heldTimers: (() => void)[] = [];
+  let holdsTimers = false;
+  const clock: Clock = {
+    ...systemClock,
+    after: (delayMs, callback, options) => {
+      if (!holdsTimers || delayMs !== 4 * TASK_INTERVAL_MS) return systemClock.after(delayMs, callback, options);
+      heldTimers.push(callback);
+      return { cancel: () => undefined };
+    },
+  };
+  const node = await new TieredSite(context).start('data', { clock });
+  const tier = node.services.tier!;
+  const configs = { 'remote.storage.enable': 'true', 'internal.segment.bytes': '1000' };
+  await node.admin.createTopic({ name: 'events', partitions: 1, configs });
+  await using producer = node.client.producer();
+  for (const value of ['a', 'b']) await producer.send({ topic: 'events', value: value.repeat(600) });
+  await until(() => tier.counters.activities.copy.bytes > 0);
+
+  // The record that starts the removal is on its way while the config changes.
+  const { catalog } = tier.context;
+  const { follow } = catalog;
+  let arrive: (() => Promise<void>) | undefined;
+  catalog.follow = (partition) => {
+    const followed = follow.call(catalog, partition);
+    const { update } = followed;
+    followed.update = (segment, state, signal) =>
+      arrive !== undefined
+        ? update.call(followed, segment, state, signal)
+        : new Promise((resolve) => {
+            arrive = () => update.call(followed, segment, state).then(resolve);
+          });
+    return followed;
+  };
+  await node.configure('events', OFF);
+  await until(() => arrive !== undefined);
+  holdsTimers = true;
+  await node.configure('events', { 'remote.storage.enable': 'true', 'local.retention.bytes': '1' });
+  await until(() => heldTimers.length > 0 || node.logOf('events').localStartOffset > 0);
+  assert.equal(node.logOf('events').localStartOffset, 0);
+  await arrive!();
+  holdsTimers = false;
+  for (const fire of heldTimers) fire();
+  await until(() => node.logOf('events').localStartOffset === 1);
+  assert.equal(node.logOf('events').startOffset, 0);
+  assert.equal([...tier.partitions()][0]!.catalog.covering(0).length, 1);
+});
