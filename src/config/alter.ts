@@ -15,7 +15,7 @@ import { validateGroupConfigs } from './group-config.ts';
 import { shownValue } from './hidden-values.ts';
 import { explainUnknownOption } from './hints.ts';
 import { type Option, parseValue } from './option.ts';
-import { validateTopicChange, validateTopicConfigs } from './topic-config.ts';
+import { LOCAL_TOPICS, validateTopicChange, validateTopicConfigs } from './topic-config.ts';
 import { findTopicOption } from './topic-options.ts';
 
 /** IncrementalAlterConfigs' configOperation. */
@@ -87,6 +87,10 @@ export function checkNewTopicConfigs(broker: BrokerConfig, given: readonly Confi
   const values = [...new Map(given.map((change) => [change.name, change])).values()];
   const absent = values.filter(({ value }) => value === null).map(({ name }) => name);
   if (absent.length > 0) return refused('INVALID_CONFIG', `no value for: ${absent.join(', ')}`);
+  if (LOCAL_TOPICS.includes(name) && values.some((change) => change.name === ATTACHMENT_CONFIG)) {
+    const why = `not allowed for ${name}, to which brokers write. Attach it under another name`;
+    return refused('INVALID_CONFIG', `${ATTACHMENT_CONFIG}: ${why}`);
+  }
   return validateChanges({ kind: 'topic', broker, name }, new Map(), values);
 }
 

@@ -135,7 +135,7 @@ function tierLimitProblem(config: TopicConfig, unit: 'ms' | 'bytes'): string | u
 }
 
 /** Brokers load these topics from their own disks. */
-const LOCAL_TOPICS = [
+export const LOCAL_TOPICS = [
   '__consumer_offsets',
   '__transaction_state',
   '__share_group_state',
@@ -154,9 +154,6 @@ export function validateTopicChange(
   const isTurnedOff = (name: TopicOptionName) => isOn(current, name) && !isOn(next, name);
   if (isOn(next, 'remote.storage.enable') && LOCAL_TOPICS.includes(topic)) {
     return `remote.storage.enable=true: not allowed for ${topic}, which brokers read from their own disks`;
-  }
-  if (next.has(ATTACHMENT_CONFIG) && LOCAL_TOPICS.includes(topic)) {
-    return `${ATTACHMENT_CONFIG}: not allowed for ${topic}, to which brokers write. Attach it under another name`;
   }
   if (isTurnedOff('remote.storage.enable') && !isOn(next, 'remote.log.delete.on.disable')) {
     return 'remote.storage.enable: turning it off deletes the records in tiered storage. Confirm that with remote.log.delete.on.disable=true, or keep them and set remote.log.copy.disable=true';

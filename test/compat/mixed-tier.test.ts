@@ -8,6 +8,8 @@ import { PROMPT_TIERING, TieredTopic } from '../harness/clients/tiered-topic.ts'
 import { sluiceCommand } from '../harness/cluster/sluice-system.ts';
 import { startCluster } from '../harness/cluster/start-cluster.ts';
 import { aivenSettings, findAivenPlugIn } from '../harness/kafka/aiven-plug-in.ts';
+import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';
 
 const TWO_NODES = {
@@ -48,6 +50,17 @@ test('a node of a tiered Kafka cluster becomes Sluice, and each serves what the 
     await topic.create(sluice.id);
     await topic.write();
     await topic.untilTiered();
+  });
+  await step('an empty cluster restores and attaches what Kafka has tiered', async () => {
+    const url = `file://${directory}/tier/of-*`;
+    const kafkaCommand = new SluiceCommand({ brokers: cluster.bootstrap });
+    assert.match((await kafkaCommand.run(['tier', 'attach', url, '--as', 'old'])).stderr, /must run this release/);
+    await using empty = await startTestBroker({ config: { 'sluice.remote.storage.url': url } });
+    const command = new SluiceCommand({ brokers: `127.0.0.1:${empty.port}` });
+    await command.output(['tier', 'attach', url, '--as', 'attached']);
+    await command.output(['tier', 'restore', url]);
+    await using reader = new Client({ brokers: `127.0.0.1:${empty.port}` });
+    for (const name of ['attached', topic.name]) await topic.checkRecords(reader, name);
   });
   await step("Sluice continues with Kafka's directory and options", async () => {
     await sluice.stop();

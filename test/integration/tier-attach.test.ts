@@ -9,6 +9,8 @@ import { eventually } from '../../src/base/until.test-support.ts';
 import { StreamsTopicCreation } from '../../src/broker/streams-topic-creation.ts';
 import { Client, string } from '../../src/index.ts';
 import { openObjectStore } from '../../src/object-store/open-object-store.ts';
+import { addPartitionsToTxn } from '../../src/protocol/apis/add-partitions-to-txn.ts';
+import { writeTxnMarkers } from '../../src/protocol/apis/write-txn-markers.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { blocksOf } from '../deploy/recipes.ts';
 import { fetchFrom } from '../harness/protocol/partition-io.ts';
@@ -173,6 +175,18 @@ describe('an attached topic', () => {
       transactional.transaction(({ send }) => send(record)),
       /attached from an object store/,
     );
+    const connection = broker.connect();
+    const topics = [{ name: NAME, partitions: [0] }];
+    const added = await connection.request(addPartitionsToTxn, 3, {
+      v3AndBelowTransactionalId: 'old',
+      v3AndBelowTopics: topics,
+    });
+    assert.match(JSON.stringify(added), new RegExp(`"partitionErrorCode":${ErrorCode.POLICY_VIOLATION}\\b`));
+    // A transaction on an earlier topic with this name must be able to end.
+    const markers = [{ producerId: 7, producerEpoch: 0, topics: [{ name: NAME, partitionIndexes: [0] }] }];
+    const written = await connection.request(writeTxnMarkers, 1, { markers }).finally(() => connection.close());
+    assert.match(JSON.stringify(written), /"errorCode":0\b/);
+    assert.equal(await offsetAt('latest'), 10);
     assert.match(errorOf(await admin.deleteRecords([{ topic: NAME, partition: 0, before: 2n }])), /^POLICY_VIOLATION/);
     assert.match(errorOf(await admin.createPartitions([{ name: NAME, count: 3 }])), /is read-only/);
     const alter = async (change: object) =>

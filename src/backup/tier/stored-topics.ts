@@ -1,7 +1,7 @@
 /** Finds the tiered topics in a store, by the names of their objects and their manifests. */
 import { SluiceError } from '../../base/errors.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { listFolders, type ObjectStore } from '../../object-store/object-store.ts';
+import { listFolders, listObjects, type ObjectStore } from '../../object-store/object-store.ts';
 import { topicPrefix } from '../../storage/remote/object-names.ts';
 import { MAX_PARTITIONS, type PartitionDescription } from '../../storage/remote/partition-description.ts';
 import { type ResolvedLog, resolveSegments } from '../../storage/remote/resolve-segments.ts';
@@ -27,9 +27,16 @@ export async function listTopicNames(store: ObjectStore, signal: AbortSignal): P
   const names: TopicName[] = [];
   for await (const folder of listFolders(store, '', signal)) {
     const match = TOPIC_FOLDER.exec(folder);
-    if (match !== null) names.push({ topic: match[1]!, topicId: match[2]! });
+    if (match !== null && (await hasObjects(store, folder, signal)))
+      names.push({ topic: match[1]!, topicId: match[2]! });
   }
   return names;
+}
+
+/** A bucket with versions, or a directory, can still list the folder of a deleted topic. */
+async function hasObjects(store: ObjectStore, folder: string, signal: AbortSignal): Promise<boolean> {
+  for await (const _ of listObjects(store, folder, signal)) return true;
+  return false;
 }
 
 /** `wanted` are names or ids, or empty for all. */

@@ -128,7 +128,16 @@ export class TieredTopic {
   async check(): Promise<void> {
     const { name: topic } = this;
     assert.equal(await this.offsetAt(-2), 0);
-    await using consumer = this.#client.consumer({
+    await this.checkRecords(this.#client, topic);
+    for (const [batch, offset] of this.#resendable) {
+      const { errorCode, baseOffset } = await produceTo(this.#connect(this.#leader), { topic }, batch);
+      assert.deepEqual({ errorCode, baseOffset }, { errorCode: 0, baseOffset: offset });
+    }
+  }
+
+  /** The same for records alone. Unless the last transaction has committed, a copy from the store passes too. */
+  async checkRecords(client: Client, topic: string): Promise<void> {
+    await using consumer = client.consumer({
       until: 'end',
       isolation: 'read_committed',
       offsetReset: 'earliest',
@@ -144,12 +153,8 @@ export class TieredTopic {
     assert.deepEqual(read, this.#committed);
     assert.deepEqual(small, this.#small);
     for (const { offset, timestamp } of this.#committed) {
-      const [found] = await this.#client.admin().listOffsets([{ topic, partition: 0, at: timestamp }]);
+      const [found] = await client.admin().listOffsets([{ topic, partition: 0, at: timestamp }]);
       assert.equal(found!.offset, offset);
-    }
-    for (const [batch, offset] of this.#resendable) {
-      const { errorCode, baseOffset } = await produceTo(this.#connect(this.#leader), { topic }, batch);
-      assert.deepEqual({ errorCode, baseOffset }, { errorCode: 0, baseOffset: offset });
     }
   }
 }
