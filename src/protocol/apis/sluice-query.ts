@@ -37,6 +37,8 @@ const request = message('SluiceQueryRequest', '0-3', '0+', {
   wantsTier: bool('3+', { default: false }),
   /** With `wantsTier`: only the partitions of these topics. */
   tierTopics: array('3+', string('3+'), { nullable: '3+', default: null }),
+  /** Asks for `catalogChunk`: the broker's file about this partition of `__remote_log_metadata`, from `position` on. */
+  catalogFile: struct('3+', { partition: int32('3+'), position: int64('3+') }, { nullable: '3+', default: null }),
 });
 
 /** An online log directory. The counters of a replica start at 0 when the broker opens it. */
@@ -143,6 +145,8 @@ const response = message('SluiceQueryResponse', '0-3', '0+', {
   schemaRegistryUrl: string('2+', { nullable: '2+', default: null }),
   /** Null if the broker has no tiered storage. */
   tier: struct('3+', TIER, { nullable: '3+', default: null }),
+  /** Empty at the end of the file. Null if the broker has no tiered storage. */
+  catalogChunk: bytes('3+', { nullable: '3+', default: null }),
 });
 
 /** The key is "SL" in ASCII, far from those of Kafka and of other brokers. */

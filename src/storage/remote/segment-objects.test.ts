@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../base/clock.ts';
+import { SluiceError } from '../../base/errors.ts';
 import { seededRandom } from '../../base/random.ts';
+import { fc } from '../../base/random-tests.test-support.ts';
 import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { SimulatedBucket } from '../../object-store/simulated-object-store.test-support.ts';
 import { encodeEpochs } from '../directories/checkpoint-file.ts';
 import { encodeSnapshot } from '../producers/producer-snapshot.ts';
+import { recordedPrefix } from './custom-metadata.ts';
 import { decodeManifest, encodeManifest, INDEX_KINDS, type SegmentIndexes } from './manifest.ts';
 import { objectName, parseObjectName } from './object-names.ts';
 import { type RemoteSegment, RemoteSegmentState } from './remote-segment.ts';
@@ -101,4 +104,73 @@ test('a manifest with compression, encryption or an invalid field is refused by 
   ] as const) {
     assert.throws(() => decodeManifest(NAME, Buffer.from(text.replace(from, to))), { code, message });
   }
+});
+
+/** The size 7, the prefix `old/` and the key `k`. */
+const CUSTOM_METADATA = Buffer.from('0300010e0105056f6c642f0202026b', 'hex');
+
+test("a missing segment names the prefix with which Aiven's plug-in has uploaded it", async () => {
+  const store = new SimulatedBucket(systemClock).open();
+  await assert.rejects(loadManifest(store, { ...SEGMENT, customMetadata: CUSTOM_METADATA }), {
+    code: 'OBJECT_NOT_FOUND',
+    message: /rsm.config.key.prefix=old\/$/,
+  });
+});
+
+const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 });
+function changed(bytes: Buffer, edits: readonly [number, number][]): Buffer {
+  const copy = Buffer.from(bytes);
+  for (const [at, value] of edits) copy[at % copy.length] = value;
+  return copy;
+}
+
+test('any custom metadata gives a prefix that it contains, or none', () => {
+  fc.assert(
+    fc.property(changes, fc.nat(CUSTOM_METADATA.length), (edits, length) => {
+      assert.ok((recordedPrefix(changed(CUSTOM_METADATA, edits).subarray(0, length)) ?? '').length <= length);
+    }),
+  );
+});
+
+test('any segment has names that parse, and a changed name parses only if it is that of a segment', () => {
+  const id = fc.stringMatching(/^[\w-]{22}$/);
+  const names = fc.record({
+    topic: fc.stringMatching(/^[\w.-]{1,249}$/),
+    topicId: id,
+    partition: fc.nat(),
+    startOffset: fc.maxSafeNat(),
+    segmentId: id,
+    kind: fc.constantFrom('log', 'indexes', 'rsm-manifest'),
+  });
+  fc.assert(
+    fc.property(names, changes, (name, edits) => {
+      const key = objectName(name, name.kind);
+      assert.deepEqual(parseObjectName(key), { ...name });
+      const other = changed(Buffer.from(key), edits).toString();
+      const parsed = parseObjectName(other);
+      if (parsed !== undefined) assert.equal(objectName(parsed, parsed.kind), other);
+    }),
+  );
+});
+
+test('a changed manifest is refused by name, or describes a possible segment', () => {
+  const whole = encodeManifest(SEGMENT, INDEXES);
+  const values = [...whole.toString().matchAll(/(?<=:)[^,{}]+/g)];
+  const withValue = fc.tuple(fc.constantFrom(...values), fc.json()).map(([{ index, 0: old }, value]) => {
+    return Buffer.concat([whole.subarray(0, index), Buffer.from(value), whole.subarray(index + old.length)]);
+  });
+  const withBytes = changes.map((edits) => changed(whole, edits));
+  fc.assert(
+    fc.property(fc.oneof(withValue, withBytes), (bytes) => {
+      try {
+        const { segment, indexes } = decodeManifest(NAME, bytes);
+        const sizes = Object.values(indexes).flatMap(({ position, size }) => [position, size]);
+        const numbers = [segment.endOffset - NAME.startOffset, segment.sizeBytes, segment.leaderEpochs.length - 1];
+        assert.ok([...sizes, ...numbers].every((each) => Number.isSafeInteger(each) && each >= 0));
+      } catch (error) {
+        if (!(error instanceof SluiceError)) throw error;
+        assert.match(error.code, /^(OBJECT_DAMAGED|UNSUPPORTED_REMOTE_SEGMENT)$/);
+      }
+    }),
+  );
 });

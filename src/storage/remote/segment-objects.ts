@@ -1,11 +1,14 @@
 /** Writes, reads and deletes the three objects of a remote segment. Every function rejects with the store's errors. */
+import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { FileHandle } from '../../base/file-system.ts';
-import type { ObjectStore, PutOptions } from '../../object-store/object-store.ts';
+import { visibleText } from '../../base/visible-text.ts';
+import { isObjectNotFound, type ObjectStore, type PutOptions } from '../../object-store/object-store.ts';
 import { crc32c } from '../../records/crc32c.ts';
 import { decodeEpochs, type EpochStart } from '../directories/checkpoint-file.ts';
 import type { ProducerEntry } from '../producers/producer-entry.ts';
 import { decodeSnapshot } from '../producers/producer-snapshot.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';
+import { recordedPrefix } from './custom-metadata.ts';
 import {
   corruptObject,
   decodeManifest,
@@ -41,10 +44,18 @@ export async function uploadSegment(
 /** Also rejects with OBJECT_DAMAGED or UNSUPPORTED_REMOTE_SEGMENT. */
 export async function loadManifest(
   store: ObjectStore,
-  name: RemoteSegmentName,
+  name: RemoteSegmentName & Partial<Pick<RemoteSegment, 'customMetadata'>>,
   signal?: AbortSignal,
 ): Promise<Manifest> {
-  return decodeManifest(name, await store.get(objectName(name, 'rsm-manifest'), MAX_MANIFEST_BYTES, signal));
+  try {
+    return decodeManifest(name, await store.get(objectName(name, 'rsm-manifest'), MAX_MANIFEST_BYTES, signal));
+  } catch (error) {
+    const prefix = name.customMetadata && isObjectNotFound(error) ? recordedPrefix(name.customMetadata) : undefined;
+    if (prefix === undefined) throw error;
+    const message = `${messageOf(error)}. Kafka has uploaded it with rsm.config.key.prefix=${visibleText(prefix)}`;
+    const remedy = 'Sluice reads only below its current prefix. If that is another one, copy the objects there.';
+    throw new SluiceError('OBJECT_NOT_FOUND', message, { remedy });
+  }
 }
 
 /** An index that the segment does not have is empty. Rejects with OBJECT_DAMAGED if its checksum is wrong. */

@@ -20,6 +20,7 @@ const RIGHTS = [
   // Like DescribeLogDirs and ListPartitionReassignments, it names partitions of all topics.
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsBalancer'] === true }),
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsTier'] === true }),
+  onCluster(Operation.clusterAction, { appliesTo: (request) => request['catalogFile'] !== null }),
 ];
 
 export const handleSluiceQuery = (services: BrokerServices) =>
@@ -28,9 +29,11 @@ export const handleSluiceQuery = (services: BrokerServices) =>
     RIGHTS,
     async (request, { connection }): Promise<SluiceQueryResponse> => {
       const { wantsConsoleSample, clientMetrics, addressTicket, wantsLoad, wantsBalancer, wantsPreview } = request;
+      const { catalogFile } = request;
+      const isAboutTier = request.wantsTier || catalogFile !== null;
       // Only tickets are handled while the broker serves no clients, because its ACLs may be out of date.
       if (
-        (wantsConsoleSample || clientMetrics !== null || wantsLoad || wantsBalancer || request.wantsTier) &&
+        (wantsConsoleSample || clientMetrics !== null || wantsLoad || wantsBalancer || isAboutTier) &&
         !services.servingGate.isOpen
       ) {
         return { errorCode: ErrorCode.BROKER_NOT_AVAILABLE };
@@ -47,6 +50,8 @@ export const handleSluiceQuery = (services: BrokerServices) =>
         tier: request.wantsTier
           ? tierReport(services.tier?.figures(), request.tierTopics, services.clock.wallMs())
           : null,
+        catalogChunk:
+          catalogFile && (services.tier?.context.catalog.readFile(catalogFile.partition, catalogFile.position) ?? null),
         ticketAddress:
           addressTicket &&
           (addressTicket.isFromBroker

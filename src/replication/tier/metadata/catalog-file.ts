@@ -18,6 +18,9 @@ export class DamagedCatalog extends Error {}
 const HEADER_BYTES = 18;
 /** Changes with the format of any block. */
 const MAGIC = 0x53544332;
+const CHUNK_BYTES = 512 * 1024;
+/** Enough for millions of segments in one metadata partition. */
+const MAX_COPY_BYTES = 2 ** 30;
 
 export class CatalogFile {
   readonly #fileSystem: FileSystem;
@@ -103,6 +106,32 @@ export class CatalogFile {
     } finally {
       temporary.close();
     }
+  }
+
+  /** For a broker that copies the file. Empty at its end. Throws the system's error. */
+  readChunk(position: number): Buffer {
+    const bytes = Buffer.alloc(position < 0 ? 0 : Math.max(0, Math.min(CHUNK_BYTES, this.#sizeBytes - position)));
+    if (bytes.length > 0) this.#open().readSync(bytes, position);
+    return bytes;
+  }
+
+  /**
+   * Replaces the content by that of another broker's file. The checksums show it if that is rewritten meanwhile, or if this one
+   * does not survive a crash. Rejects with DamagedCatalog, the system's error, or that of `readChunk`.
+   */
+  async copy(readChunk: (position: number) => Promise<Buffer>): Promise<void> {
+    const first = await readChunk(0);
+    const hasRoot = first.length >= HEADER_BYTES && first.readUInt32BE(0) === MAGIC;
+    const end = hasRoot ? first.readUIntBE(4, 6) + first.readUInt32BE(10) : 0;
+    if (end <= HEADER_BYTES || end > MAX_COPY_BYTES) throw new DamagedCatalog('the file has no root in this format');
+    this.clear();
+    this.append(first.subarray(HEADER_BYTES, end));
+    while (this.#sizeBytes < end) {
+      const chunk = await readChunk(this.#sizeBytes);
+      if (chunk.length === 0) throw new DamagedCatalog('the file is too short');
+      this.append(chunk.subarray(0, end - this.#sizeBytes));
+    }
+    this.#open().writeSync([first.subarray(0, HEADER_BYTES)], 0);
   }
 
   /** Gives up all blocks. */

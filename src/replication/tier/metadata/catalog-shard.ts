@@ -34,13 +34,18 @@ const BACKOFF = { firstMs: 25, maxMs: 2000 };
 /** Fewer failures are usual while brokers start or a leader changes. */
 const FAILURES_BEFORE_WARNING = 12;
 const CHECKPOINT_DELAY_MS = 10_000;
+/** Fewer records are read in some tens of milliseconds. */
+const MIN_RECORDS_TO_COPY = 2000;
 
 export class CatalogShard {
   readonly #index: number;
   readonly #context: ShardContext;
+  readonly #file: CatalogFile;
   readonly #state: ShardState;
   readonly #listeners = new Set<ShardListener>();
   #hasReadFile = false;
+  /** A copy is used only once, because damage in its pages shows later. */
+  #hasCopiedFile = false;
   #loadedTopicId: Uuid | undefined;
   #following: AbortController | undefined;
   #round: Promise<void> | undefined;
@@ -53,8 +58,8 @@ export class CatalogShard {
     this.#index = index;
     this.#context = context;
     // A plain file, because Kafka does not start if a log directory has a folder that is no log. No log can have its name.
-    const file = new CatalogFile(context.fileSystem, join(context.directory, `remote-segments-${index}.catalog`));
-    this.#state = new ShardState(file, context.cache);
+    this.#file = new CatalogFile(context.fileSystem, join(context.directory, `remote-segments-${index}.catalog`));
+    this.#state = new ShardState(this.#file, context.cache);
   }
 
   get isLoaded(): boolean {
@@ -97,6 +102,16 @@ export class CatalogShard {
 
   append(records: Buffer): Promise<void> {
     return this.#context.topic.append(this.#index, records);
+  }
+
+  readChunk(position: number): Buffer {
+    this.#readFile();
+    try {
+      return this.#file.readChunk(position);
+    } catch {
+      // The other broker then reads the topic. This one meets the error when it needs a page.
+      return Buffer.alloc(0);
+    }
   }
 
   /** Deletes what the previous call found unneeded, so that the other brokers have had time to read it. */
@@ -151,7 +166,8 @@ export class CatalogShard {
     if (this.#state.position.topicId !== topicId) {
       if (this.#state.position.offset > 0) this.#forget('the topic was deleted and created again');
       const offset = await this.#unlessChanged(topic.startOffset(this.#index));
-      this.#state.position = { topicId, offset, lastEpoch: -1 };
+      const isCopied = end - offset >= MIN_RECORDS_TO_COPY && (await this.#copyFile(topicId));
+      if (!isCopied) this.#state.position = { topicId, offset, lastEpoch: -1 };
     }
     do {
       const { position } = this.#state;
@@ -163,6 +179,32 @@ export class CatalogShard {
     if (this.#loadedTopicId === topicId) return;
     this.#loadedTopicId = topicId;
     this.#notify(undefined);
+  }
+
+  /**
+   * One segment that is kept for ever keeps all later records in the topic, also those of deleted segments. A file has only the
+   * existing ones. The topic then confirms its position, as for this broker's own file.
+   */
+  async #copyFile(topicId: Uuid): Promise<boolean> {
+    const { topic, logger, closed } = this.#context;
+    if (this.#hasCopiedFile) return false;
+    this.#checkpointTimer?.cancel();
+    this.#checkpointTimer = undefined;
+    await this.#checkpoints;
+    for (const broker of topic.otherReaders(this.#index)) {
+      try {
+        await this.#file.copy((position) => this.#unlessChanged(topic.readCatalogFile(broker, this.#index, position)));
+        if (!closed.aborted) this.#state.load();
+        this.#hasCopiedFile = this.#state.position.topicId === topicId;
+        if (this.#hasCopiedFile) return true;
+      } catch (error) {
+        const fields = { partition: this.#index, broker, reason: messageOf(error) };
+        logger.debug('Cannot copy a list of remote segments', fields);
+      }
+      this.#state.clear();
+      if (closed.aborted) break;
+    }
+    return false;
   }
 
   async #unlessChanged<T>(request: Promise<T>): Promise<T> {

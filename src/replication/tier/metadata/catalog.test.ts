@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { seededRandom } from '../../../base/random.ts';
+import { fc } from '../../../base/random-tests.test-support.ts';
 import { SimulatedDisk } from '../../../base/simulated-disk.test-support.ts';
-import { until } from '../../../base/until.test-support.ts';
+import { eventually, until } from '../../../base/until.test-support.ts';
 import { newUuid } from '../../../base/uuid.ts';
 import { buildBatch } from '../../../records/builder.ts';
 import { parsePartitionDirectory } from '../../../storage/log/log-files.ts';
+import { objectName, parseObjectName } from '../../../storage/remote/object-names.ts';
 import type { RemoteSegment, RemoteSegmentState } from '../../../storage/remote/remote-segment.ts';
+import { CatalogFile, DamagedCatalog } from './catalog-file.ts';
 import { areMetadataRecords } from './check-records.ts';
 import { findInLineage, isInLineage, segmentsInLineage, sharedEndOffset } from './lineage.ts';
 import { MemoryTopic, memoryCatalog } from './memory-catalog.test-support.ts';
@@ -118,6 +121,54 @@ test('records and their partitions are those of Apache Kafka', () => {
     for (let length = 0; length < value.length; length++)
       assert.ok(!areMetadataRecords(batchOf(value.subarray(0, length))));
   }
+});
+
+const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 });
+function changed(bytes: Buffer, edits: readonly [number, number][]): Buffer {
+  const copy = Buffer.from(bytes);
+  for (const [at, value] of edits) copy[at % copy.length] = value;
+  return copy;
+}
+
+test('a segment with any timestamp is read back, as producers may send nanoseconds', () => {
+  const timestamps = fc.bigInt(-1n, 2n ** 63n - 1n).map(Number);
+  fc.assert(
+    fc.property(timestamps, fc.maxSafeNat(), fc.uint8Array(), (maxTimestampMs, offset, custom) => {
+      const segment = { ...segmentOf(offset, offset), maxTimestampMs, customMetadata: Buffer.from(custom) };
+      assert.deepEqual(decodeEvent(encodeAddition(segment)), { kind: 'addition', segment });
+    }),
+  );
+});
+
+test('a changed record is refused, or describes a segment whose objects have valid names', () => {
+  const property = fc.property(fc.constantFrom(...Object.values(KAFKA)), changes, (hex, edits) => {
+    const event = decodeEvent(changed(Buffer.from(hex, 'hex'), edits));
+    if (event.kind !== 'addition') return;
+    assert.equal(parseObjectName(objectName(event.segment, 'log'))?.topic, event.segment.topic);
+    assert.ok(event.segment.sizeBytes >= 0 && Number.isSafeInteger(event.segment.endOffset));
+  });
+  fc.assert(property, { numRuns: 2000 });
+});
+
+test('a changed file gives its own blocks or none', () => {
+  const fileSystem = new SimulatedDisk({ random }).boot();
+  const use = <T>(work: (file: CatalogFile) => Promise<T>) => {
+    const file = new CatalogFile(fileSystem, '/file');
+    return work(file).finally(() => file.close());
+  };
+  const content = fc.uint8Array({ minLength: 1 }).map((bytes) => Buffer.from(bytes));
+  return fc.assert(
+    fc.asyncProperty(content, content, changes, async (page, root, edits) => {
+      const block = await use(async (file) => {
+        const appended = file.append(page);
+        await file.commit(root);
+        return appended;
+      });
+      fileSystem.replaceFile('/file', changed(fileSystem.readFile('/file'), edits));
+      const read = await use(async (file) => [file.readRoot(), file.read(block)]).catch((error: unknown) => error);
+      if (!(read instanceof DamagedCatalog)) assert.deepEqual(read, [root, page]);
+    }),
+  );
 });
 
 test('only a finished copy is found, and other brokers learn of it', async (t) => {
@@ -286,6 +337,30 @@ test('the file is not used for another topic, or after the topic has lost record
       expected,
     );
     await catalog.close();
+  }
+});
+
+test('a new broker copies the file of another one, and reads the topic if no copy is of use', async (t) => {
+  const { open, fill, write, topic, fileSystem } = setUp(t);
+  const kept = fill(300).length + 1;
+  for (let count = 0; count < 500; count++) write(segmentOf(5000, 5009), 0, 1, 2, 3);
+  await (await open()).catalog.close();
+  write(segmentOf(6000, 6009), 0, 1);
+  const whole = fileSystem.readFile(FILE);
+  const serving = (file: Buffer) => ({ readFile: (_: number, at: number) => file.subarray(at, at + 5000) });
+  const flipped = (at: number) => serving(Buffer.from(whole).fill(whole[at]! ^ 1, at, at + 1));
+  const away = { readFile: () => assert.fail('away') };
+  const useless = [away, serving(Buffer.of()), serving(whole.subarray(0, -1)), flipped(0), flipped(whole.length - 5)];
+  const cases = [
+    { readers: [...useless, serving(whole)], batchesRead: 2 },
+    { readers: useless, batchesRead: topic.batches.length },
+    { readers: [flipped(100)], batchesRead: 2 + topic.batches.length },
+  ];
+  for (const [index, { readers, batchesRead }] of cases.entries()) {
+    Object.assign(topic, { readers, batchesRead: 0 });
+    const { orders } = await open(`/new-${index}`);
+    await eventually(async () => assert.equal([...orders.segments()].length, kept), { pauseMs: 1 });
+    assert.equal(topic.batchesRead, batchesRead);
   }
 });
 

@@ -13,6 +13,8 @@ export interface Catalog {
   ledPartitions(): Promise<TopicIdPartition[]>;
   /** Deletes the records that only deleted segments need, from the metadata partitions that this broker leads. Never rejects. */
   prune(): Promise<void>;
+  /** A chunk of the local file of a metadata partition, for a broker that has none. Empty at its end, or without a file. */
+  readFile(metadataPartition: number, position: number): Buffer;
   /** Call it after each change of the cluster's metadata. */
   onMetadataChange(): void;
   close(): Promise<void>;

@@ -14,6 +14,7 @@ import type { Nodes } from '../../../network/nodes/node-client.ts';
 import { fetch } from '../../../protocol/apis/fetch.ts';
 import { listOffsets } from '../../../protocol/apis/list-offsets.ts';
 import { produce } from '../../../protocol/apis/produce.ts';
+import { sluiceQuery } from '../../../protocol/apis/sluice-query.ts';
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts';
 import { Acknowledgements, ALL_REPLICAS } from '../../acknowledgements.ts';
 import type { ServedPartition, ServedPartitions } from '../../served-partition.ts';
@@ -26,13 +27,17 @@ export interface ClusterTopicDependencies {
   readonly replicas: ServedPartitions;
   readonly brokers: Pick<Nodes<BrokerId>, 'request' | 'connect'>;
   /** The topic in the current metadata of the cluster. */
-  readonly findTopic: () => { readonly id: Uuid; readonly partitions: readonly Leader[] } | undefined;
+  readonly findTopic: () => { readonly id: Uuid; readonly partitions: readonly Replicas[] } | undefined;
   readonly createTopic: () => Promise<void>;
 }
 
 interface Leader {
   readonly leader: BrokerId;
   readonly leaderEpoch: LeaderEpoch;
+}
+
+interface Replicas extends Leader {
+  readonly isr: readonly BrokerId[];
 }
 
 interface Route extends Leader {
@@ -165,6 +170,19 @@ export class ClusterMetadataTopic implements MetadataTopic {
       );
     });
     for (const stop of stops) stop();
+  }
+
+  otherReaders(partition: number): BrokerId[] {
+    const { findTopic, brokerId } = this.#dependencies;
+    const { leader = -1, isr = [] } = findTopic()?.partitions[partition] ?? {};
+    return [...new Set([leader, ...isr])].filter((id) => id >= 0 && id !== brokerId);
+  }
+
+  async readCatalogFile(broker: BrokerId, partition: number, position: number): Promise<Buffer> {
+    const body = (version: number) => ({ catalogFile: version >= 3 ? { partition, position } : null });
+    const { errorCode, catalogChunk } = await this.#dependencies.brokers.request(broker, sluiceQuery, body, READS);
+    if (errorCode !== ErrorCode.NONE) throw leaderError(broker, errorCode);
+    return catalogChunk ?? NO_BATCHES;
   }
 
   async deleteBefore(partition: number, offset: Offset): Promise<void> {

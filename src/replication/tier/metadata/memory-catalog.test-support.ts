@@ -6,6 +6,7 @@ import { SimulatedDisk } from '../../../base/simulated-disk.test-support.ts';
 import type { Offset } from '../../../base/units.ts';
 import { onAbort } from '../../../base/waiting.ts';
 import { leaderEpoch, setOffsetAndEpoch } from '../../../records/batch.ts';
+import type { Catalog } from './catalog.ts';
 import type { MetadataTopic, ReadPosition } from './metadata-topic.ts';
 import { type CatalogDependencies, TopicCatalog } from './topic-catalog.ts';
 
@@ -16,11 +17,15 @@ export class MemoryTopic implements MetadataTopic {
   start = 0;
   batchesRead = 0;
   readonly batches: Buffer[] = [];
+  readonly readers: Pick<Catalog, 'readFile'>[] = [];
   readonly #waits = new Set<() => void>();
 
   describe = () => ({ topicId: this.topicId, partitionCount: 1 });
   create = async () => undefined;
   isLeader = () => true;
+  otherReaders = () => [...this.readers.keys()];
+  readCatalogFile = async (broker: number, partition: number, position: number) =>
+    this.readers[broker]!.readFile(partition, position);
   startOffset = async () => this.start;
   committedOffset = async () => this.batches.length;
 

@@ -7,6 +7,7 @@ import {
   remoteLogSegmentMetadataUpdateRecord as updateRecord,
 } from '../../../protocol/state/remote-log-records.ts';
 import { partitionOfKey } from '../../../records/murmur2.ts';
+import { objectName, parseObjectName } from '../../../storage/remote/object-names.ts';
 import {
   type RemoteSegment,
   RemoteSegmentState,
@@ -111,6 +112,14 @@ function decodeAddition(value: Buffer): MetadataEvent {
     isTransactionIndexEmpty: record.txnIndexEmpty,
     state,
   };
+  // The removal deletes what lies below the prefix of these names.
+  if (
+    parseObjectName(objectName(segment, 'log')) === undefined ||
+    segment.sizeBytes < 0 ||
+    !Number.isSafeInteger(endOffset)
+  ) {
+    return { kind: 'invalid', reason: 'no partition can have this segment' };
+  }
   return { kind: 'addition', segment };
 }
 

@@ -1,6 +1,6 @@
 /** What the catalog needs of `__remote_log_metadata`. `ClusterMetadataTopic` implements this. */
 import { SluiceError } from '../../../base/errors.ts';
-import type { LeaderEpoch, Offset } from '../../../base/units.ts';
+import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 
 export interface ReadPosition {
@@ -26,6 +26,10 @@ export interface MetadataTopic {
   append(partition: number, batch: Buffer): Promise<void>;
   /** Resolves when there may be a record at the position, or when the signal fires. One call at a time for each partition. */
   untilNews(partition: number, position: ReadPosition, signal: AbortSignal): Promise<void>;
+  /** The other brokers that may have read the partition into a file. The leader, which always has, comes first. */
+  otherReaders(partition: number): BrokerId[];
+  /** A chunk of that file. */
+  readCatalogFile(broker: BrokerId, partition: number, position: number): Promise<Buffer>;
   /** Only on the leader. */
   deleteBefore(partition: number, offset: Offset): Promise<void>;
   onMetadataChange(): void;

@@ -64,6 +64,12 @@ export class TopicCatalog implements Catalog {
     return this.#forLedShards((shard) => shard.prune());
   }
 
+  readFile(index: number, position: number): Buffer {
+    const { topic, closed } = this.#context;
+    const exists = index >= 0 && index < (topic.describe()?.partitionCount ?? 0);
+    return exists && !closed.aborted ? this.#shard(index).readChunk(position) : Buffer.alloc(0);
+  }
+
   onMetadataChange(): void {
     this.#context.topic.onMetadataChange();
     this.#checkTopic();

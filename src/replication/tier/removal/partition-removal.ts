@@ -11,6 +11,7 @@ import { type RemoteSegment, RemoteSegmentState } from '../../../storage/remote/
 import { deleteSegmentObjects, hasSegmentObjects } from '../../../storage/remote/segment-objects.ts';
 import type { Partition } from '../../partition.ts';
 import type { PartitionCatalog } from '../metadata/catalog.ts';
+import { CatalogGaps } from './catalog-gaps.ts';
 import {
   expiredLostSegments,
   firstAvailableOffset,
@@ -35,6 +36,7 @@ export class PartitionRemoval {
   readonly #signal = this.#closed.signal;
   #catchUp: Promise<void> | undefined;
   readonly #sweeper: Sweeper;
+  readonly #gaps: CatalogGaps;
   /** The epoch in which the log began at offset 0, if this broker has seen that. */
   readonly #originEpoch: LeaderEpoch;
   #round = 0;
@@ -49,6 +51,12 @@ export class PartitionRemoval {
     this.#context = context;
     this.#catalog = context.catalog.follow(partition);
     this.#sweeper = new Sweeper(partition, context, this.#catalog);
+    this.#gaps = new CatalogGaps(context, () => ({
+      partition,
+      catalog: this.#catalog,
+      log: this.#log(),
+      signal: this.#signal,
+    }));
     this.#originEpoch = originEpoch;
     this.#leaderEpoch = partition.state.leaderEpoch;
     this.#isTiered = partition.log.config.tier !== undefined;
@@ -74,10 +82,16 @@ export class PartitionRemoval {
     this.#advanceStart(retainedStart(this.#log(), retention, this.#context.clock.wallMs()), 'of retention');
   }
 
-  /** Learns from the store, once, whether another cluster writes here, and whether the partition has lost an earlier log. */
+  /** Call it before each round. */
   async inspect(): Promise<void> {
-    if (this.#isInspected) return;
     await this.#untilLoaded();
+    // Segments that the catalog has lost would look like leftovers, or like those of another cluster.
+    if (this.#isTiered && this.isCurrent && (await this.#gaps.fill())) this.#isInspected = false;
+    else if (!this.#isInspected) await this.#inspectStore();
+  }
+
+  /** Learns whether another cluster writes here, and whether the partition has lost an earlier log. */
+  async #inspectStore(): Promise<void> {
     const { kept, image } = this.#context;
     const listed = (await this.#takeSurvey()).description;
     const stored = listed && (await readDescription(this.#context, this.#partition, this.#signal));
