@@ -5,13 +5,15 @@ import type { TierFigures } from '../../replication/tier/tier-figures.ts';
 /** The text of an error can come from the store, and the response repeats it for each partition. */
 const MAX_ERROR_LENGTH = 500;
 
+const limited = (text: string | undefined): string | null => text?.slice(0, MAX_ERROR_LENGTH) ?? null;
+
 export function tierReport(
   figures: TierFigures | undefined,
   topics: readonly string[] | null,
   nowMs: number,
 ): TierReport | null {
   if (figures === undefined) return null;
-  const { url, cacheBytes, maxCacheBytes } = figures;
+  const { url, cacheBytes, maxCacheBytes, isCacheDiskFull } = figures;
   const { activities, lastError, lastCorruptObject } = figures.counters;
   const { copy, fetch, delete: deletion } = activities;
   const ageOf = (atMs = -1): number => (atMs < 0 ? 0 : Math.max(0, Math.round(nowMs - atMs)));
@@ -20,27 +22,30 @@ export function tierReport(
     url,
     cacheBytes,
     maxCacheBytes,
+    isCacheDiskFull,
     uploads: copy.requests - copy.errors,
     uploadedBytes: copy.bytes,
     downloads: fetch.requests - fetch.errors,
     downloadedBytes: fetch.bytes,
     deletions: deletion.requests - deletion.errors,
     failures: copy.errors + fetch.errors + deletion.errors,
-    lastError: lastError?.message.slice(0, MAX_ERROR_LENGTH) ?? null,
+    lastError: limited(lastError?.message),
     lastErrorAgeMs: ageOf(lastError?.atMs),
     blockedFollowers: figures.blockedFollowers.length,
-    followerError: figures.blockedFollowers[0]?.slice(0, MAX_ERROR_LENGTH) ?? null,
+    followerError: limited(figures.blockedFollowers[0]?.message),
+    followerRemedy: limited(figures.blockedFollowers[0]?.remedy),
     corruptObject: lastCorruptObject?.key ?? null,
     corruptObjectAgeMs: ageOf(lastCorruptObject?.atMs),
     foreignObject: figures.foreignObject,
     lostLogs: [...figures.lostLogs],
     partitions: figures.partitions
       .filter(({ topic }) => wanted === null || wanted.has(topic))
-      .map(({ logStartOffset, waitingSinceMs, uploadError, ...sizes }) => ({
+      .map(({ logStartOffset, waitingSinceMs, problem, ...sizes }) => ({
         ...sizes,
         startOffset: logStartOffset,
         waitingMs: ageOf(waitingSinceMs),
-        uploadError: uploadError?.slice(0, MAX_ERROR_LENGTH) ?? null,
+        uploadError: limited(problem?.message),
+        uploadRemedy: limited(problem?.remedy),
       })),
   };
 }

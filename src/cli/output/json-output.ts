@@ -83,12 +83,15 @@ const TIERED_PARTITION = {
   startOffset: 'number',
   localStartOffset: 'number',
   localBytes: 'number',
+  freeBytes: 'number?',
   remoteBytes: 'number?',
   remoteSegments: 'number?',
   waitingBytes: 'number',
   waitingSegments: 'number',
   waitingMs: 'number',
+  openTransactionOffset: 'number?',
   uploadError: 'string?',
+  uploadRemedy: 'string?',
 } as const;
 
 const TIERED_BROKER = {
@@ -96,6 +99,7 @@ const TIERED_BROKER = {
   url: 'string',
   cacheBytes: 'number',
   maxCacheBytes: 'number',
+  isCacheDiskFull: 'boolean',
   uploads: 'number',
   uploadedBytes: 'number',
   downloads: 'number',
@@ -106,6 +110,7 @@ const TIERED_BROKER = {
   lastErrorAgeMs: 'number?',
   blockedFollowers: 'number',
   followerError: 'string?',
+  followerRemedy: 'string?',
   corruptObject: 'string?',
   corruptObjectAgeMs: 'number?',
   foreignObject: 'string?',

@@ -24,24 +24,32 @@ export interface TieredPartitionDescription {
   readonly localStartOffset: bigint;
   /** On the leader's disk, whether uploaded or not. */
   readonly localBytes: number;
+  /** Of that disk. Null unless segments wait. */
+  readonly freeBytes: number | null;
   /** Null until the leader has read the list of remote segments. */
   readonly remoteBytes: number | null;
   readonly remoteSegments: number | null;
-  /** Of closed segments that are due for upload. */
+  /** Of closed segments that are due for upload, or would be without an open transaction. */
   readonly waitingBytes: number;
   readonly waitingSegments: number;
   /** How long the oldest of them has waited; 0 if there is none. */
   readonly waitingMs: number;
+  /** Where the transaction begins that holds them back, if one does. */
+  readonly openTransactionOffset: bigint | null;
   /** Why the last upload failed; null after one has succeeded. */
   readonly uploadError: string | null;
+  readonly uploadRemedy: string | null;
 }
 
 /** A broker with tiered storage. The counts begin at its start. */
 export interface TieredBrokerDescription {
   readonly broker: BrokerId;
+  /** Empty if the broker has replicas of tiered topics, but no store. */
   readonly url: string;
   readonly cacheBytes: number;
   readonly maxCacheBytes: number;
+  /** The broker cannot read old records then. */
+  readonly isCacheDiskFull: boolean;
   readonly uploads: number;
   readonly uploadedBytes: number;
   readonly downloads: number;
@@ -55,6 +63,7 @@ export interface TieredBrokerDescription {
   readonly blockedFollowers: number;
   /** The reason of one of them. */
   readonly followerError: string | null;
+  readonly followerRemedy: string | null;
   /** The key of the last object that failed its checks. */
   readonly corruptObject: string | null;
   readonly corruptObjectAgeMs: number | null;
@@ -127,6 +136,8 @@ function partitionsOf(leader: BrokerId, { partitions }: TierReport): TieredParti
     leader,
     startOffset: BigInt(each.startOffset),
     localStartOffset: BigInt(each.localStartOffset),
+    freeBytes: each.freeBytes < 0 ? null : each.freeBytes,
+    openTransactionOffset: each.openTransactionOffset < 0 ? null : BigInt(each.openTransactionOffset),
     remoteBytes: each.remoteBytes < 0 ? null : each.remoteBytes,
     remoteSegments: each.remoteBytes < 0 ? null : each.remoteSegments,
   }));

@@ -16,11 +16,15 @@ import type { Findings } from './findings.ts';
 const MINUTE_MS = 60_000;
 /** The limit of the alert SluiceUploadsBehind. */
 const MAX_UPLOAD_WAIT_MS = 15 * MINUTE_MS;
+/** The limits of the alert SluiceUploadsFillDisk. */
+const MIN_UPLOAD_WAIT_MS = MINUTE_MS;
+const MIN_TIME_TO_FULL_MS = 30 * MINUTE_MS;
 const RECENT_ERROR_MS = 5 * MINUTE_MS;
 /** A broker does not learn that an object was repaired, so the finding ends when no read has met one for this long. */
 const RECENT_CORRUPTION_MS = 24 * 60 * MINUTE_MS;
+const MAX_CAUSES = 3;
 
-const DISKS_FILL = 'No record is lost, but the disks fill up, because a segment stays until it is uploaded.';
+const DISKS_FILL = 'Meanwhile the disks fill up, because a segment stays until it is uploaded.';
 
 /** `brokers` are those that respond. */
 export async function checkTier(cluster: Cluster, brokers: readonly BrokerId[], findings: Findings): Promise<void> {
@@ -31,7 +35,8 @@ export function judgeTier({ brokers, partitions }: TieredStorageDescription, fin
   const before = findings.all.length;
   for (const broker of brokers) {
     const led = partitions.filter(({ leader }) => leader === broker.broker);
-    checkUploads(broker, led, findings);
+    checkUploads(broker.broker, led, findings);
+    checkBroker(broker, led, findings);
     checkObjects(broker, findings);
     checkKept(broker, findings);
   }
@@ -40,34 +45,81 @@ export function judgeTier({ brokers, partitions }: TieredStorageDescription, fin
   }
 }
 
-function checkUploads(
-  { broker, lastError, lastErrorAgeMs, blockedFollowers, followerError }: TieredBrokerDescription,
+function checkUploads(broker: BrokerId, partitions: readonly TieredPartitionDescription[], findings: Findings): void {
+  const warn = (message: string, remedy: string): void =>
+    findings.warning('tier-uploads', visibleText(message), visibleText(`${remedy} ${DISKS_FILL}`), broker);
+  const failing = partitions.filter(({ uploadError }) => uploadError !== null);
+  // A damaged file must not hide behind a store that is away, so each cause has its finding.
+  const remedies = [...new Set(failing.map(({ uploadRemedy }) => uploadRemedy))];
+  for (const remedy of remedies.slice(0, MAX_CAUSES)) {
+    const alike = failing.filter(({ uploadRemedy }) => uploadRemedy === remedy);
+    const message = `broker ${broker} cannot upload ${backlogOf(alike)}: ${alike[0]!.uploadError}`;
+    warn(message, `${remedy ?? "Repair the object store, or the broker's access to it."} The broker tries again.`);
+  }
+  const fullInMs = timeToFullMs(partitions);
+  const isUrgent = fullInMs < MIN_TIME_TO_FULL_MS;
+  const maxWaitMs = isUrgent ? MIN_UPLOAD_WAIT_MS : MAX_UPLOAD_WAIT_MS;
+  const late = partitions.filter(({ uploadError, waitingMs }) => uploadError === null && waitingMs > maxWaitMs);
+  const urgency = isUrgent ? `, and its disk is full in about ${minutesOf(fullInMs)}` : '';
+  const behind = (some: readonly TieredPartitionDescription[]): string => {
+    const waitingMs = some.reduce((most, each) => Math.max(most, each.waitingMs), 0);
+    return `broker ${broker} is ${minutesOf(waitingMs)} behind with the upload of ${backlogOf(some)}${urgency}`;
+  };
+  const held = late.filter(({ openTransactionOffset }) => openTransactionOffset !== null);
+  if (held[0] !== undefined) {
+    const { topic, partition, openTransactionOffset } = held[0];
+    warn(
+      `${behind(held)}: a transaction is open from offset ${openTransactionOffset} of ${topic}-${partition}`,
+      'Find it with "sluice transactions list" or "find-hanging", and end it with "sluice transactions terminate" or "abort".',
+    );
+  }
+  const slow = late.filter(({ openTransactionOffset }) => openTransactionOffset === null);
+  if (slow.length > 0) {
+    warn(
+      behind(slow),
+      'Check the network to the store, remote.log.manager.copy.max.bytes.per.second, and the leaders of __remote_log_metadata.',
+    );
+  }
+}
+
+/** Assumes that the partitions share the fullest disk, and that their backlogs keep growing as they have. */
+function timeToFullMs(partitions: readonly TieredPartitionDescription[]): number {
+  let bytesPerMs = 0;
+  let leastFreeBytes = Number.POSITIVE_INFINITY;
+  for (const { waitingBytes, waitingSegments, waitingMs, freeBytes } of partitions) {
+    if (waitingMs <= MIN_UPLOAD_WAIT_MS || freeBytes === null) continue;
+    // The oldest segment was full when the wait began.
+    bytesPerMs += (waitingBytes * (1 - 1 / waitingSegments)) / waitingMs;
+    leastFreeBytes = Math.min(leastFreeBytes, freeBytes);
+  }
+  return bytesPerMs > 0 ? leastFreeBytes / bytesPerMs : Number.POSITIVE_INFINITY;
+}
+
+function minutesOf(durationMs: number): string {
+  return formatCounted(Math.max(1, Math.floor(durationMs / MINUTE_MS)), 'minute');
+}
+
+function checkBroker(
+  description: TieredBrokerDescription,
   partitions: readonly TieredPartitionDescription[],
   findings: Findings,
 ): void {
-  const failing = partitions.filter(({ uploadError }) => uploadError !== null);
-  const late = partitions.filter(
-    ({ uploadError, waitingMs }) => uploadError === null && waitingMs > MAX_UPLOAD_WAIT_MS,
-  );
-  if (failing.length > 0) {
-    const message = `broker ${broker} cannot upload ${backlogOf(failing)}: ${failing[0]!.uploadError}`;
-    const remedy = `Repair the object store, or the broker's access to it. The broker tries again. ${DISKS_FILL}`;
-    findings.warning('tier-uploads', visibleText(message), remedy, broker);
-  } else if (blockedFollowers > 0) {
+  const { broker, lastError, lastErrorAgeMs, blockedFollowers, followerError, followerRemedy } = description;
+  if (description.isCacheDiskFull) {
+    const message = `broker ${broker} cannot read old records, because the disk of its cache is full`;
+    const remedy = 'Free some space there, or set sluice.remote.storage.cache.dir to a directory on another disk.';
+    findings.error('tier-cache', message, remedy, broker);
+  }
+  if (blockedFollowers > 0) {
     const message = `broker ${broker} cannot free the disk of ${formatCounted(blockedFollowers, 'follower')}: ${followerError}`;
-    const remedy =
-      'Give all brokers access to the same store, and share a directory between them. Until then, this disk fills up.';
-    findings.warning('tier-store', visibleText(message), remedy, broker);
-  } else if (lastErrorAgeMs !== null && lastErrorAgeMs < RECENT_ERROR_MS) {
-    const message = `a request of broker ${broker} to the object store failed ${Math.round(lastErrorAgeMs / 1000)} s ago: ${lastError}`;
-    findings.note('tier-store', visibleText(message), 'If this continues, reads of old records wait.', broker);
+    const remedy = `${followerRemedy ?? 'Check its access to the store, and the leaders of __remote_log_metadata.'} Until then, this disk fills up.`;
+    findings.warning('tier-store', visibleText(message), visibleText(remedy), broker);
+    return;
   }
-  if (late.length > 0) {
-    const minutes = Math.floor(late.reduce((most, { waitingMs }) => Math.max(most, waitingMs), 0) / MINUTE_MS);
-    const message = `broker ${broker} is ${minutes} minutes behind with the upload of ${backlogOf(late)}`;
-    const remedy = `Check the network to the store, remote.log.manager.copy.max.bytes.per.second, and the leaders of __remote_log_metadata. ${DISKS_FILL}`;
-    findings.warning('tier-uploads', message, remedy, broker);
-  }
+  const isRecent = lastErrorAgeMs !== null && lastErrorAgeMs < RECENT_ERROR_MS;
+  if (!isRecent || partitions.some(({ uploadError }) => uploadError !== null)) return;
+  const message = `a request of broker ${broker} to the object store failed ${Math.round(lastErrorAgeMs / 1000)} s ago: ${lastError}`;
+  findings.note('tier-store', visibleText(message), 'If this continues, reads of old records wait.', broker);
 }
 
 function backlogOf(partitions: readonly TieredPartitionDescription[]): string {

@@ -88,6 +88,7 @@ const TIER = {
   url: string('3+'),
   cacheBytes: int64('3+'),
   maxCacheBytes: int64('3+'),
+  isCacheDiskFull: bool('3+'),
   uploads: int64('3+'),
   uploadedBytes: int64('3+'),
   downloads: int64('3+'),
@@ -98,6 +99,7 @@ const TIER = {
   lastErrorAgeMs: int64('3+'),
   blockedFollowers: int32('3+'),
   followerError: string('3+', { nullable: '3+' }),
+  followerRemedy: string('3+', { nullable: '3+' }),
   corruptObject: string('3+', { nullable: '3+' }),
   corruptObjectAgeMs: int64('3+'),
   foreignObject: string('3+', { nullable: '3+' }),
@@ -108,13 +110,16 @@ const TIER = {
     startOffset: int64('3+'),
     localStartOffset: int64('3+'),
     localBytes: int64('3+'),
+    freeBytes: int64('3+'),
     /** -1 if it is not known yet. */
     remoteBytes: int64('3+'),
     remoteSegments: int32('3+'),
     waitingBytes: int64('3+'),
     waitingSegments: int32('3+'),
     waitingMs: int64('3+'),
+    openTransactionOffset: int64('3+'),
     uploadError: string('3+', { nullable: '3+' }),
+    uploadRemedy: string('3+', { nullable: '3+' }),
   }),
 };
 

@@ -13,14 +13,14 @@ const SEGMENTS = [0, 1, 2, 3].map((n) => ({
   maxTimestamp: 1000 * n,
 }));
 
-function due(config: Partial<TierConfig>, range = { from: 0, to: 40 }): number[] {
+function due(config: Partial<TierConfig>, from = 0): number[] {
   const tier = { localRetentionMs: -1, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: -1, isCopyDisabled: false };
-  return dueSegments(SEGMENTS, range, { ...tier, ...config }, 3000).map(({ baseOffset }) => baseOffset);
+  return dueSegments(SEGMENTS, from, { ...tier, ...config }, 3000).map(({ baseOffset }) => baseOffset);
 }
 
-test('closed segments below the last stable offset are due when one of their copy lags has passed', () => {
+test('closed segments are due when one of their copy lags has passed', () => {
   assert.deepEqual(due({}), [0, 10, 20]);
-  assert.deepEqual(due({}, { from: 15, to: 29 }), [10]);
+  assert.deepEqual(due({}, 15), [10, 20]);
   assert.deepEqual(due({ isCopyDisabled: true }), []);
   assert.deepEqual(due({ copyLagMs: 2500 }), [0]);
   assert.deepEqual(due({ copyLagMs: 2500, copyLagBytes: 200 }), [0, 10]);

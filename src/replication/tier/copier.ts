@@ -1,59 +1,86 @@
 /**
- * Copies the closed segments of a partition to the store during one leader epoch. Every attempt has a new segment id. One that
- * fails stays in COPY_SEGMENT_STARTED, which nobody reads, until the removal finds it.
+ * Copies the closed segments of a partition to the store during one leader epoch. A copy that fails stays in
+ * COPY_SEGMENT_STARTED, which nobody reads, until a retry finishes it or the removal finds it.
  */
-import { messageOf, SluiceError } from '../../base/errors.ts';
+import { SluiceError } from '../../base/errors.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
 import { newUuid } from '../../base/uuid.ts';
+import { onAbort } from '../../base/waiting.ts';
+import { crc32c } from '../../records/crc32c.ts';
 import { encodeEpochs } from '../../storage/directories/checkpoint-file.ts';
 import type { TierConfig } from '../../storage/log/log-config.ts';
 import type { ClosedSegment, SegmentSummary } from '../../storage/log/segment-copies.ts';
-import { partitionPrefix } from '../../storage/remote/object-names.ts';
+import { objectName, partitionPrefix } from '../../storage/remote/object-names.ts';
 import { type RemoteSegment, RemoteSegmentState } from '../../storage/remote/remote-segment.ts';
 import { uploadSegment } from '../../storage/remote/segment-objects.ts';
-import type { PartitionFigures } from './tier-figures.ts';
+import { checkStore } from './check-store.ts';
+import { LostCopies } from './lost-copies.ts';
+import { type PartitionFigures, type Problem, problemOf } from './tier-figures.ts';
 import { copyAt, type TieredReplica } from './tiered-replica.ts';
 
+/** A copy that the catalog knows, and that has not finished. */
+interface StartedCopy {
+  readonly segment: RemoteSegment;
+  readonly fingerprint: string;
+  readonly isUnchanged: () => boolean;
+}
+
 export class Copier {
+  readonly lostCopies: LostCopies;
   readonly #replica: TieredReplica;
+  readonly #others: () => Iterable<TieredReplica>;
   readonly #signal: AbortSignal;
   /** The tier has all records of the local files below. */
   #copiedTo: Offset = 0;
   #remoteSegments = 0;
   #isCaughtUp = false;
+  #isStoreChecked = false;
+  #started: StartedCopy | undefined;
   /** When each waiting segment was first seen, by base offset. */
   #dueSinceMs = new Map<Offset, Timestamp>();
-  #lastError: string | undefined;
+  #lastError: Problem | undefined;
 
-  /** `signal` fires at the end of the leader epoch. */
-  constructor(replica: TieredReplica, signal: AbortSignal) {
+  /** `others` are the tiered replicas of the broker. `signal` fires at the end of the leader epoch. */
+  constructor(replica: TieredReplica, others: () => Iterable<TieredReplica>, signal: AbortSignal) {
     this.#replica = replica;
+    this.#others = others;
     this.#signal = signal;
+    this.lostCopies = new LostCopies(replica, signal);
+    onAbort(signal, () => this.#setStarted(undefined));
   }
 
   /** Copies the oldest segment that is due. Resolves with false if there is none. */
   async copyNext(): Promise<boolean> {
     const { catalog, context } = this.#replica;
     try {
+      await this.lostCopies.advance();
       if (this.#due().length === 0) {
+        this.#setStarted(undefined);
         this.#lastError = undefined;
         return false;
       }
       if (!this.#isCaughtUp) await catalog.catchUp(this.#signal);
       this.#isCaughtUp = true;
+      if (!this.#isStoreChecked) await checkStore(this.#replica, this.#others(), this.#signal);
+      this.#isStoreChecked = true;
       await context.copyLimits.run(this.#signal, () => this.#copyOldest());
       this.#lastError = undefined;
       return true;
     } catch (error) {
       // The record that failed may have been written.
       this.#isCaughtUp = false;
-      this.#lastError = messageOf(error);
-      if (!this.#signal.aborted) context.counters.failed('copy', this.#lastError, context.clock.wallMs());
+      this.#lastError = problemOf(error);
+      if (!this.#signal.aborted) context.counters.failed('copy', this.#lastError.message, context.clock.wallMs());
       throw error;
     }
   }
 
   #due(): SegmentSummary[] {
+    return this.#waiting().filter(({ nextOffset }) => nextOffset <= this.#replica.partition.log.lastStableOffset);
+  }
+
+  /** Also those that an open transaction holds back. */
+  #waiting(): SegmentSummary[] {
     const { partition, catalog, context } = this.#replica;
     const { log } = partition;
     const remoteSegments = catalog.isLoaded ? catalog.totals().segments : this.#remoteSegments;
@@ -67,37 +94,76 @@ export class Copier {
       this.#copiedTo = copy.nextOffset;
     }
     const nowMs = context.clock.wallMs();
-    const range = { from: this.#copiedTo, to: log.lastStableOffset };
-    const due = log.config.tier === undefined ? [] : dueSegments(log.segmentSummaries(), range, log.config.tier, nowMs);
-    this.#dueSinceMs = new Map(due.map(({ baseOffset }) => [baseOffset, this.#dueSinceMs.get(baseOffset) ?? nowMs]));
-    return due;
+    const again = this.lostCopies.range ?? { from: this.#copiedTo, to: 0 };
+    const from = Math.min(this.#copiedTo, again.from);
+    const due = log.config.tier === undefined ? [] : dueSegments(log.segmentSummaries(), from, log.config.tier, nowMs);
+    const waiting = due.filter(({ baseOffset, nextOffset }) => baseOffset < again.to || nextOffset > this.#copiedTo);
+    const sinceMs = this.#dueSinceMs;
+    this.#dueSinceMs = new Map(waiting.map(({ baseOffset }) => [baseOffset, sinceMs.get(baseOffset) ?? nowMs]));
+    return waiting;
   }
 
   async #copyOldest(): Promise<void> {
     const { partition, catalog, context } = this.#replica;
     const [due] = this.#due();
     if (due === undefined) return;
-    // While the store is away, retries must neither read the segment again nor fill the metadata topic.
+    // While the store is away, retries must not read the segment again.
     if (this.#lastError !== undefined) await context.store.head(`${partitionPrefix(partition)}probe`, this.#signal);
     const local = await partition.log.closedSegment(due.baseOffset, this.#signal);
     if (local === undefined) {
       if (partition.log.failure !== undefined) throw partition.log.failure;
       throw new SluiceError('STORAGE_FAILED', `the segment at ${due.baseOffset} changed before its copy`);
     }
-    const segment = this.#describe(local);
-    context.runningCopies.add(segment.segmentId);
-    try {
-      await catalog.add(segment, this.#signal);
-      if (!(await this.#upload(segment, local))) return;
-      this.#signal.throwIfAborted();
-      await catalog.update(segment, RemoteSegmentState.COPY_SEGMENT_FINISHED, this.#signal);
-    } finally {
-      context.runningCopies.delete(segment.segmentId);
-    }
+    const segment = (await this.#resume(local)) ?? (await this.#start(local));
+    if (!(await this.#upload(segment, local))) return;
+    this.#signal.throwIfAborted();
+    await catalog.update(segment, RemoteSegmentState.COPY_SEGMENT_FINISHED, this.#signal);
+    this.#setStarted(undefined);
+    this.lostCopies.onCopied(local);
     this.#copiedTo = Math.max(this.#copiedTo, local.nextOffset);
     context.counters.succeeded('copy', segment.sizeBytes);
     const { topic, startOffset, endOffset } = segment;
     context.logger.debug('Copied a segment', { topic, partition: segment.partition, startOffset, endOffset });
+  }
+
+  async #start(local: ClosedSegment): Promise<RemoteSegment> {
+    const segment = this.#describe(local);
+    this.#signal.throwIfAborted();
+    this.#setStarted({ segment, fingerprint: fingerprintOf(local), isUnchanged: local.isUnchanged });
+    await this.#replica.catalog.add(segment, this.#signal);
+    return segment;
+  }
+
+  /**
+   * A retry keeps the segment id, so that a store that refuses writes does not fill the metadata topic. A write that has failed
+   * may still arrive, so the objects must have the same content.
+   */
+  async #resume(local: ClosedSegment): Promise<RemoteSegment | undefined> {
+    if (this.#started === undefined) return undefined;
+    const { segment, fingerprint, isUnchanged } = this.#started;
+    if (!isUnchanged() || fingerprint !== fingerprintOf(local) || !this.#isStarted(segment)) return undefined;
+    const { store } = this.#replica.context;
+    try {
+      // The removal spares the parts of a segment that the catalog has.
+      const uploads = await store.listUploads(objectName(segment, 'log'), this.#signal);
+      for (const upload of uploads) await store.abortUpload(upload, this.#signal);
+    } catch (error) {
+      // Uploads work without these two rights.
+      if (!(error instanceof SluiceError && error.code === 'OBJECT_STORE_MISCONFIGURED')) throw error;
+    }
+    return segment;
+  }
+
+  #setStarted(copy: StartedCopy | undefined): void {
+    const { runningCopies } = this.#replica.context;
+    if (this.#started !== undefined) runningCopies.delete(this.#started.segment.segmentId);
+    if (copy !== undefined) runningCopies.add(copy.segment.segmentId);
+    this.#started = copy;
+  }
+
+  #isStarted({ segmentId }: RemoteSegment): boolean {
+    const state = this.#replica.catalog.unfinished().find((each) => each.segmentId === segmentId)?.state;
+    return state === RemoteSegmentState.COPY_SEGMENT_STARTED;
   }
 
   #describe(local: ClosedSegment): RemoteSegment {
@@ -148,29 +214,41 @@ export class Copier {
   }
 
   /** A later leader may have removed the copy. Its objects must then stay incomplete, or they would look like another cluster's. */
-  async #checkWanted({ segmentId }: RemoteSegment): Promise<void> {
-    const { catalog } = this.#replica;
-    await catalog.catchUp(this.#signal);
-    const state = catalog.unfinished().find((each) => each.segmentId === segmentId)?.state;
-    if (state !== RemoteSegmentState.COPY_SEGMENT_STARTED)
-      throw new SluiceError('STORAGE_FAILED', `another broker has given up the copy ${segmentId}`);
+  async #checkWanted(segment: RemoteSegment): Promise<void> {
+    await this.#replica.catalog.catchUp(this.#signal);
+    if (!this.#isStarted(segment))
+      throw new SluiceError('STORAGE_FAILED', `another broker has given up the copy ${segment.segmentId}`);
   }
 
-  figures(): Pick<PartitionFigures, 'waitingBytes' | 'waitingSegments' | 'waitingSinceMs' | 'uploadError'> {
-    const due = this.#due();
+  figures(): Pick<
+    PartitionFigures,
+    `waiting${'Bytes' | 'Segments' | 'SinceMs'}` | 'openTransactionOffset' | 'problem'
+  > {
+    const waiting = this.#waiting();
+    const { lastStableOffset, highWatermark } = this.#replica.partition.log;
+    const isHeld = lastStableOffset < Math.min(highWatermark, waiting[0]?.nextOffset ?? 0);
     return {
-      waitingBytes: due.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
-      waitingSegments: due.length,
+      waitingBytes: waiting.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+      waitingSegments: waiting.length,
       waitingSinceMs: this.#dueSinceMs.values().next().value ?? -1,
-      uploadError: this.#lastError ?? null,
+      openTransactionOffset: isHeld ? lastStableOffset : -1,
+      problem: this.#lastError,
     };
   }
 }
 
-/** The closed segments with records from `from` on and none from `to` on, as far as their copy lag has passed (KIP-1241). */
+/** Differs if the objects of two attempts would: indexes can be rebuilt, and producers and epochs expire. */
+function fingerprintOf(local: ClosedSegment): string {
+  const { offsetIndex, timeIndex, transactionIndex, producerSnapshot } = local;
+  const indexes = [offsetIndex, timeIndex, transactionIndex, producerSnapshot, encodeEpochs(local.lineage)];
+  const checksums = indexes.map((bytes) => `${bytes.length}:${crc32c(bytes, 0, bytes.length)}`);
+  return [local.baseOffset, local.nextOffset, local.sizeBytes, ...checksums].join();
+}
+
+/** The closed segments with records from `from` on, as far as their copy lag has passed (KIP-1241). */
 export function dueSegments(
   segments: readonly SegmentSummary[],
-  { from, to }: { readonly from: Offset; readonly to: Offset },
+  from: Offset,
   { copyLagMs, copyLagBytes, isCopyDisabled }: TierConfig,
   nowMs: Timestamp,
 ): SegmentSummary[] {
@@ -182,7 +260,7 @@ export function dueSegments(
     if (segment.nextOffset <= from) continue;
     const isDueBySize = copyLagBytes >= 0 && newerBytes >= copyLagBytes;
     const isDue = copyLagMs === 0 || isDueBySize || (copyLagMs > 0 && isOld(segment));
-    if (segment.nextOffset > to || !isDue) break;
+    if (!isDue) break;
     due.push(segment);
   }
   return due;

@@ -1,4 +1,15 @@
 /** What a broker reports about its part of tiered storage, for metrics, `sluice tier status` and findings. */
+import { messageOf, SluiceError } from '../../base/errors.ts';
+import type { Log } from '../../storage/log/log.ts';
+
+export interface Problem {
+  readonly message: string;
+  readonly remedy: string | undefined;
+}
+
+export function problemOf(error: unknown): Problem {
+  return { message: messageOf(error), remedy: error instanceof SluiceError ? error.remedy : undefined };
+}
 
 /** A tiered partition that this broker leads. Times are milliseconds since 1970. */
 export interface PartitionFigures {
@@ -7,16 +18,20 @@ export interface PartitionFigures {
   readonly logStartOffset: number;
   readonly localStartOffset: number;
   readonly localBytes: number;
+  /** Of the log's disk while segments wait; otherwise -1. */
+  readonly freeBytes: number;
   /** -1 while the list of remote segments is not loaded. */
   readonly remoteBytes: number;
   readonly remoteSegments: number;
-  /** Closed segments that are due for upload. The active segment does not count. */
+  /** Closed segments that are due for upload, or would be without an open transaction. The active segment does not count. */
   readonly waitingBytes: number;
   readonly waitingSegments: number;
   /** When the oldest of them became due, or when this broker first saw it waiting; -1 if none waits. */
   readonly waitingSinceMs: number;
-  /** Why the last upload failed; null after one has succeeded. */
-  readonly uploadError: string | null;
+  /** The first offset of the transaction that holds them back; -1 if none does. */
+  readonly openTransactionOffset: number;
+  /** Why the last upload failed, or why uploaded segments stay on the disk. */
+  readonly problem: Problem | undefined;
 }
 
 export type TierActivity = 'copy' | 'fetch' | 'delete';
@@ -62,12 +77,32 @@ export interface TierFigures {
   readonly url: string;
   readonly cacheBytes: number;
   readonly maxCacheBytes: number;
+  /** Old records cannot be read then. */
+  readonly isCacheDiskFull: boolean;
   readonly counters: TierCounters;
   readonly partitions: readonly PartitionFigures[];
-  /** One reason for each follower that keeps its local segments, because it does not find their copies in the store. */
-  readonly blockedFollowers: readonly string[];
   /** The key of an object from another cluster with the same ids. While there is one, the broker removes nothing. */
   readonly foreignObject: string | null;
   /** The partitions that it leads, and whose records from before a loss of all disks are in the store. */
   readonly lostLogs: readonly { readonly topic: string; readonly partition: number }[];
+  /** One reason for each follower that keeps local segments which should leave its disk. */
+  readonly blockedFollowers: readonly Problem[];
+}
+
+/** For a broker without a store. Undefined unless it has got replicas of tiered topics, whose records it must all keep. */
+export function figuresWithoutStore(replicas: Iterable<{ readonly log: Log }>): TierFigures | undefined {
+  const problem = { message: 'it has no store', remedy: 'Set sluice.remote.storage.url, and restart the broker.' };
+  const blockedFollowers: Problem[] = [];
+  for (const { log } of replicas) if (log.config.tier !== undefined) blockedFollowers.push(problem);
+  if (blockedFollowers.length === 0) return undefined;
+  const cache = { cacheBytes: 0, maxCacheBytes: 0, isCacheDiskFull: false };
+  return {
+    url: '',
+    ...cache,
+    counters: new TierCounters(),
+    partitions: [],
+    blockedFollowers,
+    foreignObject: null,
+    lostLogs: [],
+  };
 }

@@ -78,7 +78,10 @@ export class Tier implements ReplicaObserver {
   }
 
   #attach(partition: Partition): void {
-    const tiered = new TieredPartition(partition, this.context, { wasOff: this.#wasOff.has(partition) });
+    const tiered = new TieredPartition(partition, this.context, {
+      others: () => this.partitions(),
+      wasOff: this.#wasOff.has(partition),
+    });
     this.#partitions.set(partition, tiered);
     const source = new CatalogSource(partition, tiered.catalog, this.context.store);
     partition.remote = new RemoteLog(source, this.downloads, partition);
@@ -101,6 +104,7 @@ export class Tier implements ReplicaObserver {
       url: this.context.store.location,
       cacheBytes: this.downloads.cache.bytes,
       maxCacheBytes: this.context.config().get('sluice.remote.storage.cache.bytes'),
+      isCacheDiskFull: this.#partitions.size > 0 && this.downloads.cache.isDiskFull,
       counters: this.counters,
       partitions: [...this.partitions()].flatMap((tiered) => tiered.figures() ?? []),
       foreignObject: this.#kept.foreignKey ?? null,

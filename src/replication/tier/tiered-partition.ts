@@ -9,7 +9,7 @@ import type { PartitionCatalog } from './metadata/catalog.ts';
 import { untilRemovalsShow } from './removal/turned-on-again.ts';
 import { epochRestorer } from './restore-epochs.ts';
 import type { TierContext } from './tier-context.ts';
-import type { PartitionFigures } from './tier-figures.ts';
+import { type PartitionFigures, type Problem, problemOf } from './tier-figures.ts';
 import type { TieredReplica } from './tiered-replica.ts';
 
 /** Resolves with true if it has more to do at once. */
@@ -19,19 +19,26 @@ export class TieredPartition implements TieredReplica {
   readonly partition: Partition;
   readonly catalog: PartitionCatalog;
   readonly context: TierContext;
+  readonly #others: () => Iterable<TieredReplica>;
   readonly #closed = new AbortController();
   readonly #stopListening: () => void;
   #leading: { readonly epoch: LeaderEpoch; readonly ended: AbortController; readonly copier: Copier } | undefined;
-  #retentionError: string | undefined;
+  #retentionError: Problem | undefined;
 
   /** Whether the replica has run without tiering, until the catalog shows what was removed then. */
   #wasOff: boolean;
 
-  constructor(partition: Partition, context: TierContext, { wasOff = false } = {}) {
+  /** `others` are the tiered replicas of the broker. */
+  constructor(
+    partition: Partition,
+    context: TierContext,
+    { others, wasOff }: { readonly others: () => Iterable<TieredReplica>; readonly wasOff: boolean },
+  ) {
     this.#wasOff = wasOff;
     const { topicId, topic } = partition;
     this.partition = partition;
     this.context = context;
+    this.#others = others;
     this.catalog = context.catalog.follow({ topicId, topic, partition: partition.partition });
     partition.tierSource = { store: context.store, catalog: this.catalog };
     this.#stopListening = partition.onLeadershipChange(() => this.followLeadership());
@@ -59,7 +66,7 @@ export class TieredPartition implements TieredReplica {
     if (epoch === undefined) return;
     const ended = new AbortController();
     const { signal } = ended;
-    const copier = new Copier(this, signal);
+    const copier = new Copier(this, this.#others, signal);
     this.#leading = { epoch, ended, copier };
     void this.#repeat('Copying a segment to tiered storage failed', signal, () => copier.copyNext());
   }
@@ -68,12 +75,12 @@ export class TieredPartition implements TieredReplica {
     try {
       if (this.#wasOff) await untilRemovalsShow(this, this.signal);
       this.#wasOff = false;
-      await applyLocalRetention(this, this.signal);
+      await applyLocalRetention(this, this.signal, (offset) => this.#leading?.copier.lostCopies.suspect(offset));
       this.#retentionError = undefined;
     } catch (error) {
-      this.#retentionError = messageOf(error);
+      this.#retentionError = problemOf(error);
       if (!this.signal.aborted)
-        this.context.counters.failed('fetch', this.#retentionError, this.context.clock.wallMs());
+        this.context.counters.failed('fetch', this.#retentionError.message, this.context.clock.wallMs());
       throw error;
     }
   }
@@ -107,7 +114,7 @@ export class TieredPartition implements TieredReplica {
   }
 
   /** Why a follower keeps segments that should leave its disk. */
-  get followerError(): string | undefined {
+  get followerError(): Problem | undefined {
     return this.#leading === undefined ? this.#retentionError : undefined;
   }
 
@@ -123,11 +130,22 @@ export class TieredPartition implements TieredReplica {
       logStartOffset: log.startOffset,
       localStartOffset: log.localStartOffset,
       localBytes: log.size,
+      freeBytes: uploads.waitingSegments > 0 ? this.#freeBytes() : -1,
       remoteBytes: totals.bytes,
       remoteSegments: totals.segments,
       ...uploads,
-      uploadError: uploads.uploadError ?? this.#retentionError ?? null,
+      problem: uploads.problem ?? this.#retentionError,
     };
+  }
+
+  #freeBytes(): number {
+    const { log } = this.partition;
+    try {
+      return log.isStalled ? -1 : this.context.fileSystem.usableBytes(log.directory);
+    } catch {
+      // A failed disk has its own finding.
+      return -1;
+    }
   }
 
   /** Does not wait for the tasks. They touch neither the log nor the catalog afterwards. */

@@ -1,6 +1,10 @@
+import { SluiceError } from '../../base/errors.ts';
 import type { Offset } from '../../base/units.ts';
+import type { ObjectStore } from '../../object-store/object-store.ts';
 import type { Log } from '../../storage/log/log.ts';
+import { objectName } from '../../storage/remote/object-names.ts';
 import type { RemoteSegment } from '../../storage/remote/remote-segment.ts';
+import { hasSegmentObjects } from '../../storage/remote/segment-objects.ts';
 import type { Partition } from '../partition.ts';
 import type { Lineage, PartitionCatalog } from './metadata/catalog.ts';
 import { findInLineage, sharedEndOffset } from './metadata/lineage.ts';
@@ -27,4 +31,20 @@ export function copyAt(
   if (segment === undefined) return undefined;
   const nextOffset = sharedEndOffset(segment, lineage);
   return nextOffset > offset ? { segment, nextOffset } : undefined;
+}
+
+/** Why this broker cannot read a finished copy from its store; undefined if it can. Rejects if the store does not say. */
+export async function problemOfCopy(
+  store: ObjectStore,
+  copy: RemoteSegment,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  try {
+    if (await hasSegmentObjects(store, copy, signal)) return undefined;
+    return `${store.location} has no intact copy ${objectName(copy, 'log')}`;
+  } catch (error) {
+    const codes = ['OBJECT_NOT_FOUND', 'OBJECT_DAMAGED', 'UNSUPPORTED_REMOTE_SEGMENT'];
+    if (error instanceof SluiceError && codes.includes(error.code)) return error.message;
+    throw error;
+  }
 }

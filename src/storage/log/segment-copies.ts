@@ -100,7 +100,7 @@ async function checkBatches(segment: Segment, signal: AbortSignal | undefined): 
   signal?.throwIfAborted();
   if (cursor.position === segment.size) return;
   throw new SluiceError('STORAGE_FAILED', `${segment.file.path} has a corrupt batch at byte ${cursor.position}`, {
-    remedy: 'Let another replica lead the partition, or delete the damaged records with DeleteRecords.',
+    remedy: `Let another in-sync replica lead the partition: put it first with "sluice cluster reassign", and run "sluice cluster elect-leaders". Without one, stop the broker and put back an intact file, or give up the rest of its records: truncate it to ${cursor.position} bytes, and remove its .index and .timeindex.`,
   });
 }
 

@@ -18,6 +18,8 @@ const MAX_FILES = 8192;
 const MAX_OPEN_FILES = 128;
 /** The cache leaves this much of the disk to the logs. */
 const MIN_FREE_BYTES = 64 * 2 ** 20;
+/** The usual size of a range. */
+const MIN_ROOM_BYTES = 4 * 2 ** 20;
 /** A range stays this long for the reader who asked for it. Otherwise readers could evict each other's forever. */
 const CLAIM_MS = 1000;
 /** A download ahead of a reader does not replace a range that somebody has used since then, and not read to its end. */
@@ -99,6 +101,18 @@ export class RangeCache {
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** Whether the disk has no room for a download, even if the cache were empty. */
+  get isDiskFull(): boolean {
+    try {
+      let { path } = this.#directory;
+      while (!this.#fileSystem.exists(path) && dirname(path) !== path) path = dirname(path);
+      return this.#fileSystem.usableBytes(path) + this.#bytes < MIN_FREE_BYTES + MIN_ROOM_BYTES;
+    } catch {
+      // The first download reports a failed directory.
+      return false;
+    }
   }
 
   has(key: string): boolean {

@@ -2,6 +2,7 @@
 
 import { type SluiceQueryResponse, sluiceQuery } from '../../../protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
+import { figuresWithoutStore } from '../../../replication/tier/tier-figures.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
@@ -48,7 +49,11 @@ export const handleSluiceQuery = (services: BrokerServices) =>
           ? (services.registryEndpoint.urlFor(connection.listenerName, connection.remoteAddress) ?? null)
           : null,
         tier: request.wantsTier
-          ? tierReport(services.tier?.figures(), request.tierTopics, services.clock.wallMs())
+          ? tierReport(
+              services.tier?.figures() ?? figuresWithoutStore(services.replicas.partitions()),
+              request.tierTopics,
+              services.clock.wallMs(),
+            )
           : null,
         catalogChunk:
           catalogFile && (services.tier?.context.catalog.readFile(catalogFile.partition, catalogFile.position) ?? null),

@@ -360,6 +360,10 @@ export const METRICS = {
   tierCorruptReads: counter('sluice_tier_corrupt_reads_total', 'Reads that found an object corrupt or missing.'),
   tierCacheBytes: gauge('sluice_tier_cache_bytes', 'Bytes in the cache of downloads.'),
   tierMaxCacheBytes: gauge('sluice_tier_cache_max_bytes', 'The limit of that cache.'),
+  tierCacheDiskFull: gauge(
+    'sluice_tier_cache_disk_full',
+    '1 if its disk has no room, so that old records cannot be read.',
+  ),
 } as const satisfies Readonly<Record<string, Metric>>;
 
 /** Only a broker with tiered storage has these. */

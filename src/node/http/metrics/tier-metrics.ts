@@ -22,7 +22,7 @@ export function tierFamilies(figures: TierFigures | undefined, nowMs: number): F
     byTopic(METRICS.remoteCopyLagBytes, ({ waitingBytes }) => waitingBytes),
     byTopic(METRICS.remoteCopyLagSegments, ({ waitingSegments }) => waitingSegments),
     byTopic(METRICS.tierUploadWait, waitSeconds, Math.max),
-    byTopic(METRICS.tierFailingPartitions, ({ uploadError }) => (uploadError === null ? 0 : 1)),
+    byTopic(METRICS.tierFailingPartitions, ({ problem }) => (problem === undefined ? 0 : 1)),
     single(METRICS.tierBlockedFollowers, figures.blockedFollowers.length),
     single(METRICS.remoteCopyBytes, copy.bytes),
     single(METRICS.remoteCopyRequests, copy.requests),
@@ -35,6 +35,7 @@ export function tierFamilies(figures: TierFigures | undefined, nowMs: number): F
     single(METRICS.tierCorruptReads, counters.corruptReads),
     single(METRICS.tierCacheBytes, figures.cacheBytes),
     single(METRICS.tierMaxCacheBytes, figures.maxCacheBytes),
+    single(METRICS.tierCacheDiskFull, Number(figures.isCacheDiskFull)),
   ];
 }
 

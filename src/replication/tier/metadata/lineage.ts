@@ -39,7 +39,7 @@ export function sharedEndOffset(segment: RemoteSegment, lineage: Lineage): Offse
 
 /**
  * The finished copy from which to read `offset`. After an unclean election, the only one may end with records of another
- * lineage, so a reader must stop at `sharedEndOffset`.
+ * lineage, so a reader must stop at `sharedEndOffset`. The latest comes first, because it may replace a lost one.
  */
 export function findInLineage(catalog: PartitionCatalog, lineage: Lineage, offset: Offset): RemoteSegment | undefined {
   // A log that was compacted or restored can begin with offsets that have no record and no epoch.
@@ -49,6 +49,7 @@ export function findInLineage(catalog: PartitionCatalog, lineage: Lineage, offse
   const matching = catalog
     .covering(known)
     .filter((each) => each.startOffset <= offset && epochInSegment(each, known) === epoch);
+  matching.sort((left, right) => right.eventTimestampMs - left.eventTimestampMs);
   return matching.find((segment) => isInLineage(segment, lineage)) ?? matching[0];
 }
 
