@@ -79,7 +79,9 @@ One cause can fire several alerts: begin with nodes and disks.
 | \`SluiceQueueJobsDied\` | jobs were rejected or failed their last attempt in the last 15 minutes | \`sluice queues dead-letters GROUP\` shows why. Remove the cause, and run \`sluice queues redrive GROUP\`. |
 | \`SluiceDeadLettersNotWritten\` | dead letters cannot be written, for 2 minutes | \`sluice doctor\` gives the cause and its remedy. None is lost, but the queue stops when too many wait. |
 | \`SluiceUploadsBehind\` | uploads to [object storage](tiered-storage.md#what-to-watch) fail, or a segment has waited for 15 minutes, for 5 minutes | \`sluice tier status\` gives the cause. No record is lost, but the disks fill up meanwhile. |
-| \`SluiceFollowersKeepSegments\` | followers do not find uploaded segments in their broker's store, for 5 minutes | Give all brokers access to the same store. Until then, the disk of this one fills up. |
+| \`SluiceUploadsFillDisk\` | a disk will be full within 30 minutes while uploads fail or wait, or followers keep segments, for 1 minute | \`sluice tier status\` gives the cause. Meanwhile, enlarge the disk or slow the producers down. |
+| \`SluiceFollowersKeepSegments\` | followers do not find uploaded segments in their broker's store, or it has none, for 5 minutes | \`sluice tier status\` gives the cause. Until it is removed, the disk of this broker fills up. |
+| \`SluiceTierCacheDiskFull\` | the disk of the cache has no room, so old records cannot be read, for 1 minute | Free some space, or set \`sluice.remote.storage.cache.dir\`. |
 | \`SluiceRemoteObjectCorrupt\` | a read has found an object corrupt or missing in the last 15 minutes | \`sluice doctor\` names it. Put back an intact copy, or move the consumers past its offsets. |
 
 ## Who can read them

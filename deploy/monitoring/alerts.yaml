@@ -205,6 +205,17 @@ groups:
           summary: Segments of {{ $labels.topic }} do not reach the object store, so they fill the disks of {{ $labels.job }}.
           description: Run "sluice tier status", which gives the cause. The brokers keep each segment until it is uploaded.
 
+      # The other alerts come too late for a disk that fills within minutes.
+      - alert: SluiceUploadsFillDisk
+        expr: >-
+          predict_linear(sluice_log_directory_free_bytes[2m], 1800) < 0 and on (job)
+          (sluice_tier_failing_partitions > 0 or sluice_tier_upload_wait_seconds > 60 or sluice_tier_blocked_followers > 0)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.logdirectory }} on {{ $labels.instance }} will be full within 30 minutes, and tiered storage does not keep up."
+          description: Run "sluice tier status", which gives the cause. Meanwhile, enlarge the disk or slow the producers down.
+
       - alert: SluiceFollowersKeepSegments
         expr: sluice_tier_blocked_followers > 0
         for: 5m
@@ -212,6 +223,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not find uploaded segments in its object store, so they stay on its disk."
           description: Run "sluice tier status", which gives the cause. All brokers need access to the same store.
+
+      - alert: SluiceTierCacheDiskFull
+        expr: sluice_tier_cache_disk_full == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot read old records, because the disk of its cache is full."
+          description: Free some space there, or move the cache with sluice.remote.storage.cache.dir.
 
       - alert: SluiceRemoteObjectCorrupt
         expr: increase(sluice_tier_corrupt_reads_total[15m]) > 0

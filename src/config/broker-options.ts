@@ -127,7 +127,7 @@ const TESTS_OF_KAFKA = "it is for Kafka's own tests";
 
 export const IGNORED_FAMILIES = [
   { prefix: 'remote.', why: TIERED_STORAGE },
-  { prefix: 'rlmm.config.', why: TIERED_STORAGE },
+  { prefix: 'rlmm.config.', why: 'brokers reach __remote_log_metadata with their own connections and login' },
   { prefix: 'rsm.config.', why: TIERED_STORAGE },
   { prefix: 'group.share.persister.class.name', why: 'Sluice loads no Java classes' },
   { prefix: 'group.share.dlq.manager.class.name', why: 'Sluice loads no Java classes' },

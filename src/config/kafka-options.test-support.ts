@@ -239,6 +239,7 @@ export const KAFKA_BROKER_OPTIONS = names(`
   remote.log.manager.fetch.max.bytes.per.second
   remote.log.manager.fetch.quota.window.num
   remote.log.manager.fetch.quota.window.size.seconds
+  remote.log.manager.follower.thread.pool.size
   remote.log.manager.task.interval.ms
   remote.log.manager.task.retry.backoff.max.ms
   remote.log.manager.task.retry.backoff.ms

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkNewTopicConfigs } from './alter.ts';
+import { alterIncrementally, checkNewTopicConfigs } from './alter.ts';
+import { findBrokerOption } from './broker-options.ts';
 import { describeBrokerConfigs } from './describe.ts';
+import { KAFKA_BROKER_OPTIONS } from './kafka-options.test-support.ts';
 import { loadBrokerConfig } from './load-broker-config.ts';
 import { AIVEN_FILE_SYSTEM, AIVEN_S3 } from './options/tiered-storage.ts';
 import { tierLocation } from './tiered-storage.ts';
@@ -84,4 +86,16 @@ test('turning tiered storage off needs the consent to delete', () => {
   const tiered = new Map(Object.entries(TIERED));
   assert.match(validateTopicChange(tiered, new Map()) ?? '', /remote.log.delete.on.disable=true/);
   assert.equal(validateTopicChange(tiered, new Map([['remote.log.delete.on.disable', 'true']])), undefined);
+});
+
+test("each of Kafka's options of tiered storage has its own declaration", () => {
+  const undeclared = [...KAFKA_BROKER_OPTIONS].filter((name) => name.startsWith('remote.') && !findBrokerOption(name));
+  assert.deepEqual(undeclared, []);
+});
+
+test('a running broker refuses a copy lag above the local retention', () => {
+  const target = { kind: 'broker', id: 1, broker: load({ ...STORE, 'log.local.retention.ms': '10' }) } as const;
+  const set = (value: string) =>
+    alterIncrementally(target, new Map(), [{ name: 'log.remote.copy.lag.ms', operation: 0, value }]).ok;
+  assert.deepEqual([set('10'), set('11')], [true, false]);
 });

@@ -75,8 +75,18 @@ export function tieredStorageViolations(config: BrokerConfig): string[] {
     const [local, total] = [`log.local.retention.${unit}`, `log.retention.${unit}`] as const;
     const problem = localRetentionProblem([local, config.get(local)], [total, config.get(total)]);
     if (problem !== undefined) lines.push(problem);
+    lines.push(...copyLagViolations(config, unit));
   }
   return lines;
+}
+
+/** Kafka starts with such values, and refuses them only as a change. */
+function copyLagViolations(config: BrokerConfig, unit: 'ms' | 'bytes'): string[] {
+  const names = [`log.remote.copy.lag.${unit}`, `log.local.retention.${unit}`, `log.retention.${unit}`] as const;
+  if (!names.some((name) => config.sourceOf(name).startsWith('dynamic'))) return [];
+  const limitName = config.get(names[1]) === -2 ? names[2] : names[1];
+  const [lag, limit] = [config.get(names[0]), config.get(limitName)];
+  return limit < 0 || lag <= limit ? [] : [`${names[0]}=${lag}: allowed: at most ${limitName}, which is ${limit}`];
 }
 
 type Named = readonly [name: string, value: number];

@@ -4,7 +4,16 @@
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
@@ -105,10 +114,15 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       fire({ QueueJobsDied: labels, DeadLettersNotWritten: labels }),
     ]);
     await accept('true');
-    await untilPasses(expectDashboardData);
+    await untilPasses(() => expectDashboardData(false));
   },
 
-  'an object store that is away, has a corrupt object, and loses objects': async ({ admin, connect, fire }) => {
+  'an object store that is away, has a corrupt object, and loses objects': async ({
+    cluster,
+    admin,
+    connect,
+    fire,
+  }) => {
     await using client = connect();
     const producer = client.producer();
     const configs = { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true', 'local.retention.bytes': '1' };
@@ -116,7 +130,10 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     writeFileSync(BUCKET, '');
     await admin.createTopics([{ name: 'archive', partitions: 1, replicationFactor: 3, configs }]);
     for (let count = 0; count < 3; count++) await producer.send({ topic: 'archive', value: randomBytes(600_000) });
-    await fire({ UploadsBehind: { topic: 'archive' } });
+    {
+      await using _writes = repeat(() => producer.send({ topic: 'orders', value: randomBytes(30_000) }));
+      await fire({ UploadsBehind: { topic: 'archive' }, UploadsFillDisk: {} });
+    }
     rmSync(BUCKET);
     renameSync(`${BUCKET}-away`, BUCKET);
     await untilPasses(async () => assert.ok((await admin.describeTieredStorage()).partitions[0]!.localStartOffset > 1));
@@ -140,6 +157,13 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       if (name.startsWith('archive-')) rmSync(join(BUCKET, name), { recursive: true });
     await admin.alterConfigs([{ type: 'topic', name: 'archive', set: { 'local.retention.bytes': '1' } }]);
     await fire({ FollowersKeepSegments: {} });
+    const cache = join(STORE, 'cache', 'broker-2');
+    mkdirSync(cache, { recursive: true });
+    rmSync(cache, { recursive: true });
+    symlinkSync(cluster.broker(2).environment.dataDirectory, cache);
+    await fire({ TierCacheDiskFull: { instance: instanceOf(cluster, 2) } });
+    rmSync(cache);
+    await untilPasses(() => expectDashboardData(true));
     await admin.deleteTopic('archive');
   },
 
@@ -285,8 +309,10 @@ async function expectNoAlerts(): Promise<void> {
   assert.equal((await query('sluice_node_ready == 1')).length, 3);
 }
 
-async function expectDashboardData(): Promise<void> {
+/** Some metrics of tiered storage exist only while there is a tiered topic. */
+async function expectDashboardData(ofTier: boolean): Promise<void> {
   for (const { expression, labels } of dashboardQueries()) {
+    if (/sluice_tier_|_remote/.test(expression) !== ofTier) continue;
     const series = (await query(expression)).filter(({ value }) => Number.isFinite(Number(value[1])));
     assert.ok(series.length > 0, `no data: ${expression}`);
     for (const label of labels)

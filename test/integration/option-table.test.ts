@@ -8,6 +8,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
+import { systemClock } from '../../src/base/clock.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
@@ -18,13 +19,15 @@ import { type Option, parseValue } from '../../src/config/option.ts';
 import { httpOptions } from '../../src/config/options/http.ts';
 import { saslOptions } from '../../src/config/options/sasl.ts';
 import { schemaRegistryOptions } from '../../src/config/options/schema-registry.ts';
-import { tieredStorageOptions } from '../../src/config/options/tiered-storage.ts';
+import { AIVEN_S3 } from '../../src/config/options/tiered-storage.ts';
 import { tlsOptions } from '../../src/config/options/tls.ts';
 import { otherValue } from '../../src/config/other-value.test-support.ts';
 import { topicSynonyms } from '../../src/config/topic-options.ts';
 import { streamsJoin, wordCountTopology } from '../../src/coordinator/group/modern/streams/requests.test-support.ts';
+import { SimulatedBucket } from '../../src/object-store/simulated-object-store.test-support.ts';
 import { alterShareGroupOffsets } from '../../src/protocol/apis/alter-share-group-offsets.ts';
 import { getTelemetrySubscriptions } from '../../src/protocol/apis/get-telemetry-subscriptions.ts';
+import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
 import { shareAcknowledge } from '../../src/protocol/apis/share-acknowledge.ts';
 import { shareFetch } from '../../src/protocol/apis/share-fetch.ts';
 import { shareGroupHeartbeat } from '../../src/protocol/apis/share-group-heartbeat.ts';
@@ -37,11 +40,13 @@ import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.
 /** The values, as JSON, with which the brokers have read each option. */
 const reads = new Map<BrokerOptionName, Set<string>>();
 const brokers: TestBroker[] = [];
+const bucket = new SimulatedBucket(systemClock);
 let home = '';
 let client: Client;
 
 const TOPIC = 'watched';
 const REJECT = 3;
+const TIERED = { 'remote.storage.enable': 'true', 'cleanup.policy': 'delete' };
 const THROTTLED = { 'leader.replication.throttled.replicas': '*', 'follower.replication.throttled.replicas': '*' };
 
 /** Short intervals, so that periodic tasks soon read their options. */
@@ -58,6 +63,9 @@ const SHORT_INTERVALS = {
   'group.initial.rebalance.delay.ms': '0',
   'leader.imbalance.check.interval.seconds': '1',
   'unclean.leader.election.interval.ms': '20',
+  'remote.log.manager.task.interval.ms': '20',
+  'remote.log.manager.task.retry.backoff.ms': '1',
+  'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
 };
 
 async function start(id: number, config: Readonly<Record<string, string>>): Promise<void> {
@@ -67,6 +75,7 @@ async function start(id: number, config: Readonly<Record<string, string>>): Prom
     await startTestBroker({
       dataDirectory: directories.join(','),
       config: { ...SHORT_INTERVALS, 'node.id': String(id), ...config },
+      openObjectStore: () => bucket.open(),
       onRead: (name, value) => {
         const values = reads.get(name) ?? new Set();
         reads.set(name, values.add(JSON.stringify(value)));
@@ -77,10 +86,22 @@ async function start(id: number, config: Readonly<Record<string, string>>): Prom
 
 before(async () => {
   home = makeTemporaryDirectory('sluice-options');
-  await start(1, {});
-  await start(2, { 'process.roles': 'broker', 'controller.quorum.voters': `1@127.0.0.1:${brokers[0]!.port}` });
+  await start(1, { 'sluice.remote.storage.url': bucket.location });
+  const aiven = {
+    'remote.log.storage.system.enable': 'true',
+    'rsm.config.storage.backend.class': AIVEN_S3,
+    'rsm.config.storage.s3.bucket.name': 'simulated',
+  };
+  await start(2, {
+    ...aiven,
+    'process.roles': 'broker',
+    'controller.quorum.voters': `1@127.0.0.1:${brokers[0]!.port}`,
+  });
   client = new Client({ brokers: `127.0.0.1:${brokers[0]!.port}` });
   await client.admin().createTopic({ name: TOPIC, partitions: 2, replicationFactor: 2, configs: THROTTLED });
+  await client.admin().createTopic({ name: 'tiered', replicationFactor: 2, configs: TIERED });
+  const attachment = { url: 's3://other', topic: 'old', topicId: ZERO_UUID, partitions: [[0, 0, 0]] };
+  await client.admin().createTopic({ name: 'attached', configs: { 'sluice.attachment': JSON.stringify(attachment) } });
 });
 
 async function closeAll(): Promise<void> {
@@ -100,7 +121,7 @@ async function useCluster(): Promise<void> {
   const round = ++rounds;
   const admin = client.admin();
   await writeAndRead(round);
-  await useShareAndStreamsGroups(round);
+  await Promise.all([useShareAndStreamsGroups(round), useTier(round)]);
   await admin.describeTopics([TOPIC]);
   const connection = brokers[0]!.connect();
   await connection.send(getTelemetrySubscriptions, 0, { clientInstanceId: ZERO_UUID });
@@ -128,6 +149,31 @@ async function useCluster(): Promise<void> {
     { topic, partition: 0, replicas: [1, 2] },
     { topic, partition: 1, replicas: [2, 1] },
   ]);
+}
+
+/** A record goes to a store that refuses the first attempt. It is read and searched there. */
+async function useTier(round: number): Promise<void> {
+  const topic = `tiered-${round}`;
+  const admin = client.admin();
+  bucket.before = (operation, key) => {
+    if (operation !== 'put' || !key.endsWith('.log')) return;
+    bucket.before = undefined;
+    throw new Error('refused');
+  };
+  const configs = { ...TIERED, 'local.retention.ms': '1', 'remote.copy.lag.ms': '0' };
+  await admin.createTopic({ name: topic, assignments: [[1]], configs });
+  await using producer = client.producer();
+  await producer.send({ topic, value: 'old' });
+  await until(
+    async () => (await admin.describeTieredStorage({ topics: [topic] })).partitions[0]?.localStartOffset === 1n,
+  );
+  await using consumer = client.consumer({ until: 'end' });
+  consumer.assign([{ topic, partition: 0 }]);
+  for await (const _ of consumer.batches()) break;
+  const connection = brokers[0]!.connect();
+  const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: 1 }] }];
+  await connection.request(listOffsets, 7, { replicaId: -1, topics });
+  connection.close();
 }
 
 async function writeAndRead(round: number): Promise<void> {
@@ -246,14 +292,13 @@ async function useSecuredCluster(): Promise<void> {
 /** A broker without TLS and SASL does not read these. */
 const isSecurityOption = (name: string): boolean => name in tlsOptions || name in saslOptions;
 
-/** This cluster has no tiered storage. */
-const isTierOption = (name: string): boolean => name in tieredStorageOptions;
-
 /** Returns a valid value other than the current one that fits the values of related options. */
 function newValue(name: BrokerOptionName): string {
   if (name === 'cordoned.log.dirs') return join(home, '1-a');
   // With 0, the other value of the table, no record stays long enough for the consumer.
   if (name === 'log.retention.bytes') return '1000000000';
+  if (/^remote\..*\.per\.second$/.test(name)) return '1000000';
+  if (/^log\.(local\.retention|remote\.copy\.lag)\./.test(name)) return name.includes('lag') ? '5' : '500000';
   return name === 'max.connections.per.ip.overrides' ? '127.0.0.9:5' : otherValue(brokerOptions[name]);
 }
 
@@ -265,7 +310,6 @@ const changeable = brokerOptionNames.filter(
     name !== 'sluice.zookeeper.migration.confirm' &&
     // Clients must not make a broker read files.
     name !== 'config.providers' &&
-    !isTierOption(name) &&
     !isSecurityOption(name),
 );
 /** Options are changed in so many groups, because neighbours in the table can hide each other's effects. */
@@ -335,7 +379,6 @@ it('brokers read an option if and only if it is declared to have an effect', asy
       isZooKeeperOption(name) ||
       isRaftOption(name) ||
       isRegistryOption(name) ||
-      isTierOption(name) ||
       READ_BY_COMMAND.has(name);
     if (honoured && !reads.has(name) && !isReadIndirectly(name) && !isReadElsewhere) unread.push(name);
     if (!honoured && reads.has(name) && !describedByTopics.has(name)) readWithoutEffect.push(name);

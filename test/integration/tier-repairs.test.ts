@@ -26,6 +26,7 @@ const CONFIG = {
 const TIERED = { 'remote.storage.enable': 'true', 'internal.segment.bytes': '1000' };
 const FREED = { 'local.retention.ms': '1' };
 const EVENTS = { topic: 'events', partition: 0 };
+const FIRST_TIMESTAMP = Date.now() - 60_000;
 const valueAt = (offset: number): string => String(offset).padEnd(300);
 
 class Scene {
@@ -75,7 +76,10 @@ class Scene {
 
   async send(count: number): Promise<void> {
     await using producer = this.client.producer();
-    for (let left = count; left > 0; left--) await producer.send({ ...EVENTS, value: valueAt(this.#sent++) });
+    for (let left = count; left > 0; left--) {
+      const offset = this.#sent++;
+      await producer.send({ ...EVENTS, value: valueAt(offset), timestamp: FIRST_TIMESTAMP + 10 * offset });
+    }
   }
 
   async assertReadable(offsets = Array.from({ length: this.#sent }, (_, offset) => offset)): Promise<void> {
@@ -162,6 +166,39 @@ test('copies that are lost or damaged are replaced while the records are on the 
     [true, false, false],
   );
   assert.equal((await scene.status()).remoteSegments, 5);
+});
+
+test('a follower that has a part of a lost copy uploads that part when it leads', async () => {
+  await using scene = new Scene();
+  await scene.start(1, scene.bucket, { 'log.local.retention.ms': '1' });
+  // Each of its segments has one record, and it keeps the last two.
+  await scene.start(2, scene.bucket, { 'log.roll.ms': '1', 'log.local.retention.bytes': '700' });
+  await scene.create({ 'remote.log.copy.disable': 'true', 'local.retention.ms': '-2' }, [1, 2]);
+  await scene.send(3);
+  await scene.client
+    .admin()
+    .alterConfigs([{ type: 'topic', name: 'events', remove: ['remote.log.copy.disable', 'local.retention.ms'] }]);
+  await scene.untilFreed(1);
+  await until(() => scene.log(2).localStartOffset === 1);
+  scene.bucket.objects.delete(scene.keys('.log')[0]!);
+  await scene.alter(FREED);
+  assert.match(await scene.untilFinding(/^broker 2 cannot free the disk/), /let this broker lead/);
+  await scene.lead([2, 1]);
+  await scene.untilFreed(2);
+  await scene.assertReadable([1, 2]);
+});
+
+test('a new follower skips uploaded records that its leader still has, if it is told to', async () => {
+  await using scene = new Scene();
+  await scene.start();
+  await scene.start(2, scene.bucket, { 'follower.fetch.last.tiered.offset.enable': 'true' });
+  await scene.create({});
+  await scene.send(5);
+  await eventually(async () => assert.equal((await scene.status()).remoteSegments, 2));
+  await scene.client.admin().deleteRecords([{ ...EVENTS, before: 1n }]);
+  await scene.lead([2, 1]);
+  assert.deepEqual([scene.log(2).startOffset, scene.log(2).localStartOffset], [1, 4]);
+  await scene.assertReadable([1, 2, 3, 4]);
 });
 
 test('a store that refuses writes costs one record in the metadata topic', async () => {

@@ -1,5 +1,6 @@
 /** Options of tiered storage: Sluice's own, Kafka's, and those of Aiven's plug-in that name a store. */
-import { refused } from '../effect.ts';
+
+import { ignored, refused } from '../effect.ts';
 import { bool, double, int, LONG_MAX, list, long, password, short, string } from '../option.ts';
 
 const GIB = 2 ** 30;
@@ -31,6 +32,10 @@ const unreadable = (what: string) => ({
     remedy: 'Turn it off in Kafka, and move to Sluice when retention has deleted those segments.',
   }),
 });
+const PACED = ignored('uploads are paced evenly, without windows');
+const NO_FOLLOWER_THREADS = ignored('followers of tiered topics need no threads');
+const NO_JAVA = ignored('Sluice loads no Java classes');
+const LOADS_UNTIL_DONE = ignored('a broker tries to load __remote_log_metadata until it succeeds');
 
 export const tieredStorageOptions = {
   'sluice.remote.storage.url': string(
@@ -84,7 +89,7 @@ export const tieredStorageOptions = {
   ),
   'follower.fetch.last.tiered.offset.enable': bool(
     { default: false, mode: CLUSTER_WIDE },
-    'Whether new followers start at the last offset in tiered storage.',
+    'Whether a new follower skips all uploaded records, if its leader no longer has offset 0 on its disk.',
   ),
   'remote.log.manager.task.interval.ms': long(
     { default: 30000, min: 1 },
@@ -110,14 +115,35 @@ export const tieredStorageOptions = {
     { default: 10, min: 1, mode: CLUSTER_WIDE },
     'Number of partitions whose expired segments a broker deletes from tiered storage at once.',
   ),
+  'remote.log.manager.follower.thread.pool.size': int(
+    { default: 2, min: 1, mode: CLUSTER_WIDE, effect: NO_FOLLOWER_THREADS },
+    'Number of threads for the followers of tiered topics.',
+  ),
+  'remote.log.manager.thread.pool.size': int(
+    { default: 2, min: 1, effect: NO_FOLLOWER_THREADS },
+    'Earlier name of remote.log.manager.follower.thread.pool.size.',
+  ),
   'remote.log.manager.copy.max.bytes.per.second': long(
     { default: LONG_MAX, min: 1, mode: CLUSTER_WIDE },
     'Maximum average rate at which a broker copies segments to tiered storage.',
+  ),
+  'remote.log.manager.copy.quota.window.num': int(
+    { default: 11, min: 1, effect: PACED },
+    'Number of windows over which the rate of copies is measured.',
+  ),
+  'remote.log.manager.copy.quota.window.size.seconds': int(
+    { default: 1, min: 1, effect: PACED },
+    'Length of each of these windows.',
   ),
   'remote.log.manager.fetch.max.bytes.per.second': long(
     { default: LONG_MAX, min: 1, mode: CLUSTER_WIDE },
     'Maximum average rate at which a broker downloads from tiered storage.',
   ),
+  'remote.log.manager.fetch.quota.window.num': int(
+    { default: 11, min: 1 },
+    'Number of windows over which the rate of downloads is measured.',
+  ),
+  'remote.log.manager.fetch.quota.window.size.seconds': int({ default: 1, min: 1 }, 'Length of each of these windows.'),
   'remote.fetch.max.wait.ms': int(
     { default: 500, min: 1, mode: CLUSTER_WIDE },
     'Maximum time that a fetch waits for records from tiered storage.',
@@ -130,9 +156,17 @@ export const tieredStorageOptions = {
     { default: 10, min: 1, mode: CLUSTER_WIDE },
     'Number of downloads from tiered storage that run at once.',
   ),
+  'remote.log.reader.max.pending.tasks': int(
+    { default: 100, min: 1, effect: ignored('a read waits for its turn, and never fails because others do') },
+    'Number of reads from tiered storage that may wait.',
+  ),
   'remote.log.index.file.cache.total.size.bytes': long(
     { default: GIB, min: 1, mode: CLUSTER_WIDE },
-    'Maximum size of the cached indexes of segments in tiered storage.',
+    'Memory for the indexes of segments in tiered storage: 64 MiB if it is unset, otherwise from 16 MiB to 1 GiB.',
+  ),
+  'remote.log.index.file.cache.ttl.ms': long(
+    { default: 900000, min: -1 },
+    'Time after which an unused index leaves that memory. -1 disables this limit.',
   ),
   'rlmm.config.remote.log.metadata.topic.num.partitions': int(
     { default: 50, min: 1 },
@@ -145,6 +179,38 @@ export const tieredStorageOptions = {
   'rlmm.config.remote.log.metadata.topic.min.isr': short(
     { default: 2, min: 1 },
     'min.insync.replicas with which __remote_log_metadata is created.',
+  ),
+  'rlmm.config.remote.log.metadata.topic.retention.ms': long(
+    { default: -1, effect: ignored('records of __remote_log_metadata are deleted when no segment needs them') },
+    'retention.ms with which __remote_log_metadata is created.',
+  ),
+  'rlmm.config.remote.log.metadata.consume.wait.ms': long(
+    { default: 120000, min: 0, effect: ignored('a task that has waited too long is retried') },
+    'Maximum time until a broker has read what it has written to __remote_log_metadata.',
+  ),
+  'rlmm.config.remote.log.metadata.initialization.retry.max.timeout.ms': long(
+    { default: 120000, min: 0, effect: LOADS_UNTIL_DONE },
+    'Time after which a broker gives up on __remote_log_metadata.',
+  ),
+  'rlmm.config.remote.log.metadata.initialization.retry.interval.ms': long(
+    { default: 100, min: 0, effect: LOADS_UNTIL_DONE },
+    'Time between two attempts to load __remote_log_metadata.',
+  ),
+  'remote.log.metadata.manager.listener.name': string(
+    { default: null, effect: ignored('brokers reach __remote_log_metadata through the inter-broker listener') },
+    'Listener through which a broker reaches __remote_log_metadata.',
+  ),
+  'remote.log.metadata.custom.metadata.max.bytes': int(
+    { default: 128, min: 0, effect: ignored('Sluice writes no custom metadata') },
+    'Maximum size of what a plug-in adds to the metadata of a segment.',
+  ),
+  'remote.log.storage.manager.class.path': string(
+    { default: null, effect: NO_JAVA },
+    'Class path of the plug-in that stores segments.',
+  ),
+  'remote.log.metadata.manager.class.path': string(
+    { default: null, effect: NO_JAVA },
+    'Class path of the plug-in that lists them.',
   ),
   'remote.log.storage.manager.class.name': string(
     {

@@ -478,6 +478,7 @@ export class ReplicaFetcher {
   async #resetPosition(followed: FollowedPartition, channel: NodeConnection): Promise<void> {
     followed.isResetting = true;
     followed.matchesLeader = false;
+    let skipsTiered = false;
     try {
       const leader = new LeaderOffsets(followed, channel, this.#dependencies);
       const end = await leader.at(ListOffsetsTimestamp.latest);
@@ -496,12 +497,15 @@ export class ReplicaFetcher {
       followed.isCaughtUp = false;
       // Without a pause, the leader could reject the same offset again and again.
       if (log.endOffset === from) this.#backOff(followed, 'the leader does not have the fetch offset');
+      else if (from === 0) skipsTiered = this.#dependencies.settings().startsAtLastTieredOffset;
     } catch (error) {
       if (error instanceof SluiceError && !channel.open) throw error;
       this.#handleFailure(followed, error);
     } finally {
       followed.isResetting = false;
     }
+    // KIP-1023: a new follower also skips uploaded records that the leader still has.
+    if (skipsTiered && followed.partition.tierSource !== undefined) this.#startFromTier(followed);
   }
 
   #startFromTier(followed: FollowedPartition): void {

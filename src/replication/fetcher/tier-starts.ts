@@ -13,7 +13,7 @@ import { LeaderOffsets } from './leader-offsets.ts';
 /** Each holds a producer snapshot in memory. */
 const MAX_RUNNING = 8;
 
-/** `error` is undefined if the log continues after the tiered records now. */
+/** `error` is undefined if the follower can fetch again at once. */
 export type TierStartListener = (followed: FollowedPartition, error: unknown) => void;
 
 export class TierStarts {
@@ -73,6 +73,7 @@ export class TierStarts {
     const isEmpty = log.endOffset === log.localStartOffset;
     const skipsAllTiered = isEmpty && this.#dependencies.settings().startsAtLastTieredOffset;
     const start = await findTierStart(tierSource, { leader, skipsAllTiered, signal });
+    if (start === undefined && skipsAllTiered) return;
     // No write of the leader epochs may be under way when they are replaced.
     await log.flush();
     if (signal.aborted) return;

@@ -4,10 +4,11 @@ import { ReplicationThrottle } from '../throttle.ts';
 import type { TierContext } from './tier-context.ts';
 
 /** Kafka keeps its cached indexes in files. Here they are in memory, so its default of 1 GiB would be too much. */
-const MAX_INDEX_BYTES = 64 * 2 ** 20;
+const DEFAULT_INDEX_BYTES = 64 * 2 ** 20;
+const MAX_INDEX_BYTES = 2 ** 30;
 /** A reader needs the indexes of two segments at once. */
 const MIN_INDEX_BYTES = 16 * 2 ** 20;
-const QUOTA_WINDOWS = { count: 11, sizeMs: 1000 };
+const INDEX_BYTES = 'remote.log.index.file.cache.total.size.bytes';
 
 /** The downloads of a broker, with its options. */
 export function createDownloads(context: TierContext): Downloads {
@@ -19,8 +20,12 @@ export function createDownloads(context: TierContext): Downloads {
   const maxBytes = () => Number(config().get('sluice.remote.storage.cache.bytes'));
   const cache = new RangeCache({ directory, maxBytes, createsParent: parent !== null }, context);
   const limit = () => Number(config().get('remote.log.manager.fetch.max.bytes.per.second'));
-  const quota = new ReplicationThrottle({ limit, windows: () => QUOTA_WINDOWS }, context);
-  const indexBytes = () => Number(config().get('remote.log.index.file.cache.total.size.bytes'));
+  const windows = {
+    count: config().get('remote.log.manager.fetch.quota.window.num'),
+    sizeMs: 1000 * config().get('remote.log.manager.fetch.quota.window.size.seconds'),
+  };
+  const quota = new ReplicationThrottle({ limit, windows: () => windows }, context);
+  const indexBytes = () => (config().hasOwnValue(INDEX_BYTES) ? config().get(INDEX_BYTES) : DEFAULT_INDEX_BYTES);
   const options = {
     maxConcurrent: () => config().get('remote.log.reader.threads'),
     maxIndexBytes: () => Math.max(MIN_INDEX_BYTES, Math.min(MAX_INDEX_BYTES, indexBytes())),

@@ -30,37 +30,46 @@ export interface TierStartQuery {
   readonly signal: AbortSignal;
 }
 
-/** Undefined if the leader has no records that are only in the tier. Rejects with a SluiceError. */
+/** Undefined if there is nothing to skip. Rejects with a SluiceError. */
 export async function findTierStart(source: TierSource, query: TierStartQuery): Promise<TierStart | undefined> {
   const { leader, signal } = query;
   const local = checked(await leader.at(ListOffsetsTimestamp.earliestLocal));
   // Kafka responds with -1 if everything is uploaded, and its older releases with an error.
   const pending = await leader.at(ListOffsetsTimestamp.earliestPendingUpload);
   const { offset: startOffset } = checked(await leader.at(ListOffsetsTimestamp.earliest));
-  if (local.offset <= startOffset) return undefined;
-  const targets = pending.errorCode === ErrorCode.NONE && pending.offset > local.offset ? [local, pending] : [local];
+  const isMoved = local.offset > startOffset;
+  if (!isMoved && !query.skipsAllTiered) return undefined;
+  const targets = isMoved ? [local] : [];
+  if (pending.errorCode === ErrorCode.NONE && pending.offset > local.offset) targets.push(pending);
+  if (targets.length === 0) return undefined;
   if (query.skipsAllTiered) targets.reverse();
   await source.catalog.catchUp(signal);
+  let failure: SluiceError | undefined;
   for (const target of targets) {
-    const segment = await segmentBefore(target, source, leader);
-    if (segment === undefined) continue;
-    return { startOffset, offset: segment.endOffset + 1, ...(await loadStateAfter(source.store, segment, signal)) };
+    for await (const segment of segmentsBefore(target, source, leader)) {
+      try {
+        return { startOffset, offset: segment.endOffset + 1, ...(await loadStateAfter(source.store, segment, signal)) };
+      } catch (error) {
+        // Another copy may be intact.
+        if (!(error instanceof SluiceError && ['OBJECT_NOT_FOUND', 'OBJECT_DAMAGED'].includes(error.code))) throw error;
+        failure ??= error;
+      }
+    }
   }
-  const message = `no segment in the tier has the leader's record at offset ${local.offset - 1}`;
-  throw new SluiceError('REPLICA_NOT_AVAILABLE', message, { retriable: true });
+  const message = `no segment in the tier has the leader's record at offset ${targets[0]!.offset - 1}`;
+  throw failure ?? new SluiceError('REPLICA_NOT_AVAILABLE', message, { retriable: true });
 }
 
-/** A segment that has the leader's record before `target`, and no records of another lineage after it. */
-async function segmentBefore(
+/** The segments that have the leader's record before `target`, and no records of another lineage after it. */
+async function* segmentsBefore(
   target: LeaderOffset,
   { catalog }: TierSource,
   leader: LeaderLog,
-): Promise<RemoteSegment | undefined> {
+): AsyncGenerator<RemoteSegment> {
   // Records with the same offset and epoch have the same history, so it is enough to compare the last one.
   for (const segment of catalog.covering(target.offset - 1)) {
-    if (await hasRecord(leader, segment.endOffset, epochInSegment(segment, segment.endOffset))) return segment;
+    if (await hasRecord(leader, segment.endOffset, epochInSegment(segment, segment.endOffset))) yield segment;
   }
-  return undefined;
 }
 
 /** An epoch has one leader, and so the same first offset in every log that has it. */

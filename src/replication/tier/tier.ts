@@ -17,6 +17,10 @@ import { TierCounters, type TierFigures } from './tier-figures.ts';
 import { TieredPartition } from './tiered-partition.ts';
 
 const PRUNE_INTERVAL_MS = 300_000;
+/** An index must outlive the pause between two fetches. */
+const MIN_INDEX_TTL_MS = 1000;
+/** The limit of a timer. */
+const MAX_INDEX_TTL_MS = 2 ** 31 - 1;
 
 export class Tier implements ReplicaObserver {
   readonly context: TierContext;
@@ -28,7 +32,7 @@ export class Tier implements ReplicaObserver {
   readonly #kept: KeptObjects;
   readonly #wasOff = new WeakSet<Partition>();
   #removal: TierRemoval | undefined;
-  #pruneTimer: Timer | undefined;
+  readonly #timers: Timer[] = [];
 
   constructor(dependencies: TierDependencies) {
     this.context = {
@@ -49,9 +53,14 @@ export class Tier implements ReplicaObserver {
     const context = { ...this.context, kept: this.#kept, controller: controllerChecks };
     this.#removal = new TierRemoval(context, () => replicas.partitions());
     void this.#removal.run();
-    const { clock, catalog } = this.context;
+    const { clock, catalog, config } = this.context;
     catalog.onMetadataChange();
-    this.#pruneTimer = clock.every(PRUNE_INTERVAL_MS, () => void catalog.prune(), { keepsProcessAlive: false });
+    const every = (intervalMs: number, task: () => void) =>
+      this.#timers.push(clock.every(intervalMs, task, { keepsProcessAlive: false }));
+    every(PRUNE_INTERVAL_MS, () => void catalog.prune());
+    const ttlMs = config().get('remote.log.index.file.cache.ttl.ms');
+    if (ttlMs >= 0 && ttlMs <= MAX_INDEX_TTL_MS)
+      every(Math.max(ttlMs, MIN_INDEX_TTL_MS), () => this.downloads.dropIdleLayouts());
   }
 
   /** Call it after the replicas have applied a change of the metadata. */
@@ -104,7 +113,7 @@ export class Tier implements ReplicaObserver {
       url: this.context.store.location,
       cacheBytes: this.downloads.cache.bytes,
       maxCacheBytes: this.context.config().get('sluice.remote.storage.cache.bytes'),
-      isCacheDiskFull: this.#partitions.size > 0 && this.downloads.cache.isDiskFull,
+      isCacheDiskFull: this.#partitions.size + this.#attached.count > 0 && this.downloads.cache.isDiskFull,
       counters: this.counters,
       partitions: [...this.partitions()].flatMap((tiered) => tiered.figures() ?? []),
       foreignObject: this.#kept.foreignKey ?? null,
@@ -116,7 +125,7 @@ export class Tier implements ReplicaObserver {
   /** Aborts all work, and does not wait for the store. */
   async close(): Promise<void> {
     this.#stopped.abort();
-    this.#pruneTimer?.cancel();
+    for (const timer of this.#timers) timer.cancel();
     for (const partition of [...this.#partitions.keys()]) this.onRemoved(partition);
     this.#attached.close();
     this.downloads.close();

@@ -82,6 +82,7 @@ export class Downloads {
   readonly #downloads = new Map<string, Download>();
   /** The least recently used comes first. */
   readonly #layouts = new Map<string, SegmentLayout>();
+  readonly #usedLayouts = new WeakSet<SegmentLayout>();
   #layoutBytes = 0;
   /** The downloads whose last attempts found their object damaged or missing. The oldest comes first. */
   readonly #suspects = new Map<string, { readonly reason: string; readonly count: number }>();
@@ -107,7 +108,13 @@ export class Downloads {
     if (layout === undefined) return this.#start(name, segment, () => this.#loadLayout(segment));
     this.#layouts.delete(name);
     this.#layouts.set(name, layout);
+    this.#usedLayouts.add(layout);
     return layout;
+  }
+
+  /** Frees the indexes that nobody has used since the previous call. */
+  dropIdleLayouts(): void {
+    for (const [name, layout] of this.#layouts) if (!this.#usedLayouts.delete(layout)) this.#dropLayout(name);
   }
 
   range(segment: StoredSegment, layout: SegmentLayout, range: SegmentRange): CachedRange | Download {
@@ -256,6 +263,7 @@ export class Downloads {
       this.#dropLayout(name);
     }
     this.#layouts.set(segment.name, layout);
+    this.#usedLayouts.add(layout);
     this.#layoutBytes += layout.memoryBytes;
   }
 

@@ -25,6 +25,10 @@ export class AttachedPartitions {
     this.#downloads = downloads;
   }
 
+  get count(): number {
+    return this.#sources.size;
+  }
+
   /** Does nothing if the partition is known. The store is not used before the first read. */
   add(partition: Partition): void {
     if (this.#sources.has(partition) || this.#context.signal.aborted) return;
