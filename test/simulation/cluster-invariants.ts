@@ -75,6 +75,8 @@ export class ClusterInvariants {
   onDecision: (coordinator: SimulatedHost) => void = () => undefined;
   /** Called once for each batch that is committed. */
   onCommit: (partition: Partition, bytes: Buffer, at: number) => void = () => undefined;
+  /** Called after the check of a replica, which follows each event of its broker. */
+  onChecked: (host: SimulatedHost, partition: Partition) => void = () => undefined;
   /** Topics that may lose committed records, because they allow unclean elections. Only their epochs are checked. */
   readonly uncleanTopics = new Set<string>();
   readonly transactions = new TransactionInvariants();
@@ -187,7 +189,10 @@ export class ClusterInvariants {
     for (const host of hosts) {
       const { services } = host;
       if (services === undefined || host.hasBrokenDisk || !host.takeActivity()) continue;
-      for (const partition of services.replicas.partitions()) this.#checkReplica(host, partition, hosts);
+      for (const partition of services.replicas.partitions()) {
+        this.#checkReplica(host, partition, hosts);
+        this.onChecked(host, partition);
+      }
     }
   }
 

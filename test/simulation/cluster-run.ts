@@ -369,13 +369,13 @@ export class ClusterRun {
   }
 
   /** Starts the clients that run all the time, and plans the move from ZooKeeper. */
-  startWorkload(): void {
+  startWorkload({ hasGroup = true } = {}): void {
     const { world } = this;
     if (world.layout.nodes === 'migrating')
       world.clock.after(this.#supervision.below(MAX_CONFIRMATION_MS), () => this.#confirmMove());
     for (const host of world.hosts) host.hasWriteFaults = true;
     this.workload.startReading();
-    this.workload.transactions.startProcessing();
+    if (hasGroup) this.workload.transactions.startProcessing();
   }
 
   /** Moves the metadata from ZooKeeper to the controllers. */

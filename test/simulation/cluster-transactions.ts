@@ -125,11 +125,12 @@ export class ClusterTransactions {
 
   /** The number of committed records that the group has not processed yet. */
   get unprocessedInputs(): number {
-    return this.#progress.unprocessedInputs(GROUP);
+    return this.#processors.length === 0 ? 0 : this.#progress.unprocessedInputs(GROUP);
   }
 
   /** Stops the group and records the offsets that it committed. */
   async finish(): Promise<void> {
+    if (this.#processors.length === 0) return;
     await Promise.all(this.#processors.map((each) => each.close()));
     await this.#running;
     const topicPartitions = this.#options.topics.flatMap(({ name: topic, partitions }) =>

@@ -8,7 +8,8 @@
  * --only KIND,... takes only these kinds of steps. --queue adds a queue with its workers.
  * --trace prints every event, --shorten looks for fewer steps with the same failure. --log FILE adds a line for each seed to
  * a file, also for those that fail. The next run with this file continues after its last seed.
- * `tier` takes --layout and --trace, and prints a line for each seed.
+ * `tier` takes --layout, --trace and --outage-minutes M, for which the store is away before the steps. It prints a line for each
+ * seed, and at the end how often each thing has happened.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -24,6 +25,7 @@ import {
   shortenClusterHistory,
   stepCount,
 } from './simulate-cluster.ts';
+import { sumOfCounts, type TierCounts } from './tier-counts.ts';
 import { simulateTier } from './tier-run.ts';
 
 const { values, positionals } = parseArgs({
@@ -35,6 +37,7 @@ const { values, positionals } = parseArgs({
     quorum: { type: 'string' },
     layout: { type: 'string' },
     only: { type: 'string' },
+    'outage-minutes': { type: 'string' },
     log: { type: 'string' },
     queue: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
@@ -134,18 +137,28 @@ async function runClusters(): Promise<string> {
 
 async function runTiers(): Promise<string> {
   const steps = values.steps === undefined ? undefined : Number(values.steps);
-  let failures = 0;
+  const outageMs = values['outage-minutes'] === undefined ? undefined : Number(values['outage-minutes']) * 60_000;
+  const passed: TierCounts[] = [];
   for (let seed = first; seed <= last; seed++) {
     const layout = drawLayout(seed, choices);
-    const running = simulateTier(seed, layout, { steps, print: values.trace ? console.log : undefined });
-    const outcome = await running.then(JSON.stringify, (error: Error) => {
-      failures++;
-      return `FAILED ${values.trace ? error.stack : error.message}`;
-    });
-    console.log(`seed ${seed} ${clusterOption(layout)}: ${outcome}`);
+    const before = process.cpuUsage();
+    const outcome = await simulateTier(seed, layout, {
+      steps,
+      outageMs,
+      print: values.trace ? console.log : undefined,
+    }).then(
+      ({ counts, events, simulatedMs }) => {
+        passed.push(counts);
+        return `ok, ${counts.finishedCopies} copies, ${events} events in ${Math.round(simulatedMs / 1000)} s`;
+      },
+      (error: Error) => `FAILED ${values.trace ? error.stack : error.message}`,
+    );
+    const { user, system } = process.cpuUsage(before);
+    console.log(`seed ${seed} ${clusterOption(layout)}, ${Math.round((user + system) / 1000)} ms: ${outcome}`);
   }
+  const failures = last + 1 - first - passed.length;
   if (failures > 0) process.exitCode = 1;
-  return `${failures} failures`;
+  return `${JSON.stringify(sumOfCounts(passed))}\n${failures} failures`;
 }
 
 async function runAll(): Promise<string> {

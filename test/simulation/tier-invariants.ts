@@ -8,35 +8,53 @@ import * as batch from '../../src/records/batch.ts';
 import { openRecords, viewRecord } from '../../src/records/reader.ts';
 import type { Partition } from '../../src/replication/partition.ts';
 import { decodeEvent, IF_UNFINISHED_MS } from '../../src/replication/tier/metadata/metadata-records.ts';
+import type { Log } from '../../src/storage/log/log.ts';
 import { OBJECT_KINDS, objectName } from '../../src/storage/remote/object-names.ts';
 import { descriptionName } from '../../src/storage/remote/partition-description.ts';
 import { epochInSegment, type RemoteSegment, RemoteSegmentState } from '../../src/storage/remote/remote-segment.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import type { ClusterRun } from './cluster-run.ts';
 import type { SimulatedHost } from './host.ts';
+import type { TierCounts } from './tier-counts.ts';
+import { keyOf, type PartitionId, TierHistory } from './tier-history.ts';
 
-type PartitionId = Pick<Partition, 'topicId' | 'partition'>;
+/** A replica at its last check. */
+interface Checked {
+  readonly log: Log;
+  readonly config: Log['config'];
+  readonly isLeader: boolean;
+  readonly start: Offset;
+  readonly localStart: Offset;
+  readonly removals: number;
+  end: Offset;
+}
 
 export class TierInvariants {
-  /** The number of copies that were begun and finished, and of times that a replica's local start has risen. */
-  readonly counts = { begunCopies: 0, finishedCopies: 0, localDeletions: 0 };
+  readonly history = new TierHistory();
+  readonly #counts: TierCounts;
   readonly #run: ClusterRun;
   /** By id, without those whose deletion has finished. */
   readonly #segments = new Map<string, RemoteSegment>();
   /** The offsets below which DeleteRecords or retention may delete. Default: 0. */
   readonly #deletableBelow = new Map<string, Offset>();
   readonly #deletedTopicIds = new Set<string>();
-  readonly #checked = new WeakMap<Partition, { readonly localStart: Offset; readonly removals: number }>();
+  /** DeleteRecords names the topic, so a late request also applies to a new topic of that name. */
+  readonly #requestedStarts = new Map<string, Offset>();
+  /** The highest that any replica has had. */
+  readonly #localStarts = new Map<string, Offset>();
+  readonly #checked = new WeakMap<Partition, Checked>();
   /** Rises when an object or a finished segment goes. */
   #removals = 0;
+  #checkedRemovals = 0;
 
-  constructor(run: ClusterRun) {
+  constructor(run: ClusterRun, counts: TierCounts) {
     this.#run = run;
+    this.#counts = counts;
     run.world.bucket.onDelete = () => this.#removals++;
   }
 
-  allowDeletion(partition: PartitionId, below: Offset): void {
-    this.#deletableBelow.set(keyOf(partition), Math.max(below, this.deletableBelow(partition)));
+  allowDeleteRecords({ topic, partition }: Partition, below: Offset): void {
+    raise(this.#requestedStarts, `${topic}-${partition}`, below);
   }
 
   allowTopicDeletion(topicId: string): void {
@@ -48,8 +66,9 @@ export class TierInvariants {
     return this.#deletableBelow.get(keyOf(partition)) ?? 0;
   }
 
-  onCommit({ topic }: Partition, bytes: Buffer, at: number): void {
-    if (topic !== REMOTE_LOG_METADATA_TOPIC || batch.isControl(batch.attributes(bytes, at))) return;
+  onCommit(partition: Partition, bytes: Buffer, at: number): void {
+    this.history.onCommit(partition, bytes, at);
+    if (partition.topic !== REMOTE_LOG_METADATA_TOPIC || batch.isControl(batch.attributes(bytes, at))) return;
     for (const cursor = openRecords(bytes, at); cursor.next(); ) this.#apply(viewRecord(cursor).value!);
   }
 
@@ -58,40 +77,89 @@ export class TierInvariants {
     if (record.kind === 'addition') {
       if (this.#segments.has(record.segment.segmentId)) return;
       this.#segments.set(record.segment.segmentId, record.segment);
-      this.counts.begunCopies++;
+      this.#counts.begunCopies++;
     }
     if (record.kind !== 'update') return;
     const { segmentId, state, eventTimestampMs } = record.update;
     const segment = this.#segments.get(segmentId);
     if (segment === undefined || state <= segment.state) return;
     if (eventTimestampMs === IF_UNFINISHED_MS && segment.state !== RemoteSegmentState.COPY_SEGMENT_STARTED) return;
-    if (state === RemoteSegmentState.COPY_SEGMENT_FINISHED) this.counts.finishedCopies++;
+    if (state === RemoteSegmentState.COPY_SEGMENT_FINISHED) this.#counts.finishedCopies++;
     else this.#removals++;
     if (state === RemoteSegmentState.DELETE_SEGMENT_FINISHED) this.#segments.delete(segmentId);
     else this.#segments.set(segmentId, { ...segment, state });
   }
 
-  /** Called after each event. */
-  check(): void {
+  /** Called after each event, because a removal concerns the replicas of all brokers. */
+  checkRemovals(): void {
+    if (this.#checkedRemovals === this.#removals) return;
+    this.#checkedRemovals = this.#removals;
     for (const host of this.#run.world.brokers) {
-      if (!host.hasStarted || host.hasBrokenDisk) continue;
-      for (const replica of host.services!.replicas.partitions()) {
-        if (replica.log.config.tier !== undefined && !replica.log.offline) this.#checkReplica(host, replica);
-      }
+      for (const replica of host.services?.replicas.partitions() ?? []) this.checkReplica(host, replica);
     }
   }
 
-  #checkReplica(host: SimulatedHost, replica: Partition): void {
-    const { log } = replica;
+  /** Called after each event of the broker. */
+  checkReplica(host: SimulatedHost, replica: Partition): void {
+    const { log, isLeader } = replica;
+    if (!host.hasStarted || host.hasBrokenDisk || log.offline) return;
+    const { config, startOffset: start, localStartOffset: localStart, endOffset: end } = log;
+    const before = this.#checked.get(replica);
+    const removals = this.#removals;
+    const isSame = before?.log === log && before.config === config && before.isLeader === isLeader;
+    if (isSame && before.start === start && before.localStart === localStart && before.removals === removals) {
+      before.end = end;
+      return;
+    }
+    const now = { log, config, isLeader, start, localStart, removals, end };
+    this.#checked.set(replica, now);
+    if (before !== undefined) this.#count(before, now);
+    this.#allowDeletions(host, replica);
     const from = this.deletableBelow(replica);
-    if (replica.isLeader && log.startOffset > from)
-      this.#fail(host, replica, `starts at ${log.startOffset}, but only records below ${from} may be deleted`);
-    const checked = this.#checked.get(replica);
+    if (isLeader && start > from)
+      this.#fail(host, replica, `starts at ${start}, but only records below ${from} may be deleted`);
+    if (config.tier !== undefined) this.#checkCopies(host, replica, from);
+  }
+
+  #allowDeletions(host: SimulatedHost, replica: Partition): void {
+    const { log, topic, partition } = replica;
+    const key = keyOf(replica);
+    if (log.config.tier !== undefined) raise(this.#localStarts, key, log.localStartOffset);
+    // Turning tiering off gives up what any replica has only in the tier.
+    else raise(this.#deletableBelow, key, this.#localStarts.get(key) ?? 0);
+    raise(
+      this.#deletableBelow,
+      key,
+      Math.min(log.startOffset, this.#requestedStarts.get(`${topic}-${partition}`) ?? 0),
+    );
+    const from = this.deletableBelow(replica);
+    const nowMs = this.#run.world.clock.wallMs() + host.clockAheadMs;
+    if (log.startOffset <= from || !this.history.hasExpired(replica, from, nowMs)) return;
+    if (log.config.tier !== undefined && !replica.isLeader) return;
+    this.#counts.expirations++;
+    raise(this.#deletableBelow, key, log.startOffset);
+  }
+
+  #count(before: Checked, now: Checked): void {
+    const counts = this.#counts;
+    const [was, is] = [before.config, now.config];
+    if (now.localStart > before.end) counts.startsFromTier += Number(now.localStart > now.start);
+    else if (now.localStart > before.localStart) counts.localDeletions += Number(now.localStart > now.start);
+    if (now.log !== before.log && now.localStart > now.start) counts.directoryMoves++;
+    if (!now.isLeader) return;
+    if (now.start > before.start && now.start < now.localStart) counts.startsInTier++;
+    if (was.tier === undefined) counts.lateTierings += Number(is.tier !== undefined && now.end > 0);
+    else if (is.tier === undefined) counts.tieringsOff++;
+    else if (is.tier.isCopyDisabled && !was.tier.isCopyDisabled) counts.copyPauses++;
+    else if (is.retentionBytes !== was.retentionBytes || is.retentionMs !== was.retentionMs) counts.retentionChanges++;
+  }
+
+  #checkCopies(host: SimulatedHost, replica: Partition, from: Offset): void {
+    const { log, topicId, partition } = replica;
     const localStart = log.localStartOffset;
-    if (checked?.localStart === localStart && checked.removals === this.#removals) return;
-    if (checked !== undefined && localStart > checked.localStart) this.counts.localDeletions++;
-    this.#checked.set(replica, { localStart, removals: this.#removals });
-    const copies = [...this.#segments.values()].filter((each) => keyOf(each) === keyOf(replica) && this.#isSafe(each));
+    const copies = [...this.#segments.values()].filter(
+      (each) => each.topicId === topicId && each.partition === partition && this.#isSafe(each),
+    );
     for (let offset = Math.max(from, log.startOffset); offset < localStart; offset++) {
       const epoch = log.epochOf(offset);
       if (epoch >= 0 && copies.some((copy) => epochInSegment(copy, offset) === epoch)) continue;
@@ -132,6 +200,6 @@ export class TierInvariants {
   }
 }
 
-function keyOf({ topicId, partition }: PartitionId): string {
-  return `${topicId}/${partition}`;
+function raise(offsets: Map<string, Offset>, key: string, offset: Offset): void {
+  offsets.set(key, Math.max(offset, offsets.get(key) ?? 0));
 }

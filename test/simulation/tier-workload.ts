@@ -1,6 +1,6 @@
 /**
- * The clients of tiered topics. They write to topics that lose records on purpose, and fetch old records of all topics, which
- * they compare with what was committed.
+ * The clients of tiered topics. They write to topics that lose records on purpose, and fetch and search old records of all
+ * topics, which they compare with what was committed.
  */
 import { SluiceError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
@@ -9,6 +9,7 @@ import { sleep } from '../../src/base/waiting.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
 import { fetch } from '../../src/protocol/apis/fetch.ts';
+import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import * as batch from '../../src/records/batch.ts';
 import { crc32c } from '../../src/records/crc32c.ts';
@@ -17,16 +18,22 @@ import { InvariantViolation } from './cluster-invariants.ts';
 import type { ClusterRun } from './cluster-run.ts';
 import { describeBatch } from './committed-log.ts';
 import { oneOf } from './random-choices.ts';
+import type { TierCounts } from './tier-counts.ts';
+import { type BatchSummary, summarize } from './tier-history.ts';
 import type { TierInvariants } from './tier-invariants.ts';
 
 const MAX_VALUE_BYTES = 600;
 const MAX_FETCH_BYTES = 20_000;
 const MAX_READ_PAUSE_MS = 400;
 const MAX_ATTEMPTS = 100;
+/** Timestamps do not rise with the offsets. */
+const MAX_RECORD_AGE_MS = 1500;
+const READ_COMMITTED = 1;
 
 export class TierWorkload {
-  /** The number of batches that were fetched from below the leader's local start. */
-  remoteBatches = 0;
+  /** Set it before the first write. */
+  recreatedTopic: string | undefined;
+  readonly #counts: TierCounts;
   readonly #run: ClusterRun;
   readonly #invariants: TierInvariants;
   readonly #random: Random;
@@ -35,7 +42,8 @@ export class TierWorkload {
   readonly #producers = new Map<string, Producer>();
   #isReading = false;
 
-  constructor(run: ClusterRun, invariants: TierInvariants) {
+  constructor(run: ClusterRun, invariants: TierInvariants, counts: TierCounts) {
+    this.#counts = counts;
     this.#run = run;
     this.#invariants = invariants;
     this.#random = run.world.randomFor('tier workload');
@@ -49,15 +57,23 @@ export class TierWorkload {
     return replicas.filter(({ isLeader, log }) => isLeader && log.config.tier !== undefined);
   }
 
+  partitionCount(topic: string): number {
+    return this.#run.controller?.services?.quorum.image().topics.byName.get(topic)?.partitions.length ?? 1;
+  }
+
   /** Resolves with whether the record was acknowledged. */
   async write(topic: string): Promise<boolean> {
-    // An idempotent producer would continue its sequence in the new topic.
-    const acks = topic === 'recreated' ? 1 : 'all';
+    const { world } = this.#run;
+    const random = this.#random;
+    // An idempotent producer would continue its sequence in a new topic of the same name.
+    const acks = topic === this.recreatedTopic ? 1 : 'all';
     const options = { acks, deliveryTimeoutMs: 5000, ackTimeoutMs: 2000, createTopics: false } as const;
-    const producer = this.#producers.get(topic) ?? new Producer(this.#run.world.client(`w-${topic}`), options);
+    const producer = this.#producers.get(topic) ?? new Producer(world.client(`w-${topic}`), options);
     this.#producers.set(topic, producer);
+    const partition = random.below(this.partitionCount(topic));
+    const timestamp = Math.floor(world.clock.wallMs()) - random.below(MAX_RECORD_AGE_MS);
     try {
-      await producer.send({ topic, partition: 0, value: '.'.repeat(this.#random.below(MAX_VALUE_BYTES)) });
+      await producer.send({ topic, partition, timestamp, value: '.'.repeat(random.below(MAX_VALUE_BYTES)) });
       return true;
     } catch (error) {
       if (!(error instanceof SluiceError)) throw error;
@@ -65,14 +81,15 @@ export class TierWorkload {
     }
   }
 
-  /** Fetches at random old offsets until `readAll`. */
+  /** Fetches and searches at random old offsets until `readAll`. */
   async readContinuously(): Promise<void> {
     for (this.#isReading = true; this.#isReading; ) {
       const tiered = this.leaders().filter(({ log }) => log.localStartOffset > log.startOffset);
       const leader = oneOf(tiered, this.#random);
       if (leader !== undefined) {
         const { startOffset, localStartOffset } = leader.log;
-        await this.#fetch(leader, startOffset + this.#random.below(localStartOffset - startOffset));
+        const offset = startOffset + this.#random.below(localStartOffset - startOffset);
+        await (this.#random.below(3) === 0 ? this.#search(leader, offset) : this.#fetch(leader, offset));
       }
       await sleep(this.#run.world.clock, this.#random.below(MAX_READ_PAUSE_MS));
     }
@@ -109,9 +126,7 @@ export class TierWorkload {
       topics,
       forgottenTopicsData: [],
     };
-    const response = await this.#reader.call(brokerId, fetch, request).catch((error: unknown) => {
-      if (!(error instanceof SluiceError)) throw error;
-    });
+    const response = await this.#reader.call(brokerId, fetch, request).catch(ignoreClientError);
     const result = response?.responses[0]?.partitions[0];
     const fail = (what: string): never => {
       throw new InvariantViolation(`b${brokerId} serves ${what} for offset ${fetchOffset} of ${topic}-${partition}`);
@@ -121,6 +136,7 @@ export class TierWorkload {
     const bytes = result?.records ?? Buffer.alloc(0);
     const isClean = !this.#run.invariants.uncleanTopics.has(topic);
     const committed = this.#run.invariants.committedBatchesOf(topicId, partition);
+    const served: BatchSummary[] = [];
     let next = fetchOffset;
     for (let at = 0; at + batch.LOG_OVERHEAD <= bytes.length && at + batch.batchBytes(bytes, at) <= bytes.length; ) {
       const end = at + batch.batchBytes(bytes, at);
@@ -131,9 +147,59 @@ export class TierWorkload {
       const expected = committed.find((each) => each.base === base);
       if (isClean && (expected?.crc !== crc || expected.epoch !== epoch)) fail(`an uncommitted batch at ${base}`);
       if (!isClean && leader.isLeader && epoch !== log.epochOf(last)) fail(`a batch of another lineage at ${base}`);
-      if (last < localStartOffset) this.remoteBatches++;
+      if (last < localStartOffset) this.#counts.remoteBatches++;
+      served.push(summarize(bytes, at));
       [next, at] = [last + 1, end];
+    }
+    if (request.isolationLevel !== READ_COMMITTED) return next;
+    for (const [each, isDropped] of droppedByConsumer(served, result?.abortedTransactions ?? [])) {
+      const isAborted = this.#invariants.history.isAborted(leader, each);
+      if (isAborted !== isDropped) fail(`the batch at ${each.base} as ${isDropped ? 'aborted' : 'committed'}`);
+      if (isDropped && each.last < localStartOffset) this.#counts.remoteAbortedBatches++;
     }
     return next;
   }
+
+  /** Searches for a time near that of the record at `near`. The result must be in the first batch that reaches the time. */
+  async #search(leader: Partition, near: Offset): Promise<void> {
+    const { topic, partition, highWatermark, state, log } = leader;
+    const { localStartOffset } = log;
+    const batches = this.#invariants.history.of(leader);
+    const aim = batches.find(({ last }) => last >= near);
+    if (aim === undefined) return;
+    const timestamp = aim.maxTimestamp + this.#random.below(3) - 1;
+    const partitions = [{ partitionIndex: partition, currentLeaderEpoch: state.leaderEpoch, timestamp }];
+    const request = { replicaId: -1, isolationLevel: 0, timeoutMs: 1000, topics: [{ name: topic, partitions }] };
+    const response = await this.#reader.call(state.leader, listOffsets, request).catch(ignoreClientError);
+    const result = response?.topics[0]?.partitions[0];
+    const from = this.#invariants.deletableBelow(leader);
+    if (result?.errorCode !== ErrorCode.NONE || from === Number.POSITIVE_INFINITY) return;
+    const { offset } = result;
+    const late = batches.filter(({ maxTimestamp }) => maxTimestamp >= timestamp);
+    const skipped = late.find(({ base, last }) => base >= from && last < (offset < 0 ? highWatermark : offset));
+    const isLate = offset < 0 || late.some(({ base, last }) => base <= offset && offset <= last);
+    if (skipped !== undefined || !isLate) {
+      const what = `offset ${offset} of ${topic}-${partition} for the time ${timestamp}`;
+      throw new InvariantViolation(`b${state.leader} finds ${what}, and not ${skipped?.base ?? 'a later one'}`);
+    }
+    if (offset >= 0 && offset < localStartOffset) this.#counts.remoteSearches++;
+  }
+}
+
+/** The transactional batches of a response, and whether a consumer with `read_committed` drops each. */
+function* droppedByConsumer(
+  served: readonly BatchSummary[],
+  aborted: readonly { readonly producerId: number; readonly firstOffset: Offset }[],
+): Generator<[BatchSummary, boolean]> {
+  const pending = aborted.toSorted((left, right) => left.firstOffset - right.firstOffset);
+  const aborting = new Set<number>();
+  for (const each of served) {
+    while (pending.length > 0 && pending[0]!.firstOffset <= each.last) aborting.add(pending.shift()!.producerId);
+    if (each.kind === 'abort') aborting.delete(each.producerId);
+    if (each.kind === 'transactional') yield [each, aborting.has(each.producerId)];
+  }
+}
+
+function ignoreClientError(error: unknown): undefined {
+  if (!(error instanceof SluiceError)) throw error;
 }

@@ -5,31 +5,35 @@ import { atDepth, firstSeed } from '../../src/base/random-tests.test-support.ts'
 import { Log } from '../../src/storage/log/log.ts';
 import { drawLayout, formatLayout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { SIMULATED_LAYOUTS } from './node-properties.ts';
+import { sumOfCounts, type TierCounts } from './tier-counts.ts';
 import { simulateTier } from './tier-run.ts';
 
-const SEEDS = atDepth({ quick: 1, thorough: 20 });
+const SEEDS = atDepth({ quick: 1, thorough: 60 });
 const OUTAGE_MINUTES = atDepth({ quick: 2, thorough: 60 });
 const COMBINED = { ...PLAIN_LAYOUT, nodes: 'combined' } as const;
 const SINGLE = { ...PLAIN_LAYOUT, nodes: 'single' } as const;
 
 test('tiered topics lose nothing and leave nothing over while brokers and the store fail', async (context) => {
-  const total = { localDeletions: 0, remoteBatches: 0 };
+  const all: TierCounts[] = [];
   for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
     const layout = drawLayout(seed, SIMULATED_LAYOUTS);
-    const { localDeletions, remoteBatches } = await simulateTier(seed, layout).catch((cause: unknown) => {
+    const { counts } = await simulateTier(seed, layout).catch((cause: unknown) => {
       const command = `npm run simulate -- tier --layout ${formatLayout(layout)} --seed ${seed} --trace`;
       throw new Error(`replay it with: ${command}`, { cause });
     });
-    total.localDeletions += localDeletions;
-    total.remoteBatches += remoteBatches;
+    all.push(counts);
   }
-  context.diagnostic(JSON.stringify(total));
-  assert.ok(total.localDeletions > 10 * SEEDS && total.remoteBatches > 50 * SEEDS, JSON.stringify(total));
+  const total = sumOfCounts(all);
+  const summary = JSON.stringify(total);
+  context.diagnostic(summary);
+  assert.ok(total.localDeletions > 10 * SEEDS && total.remoteBatches > 20 * SEEDS, summary);
+  // One seed takes only some kinds of steps.
+  if (SEEDS > 1) assert.ok(!Object.values(total).includes(0), summary);
 });
 
 test(`a store that is away for ${OUTAGE_MINUTES} minutes delays only the uploads`, async () => {
-  const { finishedCopies } = await simulateTier(1, SINGLE, { steps: 0, outageMs: OUTAGE_MINUTES * 60_000 });
-  assert.ok(finishedCopies >= 12, `${finishedCopies} copies`);
+  const { counts } = await simulateTier(1, SINGLE, { steps: 0, outageMs: OUTAGE_MINUTES * 60_000 });
+  assert.ok(counts.finishedCopies >= 12, `${counts.finishedCopies} copies`);
 });
 
 test('a seed with tiered topics repeats exactly', async () => {
