@@ -151,7 +151,7 @@ async function runTiers(): Promise<string> {
         passed.push(counts);
         return `ok, ${counts.finishedCopies} copies, ${events} events in ${Math.round(simulatedMs / 1000)} s`;
       },
-      (error: Error) => `FAILED ${values.trace ? error.stack : error.message}`,
+      (error: Error) => `FAILED ${values.trace ? error.stack : error.message.split('\n', 2).join(' ')}`,
     );
     const { user, system } = process.cpuUsage(before);
     console.log(`seed ${seed} ${clusterOption(layout)}, ${Math.round((user + system) / 1000)} ms: ${outcome}`);
