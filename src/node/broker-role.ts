@@ -70,6 +70,7 @@ export class BrokerRole {
     await logs.load();
     lifecycle.check();
     this.#refuseOlderMetadata();
+    logs.setTierMark(this.#services.tier !== undefined);
     await this.#register();
     lifecycle.check();
     // Only after the registration: older metadata may contain leader epochs from before the restart. This broker may have lost

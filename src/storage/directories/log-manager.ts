@@ -32,7 +32,7 @@ import { duplicatePartition, noLogDirectory, storageFailed } from './log-directo
 import type { LogDirectoryState, LogManagerDependencies, LogManagerOptions } from './log-manager-options.ts';
 import { isMovable, LogMoves } from './log-moves.ts';
 import { startLogTasks } from './log-tasks.ts';
-import { directoryConflict } from './meta-properties.ts';
+import { directoryConflict, setTierMark } from './meta-properties.ts';
 import { openFileLimit } from './process-limits.ts';
 
 export type {
@@ -178,6 +178,12 @@ export class LogManager {
       const identity = { clusterId, nodeId, directoryId: directory.properties?.directoryId ?? newUuid(this.#random) };
       this.#guard(directory, 'write meta.properties', () => directory.completeIdentity(identity));
     }
+  }
+
+  /** Call it before a log can lose local segments to the tier, and with false only if no log here is tiered. */
+  setTierMark(isMarked: boolean): void {
+    for (const directory of this.#directories.filter(({ online }) => online))
+      this.#guard(directory, 'write meta.properties', () => setTierMark(directory.path, isMarked, this.#fileSystem));
   }
 
   /** Releases the reserve of this log directory, because another module could not write there. */

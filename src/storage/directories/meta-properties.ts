@@ -15,6 +15,13 @@ const VERSION = 1;
 /** Kafka ignores these keys. See `LogDirectory.replaceId`. */
 const REPLICA_DIRECTORY_KEY = 'sluice.replica.directory.id';
 const FORMER_IDS_KEY = 'sluice.former.directory.ids';
+const TIER_KEY = 'sluice.tiered.storage';
+const TIER_REFUSAL = 'do not change this file: its logs may be tiered, which needs a newer version of Sluice';
+/**
+ * A version without tiered storage takes the first local offset of a log for its start, and the older records then leave the
+ * store. Such versions do not join continued lines, so they refuse these ids and print them. Kafka sees one unknown property.
+ */
+const TIER_MARK = `${TIER_KEY}=\\\nnode.id=${TIER_REFUSAL} \\\nbroker.id=${TIER_REFUSAL}\n`;
 const KNOWN_KEYS = ['version', 'cluster.id', 'node.id', 'broker.id', 'directory.id'];
 
 export interface MetaProperties {
@@ -105,7 +112,20 @@ export interface DirectoryIdentity {
 export function writeMetaProperties(directory: string, identity: DirectoryIdentity, fileSystem: FileSystem): void {
   const path = `${directory}/${META_PROPERTIES_FILE}`;
   const known = fileSystem.exists(path) ? parseProperties(fileSystem.readFile(path).toString('latin1')) : undefined;
-  fileSystem.replaceFile(path, encodeMetaProperties(identity, known === undefined ? VERSION : versionIn(known)));
+  const content = encodeMetaProperties(identity, known === undefined ? VERSION : versionIn(known));
+  fileSystem.replaceFile(
+    path,
+    known?.has(TIER_KEY) === true ? Buffer.concat([content, Buffer.from(TIER_MARK)]) : content,
+  );
+}
+
+/** Adds or removes the mark that keeps versions without tiered storage away. Throws the system's error. */
+export function setTierMark(directory: string, isMarked: boolean, fileSystem: FileSystem): void {
+  const path = `${directory}/${META_PROPERTIES_FILE}`;
+  const text = fileSystem.readFile(path).toString('latin1');
+  if (text.includes(TIER_MARK) === isMarked) return;
+  const changed = isMarked ? `${text.trimEnd()}\n${TIER_MARK}` : text.replace(TIER_MARK, '');
+  fileSystem.replaceFile(path, Buffer.from(changed, 'latin1'));
 }
 
 export function encodeMetaProperties(properties: DirectoryIdentity, version = VERSION): Buffer {
@@ -129,7 +149,7 @@ function escapeValue(value: string): string {
 
 function parseProperties(text: string): Map<string, string> {
   const values = new Map<string, string>();
-  for (const line of text.split(/\r?\n/)) {
+  for (const line of text.replace(/(?<!\\)\\\r?\n/g, '').split(/\r?\n/)) {
     const match = /^\s*([^#!=:\s][^=:\s]*)\s*[=:]\s*(.*)$/.exec(line);
     if (match !== null) values.set(match[1]!, match[2]!.trimEnd().replace(/\\(.)/g, '$1'));
   }

@@ -3,7 +3,12 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { disk } from '../../base/disk.ts';
 import { encodeOffsets, readOffsets } from '../directories/checkpoint-file.ts';
-import { encodeMetaProperties, readMetaProperties } from '../directories/meta-properties.ts';
+import {
+  encodeMetaProperties,
+  readMetaProperties,
+  setTierMark,
+  writeMetaProperties,
+} from '../directories/meta-properties.ts';
 import { ProducerEntry } from '../producers/producer-entry.ts';
 import { decodeSnapshot, encodeSnapshot } from '../producers/producer-snapshot.ts';
 import { takeCleanShutdown, writeCleanShutdown } from '../recovery/clean-shutdown.ts';
@@ -75,6 +80,24 @@ test('partition.metadata has the bytes that Kafka writes and is refused without 
     assert.equal(readPartitionMetadata(directory, disk), id);
     writeFileSync(`${directory}/partition.metadata`, 'version: 0\n');
     assert.throws(() => readPartitionMetadata(directory, disk), { code: 'CORRUPT_PARTITION_METADATA' });
+  });
+});
+
+test('the mark of tiered logs changes no property, outlasts a new identity, and leaves no trace', async () => {
+  await withDirectory(async (directory) => {
+    mkdirSync(directory);
+    const identity = { clusterId: 'a\\', nodeId: 7, directoryId: 'wJUNsFiBQZaT2Gzs0cUVjA' };
+    const content = () => disk.readFile(`${directory}/meta.properties`);
+    writeMetaProperties(directory, identity, disk);
+    setTierMark(directory, true, disk);
+    const marked = content();
+    assert.match(marked.toString(), /may be tiered/);
+    assert.deepEqual(readMetaProperties(directory, disk), identity);
+    writeMetaProperties(directory, identity, disk);
+    setTierMark(directory, true, disk);
+    assert.deepEqual(content(), marked);
+    setTierMark(directory, false, disk);
+    assert.deepEqual(content(), encodeMetaProperties(identity));
   });
 });
 
