@@ -1,26 +1,38 @@
 /**
- * Three brokers with TLS, SASL and ACLs tier a topic to a real S3 server behind a proxy with faults, while clients of other
- * projects write and read. At the end a new client reads everything, nearly all of it from the bucket.
+ * A cluster of a drawn layout gets a store while clients of other projects write and read, and tiers their topic to a real S3
+ * server behind a proxy with faults. At the end a new client reads everything, nearly all of it from the bucket.
+ *
+ * - SLUICE_LAYOUT chooses another cluster; see test/harness/cluster/drawn-cluster.ts.
+ * - SLUICE_SEED=n repeats the layouts and the random faults.
+ * - SLUICE_CLUSTER_MINUTES is the duration of the random faults of the cluster, for each server (1).
  */
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
 import { freshSeed } from '../../src/base/random-tests.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { parseObjectName } from '../../src/storage/remote/object-names.ts';
 import type { Broker } from '../harness/cluster/broker.ts';
 import type { Cluster } from '../harness/cluster/cluster.ts';
+import { describeSetup, LIGHT_LAYOUTS, layoutSeed, layoutsUnderTest } from '../harness/cluster/drawn-cluster.ts';
+import { drawLayout } from '../harness/cluster/layouts.ts';
+import { logDirectoriesOf } from '../harness/cluster/log-directories.ts';
+import { restartOneByOne } from '../harness/cluster/origins.ts';
+import { SluiceSystem } from '../harness/cluster/sluice-system.ts';
 import { startCluster } from '../harness/cluster/start-cluster.ts';
 import { type FaultyProxy, PROXY_FAULTS, startFaultyProxy } from '../harness/object-store/faulty-proxy.ts';
 import { findS3Program, S3_SERVERS, type S3Server, startS3Server } from '../harness/object-store/s3-server.ts';
 import { type Invocation, requireToolchain } from '../harness/system/toolchain.ts';
 import { describeAnomalies } from './checker/anomalies.ts';
+import { runRounds } from './faults/rounds.ts';
 import { findWorkloadClient } from './workload/programs.ts';
 import { Workload } from './workload/workload.ts';
 
+const MINUTES = Number(process.env['SLUICE_CLUSTER_MINUTES'] ?? 1);
+const DISK_BYTES = 2 ** 30;
 const TOPIC = 'tiered';
 const PARTITIONS = 3;
 const PREFIX = 'cluster/';
@@ -34,11 +46,11 @@ const SETTINGS = {
   'rlmm.config.remote.log.metadata.topic.num.partitions': '3',
   'log.retention.check.interval.ms': '200',
 };
-const CONFIGS = { 'remote.storage.enable': 'true', 'segment.ms': '1000', 'local.retention.ms': '1500' };
+const CONFIGS = { 'remote.storage.enable': 'true', 'local.retention.ms': '1500' };
 /** A broker waits long for a silent server, so only the outage has that fault. */
 const RANDOM_FAULTS = PROXY_FAULTS.filter((fault) => fault !== 'silent');
 
-for (const name of S3_SERVERS) {
+for (const [index, name] of S3_SERVERS.entries()) {
   test(`a tiered topic loses nothing while ${name} fails and leaders are killed during uploads`, async (context) => {
     const program = requireToolchain(context, await findS3Program(name));
     if (program === undefined) return;
@@ -49,8 +61,21 @@ for (const name of S3_SERVERS) {
       clients.set(client, found);
     }
     await using server = await startS3Server(name, program);
-    const { cluster, proxy } = await startTieredCluster(context, server);
-    await cluster.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3, configs: CONFIGS });
+    // Each run has a secured cluster.
+    const choices = layoutsUnderTest(index === 0 ? { ...LIGHT_LAYOUTS, security: ['secured'] } : LIGHT_LAYOUTS);
+    const layout = drawLayout(layoutSeed(freshSeed) + index, choices);
+    context.diagnostic(describeSetup(freshSeed, { layout }));
+    const cluster = await startCluster({ layout, diskBytes: DISK_BYTES, faultyMachines: true });
+    context.after(() => cluster.close());
+    const proxy = await startFaultyProxy(server.endpoint, cluster.network.hub.address);
+    context.after(() => proxy.stop());
+    const { replicationFactor } = cluster;
+    await cluster.createTopic({
+      name: TOPIC,
+      partitions: PARTITIONS,
+      replicationFactor,
+      configs: { 'segment.ms': '1000' },
+    });
     const directory = mkdtempSync(join(tmpdir(), 'cluster-tiered-'));
     const file = join(directory, 'history.jsonl');
     const workload = new Workload({ cluster, topic: TOPIC, partitions: PARTITIONS, file, isTiered: true }, clients);
@@ -60,6 +85,7 @@ for (const name of S3_SERVERS) {
     workload.startClient('franz-go', 'transact', { rate: RATE / 3 });
     workload.startClient('confluent-kafka', 'read');
     await workload.waitForProducers(TIMEOUT_MS);
+    await turnTieringOn(cluster, server, proxy);
     await waitForLocalDeletions(cluster);
     await workload.waitForReaders(TIMEOUT_MS);
 
@@ -67,10 +93,13 @@ for (const name of S3_SERVERS) {
     await killLeaderDuringUpload(cluster, proxy, { losesDisk: false });
     await killLeaderDuringUpload(cluster, proxy, { losesDisk: true });
 
-    context.diagnostic(`the faults of the proxy have the seed ${freshSeed}`);
     const random = seededRandom(freshSeed);
     proxy.fault = () => (random.below(6) === 0 ? RANDOM_FAULTS[random.below(RANDOM_FAULTS.length)] : undefined);
-    workload.startClient('franz-go', 'member', { group: 'late' });
+    workload.startClient('franz-go', 'member', { group: 'readers' });
+    if (MINUTES > 0) {
+      const { faults } = await runRounds({ cluster, workload, seed: freshSeed, minutes: MINUTES });
+      context.diagnostic(JSON.stringify(Object.fromEntries(faults)));
+    }
     await waitForLocalDeletions(cluster);
     await workload.waitForReaders(TIMEOUT_MS);
     proxy.fault = undefined;
@@ -85,29 +114,26 @@ for (const name of S3_SERVERS) {
   });
 }
 
-async function startTieredCluster(context: TestContext, server: S3Server) {
+/** Follows "Turn it on" in docs/tiered-storage.md, for a topic that has records. */
+async function turnTieringOn(cluster: Cluster, server: S3Server, { endpoint }: FaultyProxy): Promise<void> {
+  const { system } = cluster;
+  assert.ok(system instanceof SluiceSystem);
   // The brokers inherit the credentials, and look for no others.
   Object.assign(process.env, server.environment);
-  let proxy!: FaultyProxy;
-  const cluster = await startCluster({
-    system: 'sluice',
-    secured: true,
-    settings: SETTINGS,
-    async startServer(hub) {
-      proxy = await startFaultyProxy(server.endpoint, hub.address);
-      context.after(() => proxy.stop());
-      const url = `s3://${server.bucket}/${PREFIX}`;
-      return { 'sluice.remote.storage.url': url, 'sluice.remote.storage.endpoint': proxy.endpoint };
-    },
-  });
-  context.after(() => cluster.close());
-  return { cluster, proxy };
+  const url = `s3://${server.bucket}/${PREFIX}`;
+  const addedSettings = { ...SETTINGS, 'sluice.remote.storage.url': url, 'sluice.remote.storage.endpoint': endpoint };
+  system.stage = { ...system.stage, addedSettings };
+  await restartOneByOne(cluster, system);
+  await using client = new Client({ brokers: cluster.bootstrap });
+  const [outcome] = await client.admin().alterConfigs([{ type: 'topic', name: TOPIC, set: CONFIGS }]);
+  assert.ok(outcome!.ok, JSON.stringify(outcome));
+  await cluster.waitUntilInSync(TOPIC, TIMEOUT_MS);
 }
 
 /** The base offsets of a replica's segments, rising. */
 function localSegments({ environment }: Broker, partition: number): number[] {
-  const directory = join(environment.dataDirectory, `${TOPIC}-${partition}`);
-  const names = existsSync(directory) ? readdirSync(directory) : [];
+  const directories = logDirectoriesOf(environment).map(({ path }) => join(path, `${TOPIC}-${partition}`));
+  const names = directories.flatMap((directory) => (existsSync(directory) ? readdirSync(directory) : []));
   return names.flatMap((name) => (name.endsWith('.log') ? [Number.parseInt(name, 10)] : [])).sort((a, b) => a - b);
 }
 
@@ -151,7 +177,7 @@ async function killLeaderDuringUpload(cluster: Cluster, proxy: FaultyProxy, { lo
   );
   await leader.kill();
   proxy.fault = undefined;
-  if (losesDisk) leader.wipe();
+  if (losesDisk && leader.id !== cluster.soleVoter) leader.wipe();
   await cluster.startBroker(leader);
   await cluster.waitUntilInSync(TOPIC, TIMEOUT_MS);
   await waitForLocalDeletions(cluster);

@@ -16,6 +16,8 @@ export interface Stage {
   readonly isAlone: boolean;
   /** Whether the files name only the addresses of the controllers, because the metadata log has the voters. */
   readonly hasBootstrapServers: boolean;
+  /** Options that the operator has added since the cluster came into being. */
+  readonly addedSettings?: PropertyChanges;
 }
 
 type Plan = Stage & SystemOptions & { readonly zooKeeperConnect: string | undefined };
@@ -61,6 +63,7 @@ export function nodeProperties(environment: BrokerEnvironment, plan: Plan): Prop
     ...plan.security?.nodeProperties(environment, listeners, { usesControllerListener }),
     ...(plan.schemaRegistry === true ? registryProperties(environment) : {}),
     ...plan.settings,
+    ...plan.addedSettings,
   };
 }
 

@@ -115,7 +115,7 @@ async function moveVotersToLog(cluster: Cluster, system: SluiceSystem): Promise<
 }
 
 /** Each node then runs this version of Sluice, with the properties of the current stage. */
-async function restartOneByOne(cluster: Cluster, system: SluiceSystem): Promise<void> {
+export async function restartOneByOne(cluster: Cluster, system: SluiceSystem): Promise<void> {
   for (const node of cluster.nodes.toReversed()) {
     await node.stop();
     node.command = system.brokerCommand(node.environment);
