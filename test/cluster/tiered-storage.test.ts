@@ -38,6 +38,7 @@ const PARTITIONS = 3;
 const PREFIX = 'cluster/';
 /** Values per second for each producer. */
 const RATE = 60;
+const SLOW_MS = 100;
 const TIMEOUT_MS = 60_000;
 const SETTINGS = {
   'remote.log.manager.task.interval.ms': '200',
@@ -94,6 +95,7 @@ for (const [index, name] of S3_SERVERS.entries()) {
     await killLeaderDuringUpload(cluster, proxy, { losesDisk: true });
 
     const random = seededRandom(freshSeed);
+    proxy.slowMs = SLOW_MS;
     proxy.fault = () => (random.below(6) === 0 ? RANDOM_FAULTS[random.below(RANDOM_FAULTS.length)] : undefined);
     workload.startClient('franz-go', 'member', { group: 'readers' });
     if (MINUTES > 0) {

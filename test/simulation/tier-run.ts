@@ -153,7 +153,7 @@ async function runSteps(tier: TierWorld, steps: number): Promise<void> {
       await TIER_STEPS[longStep](tier);
     }
     const mayFail = step >= FIRST_FAULTY_STEP;
-    if (mayFail && random.below(4) === 0) await TIER_STEPS[oneOf(shortSteps, random)!](tier);
+    if (mayFail && random.below(3) === 0) await TIER_STEPS[oneOf(shortSteps, random)!](tier);
     if (mayFail && step % stepsPerClusterStep === 0) await runClusterStep(run, randomClusterStep(random));
     else await world.runFor(random.below(300));
   }
@@ -165,6 +165,7 @@ function drawShortSteps({ run: { world }, random }: TierWorld): TierStepKind[] {
     (kind) => !LONG_STEPS.includes(kind) && !needLayout.includes(kind),
   );
   const drawn = shuffled(kinds, random).slice(0, SHORT_STEPS_PER_RUN);
+  if (random.below(2) === 0) drawn.push('failLeaderDuringUpload', 'failStore');
   if (world.brokers.length > 3) drawn.push('reassign');
   if (world.layout.directories === 'several') drawn.push('moveToOtherDirectory');
   return drawn;
