@@ -49,6 +49,7 @@ await writeEntry('program', join(source, 'cli', 'main.js'), [withBroker]);
 // Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts and base/worker-write-thread.ts.
 await writeEntry('write-worker', join(source, 'base', 'write-worker.js'));
 await writeEntry('cleaning-worker', join(source, 'storage', 'cleaner', 'cleaning-worker.js'));
+await writeEntry('transfer-worker', join(source, 'storage', 'remote', 'transfer-worker.js'));
 await writeEntry('schema-worker', join(source, 'registry', 'checker', 'schema-worker.js'));
 await writeEntry('console-worker', join(source, 'console', 'api', 'schemas', 'console-worker.js'));
 writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');

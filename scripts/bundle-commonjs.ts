@@ -59,6 +59,7 @@ await writeCode(new Bundle('commonjs'), target, {
   // Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts and base/worker-write-thread.ts.
   'write-worker': join(source, 'base', 'write-worker.js'),
   'cleaning-worker': join(source, 'storage', 'cleaner', 'cleaning-worker.js'),
+  'transfer-worker': join(source, 'storage', 'remote', 'transfer-worker.js'),
   'schema-worker': join(source, 'registry', 'checker', 'schema-worker.js'),
 });
 for (const [name, path] of Object.entries(ENTRIES)) writeTypes(target, name, path);

@@ -2,6 +2,7 @@
  * Files on a volume that may hang, such as a network mount. Nothing here blocks the event loop, and only a part of the
  * thread pool is used, so that the local disks are still served.
  */
+import { writeSync } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import { disk } from './disk.ts';
 import { systemErrorCode } from './errors.ts';
@@ -28,6 +29,12 @@ export interface RemoteFileStatus {
 export class RemoteFiles {
   #running = 0;
   readonly #waiting = new Set<() => void>();
+  readonly #append: (file: fs.FileHandle, bytes: Uint8Array) => Promise<void>;
+
+  /** With `mayBlock`, the calling thread does the appends. That is not for the thread that serves clients. */
+  constructor({ mayBlock = false }: { readonly mayBlock?: boolean | undefined } = {}) {
+    this.#append = mayBlock ? appendBlocking : appendFully;
+  }
 
   /** `wx` creates a file that must not exist. */
   async open(path: string, flags: 'r' | 'wx', signal: AbortSignal): Promise<RemoteFile> {
@@ -35,7 +42,7 @@ export class RemoteFiles {
     return {
       size: () => this.#call(signal, async () => (await file.stat()).size),
       read: (target, position) => this.#call(signal, () => readFully(file, target, position)),
-      append: (bytes) => this.#call(signal, () => appendFully(file, bytes)),
+      append: (bytes) => this.#call(signal, () => this.#append(file, bytes)),
       sync: () => this.#call(signal, () => file.sync()),
       close: () => this.#call(undefined, () => file.close()),
     };
@@ -124,6 +131,10 @@ async function readFully(file: fs.FileHandle, target: Uint8Array, position: numb
 
 async function appendFully(file: fs.FileHandle, bytes: Uint8Array): Promise<void> {
   for (let count = 0; count < bytes.length; ) count += (await file.write(bytes, count)).bytesWritten;
+}
+
+async function appendBlocking(file: fs.FileHandle, bytes: Uint8Array): Promise<void> {
+  for (let count = 0; count < bytes.length; ) count += writeSync(file.fd, bytes, count);
 }
 
 function unlessAbsent<T>(result: Promise<T>): Promise<T | undefined> {

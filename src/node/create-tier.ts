@@ -1,4 +1,6 @@
 /** Builds tiered storage, and refuses a start without it if the broker has tiered partitions. */
+import { availableCores } from '../base/cores.ts';
+import { disk } from '../base/disk.ts';
 import { SluiceError } from '../base/errors.ts';
 import { tierLocation } from '../config/tiered-storage.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
@@ -7,6 +9,7 @@ import { openObjectStore } from '../object-store/open-object-store.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { Catalog } from '../replication/tier/metadata/catalog.ts';
 import { Tier } from '../replication/tier/tier.ts';
+import { TransferThreads } from '../storage/remote/transfer-threads.ts';
 import type { NodeContext } from './node-context.ts';
 
 export interface TierParts {
@@ -26,11 +29,16 @@ export function createTier(context: NodeContext, { image, replicas, createCatalo
     context.openObjectStore?.(location) ?? openObjectStore(location.url, { ...location, clock, random, hasObjects });
   const openStore = (url: string) =>
     context.openObjectStore?.({ ...location, url }) ?? openObjectStore(url, { ...location, clock, random });
+  const isReal = context.openObjectStore === undefined && fileSystem === disk;
+  const createThreads = () =>
+    isReal ? new TransferThreads(location, { cores: availableCores(), hasObjects, clock, logger }) : undefined;
   const catalog = createCatalog();
   const tier: Tier = new Tier({
     brokerId,
     store,
     openStore,
+    uploadThreads: createThreads(),
+    downloadThreads: createThreads(),
     catalog,
     config,
     image,

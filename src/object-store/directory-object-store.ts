@@ -34,6 +34,7 @@ const MAX_CREATE_ATTEMPTS = 3;
 
 export interface DirectoryStoreOptions {
   readonly random: Random;
+  readonly mayBlock?: boolean | undefined;
   readonly hasObjects?: (() => boolean) | undefined;
   readonly leavesNoMarker?: boolean | undefined;
 }
@@ -43,7 +44,7 @@ export class DirectoryObjectStore implements ObjectStore {
   readonly #root: string;
   readonly #prefix: string;
   readonly #options: DirectoryStoreOptions;
-  readonly #files = new RemoteFiles();
+  readonly #files: RemoteFiles;
   readonly #operations = new Operations();
   #wasFilled = false;
 
@@ -52,6 +53,7 @@ export class DirectoryObjectStore implements ObjectStore {
     this.#root = place.directory;
     this.#prefix = place.prefix;
     this.#options = options;
+    this.#files = new RemoteFiles(options);
   }
 
   put(key: string, content: Uint8Array | FileRange, options: PutOptions = {}): Promise<void> {
@@ -85,8 +87,8 @@ export class DirectoryObjectStore implements ObjectStore {
     });
   }
 
-  read(key: string, range: ByteRange, signal?: AbortSignal): Promise<Buffer> {
-    return this.#withFile(key, signal, (file) => this.#readRange(key, file, range));
+  read(key: string, range: ByteRange, signal?: AbortSignal, memory?: Buffer): Promise<Buffer> {
+    return this.#withFile(key, signal, (file) => this.#readRange(key, file, range, memory));
   }
 
   download(key: string, range: ByteRange, target: FilePosition, signal?: AbortSignal): Promise<void> {
@@ -223,8 +225,8 @@ export class DirectoryObjectStore implements ObjectStore {
     }
   }
 
-  async #readRange(key: string, file: RemoteFile, range: ByteRange): Promise<Buffer> {
-    const bytes = Buffer.allocUnsafe(range.length);
+  async #readRange(key: string, file: RemoteFile, range: ByteRange, memory?: Buffer): Promise<Buffer> {
+    const bytes = memory ?? Buffer.allocUnsafe(range.length);
     if ((await file.read(bytes, range.position)) < range.length) throw objectTooShort(this.location, key, range);
     return bytes;
   }

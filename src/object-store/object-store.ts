@@ -17,8 +17,11 @@ export interface ObjectStore {
   put(key: string, content: Uint8Array | FileRange, options?: PutOptions): Promise<void>;
   /** The whole object. Rejects with OBJECT_DAMAGED if it has more than `maxBytes`. */
   get(key: string, maxBytes: number, signal?: AbortSignal): Promise<Buffer>;
-  /** Exactly this range. Rejects with OBJECT_DAMAGED if the object ends before it does. The bytes are not checked. */
-  read(key: string, range: ByteRange, signal?: AbortSignal): Promise<Buffer>;
+  /**
+   * Exactly this range. Rejects with OBJECT_DAMAGED if the object ends before it does. The bytes are not checked. The store
+   * may fill and return `memory`, which has the length of the range. After a failure, it may still write to it.
+   */
+  read(key: string, range: ByteRange, signal?: AbortSignal, memory?: Buffer): Promise<Buffer>;
   /** Like `read`, but writes the bytes to `target.file`, from `target.position` on, as they arrive. It does not sync. */
   download(key: string, range: ByteRange, target: FilePosition, signal?: AbortSignal): Promise<void>;
   /** Undefined if the store says that there is no such object. */

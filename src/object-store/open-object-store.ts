@@ -28,6 +28,8 @@ export interface ObjectStoreOptions {
   readonly maxAttempts?: number;
   /** How long a request to a bucket may make no progress. Default 30,000. */
   readonly stallTimeoutMs?: number;
+  /** The caller is a thread that does nothing but transfers. It then writes to a directory itself, with its own priority. */
+  readonly mayBlock?: boolean;
   readonly clock?: Clock;
   readonly random?: Random;
 }
@@ -35,7 +37,7 @@ export interface ObjectStoreOptions {
 /** Does no I/O, so a store in trouble delays no start. Throws OBJECT_STORE_MISCONFIGURED if the URL is malformed. */
 export function openObjectStore(url: string, options: ObjectStoreOptions = {}): ObjectStore {
   const parsed = parseStoreUrl(url);
-  const { env = process.env, clock = systemClock, random = systemRandom, hasObjects, leavesNoMarker } = options;
-  if (parsed.kind === 'file') return new DirectoryObjectStore(url, parsed, { random, hasObjects, leavesNoMarker });
+  const { env = process.env, clock = systemClock, random = systemRandom } = options;
+  if (parsed.kind === 'file') return new DirectoryObjectStore(url, parsed, { ...options, random });
   return new S3ObjectStore(url, parsed, { ...options, env, clock, random });
 }

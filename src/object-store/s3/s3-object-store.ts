@@ -66,8 +66,8 @@ export class S3ObjectStore implements ObjectStore {
     });
   }
 
-  async read(key: string, range: ByteRange, signal?: AbortSignal): Promise<Buffer> {
-    const bytes = Buffer.allocUnsafe(range.length);
+  async read(key: string, range: ByteRange, signal?: AbortSignal, memory?: Buffer): Promise<Buffer> {
+    const bytes = memory ?? Buffer.allocUnsafe(range.length);
     await this.#receiveRange(key, range, signal, (chunk, offset) => chunk.copy(bytes, offset));
     return bytes;
   }
@@ -149,7 +149,6 @@ export class S3ObjectStore implements ObjectStore {
   close(): void {
     this.#operations.close();
     this.#client.close();
-    this.#uploader.close();
   }
 
   /** After a failure it asks only for the rest of the range. */

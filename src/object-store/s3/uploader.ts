@@ -1,11 +1,11 @@
 /** Writes objects. The store checks each request's body against its Content-MD5. */
 import { createHash } from 'node:crypto';
 import type { Clock } from '../../base/clock.ts';
+import { SpareBuffers } from '../../base/spare-buffers.ts';
 import { onAbort } from '../../base/waiting.ts';
 import { type FileRange, type PutOptions, storeUnavailable } from '../object-store.ts';
 import { readPiece } from '../operations.ts';
 import { escapeXml, textOf } from '../xml.ts';
-import { Md5Thread } from './md5-thread.ts';
 import type { S3Client, S3Request } from './s3-client.ts';
 import { errorCodeOf, notS3 } from './s3-errors.ts';
 
@@ -28,12 +28,9 @@ interface Upload {
 export class Uploader {
   readonly #client: S3Client;
   readonly #clock: Clock;
-  readonly #thread = new Md5Thread();
+  readonly #buffers = new SpareBuffers();
   readonly #waiting: (() => void)[] = [];
   #partsInUse = 0;
-  #uploads = 0;
-  /** Kept only while uploads run. */
-  #spareMemory: ArrayBuffer[] = [];
 
   constructor(client: S3Client, clock: Clock) {
     this.#client = client;
@@ -41,28 +38,13 @@ export class Uploader {
   }
 
   async putBytes(key: string, body: Uint8Array, signal: AbortSignal): Promise<void> {
-    const hash = createHash('md5');
-    for (let done = 0; done < body.length; done += HASH_BYTES) {
-      if (done > 0) await new Promise<void>((resolve) => this.#clock.afterTurn(resolve));
-      signal.throwIfAborted();
-      hash.update(body.subarray(done, done + HASH_BYTES));
-    }
-    await this.#send({ key, body, signal }, hash.digest('base64'));
+    await this.#send({ key, body, signal });
   }
 
   /** `sizeInStore` decides whether a completion whose response was lost has taken effect. */
   async putFile(upload: Upload, sizeInStore: () => Promise<number | undefined>): Promise<void> {
-    this.#uploads++;
-    try {
-      if (upload.source.length <= PART_BYTES) await this.#sendPiece(upload, 0, upload.source.length);
-      else await this.#putInParts(upload, sizeInStore);
-    } finally {
-      if (--this.#uploads === 0) this.#spareMemory = [];
-    }
-  }
-
-  close(): void {
-    this.#thread.close();
+    if (upload.source.length <= PART_BYTES) await this.#sendPiece(upload, 0, upload.source.length);
+    else await this.#putInParts(upload, sizeInStore);
   }
 
   async #putInParts(upload: Upload, sizeInStore: () => Promise<number | undefined>): Promise<void> {
@@ -136,15 +118,9 @@ export class Uploader {
     if (this.#partsInUse < MAX_PARTS_AT_ONCE) this.#partsInUse++;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
     try {
-      const spare = this.#spareMemory.pop();
-      const empty = spare !== undefined && spare.byteLength >= length ? spare : new ArrayBuffer(length);
-      const bytes = await readPiece(source, offset, Buffer.from(empty, 0, length), signal);
-      const { memory, md5 } =
-        length > HASH_BYTES
-          ? await this.#thread.hash(empty, length)
-          : { memory: empty, md5: createHash('md5').update(bytes).digest('base64') };
-      const tag = await this.#send({ key, query, body: Buffer.from(memory, 0, length), signal }, md5);
-      this.#spareMemory.push(memory);
+      const body = await readPiece(source, offset, this.#buffers.take(length), signal);
+      const tag = await this.#send({ key, query, body, signal });
+      this.#buffers.giveBack(body);
       return tag;
     } finally {
       const waiting = this.#waiting.shift();
@@ -153,7 +129,8 @@ export class Uploader {
     }
   }
 
-  async #send(request: Pick<S3Request, 'key' | 'query' | 'body' | 'signal'>, md5: string): Promise<string> {
+  async #send(request: Pick<S3Request, 'key' | 'query' | 'signal'> & { readonly body: Uint8Array }): Promise<string> {
+    const md5 = await this.#md5(request.body, request.signal);
     const { status, headers } = await this.#client.send({
       ...request,
       action: 'PutObject',
@@ -163,5 +140,16 @@ export class Uploader {
     // Some web servers answer 200 to everything.
     if (headers.etag === undefined) throw notS3(this.#client.origin, `${status} without an ETag`);
     return headers.etag;
+  }
+
+  /** MD5 takes about 2 ms for each MiB, and Node has no asynchronous form of it. */
+  async #md5(bytes: Uint8Array, signal: AbortSignal): Promise<string> {
+    const hash = createHash('md5');
+    for (let done = 0; done < bytes.length; done += HASH_BYTES) {
+      if (done > 0) await new Promise<void>((resolve) => this.#clock.afterTurn(resolve));
+      signal.throwIfAborted();
+      hash.update(bytes.subarray(done, done + HASH_BYTES));
+    }
+    return hash.digest('base64');
   }
 }

@@ -13,6 +13,7 @@ import type { ClosedSegment, SegmentSummary } from '../../storage/log/segment-co
 import { objectName, partitionPrefix } from '../../storage/remote/object-names.ts';
 import { type RemoteSegment, RemoteSegmentState } from '../../storage/remote/remote-segment.ts';
 import { uploadSegment } from '../../storage/remote/segment-objects.ts';
+import type { TransferThreads } from '../../storage/remote/transfer-threads.ts';
 import { checkStore } from './check-store.ts';
 import { LostCopies } from './lost-copies.ts';
 import { type PartitionFigures, type Problem, problemOf } from './tier-figures.ts';
@@ -109,7 +110,7 @@ export class Copier {
     if (due === undefined) return;
     // While the store is away, retries must not read the segment again.
     if (this.#lastError !== undefined) await context.store.head(`${partitionPrefix(partition)}probe`, this.#signal);
-    const local = await partition.log.closedSegment(due.baseOffset, this.#signal);
+    const local = await partition.log.closedSegment(due.baseOffset, this.#signal, this.#threadsFor(due));
     if (local === undefined) {
       if (partition.log.failure !== undefined) throw partition.log.failure;
       throw new SluiceError('STORAGE_FAILED', `the segment at ${due.baseOffset} changed before its copy`);
@@ -166,6 +167,11 @@ export class Copier {
     return state === RemoteSegmentState.COPY_SEGMENT_STARTED;
   }
 
+  #threadsFor({ sizeBytes }: SegmentSummary): TransferThreads | undefined {
+    const { uploadThreads } = this.#replica.context;
+    return uploadThreads?.takes(sizeBytes) ? uploadThreads : undefined;
+  }
+
   #describe(local: ClosedSegment): RemoteSegment {
     const { partition, context } = this.#replica;
     if (local.epochs.length === 0) {
@@ -205,8 +211,9 @@ export class Copier {
     const file = fileSystem.openReadOnly(local.path);
     try {
       const throttle = (bytes: number) => copyLimits.throttle(bytes, signal);
+      const threads = this.#threadsFor(local);
       const beforeManifest = () => this.#checkWanted(segment);
-      await uploadSegment(store, segment, { file, indexes }, { signal, throttle, beforeManifest });
+      await uploadSegment(store, segment, { file, indexes }, { signal, throttle, beforeManifest, threads });
     } finally {
       file.close();
     }

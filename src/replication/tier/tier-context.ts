@@ -7,6 +7,7 @@ import type { Uuid } from '../../base/uuid.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
+import type { TransferThreads } from '../../storage/remote/transfer-threads.ts';
 import type { CopyLimits } from './copy-limits.ts';
 import type { Catalog } from './metadata/catalog.ts';
 import type { TierCounters } from './tier-figures.ts';
@@ -16,6 +17,10 @@ export interface TierDependencies {
   readonly store: ObjectStore;
   /** Opens one of `sluice.remote.storage.attach.urls`. */
   readonly openStore?: (url: string) => ObjectStore;
+  /** Undefined if the files or the store are passed in, as in the simulation. */
+  readonly uploadThreads?: TransferThreads | undefined;
+  /** Others than for uploads, because a write to a directory that hangs blocks its thread. */
+  readonly downloadThreads?: TransferThreads | undefined;
   readonly catalog: Catalog;
   /** The current configuration, including dynamic values. */
   readonly config: () => BrokerConfig;

@@ -129,6 +129,8 @@ export class Tier implements ReplicaObserver {
     for (const partition of [...this.#partitions.keys()]) this.onRemoved(partition);
     this.#attached.close();
     this.downloads.close();
+    this.context.uploadThreads?.close();
+    this.context.downloadThreads?.close();
     this.context.store.close();
     await this.context.catalog.close();
   }

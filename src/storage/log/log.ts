@@ -39,7 +39,13 @@ import {
   refuseAppend,
 } from './prepare-append.ts';
 import { countExpired, locallyExpiredTo, type RetentionRule, retentionRules } from './retention.ts';
-import { type ClosedSegment, readClosedSegment, type SegmentSummary, summarizeSegments } from './segment-copies.ts';
+import {
+  type ClosedSegment,
+  readClosedSegment,
+  type SegmentChecker,
+  type SegmentSummary,
+  summarizeSegments,
+} from './segment-copies.ts';
 import { skipTieredRecords, type TierStart } from './tier-start.ts';
 
 export type { AbortedTransaction } from '../producers/transaction-index.ts';
@@ -599,8 +605,12 @@ export class Log {
   }
 
   /** Reads what a copy of a closed segment needs. Undefined if the segment is gone. Rejects if it is damaged. */
-  closedSegment(baseOffset: Offset, signal?: AbortSignal): Promise<ClosedSegment | undefined> {
-    return readClosedSegment(this.#parts, baseOffset, signal);
+  closedSegment(
+    baseOffset: Offset,
+    signal?: AbortSignal,
+    checker?: SegmentChecker,
+  ): Promise<ClosedSegment | undefined> {
+    return readClosedSegment(this.#parts, baseOffset, signal, checker);
   }
 
   /** End of the segments that local retention deletes once they are in tiered storage. */

@@ -2,12 +2,10 @@
 
 import { SluiceError } from '../../base/errors.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
-import { batchBytes, CRC_START, storedCrc } from '../../records/batch.ts';
-import { crc32c } from '../../records/crc32c.ts';
 import type { EpochStart } from '../directories/checkpoint-file.ts';
 import { producersAt } from '../producers/producer-replay.ts';
 import { encodeSnapshot } from '../producers/producer-snapshot.ts';
-import { BatchCursor, nextBatchAsync } from '../segment/batch-cursor.ts';
+import { intactBytes } from '../segment/intact-bytes.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { LogState } from './log-state.ts';
 
@@ -36,7 +34,10 @@ export interface ClosedSegment extends SegmentSummary {
   isUnchanged(): boolean;
 }
 
-const CHECK_WINDOW_BYTES = 2 ** 20;
+/** Does the work of the function `intactBytes` in another thread. */
+export interface SegmentChecker {
+  intactBytes(path: string, sizeBytes: number, signal?: AbortSignal): Promise<number>;
+}
 
 export function summarizeSegments({ segments, offsets }: LogState): SegmentSummary[] {
   return segments.all.map((segment, index, all) => ({
@@ -53,6 +54,7 @@ export async function readClosedSegment(
   log: LogState,
   baseOffset: Offset,
   signal?: AbortSignal,
+  checker?: SegmentChecker,
 ): Promise<ClosedSegment | undefined> {
   const index = log.segments.indexOf(baseOffset);
   const segment = log.segments.all[index];
@@ -61,7 +63,7 @@ export async function readClosedSegment(
   const { truncations } = log.offsets;
   const isUnchanged = (): boolean => log.offsets.truncations === truncations && !segment.file.isRetired;
   try {
-    await checkBatches(segment, signal);
+    await checkBatches(segment, signal, checker);
     const indexes = await readIndexes(segment);
     const producerSnapshot = encodeSnapshot((await producersAt(log, nextOffset)).entries);
     if (!isUnchanged()) return undefined;
@@ -85,22 +87,13 @@ export async function readClosedSegment(
 }
 
 /** All replicas delete their files after the copy, so a damaged file would replace their intact ones. */
-async function checkBatches(segment: Segment, signal: AbortSignal | undefined): Promise<void> {
-  const cursor = new BatchCursor({ from: 0, to: segment.size, windowBytes: CHECK_WINDOW_BYTES, need: batchBytes });
-  const file = segment.borrow();
-  try {
-    // Only a refill of the window needs a promise.
-    while (cursor.next() === 'batch' || (!signal?.aborted && (await nextBatchAsync(cursor, file)))) {
-      const { bytes, at, size } = cursor;
-      if (crc32c(bytes, at + CRC_START, at + size) !== storedCrc(bytes, at)) break;
-    }
-  } finally {
-    segment.file.giveBack();
-  }
-  signal?.throwIfAborted();
-  if (cursor.position === segment.size) return;
-  throw new SluiceError('STORAGE_FAILED', `${segment.file.path} has a corrupt batch at byte ${cursor.position}`, {
-    remedy: `Let another in-sync replica lead the partition: put it first with "sluice cluster reassign", and run "sluice cluster elect-leaders". Without one, stop the broker and put back an intact file, or give up the rest of its records: truncate it to ${cursor.position} bytes, and remove its .index and .timeindex.`,
+async function checkBatches(segment: Segment, signal?: AbortSignal, checker?: SegmentChecker): Promise<void> {
+  const { file, size } = segment;
+  const checkHere = () => intactBytes(segment.borrow(), size, signal).finally(() => file.giveBack());
+  const position = await (checker?.intactBytes(file.path, size, signal) ?? checkHere());
+  if (position === size) return;
+  throw new SluiceError('STORAGE_FAILED', `${file.path} has a corrupt batch at byte ${position}`, {
+    remedy: `Let another in-sync replica lead the partition: put it first with "sluice cluster reassign", and run "sluice cluster elect-leaders". Without one, stop the broker and put back an intact file, or give up the rest of its records: truncate it to ${position} bytes, and remove its .index and .timeindex.`,
   });
 }
 

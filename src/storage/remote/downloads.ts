@@ -5,12 +5,14 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { SpareBuffers } from '../../base/spare-buffers.ts';
 import { isObjectNotFound } from '../../object-store/object-store.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { CachedRange, RangeCache } from './range-cache.ts';
-import { downloadBytes, RangeCheck } from './range-check.ts';
+import { type CheckedRange, checkAborts, checkAndWrite, downloadBytes, RangeCheck } from './range-check.ts';
 import { SegmentLayout, type SegmentRange } from './segment-layout.ts';
 import type { StoredSegment } from './segment-source.ts';
+import type { TransferThreads } from './transfer-threads.ts';
 
 export interface DownloadOptions {
   readonly maxConcurrent: () => number;
@@ -23,6 +25,7 @@ export interface DownloadOptions {
 
 export interface DownloadDependencies {
   readonly cache: RangeCache;
+  readonly downloadThreads?: TransferThreads | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly quota: { isExceeded(): boolean; record(bytes: number): void };
@@ -56,8 +59,6 @@ export class Download {
 const RANGE_BYTES = 4 * 2 ** 20;
 /** Only a huge `index.interval.bytes` gives such a range. It is held in memory while it is checked. */
 const MAX_RANGE_BYTES = 256 * 2 ** 20;
-/** Checked and written in one turn of the event loop. */
-const STEP_BYTES = 512 * 1024;
 const MAX_WAITING = 4096;
 const POLL_MS = 20;
 const RETRY_MS = 500;
@@ -88,6 +89,7 @@ export class Downloads {
   readonly #suspects = new Map<string, { readonly reason: string; readonly count: number }>();
   readonly #waiting: (() => void)[] = [];
   readonly #waits = new Set<AbortController>();
+  readonly #buffers = new SpareBuffers();
   #running = 0;
   #pause: Download | undefined;
   readonly #nextReportMs = { error: 0, warn: 0 };
@@ -281,16 +283,9 @@ export class Downloads {
     }
     try {
       quota.record(range.length);
-      const bytes = await segment.readRange(range.position, downloadBytes(segment, range), signal);
-      const check = new RangeCheck(segment, layout, range, bytes);
-      while (check.position < range.length) {
-        await new Promise<void>((resolve) => clock.afterTurn(resolve));
-        signal.throwIfAborted();
-        const from = check.position;
-        check.advance(STEP_BYTES);
-        cached.slot.use().writeSync([bytes.subarray(from, check.position)], from);
-      }
-      const { offsets, positions, endOffset, hasTransactions } = check;
+      const checked = await this.#fill(cached, segment, range);
+      checkAborts(layout, checked);
+      const { offsets, positions, endOffset, hasTransactions } = checked;
       cached.content = { offsets, positions, endOffset, hasTransactions };
       cached.usedMs = clock.monotonicMs();
       cached.isClaimed = !isAhead;
@@ -300,6 +295,32 @@ export class Downloads {
       this.cache.remove(cached);
       throw error;
     }
+  }
+
+  async #fill({ slot }: CachedRange, segment: StoredSegment, range: SegmentRange): Promise<CheckedRange> {
+    const { clock, downloadThreads } = this.#dependencies;
+    const { signal } = this.#abort;
+    const { object, baseOffset, lastOffset, sizeBytes } = segment;
+    if (object !== undefined && downloadThreads?.takes(range.length)) {
+      // The file is created here, so that a late thread cannot write to one of the next cache in this directory.
+      const { path } = slot.use();
+      const { onFailure, ...source } = object;
+      const download = { ...source, segment: { baseOffset, lastOffset, sizeBytes }, range, path };
+      return downloadThreads.download(download, signal).catch(onFailure);
+    }
+    const memory = this.#buffers.take(downloadBytes(segment, range));
+    const check = new RangeCheck(
+      segment,
+      range,
+      await segment.readRange(range.position, memory.length, signal, memory),
+    );
+    const checked = await checkAndWrite(
+      check,
+      (bytes, position) => slot.use().writeSync([bytes], position),
+      () => new Promise<void>((resolve) => clock.afterTurn(resolve)).then(() => signal.throwIfAborted()),
+    );
+    this.#buffers.giveBack(memory);
+    return checked;
   }
 
   #sleep(delayMs: number): Promise<void> {

@@ -21,45 +21,80 @@ export interface RangeContent {
   readonly hasTransactions: boolean;
 }
 
+export interface CheckedRange extends RangeContent {
+  /** The producers of the control batches, by offset. */
+  readonly markers: ReadonlyMap<Offset, number>;
+}
+
+export type CheckedSegment = Pick<StoredSegment, 'baseOffset' | 'lastOffset' | 'sizeBytes' | 'epochAt'>;
+
 export const MARK_INTERVAL_BYTES = 16 * 1024;
+/** Checked and written in one turn of the event loop. */
+const STEP_BYTES = 512 * 1024;
 
 /** A download includes the base offset of the next batch, if the segment has one. */
-export function downloadBytes(segment: StoredSegment, { position, length }: SegmentRange): number {
+export function downloadBytes(segment: Pick<StoredSegment, 'sizeBytes'>, { position, length }: SegmentRange): number {
   return Math.min(length + batch.LOG_OVERHEAD, segment.sizeBytes - position);
 }
 
-export class RangeCheck implements RangeContent {
+/** Checks the downloaded bytes and writes them with `write`, and calls `pause` before each step. Rejects with CorruptRecords. */
+export async function checkAndWrite(
+  check: RangeCheck,
+  write: (bytes: Buffer, position: number) => void,
+  pause: () => Promise<void>,
+): Promise<CheckedRange> {
+  while (!check.isDone) {
+    await pause();
+    const from = check.position;
+    write(check.advance(STEP_BYTES), from);
+  }
+  const { offsets, positions, endOffset, hasTransactions, markers } = check;
+  return { offsets, positions, endOffset, hasTransactions, markers };
+}
+
+/** The last check of a range. Throws CorruptRecords. */
+export function checkAborts(layout: SegmentLayout, { offsets, endOffset, markers }: CheckedRange): void {
+  for (const { lastOffset, producerId } of layout.abortsIn(offsets[0]!, endOffset)) {
+    if (markers.get(lastOffset) === producerId) continue;
+    throw new CorruptRecords(`the transaction index names a marker at offset ${lastOffset}, which is not there`);
+  }
+}
+
+export class RangeCheck implements CheckedRange {
   readonly offsets: Offset[] = [];
   readonly positions: number[] = [];
   endOffset: Offset;
   hasTransactions = false;
+  readonly markers = new Map<Offset, number>();
   /** The bytes below it are checked. */
   position = 0;
-  readonly #segment: StoredSegment;
-  readonly #layout: SegmentLayout;
+  readonly #segment: CheckedSegment;
   readonly #range: SegmentRange;
   readonly #bytes: Buffer;
   #entryAt = 0;
   /** Some versions of Kafka index several batches at once: with the position of the first and the offset of the last. */
   #awaitedOffset: Offset | undefined;
-  /** The producers of the control batches, by offset. */
-  readonly #markers = new Map<Offset, number>();
 
-  constructor(segment: StoredSegment, layout: SegmentLayout, range: SegmentRange, bytes: Buffer) {
+  constructor(segment: CheckedSegment, range: SegmentRange, bytes: Buffer) {
     this.#segment = segment;
-    this.#layout = layout;
     this.#range = range;
     this.#bytes = bytes;
     this.endOffset = segment.baseOffset;
     if (bytes.length !== downloadBytes(segment, range)) throw this.#corrupt('the object is cut short');
   }
 
-  /** Checks about `maxBytes` more, and sets their leader epochs. Throws CorruptRecords. */
-  advance(maxBytes: number): void {
+  get isDone(): boolean {
+    return this.position === this.#range.length;
+  }
+
+  /** Checks about `maxBytes` more, sets their leader epochs and returns them. Throws CorruptRecords. */
+  advance(maxBytes: number): Buffer {
     const { length } = this.#range;
+    const from = this.position;
     const goal = Math.min(length, this.position + maxBytes);
     while (this.position < goal) this.position += this.#checkBatch(this.position);
     if (this.position === length) this.#checkEnd();
+    return this.#bytes.subarray(from, this.position);
   }
 
   #checkBatch(at: number): number {
@@ -78,7 +113,7 @@ export class RangeCheck implements RangeContent {
     this.#checkIndex(at, lastOffset);
     const bits = batch.attributes(bytes, at);
     if (batch.isTransactional(bits)) this.hasTransactions = true;
-    if (batch.isControl(bits)) this.#markers.set(baseOffset, batch.producerId(bytes, at));
+    if (batch.isControl(bits)) this.markers.set(baseOffset, batch.producerId(bytes, at));
     const epoch = this.#segment.epochAt(baseOffset);
     if (epoch >= 0 && epoch !== batch.leaderEpoch(bytes, at)) batch.setOffsetAndEpoch(bytes, at, baseOffset, epoch);
     if (at === 0 || at - this.positions.at(-1)! >= MARK_INTERVAL_BYTES) {
@@ -107,11 +142,6 @@ export class RangeCheck implements RangeContent {
     if (this.#bytes.length >= length + batch.LOG_OVERHEAD && batch.baseOffset(this.#bytes, length) < this.endOffset) {
       throw this.#corrupt('a batch overlaps the one before it');
     }
-    for (const { lastOffset, producerId } of this.#layout.abortsIn(this.offsets[0]!, this.endOffset)) {
-      if (this.#markers.get(lastOffset) === producerId) continue;
-      throw this.#corrupt(`the transaction index names a marker at offset ${lastOffset}, which is not there`);
-    }
-    this.#markers.clear();
   }
 
   #corrupt(reason: string): CorruptRecords {

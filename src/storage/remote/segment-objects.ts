@@ -21,6 +21,7 @@ import {
 } from './manifest.ts';
 import { OBJECT_KINDS, objectName } from './object-names.ts';
 import { epochInSegment, type RemoteSegment, type RemoteSegmentName } from './remote-segment.ts';
+import type { TransferThreads } from './transfer-threads.ts';
 
 export interface SegmentContent {
   /** The `.log` file. Its first `sizeBytes` are uploaded. */
@@ -28,14 +29,21 @@ export interface SegmentContent {
   readonly indexes: SegmentIndexes;
 }
 
+export interface UploadOptions extends PutOptions {
+  readonly beforeManifest?: () => Promise<void>;
+  /** They upload the `.log` file, to the same store. */
+  readonly threads?: TransferThreads | undefined;
+}
+
 /** The manifest comes last, so a segment that has one is complete. */
 export async function uploadSegment(
   store: ObjectStore,
   segment: RemoteSegment,
   { file, indexes }: SegmentContent,
-  { beforeManifest, ...options }: PutOptions & { readonly beforeManifest?: () => Promise<void> } = {},
+  { beforeManifest, threads, ...options }: UploadOptions = {},
 ): Promise<void> {
-  await store.put(objectName(segment, 'log'), { file, position: 0, length: segment.sizeBytes }, options);
+  const [key, length] = [objectName(segment, 'log'), segment.sizeBytes];
+  await (threads?.put(key, file.path, length, options) ?? store.put(key, { file, position: 0, length }, options));
   await store.put(objectName(segment, 'indexes'), joinIndexes(indexes), options);
   await beforeManifest?.();
   await store.put(objectName(segment, 'rsm-manifest'), encodeManifest(segment, indexes), options);

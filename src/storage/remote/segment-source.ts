@@ -1,6 +1,7 @@
 /** What a reader needs to know about the segments of one partition that are in an object store. */
 import type { Int64 } from '../../base/int64.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
+import type { EpochStart } from '../directories/checkpoint-file.ts';
 
 export interface SegmentSource {
   /** The segment with `offset`, or the next one if a gap is known to be there. Undefined means "not known now". */
@@ -33,8 +34,20 @@ export interface StoredSegment {
   readonly mayHaveAborts: boolean;
   /** The leader epoch that readers see in the batch at `offset`; -1 keeps the stored one, which no checksum covers. */
   epochAt(offset: Offset): LeaderEpoch;
+  /** Without it, no thread downloads the segment. */
+  readonly object?: StoredObject;
   readIndexes(signal: AbortSignal): Promise<StoredIndexes>;
-  readRange(position: number, length: number, signal: AbortSignal): Promise<Buffer>;
+  /** `memory` is as for `ObjectStore.read`. */
+  readRange(position: number, length: number, signal: AbortSignal, memory?: Buffer): Promise<Buffer>;
+}
+
+/** What a thread needs in place of `readRange` and `epochAt`. */
+export interface StoredObject {
+  readonly url: string;
+  readonly key: string;
+  readonly epochs: readonly EpochStart[];
+  /** Sees the error of a download, and throws it or another one. */
+  readonly onFailure?: (error: unknown) => never;
 }
 
 /** The content of Kafka's index files. */

@@ -15,7 +15,8 @@ export function storedSegment(store: ObjectStore, segment: RemoteSegment): Store
     maxTimestamp: segment.maxTimestampMs,
     mayHaveAborts: !segment.isTransactionIndexEmpty,
     epochAt: (offset) => epochInSegment(segment, offset),
-    readRange: (position, length, signal) => store.read(name, { position, length }, signal),
+    object: { url: store.location, key: name, epochs: segment.leaderEpochs },
+    readRange: (position, length, signal, memory) => store.read(name, { position, length }, signal, memory),
     readIndexes: async (signal) => {
       const manifest = await loadManifest(store, segment, signal);
       const [offset, timestamp, transaction] = await Promise.all([

@@ -95,6 +95,7 @@ export class AttachedSource implements SegmentSource {
       ...stored,
       name: this.#nameOf(stored.name),
       epochAt: () => ATTACHED_EPOCH,
+      object: { ...stored.object!, epochs: [{ epoch: ATTACHED_EPOCH, startOffset: 0 }], onFailure: noteMissing },
       readIndexes: (signal) => stored.readIndexes(signal).catch(noteMissing),
       readRange: (position, length, signal) => stored.readRange(position, length, signal).catch(noteMissing),
     };
