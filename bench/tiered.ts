@@ -1,213 +1,169 @@
 /**
- * Measures tiered storage, with a directory and with MinIO as the store: writes with and without uploads, reads of records
- * that are only in the store, and the memory and the time to add a replica with ten times the segments.
+ * Measures tiered storage: writes with and without uploads, reads of records that are only in the store, the latency of other
+ * clients meanwhile, and the memory and the time to add a replica with ten times the segments. It ends with the goals.
  *
- * usage: node dist/bench/tiered.js [MIB] [PART...]
- *   MIB   the size of the topic of each round (default 128)
- *   PART  directory, kafka, minio or growth (default: all)
+ * usage: node dist/bench/tiered.js [--mebibytes N] [--rounds N] [--segments N,N] [--only-writes] [PART...]
+ *   --mebibytes  the size of the topic of each round (default 2048)
+ *   --rounds     after one for the warm-up (default 5)
+ *   --segments   the numbers of remote segments for `growth` (default 30,300,3000)
+ *   PART         directory, kafka, minio, minio-idle or growth (default: all)
+ *
+ * The figures depend on the disk, which here holds the log and the store. TMPDIR=/dev/shm takes it out.
  */
 import assert from 'node:assert/strict';
-import { mkdirSync, rmSync } from 'node:fs';
-import { loadavg } from 'node:os';
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { constants, loadavg, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
 import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
-import { eventually } from '../src/base/until.test-support.ts';
-import { Client } from '../src/index.ts';
-import { listOffsets } from '../src/protocol/apis/list-offsets.ts';
 import { aivenSettings, findAivenPlugIn } from '../test/harness/kafka/aiven-plug-in.ts';
 import { startApacheKafka } from '../test/harness/kafka/apache-kafka.ts';
 import { kafkaClassPath } from '../test/harness/kafka/kafka-jars.ts';
 import { findS3Program, type S3Server, startS3Server } from '../test/harness/object-store/s3-server.ts';
-import { TestConnection } from '../test/harness/protocol/test-connection.ts';
 import { startSluice } from '../test/harness/sluice/sluice-process.ts';
 import type { RunningBroker } from '../test/harness/system/running-broker.ts';
 import type { Available } from '../test/harness/system/toolchain.ts';
-import { findDrain } from './generators.ts';
-import { touchFreeMemory } from './page-cache.ts';
-import { residentMebibytes } from './process-usage.ts';
-import { replay, writeFrames } from './recorded-frames.ts';
-import { machine, median } from './results.ts';
+import { machine, median, table } from './results.ts';
+import { type Growth, measureGrowth } from './tiered/growth.ts';
+import { measureReads, measureTail, measureWrites, type TieredTopic } from './tiered/rounds.ts';
+import { MEBIBYTE, PROMPT_TASKS } from './tiered/topics.ts';
 
-const MEBIBYTE = 2 ** 20;
-const TOPIC_MEBIBYTES = Number(process.argv[2] ?? 128);
-const PARTS = process.argv.length > 3 ? process.argv.slice(3) : ['directory', 'kafka', 'minio', 'growth'];
-const SEGMENT_MEBIBYTES = 32;
-const ROUNDS = 4;
-const RECORDS_PER_BATCH = 125;
-const BATCHES_PER_MEBIBYTE = 8;
-/** Of 1 MiB each. */
-const SEGMENT_COUNTS = [30, 300];
-const EARLIEST_LOCAL = -4;
-const WAIT = { timeoutMs: 120_000, pauseMs: 10 };
-const TIERED = { 'remote.storage.enable': 'true', 'local.retention.bytes': '1' };
-/** With the defaults, no upload would begin within a round. */
-const PROMPT_TASKS = {
-  'remote.log.manager.task.interval.ms': '50',
-  'log.retention.check.interval.ms': '200',
-  'log.initial.task.delay.ms': '0',
-  'log.segment.delete.delay.ms': '0',
-  'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
-  'rlmm.config.remote.log.metadata.topic.replication.factor': '1',
-  'rlmm.config.remote.log.metadata.topic.min.isr': '1',
-};
-
-/** In MiB/s, one value for each round. */
-type Rates = Record<'plain' | 'tiered' | 'sustained' | 'read' | 'download', number[]>;
+const { values: flags, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    mebibytes: { type: 'string', default: '2048' },
+    rounds: { type: 'string', default: '5' },
+    segments: { type: 'string', default: '30,300,3000' },
+    'only-writes': { type: 'boolean', default: false },
+  },
+});
+const PARTS = { directory, kafka, minio, 'minio-idle': idleMinio, growth };
+/** A write whose uploads mostly follow after it says little about a write with uploads. */
+const MIN_UPLOADED_SHARE = 0.75;
 
 const home = makeTemporaryDirectory('sluice-bench-tiered');
-const drain = await findDrain();
-console.log(`${machine()}; load average before: ${loadavg()[0]!.toFixed(1)}`);
+const size = { home, mebibytes: Number(flags.mebibytes), rounds: Number(flags.rounds) };
+const goals: string[][] = [];
+let readsFromDirectory: readonly number[] | undefined;
 try {
-  const own = PARTS.includes('directory') ? await measureDirectory() : undefined;
-  if (PARTS.includes('growth')) for (const segments of SEGMENT_COUNTS) await measureGrowth(segments);
-  if (PARTS.includes('minio')) await measureMinio();
-  if (PARTS.includes('kafka')) await measureKafka(own);
+  for (const name of positionals) assert.ok(name in PARTS, `${name} is none of ${Object.keys(PARTS).join(', ')}`);
+  console.log(`${machine()}; load average before: ${loadavg()[0]!.toFixed(1)}`);
+  for (const [name, part] of Object.entries(PARTS)) {
+    if (positionals.length === 0 || positionals.includes(name)) await part();
+  }
+  console.log(`\n${table(['measure', 'result', 'goal', 'met'], goals)}`);
 } finally {
   rmSync(home, { recursive: true, force: true });
 }
 
-async function measureDirectory(): Promise<Rates> {
-  const rates = await measureRounds(await startSluice({ settings: directorySettings('sluice') }));
-  reportWrites('directory', rates);
-  console.log(`directory: read from the tier ${format(rates.read)}`);
-  return rates;
+async function directory(): Promise<void> {
+  await using broker = removed(await startWith(directorySettings('sluice')));
+  const topics = await reportWrites('directory', broker);
+  if (flags['only-writes']) return;
+  readsFromDirectory = (await reportReads('directory', broker, topics)).read;
+  await reportTail('directory', broker, topics);
 }
 
-async function measureMinio(): Promise<void> {
+async function kafka(): Promise<void> {
+  const aiven = aivenSettings({ plugIn: required(await findAivenPlugIn()), directory: newDirectory('kafka') });
+  const classPath = required(await kafkaClassPath());
+  const settings = { ...aiven, ...PROMPT_TASKS };
+  await using broker = removed(await startApacheKafka({ classPath, flags: 'benchmark', settings }));
+  const topics = await reportWrites('Kafka, directory', broker);
+  if (flags['only-writes']) return;
+  const { read } = await reportReads('Kafka, directory', broker, topics);
+  if (readsFromDirectory === undefined) return;
+  atLeast('directory: read from the tier, to Kafka', median(readsFromDirectory) / median(read), 1);
+}
+
+async function minio(): Promise<void> {
   await using s3 = await startS3Server('minio', required(await findS3Program('minio')));
+  await using broker = removed(await startWithBucket(s3));
+  const topics = await reportWrites('MinIO', broker);
+  if (flags['only-writes']) return;
+  const { read, download } = await reportReads('MinIO', broker, topics, s3);
+  console.log(`MinIO: plain download ${spread(download, 'MiB/s')}`);
+  atLeast('MinIO: read from the tier, to a plain download', median(read) / median(download), 0.8);
+  await reportTail('MinIO', broker, topics);
+}
+
+/** A real store has its own processors. This one gets the lowest priority, so that it takes little from the producer. */
+async function idleMinio(): Promise<void> {
+  await using s3 = await startS3Server('minio', required(await findS3Program('minio')));
+  for (const thread of readdirSync(`/proc/${s3.pid}/task`))
+    setPriority(Number(thread), constants.priority.PRIORITY_LOW);
+  await using broker = removed(await startWithBucket(s3));
+  await reportWrites('MinIO with low priority', broker);
+}
+
+async function growth(): Promise<void> {
+  let earlier: (Growth & { segments: number }) | undefined;
+  for (const segments of flags.segments.split(',').map(Number)) {
+    const { memoryMebibytes, syncMs } = await measureGrowth(home, directorySettings(`growth-${segments}`), segments);
+    const memory = `${memoryMebibytes.toFixed(1)} MiB of memory`;
+    console.log(`${segments} remote segments: ${memory}; a new replica is in sync after ${spread(syncMs, 'ms')}`);
+    if (earlier !== undefined) {
+      const step = `${segments} segments, to ${earlier.segments}`;
+      atMost(`time of a new replica with ${step}`, median(syncMs) / median(earlier.syncMs), 1.2);
+      atMost(`memory with ${step}`, memoryMebibytes / earlier.memoryMebibytes, 1.2);
+    }
+    earlier = { segments, memoryMebibytes, syncMs };
+  }
+}
+
+async function reportWrites(name: string, broker: RunningBroker): Promise<TieredTopic[]> {
+  const { plain, tiered, all } = await measureWrites(broker, size);
+  const [without, withUploads] = [column(plain, 'mebibytesPerSecond'), column(tiered, 'mebibytesPerSecond')];
+  const ratio = median(withUploads) / median(without);
+  const uploaded = median(column(tiered, 'uploadedShare'));
+  const cpu = [tiered, plain].map((rounds) => median(column(rounds, 'cpuMsPerMebibyte')).toFixed(2));
+  const result = `${percent(ratio)}, ${percent(uploaded)} uploaded meanwhile`;
+  console.log(
+    `${name}: write with uploads ${spread(withUploads, 'MiB/s')}, without ${spread(without, 'MiB/s')}: ${result}`,
+  );
+  console.log(`${name}: write, upload and delete locally ${spread(column(tiered, 'sustainedPerSecond'), 'MiB/s')}`);
+  console.log(`${name}: broker's CPU with uploads ${cpu[0]} ms per MiB, without ${cpu[1]}`);
+  if (broker.name === 'sluice') {
+    const isMet = ratio >= 0.9 && uploaded >= MIN_UPLOADED_SHARE;
+    addGoal(`${name}: write with uploads, to without`, result, `≥ 90 %, ≥ ${percent(MIN_UPLOADED_SHARE)}`, isMet);
+  }
+  return all;
+}
+
+async function reportReads(name: string, broker: RunningBroker, topics: readonly TieredTopic[], s3?: S3Server) {
+  const reads = await measureReads(broker, topics, s3);
+  const cpu = `broker's CPU ${median(reads.cpuMs).toFixed(2)} ms per MiB`;
+  console.log(`${name}: read from the tier ${spread(reads.read, 'MiB/s')}, ${cpu}`);
+  return reads;
+}
+
+async function reportTail(name: string, broker: RunningBroker, topics: readonly TieredTopic[]): Promise<void> {
+  const { alone, beside } = await measureTail(broker, topics);
+  console.log(
+    `${name}: p99 of others beside a reader of the tier ${spread(beside, 'ms', 1)}, alone ${spread(alone, 'ms', 1)}`,
+  );
+  atMost(`${name}: p99 of others beside a reader of the tier, to alone`, median(beside) / median(alone), 2);
+}
+
+/** The cache has its default size, unless all topics would fit into that. */
+function startWith(settings: Record<string, string>, environment: Readonly<Record<string, string>> = {}) {
+  const cache = { 'sluice.remote.storage.cache.bytes': String(Math.min(1024, size.mebibytes) * MEBIBYTE) };
+  return startSluice({ settings: { ...settings, ...cache }, environment });
+}
+
+function startWithBucket(s3: S3Server) {
   const settings = {
     ...PROMPT_TASKS,
     'sluice.remote.storage.url': `s3://${s3.bucket}`,
     'sluice.remote.storage.endpoint': s3.endpoint,
     'sluice.remote.storage.region': s3.region,
   };
-  const rates = await measureRounds(await startSluice({ settings, environment: s3.environment }), s3);
-  reportWrites('MinIO', rates);
-  compare('MinIO: read from the tier', rates.read, 'plain download', rates.download);
+  return startWith(settings, s3.environment);
 }
 
-async function measureKafka(own: Rates | undefined): Promise<void> {
-  const aiven = aivenSettings({ plugIn: required(await findAivenPlugIn()), directory: newDirectory('kafka') });
-  const classPath = required(await kafkaClassPath());
-  const settings = { ...aiven, ...PROMPT_TASKS };
-  const rates = await measureRounds(await startApacheKafka({ classPath, flags: 'benchmark', settings }));
-  reportWrites('Kafka, directory', rates);
-  if (own === undefined) console.log(`Kafka, directory: read from the tier ${format(rates.read)}`);
-  else compare('directory: read from the tier', own.read, 'Kafka', rates.read);
-}
-
-/** Each round reads a new topic, so that no cache of the broker helps. Removes the broker. */
-async function measureRounds(broker: RunningBroker, s3?: S3Server): Promise<Rates> {
-  const rates: Rates = { plain: [], tiered: [], sustained: [], read: [], download: [] };
-  try {
-    await using client = new Client({ brokers: broker.bootstrap });
-    const admin = client.admin();
-    const segments = { 'segment.bytes': String(SEGMENT_MEBIBYTES * MEBIBYTE) };
-    // Round 0 warms the broker up.
-    for (let round = 0; round <= ROUNDS; round++) {
-      const [plain, topic] = [`plain-${round}`, `tiered-${round}`];
-      await admin.createTopics([
-        { name: plain, partitions: 1, configs: segments },
-        { name: topic, partitions: 1, configs: { ...segments, ...TIERED } },
-      ]);
-      await touchFreeMemory(4 * TOPIC_MEBIBYTES * MEBIBYTE);
-      // The two topics take turns at being first.
-      if (round % 2 === 0) rates.plain.push(await write(broker, plain, TOPIC_MEBIBYTES));
-      const startedMs = performance.now();
-      rates.tiered.push(await write(broker, topic, TOPIC_MEBIBYTES));
-      const records = await untilOnlyRemote(broker, topic, TOPIC_MEBIBYTES - SEGMENT_MEBIBYTES);
-      rates.sustained.push((1000 * TOPIC_MEBIBYTES) / (performance.now() - startedMs));
-      if (round % 2 === 1) rates.plain.push(await write(broker, plain, TOPIC_MEBIBYTES));
-      const read = await drain({ bootstrap: broker.bootstrap, topic, partitions: 1, records });
-      rates.read.push(read.bytesPerSecond / MEBIBYTE);
-      if (s3 !== undefined) rates.download.push(await download(s3, topic));
-      await admin.deleteTopic(plain);
-    }
-  } finally {
-    await broker.remove();
-  }
-  for (const values of Object.values(rates)) values.shift();
-  return rates;
-}
-
-async function measureGrowth(segments: number): Promise<void> {
-  const settings = { ...directorySettings(`growth-${segments}`), 'node.id': '1' };
-  const dataDirectory = newDirectory(`data-${segments}`);
-  const topic = 'history';
-  const brokers = [await startSluice({ dataDirectory, settings })];
-  try {
-    const { port, bootstrap } = brokers[0]!;
-    await using client = new Client({ brokers: bootstrap });
-    const admin = client.admin();
-    await admin.createTopic({ name: topic, partitions: 1, configs: { ...TIERED, 'segment.bytes': String(MEBIBYTE) } });
-    await write(brokers[0]!, topic, segments + 1);
-    await untilOnlyRemote(brokers[0]!, topic, segments);
-    // After a restart, the memory shows what the segments need, and not what the writes have left behind.
-    await brokers[0]!.stop();
-    const leader = await startSluice({ dataDirectory, settings, port });
-    brokers.push(leader);
-    await eventually(async () => {
-      assert.equal((await admin.describeTieredStorage()).partitions[0]?.remoteSegments, segments);
-    }, WAIT);
-    const memory = residentMebibytes(leader.child.pid!).now;
-    const joining = { 'node.id': '2', 'process.roles': 'broker', 'controller.quorum.voters': `1@${bootstrap}` };
-    const follower = await startSluice({ settings: { ...settings, ...joining } });
-    brokers.push(follower);
-    await follower.ready;
-    const startedMs = performance.now();
-    await admin.reassignPartitions([{ topic, partition: 0, replicas: [1, 2] }]);
-    await eventually(async () => assert.deepEqual(await admin.ongoingReassignments(), []), WAIT);
-    const syncMs = performance.now() - startedMs;
-    const directories = await admin.describeLogDirectories({ brokers: [2], topics: [topic] });
-    const copied = directories.flatMap(({ replicas }) => replicas)[0]!.bytes / MEBIBYTE;
-    console.log(
-      `${segments} remote segments: ${memory.toFixed(1)} MiB of memory; a new replica is in sync after ${syncMs.toFixed(0)} ms, with ${copied.toFixed(1)} MiB`,
-    );
-  } finally {
-    for (const broker of brokers.reverse()) await broker.remove();
-  }
-}
-
-async function write({ port }: RunningBroker, topic: string, mebibytes: number): Promise<number> {
-  await eventually(() => localStartOffset(port, topic), WAIT);
-  const spec = { topic, partitions: 1, recordBytes: 1024, recordsPerBatch: RECORDS_PER_BATCH };
-  const frames = writeFrames(join(home, 'frames'), spec);
-  const written = await replay({ port, frames, requests: mebibytes * BATCHES_PER_MEBIBYTE, warmUpRequests: 0 });
-  return written.bytesPerSecond / MEBIBYTE;
-}
-
-/** Waits until about this much has left the disk, and returns the number of those records. */
-function untilOnlyRemote({ port }: RunningBroker, topic: string, mebibytes: number): Promise<number> {
-  return eventually(async () => {
-    const offset = await localStartOffset(port, topic);
-    assert.ok(offset >= mebibytes * BATCHES_PER_MEBIBYTE * RECORDS_PER_BATCH, `${topic} is local from ${offset} on`);
-    return offset;
-  }, WAIT);
-}
-
-async function localStartOffset(port: number, name: string): Promise<number> {
-  const connection = new TestConnection(port);
-  try {
-    const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: EARLIEST_LOCAL }];
-    const request = { replicaId: -1, isolationLevel: 0, topics: [{ name, partitions }] };
-    const { topics } = await connection.request(listOffsets, 8, request);
-    const { errorCode, offset } = (topics as { partitions: { errorCode: number; offset: number }[] }[])[0]!
-      .partitions[0]!;
-    assert.equal(errorCode, 0);
-    return Number(offset);
-  } finally {
-    connection.close();
-  }
-}
-
-/** Gets one segment after the other with `fetch`, and drops the bytes. */
-async function download(s3: S3Server, topic: string): Promise<number> {
-  const keys = (await s3.keys()).filter((key) => key.startsWith(`${topic}-`) && key.endsWith('.log'));
-  const startedMs = performance.now();
-  let bytes = 0;
-  for (const key of keys) for await (const chunk of (await s3.request(`/${key}`)).body!) bytes += chunk.length;
-  return (1000 * bytes) / MEBIBYTE / (performance.now() - startedMs);
+function removed(broker: RunningBroker): RunningBroker & AsyncDisposable {
+  return { ...broker, [Symbol.asyncDispose]: () => broker.remove() };
 }
 
 function directorySettings(name: string): Record<string, string> {
@@ -224,17 +180,27 @@ function required(found: Available<string>): string {
   return found.value;
 }
 
-/** Uploads can fall behind in a short round, so the second line includes the time that they need to finish. */
-function reportWrites(store: string, { plain, tiered, sustained }: Rates): void {
-  compare(`${store}: write with uploads`, tiered, 'without', plain);
-  console.log(`${store}: write, upload and delete locally ${format(sustained)}`);
+function atLeast(measure: string, ratio: number, goal: number): void {
+  addGoal(measure, percent(ratio), `≥ ${percent(goal)}`, ratio >= goal);
 }
 
-function compare(name: string, values: number[], otherName: string, others: number[]): void {
-  const percent = ((100 * median(values)) / median(others)).toFixed(0);
-  console.log(`${name} ${format(values)}, ${otherName} ${format(others)}: ${percent} %`);
+function atMost(measure: string, ratio: number, goal: number): void {
+  addGoal(measure, percent(ratio), `≤ ${percent(goal)}`, ratio <= goal);
 }
 
-function format(values: readonly number[]): string {
-  return `${median(values).toFixed(0)} MiB/s (${Math.min(...values).toFixed(0)} to ${Math.max(...values).toFixed(0)})`;
+function addGoal(measure: string, result: string, goal: string, isMet: boolean): void {
+  goals.push([measure, result, goal, isMet ? 'yes' : 'no']);
+}
+
+function column<Key extends string>(rows: readonly Record<Key, number>[], key: Key): number[] {
+  return rows.map((row) => row[key]);
+}
+
+function percent(ratio: number): string {
+  return `${(100 * ratio).toFixed(0)} %`;
+}
+
+function spread(values: readonly number[], unit: string, digits = 0): string {
+  const [middle, lowest, highest] = [median(values), Math.min(...values), Math.max(...values)];
+  return `${middle.toFixed(digits)} ${unit} (${lowest.toFixed(digits)} to ${highest.toFixed(digits)})`;
 }

@@ -28,6 +28,7 @@ const MAX_OUTPUT_CHARACTERS = 4000;
 export interface S3Server extends AsyncDisposable {
   /** http://127.0.0.1:PORT, or https:// */
   readonly endpoint: string;
+  readonly pid: number;
   readonly bucket: string;
   readonly region: string;
   readonly accessKeyId: string;
@@ -111,6 +112,7 @@ export async function startS3Server(
   }
   return {
     endpoint,
+    pid: child.pid!,
     bucket: BUCKET,
     region,
     ...credentials,
