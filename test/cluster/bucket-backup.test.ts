@@ -1,6 +1,5 @@
 /** A backup of a tiered topic goes from three secured brokers to a bucket, is interrupted, and is restored on three others. */
 import assert from 'node:assert/strict';
-import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -106,16 +105,18 @@ test('an interrupted backup of a tiered topic continues in its bucket, and is re
   assert.match(withoutTier.stderr, /no backup was made: history-/);
   renameSync(`${source.tier}.away`, source.tier);
 
-  for (const signal of ['SIGINT', 'SIGKILL'] as const) {
-    let writes = 0;
-    const child: ChildProcess = sluice.start(['backup', 'create', url, ...source.login], environment);
+  for (const [signal, folder, locks] of [
+    ['SIGINT', '/locks/', 0],
+    ['SIGKILL', '/records/', 1],
+  ] as const) {
+    const child = sluice.start(['backup', 'create', url, ...source.login], environment);
     proxy.fault = ({ method, path }) => {
-      if (method === 'PUT' && path.includes('/records/') && ++writes === 2) child.kill(signal);
-      return undefined;
+      if (method !== 'PUT' || !path.includes(folder) || child.killed) return undefined;
+      child.kill(signal);
+      return 'slow';
     };
     assert.notEqual(await ended(child), 0);
-    assert.ok(writes >= 2);
-    assert.equal((await keys('locks/')).length, signal === 'SIGKILL' ? 1 : 0);
+    assert.equal((await keys('locks/')).length, locks);
   }
   assert.match((await backup('restore', ...source.login, '--dry-run')).stderr, /no backup/);
   assert.match((await backup('create', ...source.login)).stderr, /is locked by.*5 minutes/s);

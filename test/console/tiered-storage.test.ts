@@ -5,8 +5,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { eventually } from '../../src/base/until.test-support.ts';
+import type { TopicSummary } from '../../src/console/api/api-types.ts';
 import type { Client } from '../../src/index.ts';
 import { ConsolePage, serveConsoleOf, skipReason } from '../harness/console/browser.ts';
+import { consoleAt } from '../harness/console/console-client.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
@@ -23,9 +25,10 @@ const ONLY_IN_STORE = /offset 0 of history-0 is only in object storage/;
 const timeOf = (at: number): number => BEGIN_MS + at * 60_000;
 const valueAt = (at: number): string => `${at % 2 === 0 ? 'even' : 'odd'} ${at}`;
 
-async function send(client: Client, numbers: readonly number[]): Promise<void> {
+async function send(client: Client, numbers: readonly number[], name = topic): Promise<void> {
   await using producer = client.producer({ compression: 'none' });
-  for (const at of numbers) await producer.send({ topic, value: valueAt(at), timestamp: timeOf(at), headers: PADDING });
+  for (const at of numbers)
+    await producer.send({ topic: name, value: valueAt(at), timestamp: timeOf(at), headers: PADDING });
 }
 
 test('the console and consume work across the boundary of the tier', { skip: skipReason }, async (context) => {
@@ -55,12 +58,22 @@ test('the console and consume work across the boundary of the tier', { skip: ski
     await page.page.getByText(`${expected.length} records`, { exact: true }).waitFor();
     assert.deepEqual(await page.page.locator('tbody td:nth-child(5)').allTextContents(), expected.map(valueAt));
   };
-  const untilLocalStart = (offset: bigint) =>
-    eventually(async () => assert.equal((await admin.describeTieredStorage()).partitions[0]?.localStartOffset, offset));
+  const untilLocalStart = (offset: bigint, name = topic) =>
+    eventually(async () =>
+      assert.equal((await admin.describeTieredStorage({ topics: [name] })).partitions[0]?.localStartOffset, offset),
+    );
+  const lastRecordOfLate = async () => {
+    const topics = await consoleAt(served.url).call<TopicSummary[]>('GET', '/api/topics');
+    return topics.find(({ name }) => name === 'late')!.lastRecordAt;
+  };
 
   await admin.createTopic({ name: topic, configs: CONFIGS });
   await send(served.client, NUMBERS.slice(0, 9));
   await untilLocalStart(6n);
+  // The highest timestamp of this topic is in the store.
+  await admin.createTopic({ name: 'late', configs: CONFIGS });
+  await send(served.client, [3, 2, 1, 0], 'late');
+  await untilLocalStart(3n, 'late');
   // The outage comes first, while the broker has nothing in its cache.
   renameSync(store, `${store}.away`);
   await send(served.client, NUMBERS.slice(9));
@@ -73,6 +86,9 @@ test('the console and consume work across the boundary of the tier', { skip: ski
     await page.open(served, '/groups/billing');
     await page.row(topic).getByText('11', { exact: true }).waitFor();
     await page.screenshot('tier-group-away');
+    assert.equal(await lastRecordOfLate(), null);
+    await page.open(served, '/topics/late');
+    await shows(/KiB in 1 segment/);
     await browse('from=offset:6', NUMBERS.slice(6));
   });
 
@@ -82,6 +98,8 @@ test('the console and consume work across the boundary of the tier', { skip: ski
     assert.match(all.stderr, ONLY_IN_STORE);
     const byTime = await consume('--offset', `@${timeOf(1)}`, '--exit');
     assert.match(byTime.stderr, /the search needs records in object storage/);
+    const skip = await sluice.run(['groups', 'skip', 'billing', '--topic', `${topic}:0`]);
+    assert.match(skip.stderr, /offset 1 of history-0 is only in object storage/);
     assert.ok(all.code !== 0 && byTime.code !== 0);
     await page.open(served, `/topics/${topic}/records?from=oldest`);
     await shows(ONLY_IN_STORE);
@@ -107,6 +125,7 @@ test('the console and consume work across the boundary of the tier', { skip: ski
     await page.open(served, `/topics/${topic}`);
     for (const text of ['2.6 MiB in 3 segments', /^Nothing$/]) await shows(text);
     await page.screenshot('tier-topic');
+    await eventually(async () => assert.equal(await lastRecordOfLate(), timeOf(3)));
     await browse('from=oldest', NUMBERS);
     await browse('from=newest', NUMBERS.toReversed());
     await browse(`from=time:${timeOf(4)}`, NUMBERS.slice(4));
