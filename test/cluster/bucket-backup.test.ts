@@ -118,12 +118,15 @@ test('an interrupted backup of a tiered topic continues in its bucket, and is re
     assert.notEqual(await ended(child), 0);
     assert.equal((await keys('locks/')).length, locks);
   }
-  assert.match((await backup('restore', ...source.login, '--dry-run')).stderr, /no backup/);
+  assert.match((await backup('restore', ...source.login, '--dry-run')).stderr, /contains no complete backup/);
   assert.match((await backup('create', ...source.login)).stderr, /is locked by.*5 minutes/s);
   for (const key of await keys('locks/')) await server.request(`/${key}`, { method: 'DELETE' });
 
-  let requests = 0;
-  proxy.fault = () => ([undefined, '503', undefined, 'cut-response', undefined, 'away'] as const)[requests++ % 6];
+  const seen = new Set<string>();
+  proxy.fault = ({ method, path }) => {
+    if (seen.has(method + path)) return undefined;
+    return (['503', 'cut-response', 'away'] as const)[seen.add(method + path).size % 3];
+  };
   await sluice.output(['backup', 'create', url, ...source.login], { environment });
   proxy.fault = undefined;
   assert.match((await backup('verify')).stdout, /1 backup .* 0 problems/);

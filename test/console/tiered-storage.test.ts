@@ -125,6 +125,8 @@ test('the console and consume work across the boundary of the tier', { skip: ski
     await page.open(served, `/topics/${topic}`);
     for (const text of ['2.6 MiB in 3 segments', /^Nothing$/]) await shows(text);
     await page.screenshot('tier-topic');
+    // After a slow snapshot the next one comes a minute later, or after a change.
+    await consoleAt(served.url).call('POST', '/api/topics', { name: 'other' });
     await eventually(async () => assert.equal(await lastRecordOfLate(), timeOf(3)));
     await browse('from=oldest', NUMBERS);
     await browse('from=newest', NUMBERS.toReversed());
