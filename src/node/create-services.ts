@@ -44,7 +44,7 @@ import type { Tier } from '../replication/tier/tier.ts';
 import { createCoordinators } from './coordinators.ts';
 import { createTier } from './create-tier.ts';
 import type { NodeContext } from './node-context.ts';
-import { PayloadThreads } from './payload-threads.ts';
+import { PayloadWorkers } from './payload-workers.ts';
 import type { NodeQuorum } from './quorum/node-quorum.ts';
 import { createSchemas } from './schemas.ts';
 import { createCatalog } from './tier-catalog.ts';
@@ -97,8 +97,8 @@ export function createServices(
     createTopics,
   });
   context.lifecycle.onStop(() => deadLetters.close());
-  const payloadThreads = new PayloadThreads(clock, logger);
-  context.lifecycle.onStop(() => payloadThreads.close());
+  const payloadWorkers = new PayloadWorkers(clock, logger);
+  context.lifecycle.onStop(() => payloadWorkers.close());
   const internalTopics = new InternalTopics({ createTopics, quorum });
   const coordinators = createCoordinators(context, { quorum, replicas, producerIds, internalTopics });
   const servingGate = new ServingGate({ clock });
@@ -123,7 +123,7 @@ export function createServices(
       config,
       image,
       store: () => services.schemas,
-      checkInThread: payloadThreads.check,
+      checkInWorker: payloadWorkers.check,
     }),
     quorum,
     controller: role.controller,

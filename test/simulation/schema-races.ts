@@ -71,7 +71,7 @@ class SchemaRaces {
         logger: world.trace.logger({ host: host.name }),
         runner: RUNNER,
       });
-      // The pause stands for the thread that checks schemas.
+      // The pause stands for the process that checks schemas.
       services.schemaCoordinator.prepare = async (command, state) => {
         const decide = await prepare(command, state);
         await sleep(services.clock, this.#random.below(10));

@@ -13,7 +13,7 @@ import type { RecordCursor } from '../../records/record-cursor.ts';
 import type { RecordError } from '../../records/validate.ts';
 import { type Frame, payloadOf, readFrame, SCHEMA_ID_HEADERS } from '../../schemas/framing.ts';
 import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
-import { type CheckInThread, SchemaCodecs, ThreadUnavailable } from './schema-codecs.ts';
+import { type CheckInWorker, SchemaCodecs, WorkerUnavailable } from './schema-codecs.ts';
 
 export interface TopicDemand {
   readonly topic: string;
@@ -24,17 +24,17 @@ export interface TopicDemand {
 /** Undefined if the batch is accepted. With `hasUnknownSchema`, a newer state of the registry may accept it. */
 export type BatchVerdict = (AppendRefused & { readonly hasUnknownSchema?: boolean }) | undefined;
 
-/** A check pauses until the next turn, to announce that it needs the thread, or until the thread has responded. */
-export type Pause = 'turn' | 'thread' | Promise<unknown>;
+/** A check pauses until the next turn, to announce that it needs the worker, or until the worker has responded. */
+export type Pause = 'turn' | 'worker' | Promise<unknown>;
 
 interface Problem {
   readonly message: string;
   readonly isUnknownSchema?: boolean;
-  /** The record must be checked again after this work of the thread. */
+  /** The record must be checked again after this work of the worker. */
   readonly resolve?: () => Promise<void>;
 }
 
-/** A payload that the thread checks. */
+/** A payload that the worker checks. */
 interface SlowPayload {
   readonly index: number;
   readonly field: FieldDemand['field'];
@@ -53,7 +53,7 @@ interface Progress {
   readonly errors: Map<number, string>;
 }
 
-/** A job of the thread has a deadline, so a large batch needs several. */
+/** A job of the worker has a deadline, so a large batch needs several. */
 const MAX_JOB_BYTES = 1024 * 1024;
 const MAX_JOB_PAYLOADS = 2000;
 /** Or `max.message.bytes`, if that is more. */
@@ -68,9 +68,9 @@ export class BatchChecker {
   /** The last version that was found. Most records have the schema of the one before. */
   readonly #last: Partial<Record<FieldDemand['field'], { id: string | number; found: SchemaVersion }>> = {};
 
-  constructor(state: () => RegistryState, checkInThread: CheckInThread) {
+  constructor(state: () => RegistryState, checkInWorker: CheckInWorker) {
     this.#state = state;
-    this.#codecs = new SchemaCodecs(state, checkInThread);
+    this.#codecs = new SchemaCodecs(state, checkInWorker);
   }
 
   /** Yields between two records if `isLate`. The caller throws the rejection of a pause into the generator. */
@@ -93,7 +93,7 @@ export class BatchChecker {
         const hadSlowPayloads = progress.slowPayloads.length > 0;
         let problem = this.#checkRecord(cursor, demand, progress);
         while (problem?.resolve !== undefined) {
-          yield 'thread';
+          yield 'worker';
           yield problem.resolve();
           problem = this.#checkRecord(cursor, demand, progress);
         }
@@ -101,13 +101,13 @@ export class BatchChecker {
           hasUnknownSchema ||= problem.isUnknownSchema === true;
           errors.set(progress.index, problem.message);
         }
-        if (!hadSlowPayloads && progress.slowPayloads.length > 0) yield 'thread';
+        if (!hadSlowPayloads && progress.slowPayloads.length > 0) yield 'worker';
         if (progress.slowBytes >= MAX_JOB_BYTES || progress.slowPayloads.length >= MAX_JOB_PAYLOADS)
           yield this.#checkSlowPayloads(progress);
       }
       if (progress.slowPayloads.length > 0) yield this.#checkSlowPayloads(progress);
     } catch (error) {
-      if (error instanceof ThreadUnavailable)
+      if (error instanceof WorkerUnavailable)
         return refuseAppend(ErrorCode.REQUEST_TIMED_OUT, 'the topic demands a schema, and it cannot be checked now');
       if (!(error instanceof CorruptRecords)) throw error;
       return refuseAppend(ErrorCode.INVALID_RECORD, `the records cannot be read: ${error.message}`);
@@ -131,7 +131,7 @@ export class BatchChecker {
     progress.slowBytes = 0;
     for (const job of jobs.values()) {
       const { version, messageIndexes } = job[0]!;
-      const result = await this.#codecs.checkInThread(
+      const result = await this.#codecs.checkInWorker(
         version,
         messageIndexes,
         job.map(({ payload }) => payload),
@@ -184,7 +184,7 @@ export class BatchChecker {
     }
     if (!checksPayload) return undefined;
     const { payload, messageIndexes } = payloadOf(frame, version.schemaType);
-    if (this.#codecs.needsThread(version, payload)) {
+    if (this.#codecs.needsWorker(version, payload)) {
       progress.slowPayloads.push({ index: progress.index, field, frame, version, messageIndexes, payload });
       progress.slowBytes += payload.length;
       return undefined;
@@ -202,7 +202,7 @@ export class BatchChecker {
     return found;
   }
 
-  /** Returns a function if the thread must find the name of the record first. */
+  /** Returns a function if the worker must find the name of the record first. */
   #byRecord(frame: Frame, topic: string, { field, strategy }: FieldDemand): SchemaVersion | Problem['resolve'] {
     const prefix = strategy === 'record' ? '' : `${topic}-`;
     const candidate = this.#versionsOf(frame).find((each) => each.subject.startsWith(prefix) && !each.deleted);

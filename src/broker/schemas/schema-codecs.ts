@@ -1,4 +1,4 @@
-/** Parses the schemas that records name, and keeps them. A thread parses those that would hold up the event loop. */
+/** Parses the schemas that records name, and keeps them. A worker process parses those that would hold up the event loop. */
 import { SluiceError } from '../../base/errors.ts';
 import type { RegistryState, SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
 import { contextOf, qualify } from '../../coordinator/schemas/subjects.ts';
@@ -13,14 +13,14 @@ import {
 import { formatOf } from '../../schemas/formats.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
 
-/** Resolves with a problem if the schema is to blame, and with undefined if the thread has failed or the broker stops. */
-export type CheckInThread = (
+/** Resolves with a problem if the schema is to blame, and with undefined if the worker has failed or the broker stops. */
+export type CheckInWorker = (
   job: PayloadJob,
   subject: string,
 ) => Promise<PayloadVerdicts | { readonly problem: string } | undefined>;
 
 /** The same check may succeed later. */
-export class ThreadUnavailable extends Error {}
+export class WorkerUnavailable extends Error {}
 
 type MessageIndexes = readonly number[] | undefined;
 
@@ -28,13 +28,13 @@ interface Entry {
   readonly key: number;
   readonly source: SchemaSource;
   /**
-   * Undefined if only the thread parses the schema. A failure is kept too, so that records cannot make the broker parse again
+   * Undefined if only the worker parses the schema. A failure is kept too, so that records cannot make the broker parse again
    * and again.
    */
   readonly parsed: ParsedSchema | SluiceError | undefined;
   /** By message indexes. */
   readonly codecs: Map<string, SchemaCodec | SluiceError>;
-  /** What the thread has found, by message indexes. */
+  /** What the worker has found, by message indexes. */
   readonly names: Map<string, string | undefined | SluiceError>;
   readonly textLength: number;
 }
@@ -53,14 +53,14 @@ let nextKey = 0;
 /** Its methods throw a SluiceError if the schema or the indexes are invalid. */
 export class SchemaCodecs {
   readonly #state: () => RegistryState;
-  readonly #checkInThread: CheckInThread;
+  readonly #checkInWorker: CheckInWorker;
   /** The oldest comes first. */
   readonly #entries = new Map<SchemaVersion, Entry>();
   #textLength = 0;
 
-  constructor(state: () => RegistryState, checkInThread: CheckInThread) {
+  constructor(state: () => RegistryState, checkInWorker: CheckInWorker) {
     this.#state = state;
-    this.#checkInThread = checkInThread;
+    this.#checkInWorker = checkInWorker;
   }
 
   /** Null until `learnName` has found it. */
@@ -75,18 +75,18 @@ export class SchemaCodecs {
     const entry = attempt(() => this.#entryOf(version));
     // `recordName` throws the same.
     if (entry instanceof SluiceError) return;
-    const result = await this.checkInThread(version, message, []);
+    const result = await this.checkInWorker(version, message, []);
     if (entry.names.size >= MAX_CODECS_PER_SCHEMA) entry.names.clear();
     entry.names.set(message?.join() ?? '', result instanceof SluiceError ? result : result.name);
   }
 
-  needsThread(version: SchemaVersion, payload: Buffer): boolean {
+  needsWorker(version: SchemaVersion, payload: Buffer): boolean {
     const maxBytes = version.schemaType === 'JSON' ? MAX_LOOP_JSON_BYTES : MAX_LOOP_PAYLOAD_BYTES;
     return payload.length > maxBytes || this.#entryOf(version).parsed === undefined;
   }
 
-  /** Resolves with the error if the schema is invalid or too slow. Rejects with ThreadUnavailable. */
-  async checkInThread(
+  /** Resolves with the error if the schema is invalid or too slow. Rejects with WorkerUnavailable. */
+  async checkInWorker(
     version: SchemaVersion,
     message: MessageIndexes,
     payloads: readonly Buffer[],
@@ -94,20 +94,14 @@ export class SchemaCodecs {
     const entry = attempt(() => this.#entryOf(version));
     if (entry instanceof SluiceError) return entry;
     const lengths = payloads.map(({ length }) => length);
-    // A message to a thread copies all memory behind a view, so the payloads get their own.
-    const bytes = new Uint8Array(lengths.reduce((sum, length) => sum + length, 0));
-    let at = 0;
-    for (const payload of payloads) {
-      bytes.set(payload, at);
-      at += payload.length;
-    }
+    const bytes = Buffer.concat(payloads);
     const job = { key: entry.key, type: version.schemaType, source: entry.source, message, bytes, lengths };
-    const result = await this.#checkInThread(job, version.subject);
-    if (result === undefined) throw new ThreadUnavailable();
+    const result = await this.#checkInWorker(job, version.subject);
+    if (result === undefined) throw new WorkerUnavailable();
     return 'problem' in result ? invalidSchema(result.problem) : result;
   }
 
-  /** Only for a schema that needs no thread. */
+  /** Only for a schema that needs no worker. */
   codecOf(version: SchemaVersion, message: MessageIndexes): SchemaCodec {
     const { parsed, codecs } = this.#entryOf(version);
     const key = message?.join() ?? '';

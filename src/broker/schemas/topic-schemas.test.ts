@@ -9,13 +9,13 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import { buildBatch } from '../../records/builder.ts';
 import { checkPayloads } from '../../schemas/check-payloads.ts';
 import { writeSchemaId } from '../../schemas/framing.ts';
-import type { CheckInThread } from './schema-codecs.ts';
+import type { CheckInWorker } from './schema-codecs.ts';
 import { CATCH_UP_INTERVAL_MS, type DemandedWrite, TopicSchemas } from './topic-schemas.ts';
 
 function setUp(
   catchUp: () => Promise<void>,
   clock: Clock = systemClock,
-  checkInThread: CheckInThread = () => assert.fail('no thread is needed'),
+  checkInWorker: CheckInWorker = () => assert.fail('no worker is needed'),
 ) {
   const memory = new MemoryStore(() => assert.fail('nothing is written'));
   const register = (id: number, schema = '"null"', schemaType = 'AVRO', subject = 't-value'): void => {
@@ -37,7 +37,7 @@ function setUp(
     config: () => loadBrokerConfig({}),
     image: () => emptyImage(''),
     store: () => ({ state: memory.state, catchUp }),
-    checkInThread,
+    checkInWorker,
   });
   const retried: Buffer[] = [];
   const write = (id: number, count = 1): DemandedWrite => ({
@@ -98,7 +98,7 @@ function withPayloads(write: DemandedWrite, ...payloads: [id: number, text: stri
   return { ...write, records: buildBatch({ records: values.map((value) => ({ key: null, value, timestamp: 0 })) }) };
 }
 
-test('a thread checks patterns and large payloads, and the errors keep the order of the records', async () => {
+test('a worker checks patterns and large payloads, and the errors keep the order of the records', async () => {
   const jobs: number[] = [];
   const { schemas, register, write } = setUp(
     async () => undefined,
@@ -121,7 +121,7 @@ test('a thread checks patterns and large payloads, and the errors keep the order
   assert.deepEqual(jobs, [2, 1]);
 });
 
-test('a thread finds the name of a record in a large schema, once', async () => {
+test('a worker finds the name of a record in a large schema, once', async () => {
   let jobs = 0;
   const { register, write, check } = setUp(
     async () => undefined,
@@ -143,7 +143,7 @@ test('a thread finds the name of a record in a large schema, once', async () => 
   assert.equal(jobs, 2);
 });
 
-test('a busy thread holds up no other batch, and producers retry if it fails', async () => {
+test('a busy worker holds up no other batch, and producers retry if it fails', async () => {
   let fail = (): void => undefined;
   const failed = new Promise<undefined>((resolve) => (fail = () => resolve(undefined)));
   const { register, retried, write, check } = setUp(

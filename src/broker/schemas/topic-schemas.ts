@@ -16,7 +16,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
 import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
 import type { BatchChecker, BatchVerdict, Pause, TopicDemand } from './batch-checker.ts';
-import type { CheckInThread } from './schema-codecs.ts';
+import type { CheckInWorker } from './schema-codecs.ts';
 
 export interface DemandedWrite {
   readonly target: Pick<ServedPartition, 'expectRetry'>;
@@ -30,13 +30,13 @@ export interface TopicSchemasDependencies {
   readonly config: () => BrokerConfig;
   readonly image: () => MetadataImage;
   readonly store: () => Pick<SchemaStore, 'state' | 'catchUp'>;
-  readonly checkInThread: CheckInThread;
+  readonly checkInWorker: CheckInWorker;
 }
 
 /** Undefined if the batch may be appended. */
 type Refusal = AppendRefused | undefined;
 
-type Queue = 'loop' | 'thread';
+type Queue = 'loop' | 'worker';
 
 /** After this time, other requests get their turn. */
 const SLICE_MS = 5;
@@ -55,8 +55,8 @@ export class TopicSchemas {
   #configs: MetadataImage['configs'] | undefined;
   #config: BrokerConfig | undefined;
   #checker: BatchChecker | undefined;
-  /** The last check of each queue. Batches that need the thread have their own, so that a slow schema holds up no others. */
-  readonly #queues: Record<Queue, Promise<unknown>> = { loop: Promise.resolve(), thread: Promise.resolve() };
+  /** The last check of each queue. Batches that need the worker have their own, so that a slow schema holds up no others. */
+  readonly #queues: Record<Queue, Promise<unknown>> = { loop: Promise.resolve(), worker: Promise.resolve() };
   #nextCatchUp: Promise<boolean> | undefined;
   #lastCatchUpMs = Number.NEGATIVE_INFINITY;
 
@@ -99,7 +99,7 @@ export class TopicSchemas {
     for (const write of writes) {
       const step = isLate() ? undefined : this.#checker?.check(write.records, write.demand, isLate).next();
       if (step?.done !== true || step.value?.hasUnknownSchema === true)
-        return this.#checkLater(writes, refusals, step?.value === 'thread' ? write.demand : undefined);
+        return this.#checkLater(writes, refusals, step?.value === 'worker' ? write.demand : undefined);
       refusals.push(this.#count(write, step.value));
     }
     return refusals;
@@ -109,16 +109,16 @@ export class TopicSchemas {
   async #checkLater(
     writes: readonly DemandedWrite[],
     refusals: Refusal[],
-    threadDemand: TopicDemand | undefined,
+    workerDemand: TopicDemand | undefined,
   ): Promise<Refusal[]> {
     if (this.#checker === undefined) {
       const { BatchChecker } = await import('./batch-checker.ts');
-      this.#checker ??= new BatchChecker(() => this.#dependencies.store().state, this.#dependencies.checkInThread);
+      this.#checker ??= new BatchChecker(() => this.#dependencies.store().state, this.#dependencies.checkInWorker);
     }
     let isCaughtUp: boolean | undefined;
     for (const write of writes.slice(refusals.length)) {
-      // The other batches of a topic probably need the thread too, and each attempt decompresses.
-      const queue = write.demand === threadDemand ? 'thread' : 'loop';
+      // The other batches of a topic probably need the worker too, and each attempt decompresses.
+      const queue = write.demand === workerDemand ? 'worker' : 'loop';
       let verdict = await this.#checkInSlices(write, queue);
       if (verdict?.hasUnknownSchema === true && isCaughtUp === undefined) {
         isCaughtUp = await this.#catchUp();
@@ -142,10 +142,10 @@ export class TopicSchemas {
       const steps = this.#checker!.check(write.records, write.demand, () => clock.monotonicMs() > deadlineMs);
       let pause: Pause = 'turn';
       for (;;) {
-        if (pause === 'thread' && queue === 'loop') return pause;
+        if (pause === 'worker' && queue === 'loop') return pause;
         let failure: unknown;
         if (pause === 'turn') await new Promise<void>((resolve) => clock.afterTurn(resolve));
-        else if (pause !== 'thread') await pause.catch((error: unknown) => (failure = error));
+        else if (pause !== 'worker') await pause.catch((error: unknown) => (failure = error));
         if (pause === 'turn') deadlineMs = clock.monotonicMs() + SLICE_MS;
         const step: IteratorResult<Pause, BatchVerdict> = failure === undefined ? steps.next() : steps.throw(failure);
         if (step.done === true) return step.value;
@@ -154,7 +154,7 @@ export class TopicSchemas {
     });
     this.#queues[queue] = check.catch(() => undefined);
     const verdict = await check;
-    return verdict === 'thread' ? this.#checkInSlices(write, 'thread') : verdict;
+    return verdict === 'worker' ? this.#checkInSlices(write, 'worker') : verdict;
   }
 
   /** Resolves with whether the copy has everything that was registered before the call. */

@@ -60,7 +60,7 @@ const TOO_LATE = refusal(ErrorCode.COORDINATOR_NOT_AVAILABLE, 'the leader of _sc
 export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, EncodedRecord> {
   readonly leader: SchemasLeader;
   readonly copy: SchemaCopy;
-  /** Simulations replace it, because they cannot wait for a thread. */
+  /** Simulations replace it, because they cannot wait for another process. */
   prepare: PrepareCommand;
   protected readonly shardOptions: ShardOptions<ShardState<EncodedRecord>, EncodedRecord> = {
     format: { encode: (record) => record, decode: () => undefined },

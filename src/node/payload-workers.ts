@@ -1,10 +1,10 @@
 /** Threads for the slow checks of topics that demand a schema. The registry has others, so neither waits for the other. */
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
-import type { CheckInThread } from '../broker/schemas/schema-codecs.ts';
+import type { CheckInWorker } from '../broker/schemas/schema-codecs.ts';
 import type { SchemaChecker } from '../registry/checker/schema-checker.ts';
 
-export class PayloadThreads {
+export class PayloadWorkers {
   readonly #options: { readonly clock: Clock; readonly logger: Logger };
   #checker: SchemaChecker | undefined;
   #isClosed = false;
@@ -13,7 +13,7 @@ export class PayloadThreads {
     this.#options = { clock, logger };
   }
 
-  readonly check: CheckInThread = async (job, subject) => {
+  readonly check: CheckInWorker = async (job, subject) => {
     const { SchemaChecker } = await import('../registry/checker/schema-checker.ts');
     const { RegistryCode, RegistryError } = await import('../registry/errors.ts');
     if (this.#isClosed) return undefined;
