@@ -84,6 +84,7 @@ export class Registry {
     try {
       const body = bytes === undefined ? NO_BODY : parseBody(bytes);
       if (!route.skipsCatchUp) await this.#store.catchUp();
+      else if (this.#store.loading !== undefined) await this.#store.loading;
       const call: Call = {
         store: this.#store,
         state: this.#store.state,

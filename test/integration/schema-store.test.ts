@@ -1,12 +1,15 @@
 /** The stored schemas of brokers in this process. test/simulation/schemas.test.ts has the failovers. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
+import type { Finding } from '../../src/client/checks/findings.ts';
 import { change, put, register, testCommands } from '../../src/coordinator/schemas/commands.test-support.ts';
+import type { SchemaCoordinator } from '../../src/coordinator/schemas/schema-coordinator.ts';
 import { Client } from '../../src/index.ts';
 import { topicConfigsOf } from '../../src/metadata/image.ts';
 import { sluiceReadSchemas } from '../../src/protocol/apis/sluice-read-schemas.ts';
@@ -100,6 +103,47 @@ test('the first write creates the topic, and every broker reads each write at on
   assert.equal(topicConfigsOf(image(), topic).get('cleanup.policy'), 'compact');
 });
 
+test('no broker knows an id after its permanent deletion, however late the news reach it', async (t) => {
+  const { admin, store, services, untilTopic } = await startBrokers(t, ON, ON, ON);
+  for (const id of [1, 2, 3]) {
+    const { leader } = services(id).schemaCoordinator as SchemaCoordinator;
+    const read = leader.read.bind(leader);
+    leader.read = async (term, request) => {
+      if (request.maxWaitMs > 0 && !term.ended.aborted) await once(term.ended, 'abort');
+      return read(term, request);
+    };
+  }
+  await admin.createTopics([{ name: topic, assignments: [[1]], configs: COMPACT }]);
+  await untilTopic(true);
+  const counts = () => [1, 2, 3].map((id) => store(id).state.versionsWithId('.', 1).length);
+  await register(store(2), 'a', '"a"');
+  await Promise.all([1, 2, 3].map((id) => store(id).catchUp()));
+  assert.deepEqual(counts(), [1, 1, 1]);
+  await change(store(2), { type: 'removeVersion', subject: 'a', version: 1 });
+  assert.deepEqual(counts(), [0, 0, 0]);
+});
+
+test('a look-up by id does not find a deleted schema in a copy that is half loaded', async (t) => {
+  const { admin, store, services, untilTopic } = await startBrokers(t, {}, {});
+  await admin.createTopics([{ name: topic, assignments: [[1]], configs: COMPACT }]);
+  await untilTopic(true);
+  await register(store(1), 'a', '"a"');
+  await register(store(1), 'more than one response', 'x'.repeat(300_000));
+  await change(store(1), { type: 'removeVersion', subject: 'a', version: 1 });
+  const { leader } = services(2).schemaCoordinator as SchemaCoordinator;
+  const read = leader.read.bind(leader);
+  const lookUp = new Promise((resolve) => {
+    leader.read = (term, request) => {
+      const { state, loading } = store(2);
+      const count = () => state.versionsWithId('.', 1).length;
+      if (count() > 0) resolve(Promise.resolve(loading).then(count));
+      return read(term, request);
+    };
+  });
+  await store(2).catchUp();
+  assert.equal(await lookUp, 0);
+});
+
 test('a leader without a registry runs commands, and ids stay readable while it is away', async (t) => {
   const { admin, store, stop, start, untilTopic } = await startBrokers(t, ON, {});
   await admin.createTopics([{ name: topic, assignments: [[2]], configs: COMPACT }]);
@@ -152,6 +196,25 @@ test('a topic that could lose schemas is refused with a remedy, and a new topic 
   assert.deepEqual(store().state.versionsWithId('.', 1), []);
   assert.ok(broker().lines.some(({ message }) => /was deleted, and all schemas/.test(message)));
   assert.deepEqual(await register(store(), 'a', '"b"'), { id: 1, version: 1 });
+});
+
+test('doctor finds a topic that no registry can use', async (t) => {
+  for (const [config, severity] of [
+    [ON, 'error'],
+    [{}, 'warning'],
+  ] as const) {
+    const { admin, address } = await startBrokers(t, config);
+    const findings = async (): Promise<string[]> => {
+      const { stdout } = await new SluiceCommand({ brokers: address }).run(['doctor', '--json']);
+      const all: Finding[] = JSON.parse(stdout).findings;
+      return all.filter(({ check }) => check === 'schemas').map((each) => `${each.severity}: ${each.message}`);
+    };
+    await admin.createTopics([{ name: topic, partitions: 2, configs: { 'cleanup.policy': 'delete' } }]);
+    assert.match((await findings()).join(), RegExp(`^${severity}: .*has 2 partitions.*,${severity}: .*policy=delete`));
+    await admin.deleteTopics([topic]);
+    await admin.createTopics([{ name: topic, partitions: 1, configs: COMPACT }]);
+    assert.deepEqual(await findings(), []);
+  }
 });
 
 test('an id stays used when compaction has removed its schema and its tombstone', async (t) => {

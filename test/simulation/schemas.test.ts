@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { atDepth, firstSeed } from '../../src/base/random-tests.test-support.ts';
 import { SchemaCopy } from '../../src/coordinator/schemas/schema-copy.ts';
+import { RegistryError } from '../../src/registry/errors.ts';
 import { drawLayout, formatLayout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { SIMULATED_LAYOUTS } from './node-properties.ts';
 import { simulateSchemaRaces } from './schema-races.ts';
@@ -29,7 +30,12 @@ test('a seed finds the bug: a leader decides with a copy that lags', async (cont
   context.mock.method(SchemaCopy.prototype, 'catchUp', oneInTwo(SchemaCopy.prototype.catchUp));
   const layout = { ...PLAIN_LAYOUT, nodes: 'combined' } as const;
   await assert.rejects(async () => {
-    for (let seed = 2; seed <= 2 * MAX_SEEDS_FOR_BUG; seed += 2) await simulateSchemaRaces(seed, layout);
+    for (let seed = 2; seed <= 2 * MAX_SEEDS_FOR_BUG; seed += 2) {
+      // The bug also makes the leader refuse good commands. Such a seed ends before the invariants can find it.
+      await simulateSchemaRaces(seed, layout).catch((error: unknown) => {
+        if (!(error instanceof RegistryError)) throw error;
+      });
+    }
   }, /has two schemas|has lost version/);
 });
 

@@ -23,6 +23,7 @@ import type { Findings } from './findings.ts';
 import { checkGroups } from './group-checks.ts';
 import { checkQueues } from './queue-checks.ts';
 import { checkController, checkObservers } from './quorum-checks.ts';
+import { checkSchemasTopic } from './registry-checks.ts';
 import { checkTier } from './tier-checks.ts';
 
 /** Returns the brokers that clients can reach, or undefined if no address responds. */
@@ -117,6 +118,7 @@ export async function checkCluster(
   if (brokers.length > 0) {
     checks.push(['stuck-group', () => checkGroups(cluster, { brokers, stuckAfterMs }, findings)]);
     checks.push(['dead-letters', () => checkQueues(cluster, brokers, findings)]);
+    checks.push(['schemas', () => checkSchemasTopic(admin, { state, brokers }, findings)]);
     checks.push(['tier-uploads', () => checkTier(cluster, brokers, findings)]);
   }
   // Only the controller lists reassignments, and a throttle can only be removed while all brokers respond.

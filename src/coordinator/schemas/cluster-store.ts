@@ -39,6 +39,10 @@ export class ClusterStore implements SchemaStore {
     return this.#coordinator.copy.state;
   }
 
+  get loading(): Promise<void> | undefined {
+    return this.#coordinator.copy.loading;
+  }
+
   catchUp(): Promise<void> {
     return this.#retry(CATCH_UP_TIMEOUT_MS, (remainingMs) =>
       withTimeout(this.#context.clock, remainingMs, this.#coordinator.copy.catchUp(), () => {

@@ -46,15 +46,22 @@ interface Run {
   readonly deadlineMs: number;
 }
 
+interface Appended {
+  readonly response: Response;
+  /** Whether a version is deleted permanently. */
+  readonly hasRemoved?: boolean;
+}
+
 const MAX_COMMANDS = 1000;
 const MAX_PREPARATIONS = 100;
 const MAX_COMMAND_MS = 60_000;
 const COMMIT_TIMEOUT_MS = 5000;
-/** A broker that takes longer to learn of a new topic is probably not running. */
+/** A broker that takes longer to learn of a new topic or of a removal is probably not running. */
 const MAX_ANNOUNCE_MS = 2000;
 const ANNOUNCE_PAUSE_MS = 10;
 const NO_RESULT = Buffer.alloc(0);
 const NOT_LEADER = refusal(ErrorCode.NOT_COORDINATOR, 'the leader of _schemas is changing');
+const REPLICAS_LAG = refusal(ErrorCode.NOT_ENOUGH_REPLICAS, 'the replicas of _schemas lag');
 const TOO_LATE = refusal(ErrorCode.COORDINATOR_NOT_AVAILABLE, 'the leader of _schemas has too many changes to make');
 
 export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, EncodedRecord> {
@@ -102,6 +109,10 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
 
   async readLog(request: SluiceReadSchemasRequest, cancellation: Cancellation): Promise<SluiceReadSchemasResponse> {
     if (this.leader.term().topicId !== request.topicId) return failedRead(ErrorCode.UNKNOWN_TOPIC_ID);
+    if (request.refreshesCopy) {
+      await withTimeout(this.context.clock, MAX_ANNOUNCE_MS, this.copy.refresh());
+      return { errorCode: ErrorCode.NONE, highWatermark: -1, batches: NO_RESULT };
+    }
     const partition = this.shard(0)?.partition;
     if (partition?.topicId !== request.topicId) return failedRead(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     return readAsLeader(partition, request, { clock: this.context.clock, cancellation });
@@ -139,29 +150,34 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
       if (decision === 'stale') continue;
       // This needs no commit, so a client gets the id of a known schema even while too few replicas are in sync.
       if (decision.changes.length === 0) return this.#obstacle(run) ?? success(decision.result);
-      const response = await this.#inTurn(null, () => this.#decideAtEnd(decide, run));
-      if (response !== 'stale') return response;
+      const appended = await this.#inTurn(null, () => this.#decideAtEnd(decide, run));
+      if (appended === 'stale') continue;
+      if (appended.hasRemoved) await this.#announceRemoval(run.term);
+      return appended.response;
     }
     return TOO_LATE;
   }
 
-  async #decideAtEnd(decide: DecideCommand, run: Run): Promise<Response | 'stale'> {
+  async #decideAtEnd(decide: DecideCommand, run: Run): Promise<Appended | 'stale'> {
     const { partition } = run.shard;
-    if (partition.log.nextOffset === 0 && this.#obstacle(run) === undefined) await this.#announce(run.term);
+    if (partition.log.nextOffset === 0 && this.#obstacle(run) === undefined) await this.#announceTopic(run.term);
     for (;;) {
       await this.copy.catchUp();
       const obstacle = this.#obstacle(run);
-      if (obstacle !== undefined) return obstacle;
+      if (obstacle !== undefined) return { response: obstacle };
       if (this.copy.isAtEndOf(partition)) break;
       if (partition.highWatermark === partition.log.nextOffset) continue;
       const waiting = { clock: this.context.clock, cancellation: cancellationOf(run.term) };
       await untilReadable(partition, this.#remainingMs(run), waiting);
-      if (this.#remainingMs(run) <= 0) return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, 'the replicas of _schemas lag');
+      if (this.#remainingMs(run) <= 0) return { response: REPLICAS_LAG };
     }
     // Nothing is awaited from the check of the end to the append.
     const decision = decide(this.copy.state);
     if (decision === 'stale') return decision;
-    return this.#append(recordsOf(decision.changes, this.copy.state), success(decision.result), run);
+    const response = await this.#append(recordsOf(decision.changes, this.copy.state), success(decision.result), run);
+    const hasRemoved =
+      response.errorCode === ErrorCode.NONE && decision.changes.some(({ type }) => type === 'removeVersion');
+    return { response, hasRemoved };
   }
 
   async #append(records: readonly EncodedRecord[], reply: Response, { shard, term }: Run): Promise<Response> {
@@ -192,20 +208,32 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
    * A broker that does not know the topic yet takes the registry for empty. So the first record waits until the others
    * know it, and a client can read that record through any of them.
    */
-  async #announce({ topicId, leaderEpoch, ended }: Term): Promise<void> {
-    const { clock, image, brokerId, brokers } = this.#context;
+  async #announceTopic(term: Term): Promise<void> {
+    const { clock, brokers } = this.#context;
     const deadlineMs = clock.monotonicMs() + MAX_ANNOUNCE_MS;
-    const probe = { topicId, leaderEpoch, offset: 0, lastBatchEpoch: -1, lastBatchEndOffset: 0, maxWaitMs: 0 };
     const untilKnown = async (id: BrokerId): Promise<void> => {
-      while (clock.monotonicMs() < deadlineMs && !ended.aborted) {
+      while (clock.monotonicMs() < deadlineMs && !term.ended.aborted) {
         const options = { lane: 'schemaReads', timeoutMs: MAX_ANNOUNCE_MS } as const;
-        const response = await brokers.request(id, sluiceReadSchemas, probe, options).catch(() => undefined);
+        const response = await brokers.request(id, sluiceReadSchemas, probeOf(term), options).catch(() => undefined);
         if (response?.errorCode !== ErrorCode.UNKNOWN_TOPIC_ID) return;
         await sleep(clock, ANNOUNCE_PAUSE_MS);
       }
     };
-    const others = [...image().brokers.keys()].filter((id) => id !== brokerId && isActiveBroker(image(), id));
-    await Promise.all(others.map(untilKnown));
+    await Promise.all(this.#otherBrokers().map(untilKnown));
+  }
+
+  /** A look-up by id that hits does not ask the leader. So a permanent deletion waits until no copy has the version. */
+  async #announceRemoval(term: Term): Promise<void> {
+    const { clock, brokers } = this.#context;
+    const request = { ...probeOf(term), refreshesCopy: true };
+    const options = { lane: 'schemaWrites', timeoutMs: MAX_ANNOUNCE_MS } as const;
+    const others = this.#otherBrokers().map((id) => brokers.request(id, sluiceReadSchemas, request, options));
+    await withTimeout(clock, MAX_ANNOUNCE_MS, Promise.allSettled([this.copy.refresh(), ...others]));
+  }
+
+  #otherBrokers(): BrokerId[] {
+    const { image, brokerId } = this.#context;
+    return [...image().brokers.keys()].filter((id) => id !== brokerId && isActiveBroker(image(), id));
   }
 
   #obstacle(run: Run): Response | undefined {
@@ -226,6 +254,18 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     this.#queues.set(key, last);
     return result;
   }
+}
+
+function probeOf({ topicId, leaderEpoch }: Term): SluiceReadSchemasRequest {
+  return {
+    topicId,
+    leaderEpoch,
+    offset: 0,
+    lastBatchEpoch: -1,
+    lastBatchEndOffset: 0,
+    maxWaitMs: 0,
+    refreshesCopy: false,
+  };
 }
 
 function success(result: string): Response {

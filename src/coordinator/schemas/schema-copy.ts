@@ -43,6 +43,7 @@ export class SchemaCopy {
   #round: Promise<void> | undefined;
   #nextRound: Promise<void> | undefined;
   #isFollowing = false;
+  #isLoading = false;
 
   constructor(context: LeaderContext, leader: SchemasLeader) {
     this.#context = context;
@@ -57,6 +58,16 @@ export class SchemaCopy {
     return this.#state;
   }
 
+  /** See `SchemaStore.loading`. */
+  get loading(): Promise<void> | undefined {
+    return this.#isLoading ? this.#round?.catch(() => undefined) : undefined;
+  }
+
+  /** Like `catchUp`, but never rejects, and a copy that nobody uses stays empty. */
+  async refresh(): Promise<void> {
+    if (this.#isFollowing) await this.catchUp().catch(() => undefined);
+  }
+
   /** Whether the state has every record that was appended to this log. Call it after `catchUp`. */
   isAtEndOf(partition: Partition): boolean {
     return this.#position.topicId === partition.topicId && this.#position.offset === partition.log.nextOffset;
@@ -68,6 +79,7 @@ export class SchemaCopy {
     if (this.#round === undefined) {
       this.#round = this.#readToEnd().finally(() => {
         this.#round = undefined;
+        this.#isLoading = false;
       });
       return this.#round;
     }
@@ -174,7 +186,7 @@ export class SchemaCopy {
 
   #request({ topicId, leaderEpoch }: Term, maxWaitMs: number): SluiceReadSchemasRequest {
     const { offset, lastBatchEpoch, lastBatchEndOffset } = this.#position;
-    return { topicId, leaderEpoch, offset, lastBatchEpoch, lastBatchEndOffset, maxWaitMs };
+    return { topicId, leaderEpoch, offset, lastBatchEpoch, lastBatchEndOffset, maxWaitMs, refreshesCopy: false };
   }
 
   #mayHaveMissedTombstones(): boolean {
@@ -193,6 +205,7 @@ export class SchemaCopy {
 
   #apply({ batches, highWatermark }: SluiceReadSchemasResponse): void {
     const position = this.#position;
+    this.#isLoading = position.completeAtMs === undefined;
     // Compaction may have removed the last records.
     if (batches.length === 0) position.offset = Math.max(position.offset, highWatermark);
     for (let at = 0; at < batches.length; ) {

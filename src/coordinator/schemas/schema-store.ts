@@ -20,11 +20,14 @@ export interface SchemaStore {
    * something that can change, and after a miss. It is empty if the topic does not exist.
    */
   readonly state: RegistryState;
+  /** Set while `state` has only the beginning of the topic, with versions that later records delete. Never rejects. */
+  readonly loading?: Promise<void> | undefined;
   /** Resolves when `state` has everything that was committed before the call. Concurrent calls share requests. */
   catchUp(): Promise<void>;
   /**
    * Runs a command at the leader of the topic, and creates the topic if necessary. Resolves with the result of its
-   * `Decision` when the changes are committed. Call `catchUp` to see them in `state`.
+   * `Decision` when the changes are committed. Call `catchUp` to see them in `state`. A removed version is gone from the
+   * copies of all brokers that respond.
    */
   write(command: string, options?: WriteOptions): Promise<string>;
 }

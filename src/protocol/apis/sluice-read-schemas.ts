@@ -1,5 +1,5 @@
 /** An API that Kafka does not have. docs/internals/schemas.md describes it. */
-import { api, bytes, type Decoded, int16, int32, int64, message, uuid } from '../schema.ts';
+import { api, bool, bytes, type Decoded, int16, int32, int64, message, uuid } from '../schema.ts';
 
 const request = message('SluiceReadSchemasRequest', '0', '0+', {
   topicId: uuid('0+'),
@@ -10,6 +10,8 @@ const request = message('SluiceReadSchemasRequest', '0', '0+', {
   lastBatchEndOffset: int64('0+'),
   /** If it is positive, the response has no batches, and waits until there are some. */
   maxWaitMs: int32('0+'),
+  /** From the leader to another broker, which responds without batches when its copy has caught up. */
+  refreshesCopy: bool('0+'),
 });
 
 const response = message('SluiceReadSchemasResponse', '0', '0+', {

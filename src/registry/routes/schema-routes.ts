@@ -36,7 +36,10 @@ async function getText(call: Call): Promise<unknown> {
   return bareSchema(call, certainHit(call) ?? (await afterCatchUp(call)));
 }
 
-/** The schema of an id never changes, so a hit needs no leader, unless the id could be meant in another context. */
+/**
+ * The schema of an id never changes, and a permanent deletion waits for all copies. So a hit needs no leader, unless the id could
+ * be meant in another context.
+ */
 function certainHit(call: Call): SchemaVersion | undefined {
   const versions = inNamedContext(call);
   if (mayBeElsewhere(call, versions) && call.store.state.contexts().length > 1) return undefined;
