@@ -1,12 +1,12 @@
 /** Passwords and keys do not appear in logs, output and errors, whatever option has them. */
 import assert from 'node:assert/strict';
-import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { brokerOptionNames, brokerOptions } from '../../src/config/broker-options.ts';
 import { isSensitive, type Option } from '../../src/config/option.ts';
-import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { ended, SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const SECRET = 'Xk7-hidden-Xk7-of-16-or-more';
@@ -108,6 +108,15 @@ function secretFile(name: string, content: string): string {
   writeFileSync(path, content);
   return path;
 }
+
+test('a password comes from standard input also if that is a socket, as in a child of Node', async () => {
+  const configHome = join(home, 'socket');
+  const user = ['--user', 'alice', '--password-file', '-', '--plaintext'];
+  const child = new SluiceCommand({ configHome }).start(['profile', 'create', 'piped', '-b', 'localhost:1', ...user]);
+  child.stdin!.end(`${SECRET}\n`);
+  assert.equal(await ended(child), 0);
+  assert.ok(readFileSync(join(configHome, 'sluice', 'profiles.json'), 'utf8').includes(SECRET));
+});
 
 test('profiles keep passwords for their owner, and clients do not repeat them', async () => {
   const password = secretFile('password', SECRET);

@@ -16,9 +16,9 @@ function file(text: string): string {
   return join(directory, 'input');
 }
 
-test('a password is the first line, and only blank lines may follow', () => {
-  for (const end of ['', '\n', '\r', '\r\n\r\n', '\n \n']) assert.equal(readPassword(file(`a b ${end}`)), 'a b ');
-  assert.throws(() => readPassword(file('one\n\ntwo\n')), /line 3 has text/);
+test('a password is the first line, and only blank lines may follow', async () => {
+  for (const end of ['', '\n', '\r', '\r\n\r\n', '\n \n']) assert.equal(await readPassword(file(`a b ${end}`)), 'a b ');
+  await assert.rejects(readPassword(file('one\n\ntwo\n')), /line 3 has text/);
 });
 
 test('JSON with a repeated name is refused with the line', async () => {

@@ -1,17 +1,14 @@
-import { disk } from '../../base/disk.ts';
-import { messageOf } from '../../base/errors.ts';
-import { decodeText } from '../../base/text-source.ts';
+import { fileProblem } from '../../base/file-problem.ts';
+import { readText } from '../../base/text-source.ts';
 import { invalidArgument } from './arguments.ts';
 
-const STANDARD_INPUT = '/dev/stdin';
-
-/** The only line of a file, which blank lines may follow. `-` is standard input. Throws INVALID_ARGUMENT. */
-export function readPassword(path: string): string {
+/** The only line of a file, which blank lines may follow. `-` is standard input. Rejects with INVALID_ARGUMENT. */
+export async function readPassword(path: string): Promise<string> {
   let text: string;
   try {
-    text = decodeText(disk.readFile(path === '-' ? STANDARD_INPUT : path));
+    text = await readText(path);
   } catch (error) {
-    throw invalidArgument('--password-file', path, messageOf(error));
+    throw invalidArgument('--password-file', path, fileProblem(error));
   }
   const [password = '', ...rest] = text.split(/\r\n|\n|\r/);
   const surplus = rest.findIndex((line) => line.trim() !== '');

@@ -23,7 +23,7 @@ export interface CreateProfileOptions extends JsonOptions {
 
 const NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]*$/;
 
-export function createProfile(name: string, options: CreateProfileOptions): void {
+export async function createProfile(name: string, options: CreateProfileOptions): Promise<void> {
   checkProfileName(name);
   const path = options.commandConfig;
   const brokers = options.brokers ?? (path === undefined ? undefined : brokersIn(readClientProperties(path), path));
@@ -32,7 +32,11 @@ export function createProfile(name: string, options: CreateProfileOptions): void
   }
   // Throws if an address is invalid.
   parseBootstrapServers(brokers);
-  const profile = { brokers, ...securityIn(options), ...(options.brokers === undefined && { hasBrokersOfFile: true }) };
+  const profile = {
+    brokers,
+    ...(await securityIn(options)),
+    ...(options.brokers === undefined && { hasBrokersOfFile: true }),
+  };
   // Throws if a file is missing or a setting is invalid.
   securityOfProfile(profile);
   const { current, profiles } = readProfiles();
@@ -50,7 +54,7 @@ export function checkProfileName(name: string): void {
   throw new SluiceError('INVALID_ARGUMENT', message);
 }
 
-function securityIn(options: CreateProfileOptions): Omit<Profile, 'brokers'> {
+async function securityIn(options: CreateProfileOptions): Promise<Omit<Profile, 'brokers'>> {
   const { commandConfig, ca, certificate, user, passwordFile, mechanism, plaintext } = options;
   if ((user === undefined) !== (passwordFile === undefined)) {
     throw new SluiceError('INVALID_ARGUMENT', 'give --user and --password-file together');
@@ -61,7 +65,7 @@ function securityIn(options: CreateProfileOptions): Omit<Profile, 'brokers'> {
     ...(certificate === undefined ? {} : { 'ssl.keystore.location': resolve(certificate) }),
     ...(user === undefined || passwordFile === undefined
       ? {}
-      : { 'sasl.mechanism': mechanism, 'sasl.username': user, 'sasl.password': readPassword(passwordFile) }),
+      : { 'sasl.mechanism': mechanism, 'sasl.username': user, 'sasl.password': await readPassword(passwordFile) }),
   };
   if (commandConfig === undefined) return Object.keys(security).length === 0 ? {} : { security };
   if (Object.keys(security).length === 0) return { commandConfig: resolve(commandConfig) };

@@ -32,7 +32,7 @@ export function addProfileCommand(program: Command): void {
     .option('--plaintext', 'log in without TLS', false)
     .action(async (name: string, options: CreateProfileOptions) => {
       const { createProfile } = await import('./create.ts');
-      createProfile(name, options);
+      await createProfile(name, options);
     });
   command(
     'use [profile]',

@@ -19,7 +19,7 @@ const RANDOM_PASSWORD_BYTES = 24;
 export async function createUser(name: string, options: CreateUserOptions): Promise<void> {
   const mechanism = scramMechanism(options.mechanism);
   const { passwordFile } = options;
-  const given = passwordFile === undefined ? undefined : readPassword(passwordFile);
+  const given = passwordFile === undefined ? undefined : await readPassword(passwordFile);
   const password = given ?? systemRandom.bytes(RANDOM_PASSWORD_BYTES).toString('base64url');
   await using cluster = await openCluster(options, 'sluice-users');
   const admin = new Admin(cluster);
