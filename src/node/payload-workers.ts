@@ -1,4 +1,4 @@
-/** Threads for the slow checks of topics that demand a schema. The registry has others, so neither waits for the other. */
+/** Processes for the slow checks of topics that demand a schema. The registry has others, so neither waits for the other. */
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
 import type { CheckInWorker } from '../broker/schemas/schema-codecs.ts';

@@ -46,7 +46,8 @@ describe('deletion', () => {
     const registry = await TestRegistry.open(t);
     await registry.register('o', record('a'));
     await registry.register(':.test:i', referrer(':.:o'));
-    for (const path of ['o', 'o/versions/1']) await registry.fails(42206, `DELETE /subjects/${path}`);
+    for (const path of ['o', 'o/versions/1'])
+      assert.match(await registry.fails(42206, `DELETE /subjects/${path}`), /ids: 1 in the context \.test\.$/);
     await registry.ok('DELETE /subjects/:.test:i');
     await registry.ok('DELETE /subjects/o');
     await registry.fails(42201, 'POST /subjects/j/versions', referrer('o'));

@@ -62,12 +62,18 @@ function checkUnreferenced(state: RegistryState, target: SchemaVersion, stays: (
   const { subject, version, deleted } = target;
   const users = state.referencedBy(subject, version).filter((user) => stays(user) && (deleted || !user.deleted));
   if (users.length === 0) return;
-  const ids = [...new Set(users.map(({ id }) => id))].slice(0, MAX_LISTED_IDS).join(', ');
+  const ids = [...new Set(users.map(idWithContext))].slice(0, MAX_LISTED_IDS).join(', ');
   throw new RegistryError(
     RegistryCode.stillReferenced,
     `One or more references exist to the schema {magic=1,keytype=SCHEMA,subject=${clipText(subject)},version=${version}}. ` +
       `First delete the versions with these ids${deleted ? ' permanently' : ''}: ${ids}.`,
   );
+}
+
+/** Each context counts its own ids. */
+function idWithContext({ id, subject }: SchemaVersion): string {
+  const context = contextOf(subject);
+  return context === DEFAULT_CONTEXT ? `${id}` : `${id} in the context ${clipText(context)}`;
 }
 
 function removeSettings(state: RegistryState, subject: string): Change[] {

@@ -210,6 +210,17 @@ describe('contexts', () => {
 });
 
 describe('the mode IMPORT', () => {
+  it('takes the highest id or version only by force, and explains why no other follows', async (t) => {
+    const registry = await TestRegistry.open(t);
+    await registry.ok('PUT /mode', { mode: 'IMPORT' });
+    const [path, highest] = ['POST /subjects/s/versions', 2 ** 31 - 1];
+    assert.match(await registry.fails(42205, path, { ...record('a'), id: highest }), /highest id.*force=true/);
+    assert.match(await registry.fails(42205, path, { ...record('a'), id: 1, version: highest }), /highest version/);
+    await registry.register('s', { ...record('a'), id: highest }, '?force=true');
+    await registry.ok('PUT /mode', { mode: 'READWRITE' });
+    assert.match(await registry.fails(42205, path, record('a', 'b?')), /'\.' has no ids left.*2147483647/);
+  });
+
   it('keeps ids, versions, texts and GUIDs, and checks no compatibility', async (t) => {
     const registry = await TestRegistry.open(t);
     const guid = '01234567-89ab-cdef-0123-456789abcdef';

@@ -28,7 +28,7 @@ export interface Registration {
   /** Only in the mode IMPORT, as are `guid` and `force`. */
   readonly id?: number | undefined;
   readonly guid?: string | undefined;
-  /** Accepts a text that Sluice cannot parse. */
+  /** Accepts a text that Sluice cannot parse, and the last id or version number. */
   readonly force?: boolean;
 }
 
@@ -103,7 +103,12 @@ async function prepareVersion(
         .find((each) => proposal.hasTypeAndReferencesOf(each) && hasContract(each, otherFields));
     const place = { subject, version: next, deleted: false };
     if (twin !== undefined) return put({ ...sharedContentOf(twin), ...place, id: twin.id });
-    if (now.nextId(context) > MAX_SCHEMA_ID) throw notPermitted('The context has no ids left. Use another context.');
+    if (now.nextId(context) > MAX_SCHEMA_ID) {
+      throw notPermitted(
+        `The context '${clipText(context)}' has no ids left, because it has had the highest one, ${MAX_SCHEMA_ID}. ` +
+          'Ids only rise, also after an import or a deletion. Use another context.',
+      );
+    }
     return put({ ...content, schema: texts[0]!, otherFields, ...place, id: now.nextId(context) });
   };
 }
@@ -116,6 +121,13 @@ async function prepareImport(
 ): Promise<Decide> {
   const { subject, content } = proposal;
   const context = contextOf(subject);
+  if (!force && (id === MAX_SCHEMA_ID || version === MAX_SCHEMA_ID)) {
+    const [number, owner] = id === MAX_SCHEMA_ID ? ['id', 'context'] : ['version', 'subject'];
+    throw notPermitted(
+      `${MAX_SCHEMA_ID} is the highest ${number}, so the ${owner} could never take a new schema again. ` +
+        `Use a lower ${number}, or set force=true to import it all the same.`,
+    );
+  }
   if (!force) await proposal.spellings().catch(suggestForce);
   const holder = state.versionsWithId(context, id)[0];
   if (holder !== undefined && (await proposal.find([holder])) === undefined) {
