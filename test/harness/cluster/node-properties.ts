@@ -18,6 +18,8 @@ export interface Stage {
   readonly hasBootstrapServers: boolean;
   /** Options that the operator has added since the cluster came into being. */
   readonly addedSettings?: PropertyChanges;
+  /** Whether the nodes still run a release, which refuses the options of the schema registry. */
+  readonly isReleased?: boolean;
 }
 
 type Plan = Stage & SystemOptions & { readonly zooKeeperConnect: string | undefined };
@@ -61,7 +63,7 @@ export function nodeProperties(environment: BrokerEnvironment, plan: Plan): Prop
     // A dedicated controller of this release does not start with the default address.
     'sluice.http.listener': layout.origin === 'release-78167f8' && !isBroker(layout, id) ? 'none' : undefined,
     ...plan.security?.nodeProperties(environment, listeners, { usesControllerListener }),
-    ...(plan.schemaRegistry === true ? registryProperties(environment) : {}),
+    ...(plan.schemaRegistry === true && !plan.isReleased ? registryProperties(environment) : {}),
     ...plan.settings,
     ...plan.addedSettings,
   };

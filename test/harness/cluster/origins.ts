@@ -66,7 +66,8 @@ async function upgrade(cluster: Cluster, system: SluiceSystem, commit: string): 
   if (main === undefined) throw new Error(reason);
   const { stage } = system;
   // Not every release can move from ZooKeeper.
-  if (stage.layout.nodes === 'migrating') system.stage = { ...stage, layout: { ...stage.layout, nodes: 'zookeeper' } };
+  const nodes = stage.layout.nodes === 'migrating' ? 'zookeeper' : stage.layout.nodes;
+  system.stage = { ...stage, isReleased: true, layout: { ...stage.layout, nodes } };
   for (const node of cluster.nodes) node.command = system.brokerCommand(node.environment, main);
   await cluster.startAll();
   await writeFirstRecords(cluster);
