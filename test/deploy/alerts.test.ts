@@ -155,8 +155,12 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await untilPasses(async () => assert.equal((await admin.describeTieredStorage()).partitions[0]!.remoteSegments, 3));
     for (const name of readdirSync(BUCKET))
       if (name.startsWith('archive-')) rmSync(join(BUCKET, name), { recursive: true });
+    renameSync(BUCKET, `${BUCKET}-away`);
     await admin.alterConfigs([{ type: 'topic', name: 'archive', set: { 'local.retention.bytes': '1' } }]);
     await fire({ FollowersKeepSegments: {} });
+    renameSync(`${BUCKET}-away`, BUCKET);
+    // The leader replaces the lost copy of its local segment.
+    await untilPasses(async () => assert.ok((await admin.describeTieredStorage()).partitions[0]!.localStartOffset > 2));
     const cache = join(STORE, 'cache', 'broker-2');
     mkdirSync(cache, { recursive: true });
     rmSync(cache, { recursive: true });

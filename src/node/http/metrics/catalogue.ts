@@ -358,6 +358,14 @@ export const METRICS = {
   ),
   remoteDeleteErrors: counter('kafka_server_brokertopicmetrics_remotedeleteerrors_total', 'Deletions that failed.'),
   tierCorruptReads: counter('sluice_tier_corrupt_reads_total', 'Reads that found an object corrupt or missing.'),
+  tierShared: gauge(
+    'sluice_tier_shared',
+    '1 if a cluster with the same ids writes to the store, so that nothing is removed.',
+  ),
+  tierLostLogs: gauge(
+    'sluice_tier_lost_logs',
+    'Partitions that have lost all disks, and whose earlier records are in the store.',
+  ),
   tierCacheBytes: gauge('sluice_tier_cache_bytes', 'Bytes in the cache of downloads.'),
   tierMaxCacheBytes: gauge('sluice_tier_cache_max_bytes', 'The limit of that cache.'),
   tierCacheDiskFull: gauge(

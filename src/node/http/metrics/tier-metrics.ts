@@ -33,6 +33,8 @@ export function tierFamilies(figures: TierFigures | undefined, nowMs: number): F
     single(METRICS.remoteDeleteRequests, deletion.requests),
     single(METRICS.remoteDeleteErrors, deletion.errors),
     single(METRICS.tierCorruptReads, counters.corruptReads),
+    single(METRICS.tierShared, Number(figures.foreignObject !== null)),
+    single(METRICS.tierLostLogs, figures.lostLogs.length),
     single(METRICS.tierCacheBytes, figures.cacheBytes),
     single(METRICS.tierMaxCacheBytes, figures.maxCacheBytes),
     single(METRICS.tierCacheDiskFull, Number(figures.isCacheDiskFull)),
