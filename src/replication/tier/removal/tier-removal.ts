@@ -36,7 +36,7 @@ export class TierRemoval {
   /** Call it when a partition has a new leader or config, before a request can move its start. */
   onChanged(partition: Partition): void {
     const { log, isLeader, state } = partition;
-    if (log.offline || log.config.tier === undefined || log.config.attachment !== undefined) return;
+    if (log.offline || log.config.tier === undefined) return;
     this.#wasTiered.add(partition);
     if (isLeader) this.#deleted.watch(partition);
     const [first] = log.epochStarts;
@@ -87,7 +87,6 @@ export class TierRemoval {
   }
 
   #usesTier(partition: Partition): boolean {
-    if (partition.log.config.attachment !== undefined) return false;
     return partition.log.config.tier !== undefined || this.#untiered.get(partition)?.hasSegments === true;
   }
 
