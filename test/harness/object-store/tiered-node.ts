@@ -81,7 +81,15 @@ export class TieredSite {
       }
     };
     return {
-      ...{ address, admin, client, services, dataDirectory, stop, logOf, folderOf, send },
+      address,
+      admin,
+      client,
+      services,
+      dataDirectory,
+      stop,
+      logOf,
+      folderOf,
+      send,
       /** Resolves with the folder of the topic in the store. */
       create: async (topic: string, ...values: string[]): Promise<string> => {
         await admin.createTopic({ name: topic, partitions: 1, configs: TIERED });
