@@ -328,3 +328,31 @@ test('a restore frees the disks while it runs, and continues after the bucket ha
   const kept = committed.filter((each) => !each.startsWith('1:') || Number(each.split(':')[1]) < end);
   assert.deepEqual(await readCommitted(client), kept);
 });
+
+test('large ranges, which a thread downloads, come from the attached store and have the first epoch', async (context) => {
+  const root = join(home, 'large');
+  mkdirSync(root);
+  const url = `file://${root}`;
+  const value = Buffer.alloc(900_000, 'large');
+  for (const writes of [false, true]) {
+    const config = { ...PROMPT_TIERING, 'sluice.remote.storage.url': url };
+    await using broker = await startTestBroker({ dataDirectory: join(home, 'original-large'), config });
+    await using client = new Client({ brokers: `127.0.0.1:${broker.port}` });
+    if (!writes) {
+      await client.admin().createTopic({ name: topic, configs: { ...CONFIGS, 'internal.segment.bytes': '2000000' } });
+      continue;
+    }
+    await using producer = client.producer();
+    for (const _ of [0, 1, 2]) await producer.send({ topic, value });
+    await eventually(async () => assert.ok(objectsIn(root, /rsm-manifest$/).length > 0), WAIT);
+  }
+  assert.match(readFileSync(objectsIn(root, /rsm-manifest$/)[0]!, 'utf8'), /LeaderEpochs":\{"[1-9]/);
+  const stores = { 'sluice.remote.storage.url': `file://${bucket}`, 'sluice.remote.storage.attach.urls': url };
+  const { broker, sluice } = await startNode(context, stores);
+  await sluice.output(['tier', 'attach', url]);
+  const connection = broker.connect();
+  context.after(() => connection.close());
+  const { records } = await fetchFrom(connection, { topic }, 0, { maxWaitMs: TIMEOUT_MS, minBytes: 1 });
+  assert.ok(records.length > 2 * value.length);
+  assert.equal(batch.leaderEpoch(records, 0), 0);
+});

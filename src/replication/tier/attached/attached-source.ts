@@ -97,7 +97,7 @@ export class AttachedSource implements SegmentSource {
       epochAt: () => ATTACHED_EPOCH,
       object: { ...stored.object!, epochs: [{ epoch: ATTACHED_EPOCH, startOffset: 0 }], onFailure: noteMissing },
       readIndexes: (signal) => stored.readIndexes(signal).catch(noteMissing),
-      readRange: (position, length, signal) => stored.readRange(position, length, signal).catch(noteMissing),
+      readRange: (...range) => stored.readRange(...range).catch(noteMissing),
     };
   }
 
