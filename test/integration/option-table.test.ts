@@ -295,6 +295,8 @@ const isSecurityOption = (name: string): boolean => name in tlsOptions || name i
 /** Returns a valid value other than the current one that fits the values of related options. */
 function newValue(name: BrokerOptionName): string {
   if (name === 'cordoned.log.dirs') return join(home, '1-a');
+  // After a longer pause, the cleaner would read the options of the next group late.
+  if (name === 'log.cleaner.backoff.ms') return '21';
   // With 0, the other value of the table, no record stays long enough for the consumer.
   if (name === 'log.retention.bytes') return '1000000000';
   if (/^remote\..*\.per\.second$/.test(name)) return '1000000';
