@@ -121,6 +121,14 @@ export class TierInvariants {
     if (config.tier !== undefined) this.#checkCopies(host, replica, from);
   }
 
+  /** No other cluster writes to the bucket. A broker that believes otherwise removes nothing any more. */
+  checkOwnership(): void {
+    for (const { name, hasStarted, services } of this.#run.world.brokers) {
+      const key = hasStarted ? services?.tier?.figures().foreignObject : undefined;
+      if (typeof key === 'string') throw new InvariantViolation(`${name} takes ${key} for another cluster's object`);
+    }
+  }
+
   #allowDeletions(host: SimulatedHost, replica: Partition): void {
     const { log, topic, partition } = replica;
     const key = keyOf(replica);

@@ -156,6 +156,7 @@ async function runSteps(tier: TierWorld, steps: number): Promise<void> {
     if (mayFail && random.below(3) === 0) await TIER_STEPS[oneOf(shortSteps, random)!](tier);
     if (mayFail && step % stepsPerClusterStep === 0) await runClusterStep(run, randomClusterStep(random));
     else await world.runFor(random.below(300));
+    tier.invariants.checkOwnership();
   }
 }
 
@@ -185,6 +186,7 @@ async function finish(tier: TierWorld): Promise<void> {
   while (findPending() !== undefined) {
     if (world.clock.monotonicMs() > untilMs) throw new InvariantViolation(`after the recovery, ${findPending()}`);
     await world.runFor(250);
+    invariants.checkOwnership();
   }
 }
 
