@@ -26,6 +26,8 @@ const MAX_VALUE_BYTES = 600;
 const MAX_FETCH_BYTES = 20_000;
 const MAX_READ_PAUSE_MS = 400;
 const MAX_ATTEMPTS = 100;
+const MAX_REPEATS = 10;
+const SEARCH_TIMEOUT_MS = 2500;
 /** Timestamps do not rise with the offsets. */
 const MAX_RECORD_AGE_MS = 1500;
 const READ_COMMITTED = 1;
@@ -89,9 +91,17 @@ export class TierWorkload {
       if (leader !== undefined) {
         const { startOffset, localStartOffset } = leader.log;
         const offset = startOffset + this.#random.below(localStartOffset - startOffset);
-        await (this.#random.below(3) === 0 ? this.#search(leader, offset) : this.#fetch(leader, offset));
+        await (this.#random.below(3) === 0 ? this.#search(leader, offset) : this.#fetchUntilServed(leader, offset));
       }
       await sleep(this.#run.world.clock, this.#random.below(MAX_READ_PAUSE_MS));
+    }
+  }
+
+  /** Like a consumer, it comes back for its download. The cache keeps that for a while, and others wait for the room. */
+  async #fetchUntilServed(leader: Partition, offset: Offset): Promise<void> {
+    for (let repeats = 0; repeats < MAX_REPEATS && leader.isLeader && offset >= leader.log.startOffset; repeats++) {
+      if ((await this.#fetch(leader, offset)) > offset) return;
+      await sleep(this.#run.world.clock, 100);
     }
   }
 
@@ -169,7 +179,12 @@ export class TierWorkload {
     if (aim === undefined) return;
     const timestamp = aim.maxTimestamp + this.#random.below(3) - 1;
     const partitions = [{ partitionIndex: partition, currentLeaderEpoch: state.leaderEpoch, timestamp }];
-    const request = { replicaId: -1, isolationLevel: 0, timeoutMs: 1000, topics: [{ name: topic, partitions }] };
+    const request = {
+      replicaId: -1,
+      isolationLevel: 0,
+      timeoutMs: SEARCH_TIMEOUT_MS,
+      topics: [{ name: topic, partitions }],
+    };
     const response = await this.#reader.call(state.leader, listOffsets, request).catch(ignoreClientError);
     const result = response?.topics[0]?.partitions[0];
     const from = this.#invariants.deletableBelow(leader);
