@@ -75,7 +75,7 @@ for (const [index, name] of S3_SERVERS.entries()) {
       name: TOPIC,
       partitions: PARTITIONS,
       replicationFactor,
-      configs: { 'segment.ms': '1000' },
+      configs: { 'segment.ms': '2000' },
     });
     const directory = mkdtempSync(join(tmpdir(), 'cluster-tiered-'));
     const file = join(directory, 'history.jsonl');
