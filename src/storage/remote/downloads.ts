@@ -75,6 +75,12 @@ function isDamage(error: unknown): boolean {
 
 const timedOut = () => new SluiceError('REQUEST_TIMED_OUT', 'the object store has not delivered the records in time');
 
+/** Limits how many downloads run at once. */
+interface Places {
+  running: number;
+  readonly waiting: (() => void)[];
+}
+
 export class Downloads {
   readonly cache: RangeCache;
   readonly options: DownloadOptions;
@@ -87,10 +93,11 @@ export class Downloads {
   #layoutBytes = 0;
   /** The downloads whose last attempts found their object damaged or missing. The oldest comes first. */
   readonly #suspects = new Map<string, { readonly reason: string; readonly count: number }>();
-  readonly #waiting: (() => void)[] = [];
+  readonly #forRanges: Places = { running: 0, waiting: [] };
+  /** Apart, because a range keeps its place while it waits for room, and the readers who have that room may need an index first. */
+  readonly #forIndexes: Places = { running: 0, waiting: [] };
   readonly #waits = new Set<AbortController>();
   readonly #buffers = new SpareBuffers();
-  #running = 0;
   #pause: Download | undefined;
   readonly #nextReportMs = { error: 0, warn: 0 };
 
@@ -107,7 +114,7 @@ export class Downloads {
   layout(segment: StoredSegment): SegmentLayout | Download {
     const { name } = segment;
     const layout = this.#layouts.get(name);
-    if (layout === undefined) return this.#start(name, segment, () => this.#loadLayout(segment));
+    if (layout === undefined) return this.#start(this.#forIndexes, name, segment, () => this.#loadLayout(segment));
     this.#layouts.delete(name);
     this.#layouts.set(name, layout);
     this.#usedLayouts.add(layout);
@@ -121,20 +128,23 @@ export class Downloads {
 
   range(segment: StoredSegment, layout: SegmentLayout, range: SegmentRange): CachedRange | Download {
     const cached = this.cache.use(range.key);
-    if (cached === undefined) return this.#start(range.key, segment, () => this.#loadRange(segment, layout, range));
+    if (cached === undefined)
+      return this.#start(this.#forRanges, range.key, segment, () => this.#loadRange(segment, layout, range));
     range.endOffset = cached.content!.endOffset;
     return cached;
   }
 
   get hasSparePlace(): boolean {
-    return this.#running < Math.max(1, this.options.maxConcurrent() >> 1) && !this.#dependencies.quota.isExceeded();
+    return (
+      this.#forRanges.running < Math.max(1, this.options.maxConcurrent() >> 1) && !this.#dependencies.quota.isExceeded()
+    );
   }
 
   /** Returns false if there is no place or no room for more downloads ahead of readers. */
   loadAhead(segment: StoredSegment, layout: SegmentLayout, range: SegmentRange): boolean {
     if (this.cache.has(range.key) || this.#downloads.has(range.key)) return true;
     if (!this.hasSparePlace) return false;
-    this.#start(range.key, segment, () => this.#loadRange(segment, layout, range, { isAhead: true }));
+    this.#start(this.#forRanges, range.key, segment, () => this.#loadRange(segment, layout, range, { isAhead: true }));
     return this.cache.has(range.key);
   }
 
@@ -176,13 +186,13 @@ export class Downloads {
     this.cache.close();
   }
 
-  #start(key: string, segment: StoredSegment, load: () => Promise<void>): Download {
+  #start(places: Places, key: string, segment: StoredSegment, load: () => Promise<void>): Download {
     const running = this.#downloads.get(key);
     if (running !== undefined) return running;
-    if (this.isClosed || this.#waiting.length >= MAX_WAITING) return this.pause();
+    if (this.isClosed || places.waiting.length >= MAX_WAITING) return this.pause();
     const download = new Download();
     this.#downloads.set(key, download);
-    void this.#inPlace(load)
+    void this.#inPlace(places, load)
       .then(
         () => void this.#suspects.delete(key),
         (error: unknown) => this.#fail(download, segment, key, error),
@@ -194,15 +204,15 @@ export class Downloads {
     return download;
   }
 
-  async #inPlace(load: () => Promise<void>): Promise<void> {
-    if (this.#running < this.options.maxConcurrent()) this.#running++;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+  async #inPlace(places: Places, load: () => Promise<void>): Promise<void> {
+    if (places.running < this.options.maxConcurrent()) places.running++;
+    else await new Promise<void>((resolve) => places.waiting.push(resolve));
     try {
       this.#abort.signal.throwIfAborted();
       await load();
     } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#running--;
+      const next = places.waiting.shift();
+      if (next === undefined) places.running--;
       else next();
     }
   }

@@ -195,6 +195,17 @@ test('aborted transactions are found, wherever their markers are', () =>
     assert.deepEqual(await producersAt(20), [3, 1, 2]);
   }));
 
+test('ranges that wait for room in the cache do not hold up the indexes, which its readers may need', () =>
+  withTier(async ({ remote, downloads, local }) => {
+    const layoutAt = (offset: number) => downloads.layout(remote.source.find(offset)!.segment);
+    assert.ok(downloads.cache.reserve('in use', CACHE_BYTES, { isAhead: false }));
+    await until(() => layoutAt(0) instanceof SegmentLayout);
+    const layout = layoutAt(0) as SegmentLayout;
+    assert.ok(layout.ranges.length >= downloads.options.maxConcurrent());
+    for (const range of layout.ranges) downloads.range(remote.source.find(0)!.segment, layout, range);
+    await until(() => layoutAt(local.localStartOffset - 1) instanceof SegmentLayout);
+  }));
+
 test('a search by time finds every record, also after the start has moved or with a wrong time index', () =>
   withTier(async ({ remote, local, objects }) => {
     const search = async (offset: number) =>
