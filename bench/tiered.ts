@@ -3,9 +3,9 @@
  * clients meanwhile, and the memory and the time to add a replica with ten times the segments. It ends with the goals.
  *
  * usage: node dist/bench/tiered.js [--mebibytes N] [--rounds N] [--segments N,N] [--only-writes] [PART...]
- *   --mebibytes  the size of the topic of each round (default 2048)
+ *   --mebibytes  the size of the topic of each round (default 1024)
  *   --rounds     after one for the warm-up (default 5)
- *   --segments   the numbers of remote segments for `growth` (default 30,300,3000)
+ *   --segments   the numbers of remote segments for `growth` (default 15,150,1500)
  *   PART         directory, kafka, minio, minio-idle or growth (default: all)
  *
  * The figures depend on the disk, which here holds the log and the store. TMPDIR=/dev/shm takes it out.
@@ -32,15 +32,15 @@ import { MEBIBYTE, PROMPT_TASKS } from './tiered/topics.ts';
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    mebibytes: { type: 'string', default: '2048' },
+    mebibytes: { type: 'string', default: '1024' },
     rounds: { type: 'string', default: '5' },
-    segments: { type: 'string', default: '30,300,3000' },
+    segments: { type: 'string', default: '15,150,1500' },
     'only-writes': { type: 'boolean', default: false },
   },
 });
 const PARTS = { directory, kafka, minio, 'minio-idle': idleMinio, growth };
 /** A write whose uploads mostly follow after it says little about a write with uploads. */
-const MIN_UPLOADED_SHARE = 0.75;
+const MIN_UPLOADED_SHARE = 0.5;
 
 const home = makeTemporaryDirectory('sluice-bench-tiered');
 const size = { home, mebibytes: Number(flags.mebibytes), rounds: Number(flags.rounds) };

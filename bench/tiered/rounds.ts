@@ -52,7 +52,8 @@ export async function measureWrites(broker: RunningBroker, { home, mebibytes, ro
     return { mebibytesPerSecond: bytesPerSecond / MEBIBYTE, seconds, cpu };
   };
   const writePlain = async (topic: string): Promise<void> => {
-    const { mebibytesPerSecond, cpu } = await run(topic, {});
+    // It deletes its closed segments too. Otherwise only this topic would need ever new memory, which is slower.
+    const { mebibytesPerSecond, cpu } = await run(topic, { 'retention.bytes': '1' });
     await flushPageCache();
     plain.push({ mebibytesPerSecond, cpuMsPerMebibyte: cpu() });
     await admin.deleteTopic(topic);

@@ -34,8 +34,8 @@ const BACKOFF = { firstMs: 25, maxMs: 2000 };
 /** Fewer failures are usual while brokers start or a leader changes. */
 const FAILURES_BEFORE_WARNING = 12;
 const CHECKPOINT_DELAY_MS = 10_000;
-/** Fewer records are read in some tens of milliseconds. */
-const MIN_RECORDS_TO_COPY = 2000;
+/** A new process needs about 0.1 ms for each record, so fewer take no longer than the requests for a file. */
+const MIN_RECORDS_TO_COPY = 200;
 
 export class CatalogShard {
   readonly #index: number;
