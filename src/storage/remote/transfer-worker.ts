@@ -3,8 +3,8 @@
  * would do them with normal priority.
  */
 import { setPriority } from 'node:os';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
+import { systemClock } from '../../base/clock.ts';
 import { disk } from '../../base/disk.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import { keepInstallationInThread } from '../../base/installation.ts';
@@ -124,7 +124,11 @@ async function upload(
     await ask(wanted);
   };
   const file = disk.openReadOnly(path);
-  file.read = (target, position) => nextTurn(file.readSync(target, position));
+  file.read = (target, position) => {
+    const count = file.readSync(target, position);
+    // The other jobs of this thread get their turn.
+    return new Promise((resolve) => systemClock.afterTurn(() => resolve(count)));
+  };
   try {
     if (job.kind === 'check') return await intactBytes(file, length, signal);
     hasObjects = job.hasObjects;
