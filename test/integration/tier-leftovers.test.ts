@@ -5,11 +5,40 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { type Clock, systemClock } from '../../src/base/clock.ts';
 import { until } from '../../src/base/until.test-support.ts';
+import { newUuid } from '../../src/base/uuid.ts';
 import { storeUnavailable } from '../../src/object-store/object-store.ts';
-import { TASK_INTERVAL_MS, TieredSite } from '../harness/object-store/tiered-node.ts';
+import { ROUNDS_FOR_LATE_OBJECTS } from '../../src/replication/tier/removal/removal-context.ts';
+import { encodeManifest, joinIndexes } from '../../src/storage/remote/manifest.ts';
+import { objectName } from '../../src/storage/remote/object-names.ts';
+import { type RemoteSegment, RemoteSegmentState } from '../../src/storage/remote/remote-segment.ts';
+import { TASK_INTERVAL_MS, type TieredNode, TieredSite } from '../harness/object-store/tiered-node.ts';
 
 const LATE_OBJECT = '00000000000000000007-b3RoZXItdG9waWMtaWQtMQ.log';
 const OFF = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' };
+
+/** Tiers the offsets 0 to 2 as one segment, and prepares an earlier leader's copy of a part of it. */
+async function withEarlierCopy(node: TieredNode, endOffset: number) {
+  await node.admin.createTopic({ name: 'events', partitions: 1, configs: { 'remote.storage.enable': 'true' } });
+  await using producer = node.client.producer();
+  for (const value of ['a', 'b', 'c']) await producer.send({ topic: 'events', value });
+  await node.configure('events', { 'local.retention.ms': '1' });
+  await until(() => node.logOf('events').localStartOffset === 3);
+  const { catalog, context } = [...node.services.tier!.partitions()][0]!;
+  const [own] = catalog.covering(2);
+  const state = RemoteSegmentState.COPY_SEGMENT_STARTED;
+  const earlier: RemoteSegment = { ...own!, segmentId: newUuid(context.random), endOffset, sizeBytes: 1, state };
+  const upload = async (): Promise<void> => {
+    context.runningCopies.add(earlier.segmentId);
+    await catalog.add(earlier);
+    const index = Buffer.alloc(1);
+    const indexes = { offset: index, timestamp: index, producerSnapshot: index, leaderEpoch: index, transaction: null };
+    await context.store.put(objectName(earlier, 'log'), Buffer.alloc(1));
+    await context.store.put(objectName(earlier, 'indexes'), joinIndexes(indexes));
+    await context.store.put(objectName(earlier, 'rsm-manifest'), encodeManifest(earlier, indexes));
+    context.runningCopies.delete(earlier.segmentId);
+  };
+  return { catalog, own: own!, earlier, upload };
+}
 
 describe('leftovers in the store', { concurrency: true }, () => {
   it('go with a deleted topic that has no segments, and so do empty folders', async (context) => {
@@ -71,6 +100,23 @@ describe('leftovers in the store', { concurrency: true }, () => {
     await until(() => tiered!.catalog.unfinished().length === 0);
     assert.deepEqual(site.paths(manifest), [manifest]);
   });
+
+  it("include a complete copy that would hide the end of a later one from Kafka's brokers", async (context) => {
+    const site = new TieredSite(context);
+    const { catalog, own, earlier, upload } = await withEarlierCopy(await site.start('data'), 0);
+    await upload();
+    await until(() => catalog.unfinished().length === 0);
+    assert.deepEqual([...catalog.segments()], [own]);
+    await site.untilPaths(objectName(earlier, 'log'), []);
+  });
+
+  it('include an incomplete copy only when its leader has had the time to finish it', async (context) => {
+    const { catalog, earlier } = await withEarlierCopy(await new TieredSite(context).start('data'), 2);
+    const addedAtMs = performance.now();
+    await catalog.add(earlier);
+    await until(() => catalog.unfinished().length === 0);
+    assert.ok(performance.now() - addedAtMs > (ROUNDS_FOR_LATE_OBJECTS * TASK_INTERVAL_MS) / 2);
+  });
 });
 
 it('a copy that is being removed when tiering is turned on again frees no disk', async (context) => {
@@ -119,4 +165,25 @@ it('a copy that is being removed when tiering is turned on again frees no disk',
   await until(() => node.logOf('events').localStartOffset === 1);
   assert.equal(node.logOf('events').startOffset, 0);
   assert.equal([...tier.partitions()][0]!.catalog.covering(0).length, 1);
+});
+
+it('a leader uploads records again whose copy was removed during its next upload', async (context) => {
+  const node = await new TieredSite(context).start('data');
+  const tier = node.services.tier!;
+  const configs = { 'remote.storage.enable': 'true', 'internal.segment.bytes': '1000' };
+  await node.admin.createTopic({ name: 'events', partitions: 1, configs });
+  const { store } = tier.context;
+  const { put } = store;
+  store.put = async (key, content, options) => {
+    if (/\/0{19}1-.*\.log$/.test(key)) {
+      const { catalog } = [...tier.partitions()][0]!;
+      await catalog.update(catalog.covering(0)[0]!, RemoteSegmentState.DELETE_SEGMENT_STARTED);
+    }
+    return put.call(store, key, content, options);
+  };
+  await using producer = node.client.producer();
+  for (const value of ['a', 'b', 'c']) await producer.send({ topic: 'events', value: value.repeat(600) });
+  await until(() => tier.counters.activities.copy.requests >= 2);
+  await node.configure('events', { 'local.retention.bytes': '1' });
+  await until(() => node.logOf('events').localStartOffset === 2, 'the disk is freed');
 });

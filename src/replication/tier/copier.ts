@@ -120,6 +120,8 @@ export class Copier {
     this.#signal.throwIfAborted();
     await catalog.update(segment, RemoteSegmentState.COPY_SEGMENT_FINISHED, this.#signal);
     this.#setStarted(undefined);
+    // Otherwise this copy would make up for one that was deleted meanwhile.
+    this.#remoteSegments++;
     this.lostCopies.onCopied(local);
     this.#copiedTo = Math.max(this.#copiedTo, local.nextOffset);
     context.counters.succeeded('copy', segment.sizeBytes);

@@ -4,6 +4,7 @@ import { type RemoteSegment, RemoteSegmentState } from '../../../storage/remote/
 import {
   expiredLostSegments,
   firstAvailableOffset,
+  isSuperseded,
   removableSegments,
   retainedStart,
   type TieredLog,
@@ -115,4 +116,17 @@ describe('removal of remote segments', () => {
     const later = [segment(0, 10, 3), segment(0, 10, 3, COPY_SEGMENT_STARTED)];
     assert.deepEqual(removed([...later, segment(20, 30, 1, DELETE_SEGMENT_STARTED)], 15), ['20-30@1']);
   });
+});
+
+it('a copy is superseded if the others have its records, and it ends inside one or in another lineage', () => {
+  const judge = (started: RemoteSegment, ...others: RemoteSegment[]) =>
+    isSuperseded(logWith([started, ...others]), started);
+  const started = segment(0, 10, 1, COPY_SEGMENT_STARTED);
+  assert.equal(judge(started, segment(0, 20)), true);
+  assert.equal(judge(started, segment(0, 5), segment(5, 20)), true);
+  assert.equal(judge(started, segment(0, 10), segment(10, 20)), false);
+  assert.equal(judge(started, segment(5, 20)), false);
+  const diverged = { ...started, leaderEpochs: [...started.leaderEpochs, { epoch: 2, startOffset: 5 }] };
+  assert.equal(judge(diverged, segment(0, 10)), true);
+  assert.equal(judge(diverged), false);
 });

@@ -80,6 +80,21 @@ export function isCovered(log: TieredLog, from: Offset, last: Offset): boolean {
   return position > last;
 }
 
+/**
+ * Whether an unfinished copy must not be finished after the others, which have all its records. Kafka's brokers read an offset
+ * from the copy that begins last before it. So this one would hide the rest of a longer copy, or serve a tail of another lineage.
+ */
+export function isSuperseded(log: TieredLog, segment: RemoteSegment): boolean {
+  const sharedEnd = sharedEndOffset(segment, log.lineage);
+  if (!isCovered(log, segment.startOffset, sharedEnd - 1)) return false;
+  if (sharedEnd <= segment.endOffset) return true;
+  for (const other of log.remoteSegments(sharedEnd)) {
+    if (other.startOffset >= sharedEnd) break;
+    if (other.state === RemoteSegmentState.COPY_SEGMENT_FINISHED) return true;
+  }
+  return false;
+}
+
 /** The first offset from the start on that the tier or the disk has. */
 export function firstAvailableOffset(log: TieredLog): Offset {
   for (const { baseOffset } of partsOf(log))
@@ -89,7 +104,7 @@ export function firstAvailableOffset(log: TieredLog): Offset {
 
 /**
  * The segments that nobody needs, if all in-sync replicas have the start offset of `log`. `unfinished` are the catalog's,
- * without the copies that this broker is making.
+ * without the copies that a broker may still be making.
  *
  * No replica relies on an unfinished copy, and an earlier leader cannot finish one that the catalog has given up. A finished
  * copy of a lost lineage may be the only one of its first records, or become valid again by an unclean election, so it stays

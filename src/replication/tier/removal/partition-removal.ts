@@ -1,5 +1,6 @@
 /** Retention and removal for one partition, during one leader epoch on this broker. */
 import { type LeaderEpoch, type Offset, partitionName } from '../../../base/units.ts';
+import type { Uuid } from '../../../base/uuid.ts';
 import { topicConfigsOf } from '../../../metadata/image.ts';
 import { MAX_PAGE_KEYS } from '../../../object-store/object-store.ts';
 import {
@@ -16,12 +17,19 @@ import {
   expiredLostSegments,
   firstAvailableOffset,
   isCovered,
+  isSuperseded,
   lostSegments,
   removableSegments,
   retainedStart,
   type TieredLog,
 } from './decisions.ts';
-import { firstOf, MAX_SEGMENTS_PER_ROUND, type RemovalContext, removeSegment } from './removal-context.ts';
+import {
+  firstOf,
+  MAX_SEGMENTS_PER_ROUND,
+  type RemovalContext,
+  ROUNDS_FOR_LATE_OBJECTS,
+  removeSegment,
+} from './removal-context.ts';
 import { readDescription, type Survey, surveyPartition, unlessDamaged } from './survey.ts';
 import { Sweeper } from './sweeper.ts';
 
@@ -41,6 +49,8 @@ export class PartitionRemoval {
   readonly #originEpoch: LeaderEpoch;
   #round = 0;
   #survey: (Survey & { readonly round: number }) | undefined;
+  /** The round in which each unfinished copy of another leader, or failed one of this leader, was first seen. */
+  #startedInRound = new Map<Uuid, number>();
   #isInspected = false;
   #lostLog: LostLog | undefined;
   /** What this leader has stored; empty after it has deleted the object. */
@@ -185,12 +195,26 @@ export class PartitionRemoval {
   }
 
   *#removable(log: TieredLog): Generator<RemoteSegment> {
-    const { runningCopies, clock } = this.#context;
+    const { clock } = this.#context;
     if (!this.#isTiered) return yield* this.#catalog.segments();
-    const unfinished = this.#catalog.unfinished().filter(({ segmentId }) => !runningCopies.has(segmentId));
-    yield* removableSegments(log, unfinished, this.#leaderEpoch);
+    yield* removableSegments(log, this.#abandoned(), this.#leaderEpoch);
     const { deletePolicy, retentionMs } = this.#partition.log.config;
     if (deletePolicy) yield* expiredLostSegments(log, retentionMs, clock.wallMs());
+  }
+
+  /**
+   * An earlier leader gets time to finish its copy. Kafka's brokers would delete one that is given up just after it was
+   * finished, while replicas rely on it. They also complete one that was given up, which then looks like another cluster's.
+   */
+  #abandoned(): RemoteSegment[] {
+    const idle = this.#catalog.unfinished().filter(({ segmentId }) => !this.#context.runningCopies.has(segmentId));
+    const seen = new Map(idle.map(({ segmentId }) => [segmentId, this.#startedInRound.get(segmentId) ?? this.#round]));
+    this.#startedInRound = seen;
+    return idle.filter(
+      ({ segmentId, state }) =>
+        state !== RemoteSegmentState.COPY_SEGMENT_STARTED ||
+        this.#round - seen.get(segmentId)! >= ROUNDS_FOR_LATE_OBJECTS,
+    );
   }
 
   async #removeSegments(log: TieredLog): Promise<void> {
@@ -218,6 +242,7 @@ export class PartitionRemoval {
   async #finishIfComplete(segment: RemoteSegment): Promise<boolean> {
     if (!this.#isTiered || segment.state !== RemoteSegmentState.COPY_SEGMENT_STARTED) return false;
     if (!(await hasSegmentObjects(this.#context.store, segment, this.#signal).catch(unlessDamaged))) return false;
+    if (isSuperseded(this.#log(), segment)) return false;
     await this.#catalog.update(segment, RemoteSegmentState.COPY_SEGMENT_FINISHED, this.#signal);
     return true;
   }
