@@ -3,6 +3,7 @@ import { SluiceError } from '../base/errors.ts';
 import type { Int64 } from '../base/int64.ts';
 import type { Offset } from '../base/units.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
+import { buildBatch } from '../records/builder.ts';
 import type { Log } from '../storage/log/log.ts';
 import type { ReadOptions, ReadOutcome } from '../storage/log/log-read.ts';
 import type { RemoteLog } from '../storage/remote/remote-log.ts';
@@ -24,7 +25,19 @@ export function readBelowLocalLog(
     return { ok: false, errorCode: ErrorCode.REPLICA_NOT_AVAILABLE, message: 'this broker has no tiered storage' };
   }
   const outcome = remote.read(offset, options, { readsAhead });
-  return typeof outcome === 'number' ? log.read(outcome, options) : outcome;
+  if (typeof outcome !== 'number') return outcome;
+  const local = log.read(outcome, options);
+  const lastOffset = Math.min(outcome, options.upTo) - 1;
+  if (!local.ok || local.bytes > 0 || local.tooLarge || lastOffset < offset) return local;
+  // Compaction has removed the last remote batches, and no local one follows. Consumers reach the end only behind a batch.
+  const copy = buildBatch({
+    baseOffset: lastOffset,
+    leaderEpoch: log.epochOf(lastOffset),
+    lastOffsetDelta: 0,
+    records: [],
+  });
+  if (copy.length > options.maxBytes && !options.minOneBatch) return { ...local, tooLarge: true };
+  return { ...local, copy, bytes: copy.length, startOffset: lastOffset };
 }
 
 /** Answers ListOffsets for the last tiered offset (KIP-1005) and the first one that waits for upload (KIP-1023). */

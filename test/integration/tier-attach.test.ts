@@ -23,6 +23,7 @@ const PROMPT = {
   'remote.log.manager.task.interval.ms': '15',
   'log.retention.check.interval.ms': '30',
   'log.initial.task.delay.ms': '0',
+  'log.cleaner.backoff.ms': '30',
   'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
@@ -255,4 +256,40 @@ describe('an attached topic', () => {
     await eventually(async () => assert.ok(!readdirSync(join(home, 'data')).includes(`${NAME}-0`)));
     assert.deepEqual(changes, []);
   });
+});
+
+describe('a topic that was compacted before it was tiered', () => {
+  it('is read to its end, although its last uploaded offsets have no batch', async () => {
+    const admin = originalClient.admin();
+    const topic = 'compacted';
+    const configs = { 'segment.bytes': String(2 ** 20), 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0' };
+    await admin.createTopic({ name: topic, partitions: 1, configs });
+    await using producer = originalClient.producer();
+    // The first segment is too large to be merged with the second, and loses its last batch.
+    for (const key of ['first', 'twice', 'second', 'twice', 'active'])
+      await producer.send({ topic, key, value: Buffer.alloc(key === 'twice' ? 1 : 600_000) });
+    await eventually(async () => {
+      await using consumer = originalClient.consumer({ until: 'end', offsetReset: 'earliest', maxWaitMs: 20 });
+      consumer.assign([{ topic, partition: 0 }]);
+      for await (const { offset } of consumer) assert.notEqual(offset, 1n);
+    });
+    await admin.alterConfigs([{ type: 'topic', name: topic, set: { 'cleanup.policy': 'delete' } }]);
+    await admin.alterConfigs([{ type: 'topic', name: topic, set: TIERED }]);
+    const own = () => manifests().filter((name) => name.startsWith(topic));
+    await eventually(async () => assert.equal(own().length, 2));
+    rmSync(join(bucket, own()[1]!));
+
+    await new SluiceCommand({ brokers: address('PLAINTEXT') }).output(['tier', 'attach', url, '--topic', topic]);
+    await using consumer = client.consumer({ until: 'end', offsetReset: 'earliest', maxWaitMs: 20 });
+    consumer.assign([{ topic, partition: 0 }]);
+    const offsets: bigint[] = [];
+    for await (const { offset } of consumer) offsets.push(offset);
+    assert.deepEqual(offsets, [0n]);
+    assert.equal((await client.admin().listOffsets([{ topic, partition: 0, at: 'latest' }]))[0]!.offset, 2n);
+  });
+});
+
+it('sluice tier list says that a wrong prefix has no topics', async () => {
+  const { stderr } = await new SluiceCommand().run(['tier', 'list', `file://${home}`]);
+  assert.match(stderr, /has no tiered topics/);
 });

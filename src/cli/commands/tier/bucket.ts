@@ -35,7 +35,9 @@ export async function list(url: string, options: ListOptions): Promise<void> {
   const { note, notes } = new BackupDisplay(options);
   const rows: Row[] = [];
   try {
-    for (const name of await listTopicNames(store, signal)) {
+    const names = await listTopicNames(store, signal);
+    if (names.length === 0) note(`${url} has no tiered topics. The URL must end with the prefix that the brokers had.`);
+    for (const name of names) {
       const topic = await readStoredTopic(store, name, signal);
       for (const problem of topic.problems) note(problem);
       for (const row of rowsOf(topic)) rows.push(row);

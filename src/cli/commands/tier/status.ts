@@ -36,8 +36,11 @@ export async function printTierStatus(topics: readonly string[], options: Client
     return printMessage('no broker reports tiered storage: brokers of Sluice need sluice.remote.storage.url');
   }
   printLine(formatTable(brokers.map(brokerRow), BROKER_COLUMNS));
-  if (partitions.length === 0) printMessage('no tiered partition: a topic needs remote.storage.enable=true');
-  else if (topics.length > 0) printLine(formatTieredPartitions(partitions));
+  if (partitions.length === 0) {
+    printMessage(
+      'no tiered partition: a topic needs remote.storage.enable=true. For attached topics, see sluice topics describe',
+    );
+  } else if (topics.length > 0) printLine(formatTieredPartitions(partitions));
   else {
     const rows = sumByTopic(partitions).map((each) => ({ ...each, ...sizeCells(each) }));
     printLine(formatTable(rows, ['topic', 'partitions', ...SIZE_COLUMNS]));
