@@ -70,6 +70,9 @@ const CLOSE_SESSIONS_TIMEOUT_MS = 1000;
 /** After so many responses without records, the end of a partition is examined again. */
 const EMPTY_RESPONSES_BEFORE_CHECK = 5;
 
+/** A new leader or a repair may have the records, so CORRUPT_MESSAGE is retried. Only so often, because damage can last. */
+const FAILURES_BEFORE_CORRUPT = 5;
+
 export class Fetcher {
   /** Called when a topic was deleted and created again: its number of partitions may have changed. */
   onTopicRecreated: (() => void) | undefined;
@@ -479,7 +482,10 @@ export class Fetcher {
     const endpoints = response.nodeEndpoints.map(({ nodeId: id, host, port, rack }) => ({ id, host, port, rack }));
     const hint = { topic: position.topic, partition: position.partition, leader, leaderEpoch };
     if (leader >= 0 && this.#cluster.learnLeader(hint, endpoints)) return;
-    if (isRetriable(errorCode)) this.#retryLater(position, true);
+    if (errorCode === ErrorCode.CORRUPT_MESSAGE && position.failures >= FAILURES_BEFORE_CORRUPT) {
+      const message = `broker ${broker} finds the records at offset ${position.next} damaged or missing, and its log says why`;
+      this.#failPartition(position, corruptRecordsError(position, { message, nextOffset: -1 }));
+    } else if (isRetriable(errorCode)) this.#retryLater(position, true);
     else this.#failPartition(position, partitionError(position, errorCode));
   }
 

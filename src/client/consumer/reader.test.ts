@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { SluiceError } from '../../base/errors.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { listOffsets } from '../../protocol/apis/list-offsets.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
 import { buildBatch } from '../../records/builder.ts';
 import { CODECS } from '../../records/compression/codecs.ts';
 import { Cluster } from '../cluster.ts';
@@ -188,6 +189,14 @@ test('records in an object store that is away are waited for, and never taken fo
       unsubscribe('sluice:consumer:waiting-for-tier', repair),
     );
     assert.deepEqual(offsets, range(0, 9));
+  }));
+
+test('records that the broker keeps calling corrupt end the reading with an error', () =>
+  withRecords(1, 3, async ({ open, records }) => {
+    records.refusals = [ErrorCode.CORRUPT_MESSAGE];
+    assert.deepEqual(await offsetsOf(await open()), range(0, 9));
+    records.refusals = Array(20).fill(ErrorCode.CORRUPT_MESSAGE);
+    await assert.rejects(offsetsOf(await open()), failsWith('CORRUPT_RECORDS'));
   }));
 
 test('stops at the end of a log that was truncated after reading started', () =>
