@@ -63,6 +63,7 @@ external:
   allowAnonymous: false
 
 # A broker uses about one core. A memory limit also counts the page cache, so there is none.
+# If you set one, add 350 MiB for each process that checks schemas or filters records: at the limit, Kubernetes ends the broker with them.
 resources:
   requests:
     cpu: 500m

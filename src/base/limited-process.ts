@@ -4,7 +4,7 @@
  * The file that the child runs calls `serveParent`.
  */
 import { type ChildProcess, type Serializable, spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { accessSync, constants } from 'node:fs';
 import type { Socket } from 'node:net';
 import { parse } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -124,8 +124,18 @@ function yarnOptions(): string | undefined {
 
 /** V8 aborts at the heap limit, so a client could fill the disk with dumps. Node cannot set the limit for them itself. */
 function withoutCoreDump(node: string, args: readonly string[]): string[] {
-  if (process.platform === 'win32' || !existsSync(SHELL)) return [node, ...args];
+  if (process.platform === 'win32' || !mayRun(SHELL)) return [node, ...args];
   return [SHELL, '-c', 'ulimit -c 0; exec "$@"', 'sh', node.replace('/proc/self/', `/proc/${process.pid}/`), ...args];
+}
+
+/** A hardened service may have a shell that it cannot run. */
+function mayRun(program: string): boolean {
+  try {
+    accessSync(program, constants.X_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function endingOf(status: string, stderr: string, wasReady: boolean): Ending {
