@@ -38,7 +38,7 @@ export function errorCodeOf({ text }: HttpResponse): string {
 
 /** New credentials may help: a file may have been changed, and some stores have no code for expired ones. */
 export function refusesCredentials(response: HttpResponse): boolean {
-  return hasExpired(response) || /^(InvalidAccessKeyId|InvalidToken)/.test(errorCodeOf(response));
+  return hasExpired(response) || WRONG_KEY.test(response.text);
 }
 
 function hasExpired(response: HttpResponse): boolean {
@@ -87,7 +87,7 @@ export function failureOf(response: HttpResponse, request: FailedRequest): Sluic
   if (WRONG_KEY.test(detail))
     return wrong(
       `${origin} does not accept the credentials`,
-      'Check the access key and its secret. AWS in China and GovCloud also needs the region.',
+      'Check the access key and its secret; new variables need a restart. AWS in China and GovCloud also needs the region.',
     );
   if (origin.startsWith('http:') && (/HTTPS (server|port)/.test(text) || headers.location?.startsWith('https:')))
     return wrong(`${origin} needs TLS`, 'Start the address with https://.');

@@ -87,8 +87,8 @@ test('a completion that fails with status 200 fails the upload and aborts it', a
   ]);
 });
 
-test('credentials that the store calls expired or unknown are looked up again', async (context) => {
-  for (const code of ['ExpiredToken', 'InvalidAccessKeyId']) {
+test('credentials that the store calls expired, unknown or wrong are looked up again', async (context) => {
+  for (const code of ['ExpiredToken', 'InvalidAccessKeyId', 'SignatureDoesNotMatch']) {
     const { store, env } = await storeBehind(context, ({ headers }, response) => {
       env.AWS_ACCESS_KEY_ID = 'new';
       if (headers.authorization?.includes('=old/')) response.writeHead(400).end(error(code));
