@@ -8,7 +8,13 @@ import {
 } from './broker-options.ts';
 import type { Option } from './option.ts';
 import { nearestName } from './suggest.ts';
-import { type TopicOptionName, topicOptionNames, topicOptions, topicSynonyms } from './topic-options.ts';
+import {
+  findTopicOption,
+  type TopicOptionName,
+  topicOptionNames,
+  topicOptions,
+  topicSynonyms,
+} from './topic-options.ts';
 
 /** Options of earlier versions of Kafka, with what to do instead. */
 const DROPPED: Readonly<Record<string, string>> = {
@@ -24,8 +30,25 @@ const DROPPED: Readonly<Record<string, string>> = {
   'password.encoder.secret': 'remove it: nothing is encrypted with it',
 };
 
+/** Plug-ins may have any name with this prefix, so a broker ignores those that it does not know. */
+const TIER_PREFIX = 'remote.';
+
+/** For a name that would be ignored as a plug-in's, but looks like an attempt to set up tiered storage. */
+export function explainMistakenTierOption(name: string): string | undefined {
+  if (!name.startsWith(TIER_PREFIX) || isBrokerOption(name)) return undefined;
+  if (findTopicOption(name) !== undefined) {
+    const synonym = topicSynonyms[name as TopicOptionName];
+    return `a config of topics; ${synonym === undefined ? 'set it on each topic' : `for the broker it is ${synonym}`}`;
+  }
+  const own = `sluice.${name}`;
+  const nearest = isBrokerOption(own) ? own : nearestWithEffect(name, brokerOptionNames, brokerOptions);
+  return nearest === undefined ? undefined : `unknown option; did you mean ${nearest}?`;
+}
+
 /** Explains why a name is not a broker option, and what to do. */
 export function explainUnknownOption(name: string): string {
+  const mistake = explainMistakenTierOption(name);
+  if (mistake !== undefined) return mistake;
   const ignored = ignoredOptionReason(name);
   if (ignored !== undefined) return `not an option here, because ${ignored}; remove it`;
   const dropped = DROPPED[name];
@@ -40,7 +63,7 @@ export function explainUnknownOption(name: string): string {
 
 /** Explains why a name is not a topic config, and what to do. */
 export function explainUnknownTopicOption(name: string): string {
-  const ignored = ignoredOptionReason(name);
+  const ignored = name.startsWith(TIER_PREFIX) ? undefined : ignoredOptionReason(name);
   if (ignored !== undefined) return `not a topic config here, because ${ignored}; remove it`;
   const synonym = isBrokerOption(name) ? topicNameOf(name) : undefined;
   if (synonym !== undefined) return `an option of brokers; for a topic it is ${synonym}`;

@@ -8,7 +8,7 @@ import { ConfigProviders, hasReference, isProviderSetting } from './config-provi
 import { refusalOf } from './effect.ts';
 import { optionForVariable } from './environment.ts';
 import { HIDDEN, markRestsOfSecrets, shownValue } from './hidden-values.ts';
-import { explainUnknownOption } from './hints.ts';
+import { explainMistakenTierOption, explainUnknownOption } from './hints.ts';
 import { jaasFileOf } from './jaas-file.ts';
 import { parseValue } from './option.ts';
 import { parseProperties } from './properties-file.ts';
@@ -89,7 +89,7 @@ function checkedValues(
     const mayBeIgnored = value.source !== 'flag' && findBrokerOption(name) === undefined && !isProviderSetting(name);
     const ignored =
       ignoredOptionReason(name) ?? (mayBeIgnored ? container?.reasonToIgnore(name, value.text) : undefined);
-    if (ignored !== undefined) ignoredOptions.set(name, ignored);
+    if (ignored !== undefined) ignoredOptions.set(name, explainMistakenTierOption(name) ?? ignored);
     if (ignored !== undefined || isProviderSetting(name)) continue;
     // What an overridden value refers to need not exist.
     if (last.get(name) !== value && hasReference(value.text)) continue;
