@@ -49,7 +49,11 @@ export function openDirectoryLocks(libc: Libc | undefined): (directory: string) 
 
 function release(path: string, descriptor: number | undefined): void {
   if (!lockedPaths.delete(path)) return;
-  rmSync(ownerPath(path), { force: true });
+  try {
+    rmSync(ownerPath(path), { force: true });
+  } catch {
+    // A failed disk must not fail the shutdown. The next process takes over the file of one that has ended.
+  }
   // Closing the descriptor releases the fcntl lock. The empty `.lock` file stays, as in Kafka.
   if (descriptor !== undefined) closeSync(descriptor);
 }

@@ -40,6 +40,7 @@ export function createTier(context: NodeContext, { image, replicas, createCatalo
     uploadThreads: createThreads(),
     downloadThreads: createThreads(),
     catalog,
+    logDirectories: () => context.logs.onlineDirectories,
     config,
     image,
     clock,

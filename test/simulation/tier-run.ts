@@ -110,7 +110,7 @@ function shrinkCaches({ run: { world }, counts }: TierWorld): void {
     }
   }
   const { onServices } = world;
-  const options = { directory: `${DATA_DIRECTORY}/${CACHE_DIRECTORY}`, maxBytes: () => SMALL_CACHE_BYTES };
+  const options = { directories: () => [`${DATA_DIRECTORY}/${CACHE_DIRECTORY}`], maxBytes: () => SMALL_CACHE_BYTES };
   world.onServices = (host, services) => {
     onServices(host, services);
     const { tier } = services;

@@ -12,13 +12,13 @@ const INDEX_BYTES = 'remote.log.index.file.cache.total.size.bytes';
 
 /** The downloads of a broker, with its options. */
 export function createDownloads(context: TierContext): Downloads {
-  const { brokerId, config } = context;
-  const [logDirectory] = config().get('log.dirs') ?? config().get('log.dir');
+  const { brokerId, config, logDirectories } = context;
   const parent = config().get('sluice.remote.storage.cache.dir');
   // The brokers of one machine may share the option.
-  const directory = parent === null ? `${logDirectory}/${CACHE_DIRECTORY}` : `${parent}/broker-${brokerId}`;
+  const directories = () =>
+    parent === null ? logDirectories().map((path) => `${path}/${CACHE_DIRECTORY}`) : [`${parent}/broker-${brokerId}`];
   const maxBytes = () => Number(config().get('sluice.remote.storage.cache.bytes'));
-  const cache = new RangeCache({ directory, maxBytes, createsParent: parent !== null }, context);
+  const cache = new RangeCache({ directories, maxBytes, createsParent: parent !== null }, context);
   const limit = () => Number(config().get('remote.log.manager.fetch.max.bytes.per.second'));
   const windows = {
     count: config().get('remote.log.manager.fetch.quota.window.num'),

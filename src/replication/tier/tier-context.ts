@@ -22,6 +22,8 @@ export interface TierDependencies {
   /** Others than for uploads, because a write to a directory that hangs blocks its thread. */
   readonly downloadThreads?: TransferThreads | undefined;
   readonly catalog: Catalog;
+  /** Those that are online. */
+  readonly logDirectories: () => readonly string[];
   /** The current configuration, including dynamic values. */
   readonly config: () => BrokerConfig;
   readonly image: () => MetadataImage;

@@ -116,6 +116,10 @@ export class LogManager {
     );
   }
 
+  get onlineDirectories(): string[] {
+    return this.#directories.filter(({ online }) => online).map(({ path }) => path);
+  }
+
   /** The cluster that the directories belong to. Known after `assignIdentity`. */
   get clusterId(): string {
     assert(this.#clusterId !== undefined, 'the cluster id is known once the log directories are open');

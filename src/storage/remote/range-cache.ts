@@ -70,14 +70,15 @@ export class CachedRange {
 }
 
 export interface RangeCacheOptions {
-  readonly directory: string;
+  /** The cache is in the first one. A directory that has failed leaves the list. */
+  readonly directories: () => readonly string[];
   readonly maxBytes: () => number;
   /** Not for a log directory: if that is missing, its volume may not be mounted. */
   readonly createsParent?: boolean;
 }
 
 export class RangeCache {
-  readonly #directory: { path: string };
+  #directory: { readonly path: string };
   readonly #options: RangeCacheOptions;
   readonly #fileSystem: FileSystem;
   readonly #clock: Clock;
@@ -91,12 +92,13 @@ export class RangeCache {
     options: RangeCacheOptions,
     { fileSystem, clock }: { readonly fileSystem: FileSystem; readonly clock: Clock },
   ) {
-    this.#directory = { path: options.directory };
+    const directories = options.directories();
+    this.#directory = { path: directories[0]! };
     this.#options = options;
     this.#fileSystem = fileSystem;
     this.#clock = clock;
     this.#files = new OpenFiles({ limit: MAX_OPEN_FILES }, { fileSystem });
-    this.#removeEarlierFiles();
+    for (const path of directories) this.#removeEarlierFiles(path);
   }
 
   get bytes(): number {
@@ -121,6 +123,7 @@ export class RangeCache {
 
   /** Undefined unless the range is whole and checked. */
   use(key: string): CachedRange | undefined {
+    this.#leaveFailedDirectory();
     const range = this.#ranges.get(key);
     if (range?.content === undefined) return undefined;
     this.#ranges.delete(key);
@@ -131,6 +134,7 @@ export class RangeCache {
 
   /** Makes room for a download. Undefined if readers need all that is there. Throws if the disk has no room. */
   reserve(key: string, length: number, { isAhead }: { readonly isAhead: boolean }): CachedRange | undefined {
+    this.#leaveFailedDirectory();
     const { path } = this.#directory;
     if (this.#options.createsParent === true || this.#fileSystem.exists(dirname(path)))
       this.#fileSystem.makeDirectory(path);
@@ -165,6 +169,14 @@ export class RangeCache {
     this.#bytes = 0;
   }
 
+  #leaveFailedDirectory(): void {
+    const [path] = this.#options.directories();
+    if (path === undefined || path === this.#directory.path) return;
+    // The files stay until the next start, because their disk may hang.
+    this.close();
+    this.#directory = { path };
+  }
+
   #evictUntil(fits: () => boolean, mayGo: (range: CachedRange) => boolean): void {
     for (const range of this.#ranges.values()) {
       if (fits()) return;
@@ -173,8 +185,7 @@ export class RangeCache {
   }
 
   /** The directory may be an operator's, so other files stay. New files get other names, so nobody waits for this. */
-  #removeEarlierFiles(): void {
-    const { path } = this.#directory;
+  #removeEarlierFiles(path: string): void {
     try {
       for (const { name } of this.#fileSystem.exists(path) ? this.#fileSystem.list(path) : []) {
         if (!FILE_NAME.test(name)) continue;

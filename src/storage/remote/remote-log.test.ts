@@ -102,7 +102,10 @@ async function openTier(directory: string) {
   mkdirSync(cacheDirectory);
   for (const name of ['range-7.tmp', 'notes']) writeFileSync(`${cacheDirectory}/${name}`, 'earlier');
   const fileSystem = { ...disk, usableBytes: () => state.freeBytes };
-  const cache = new RangeCache({ directory: cacheDirectory, maxBytes: () => CACHE_BYTES }, { fileSystem, clock });
+  const cache = new RangeCache(
+    { directories: () => [cacheDirectory], maxBytes: () => CACHE_BYTES },
+    { fileSystem, clock },
+  );
   const counters = { succeeded: () => undefined, failed: () => undefined, foundCorrupt: () => void state.corrupt++ };
   const limits = { maxConcurrent: () => 4, maxIndexBytes: () => 2 ** 20, rangeBytes: RANGE_BYTES };
   const downloads = new Downloads(
