@@ -80,6 +80,9 @@ async function hasRecord(leader: LeaderLog, offset: Offset, epoch: LeaderEpoch):
 
 function checked(found: LeaderOffset): LeaderOffset {
   if (found.errorCode === ErrorCode.NONE) return found;
-  const message = `the leader responded with ${errorName(found.errorCode)}`;
+  // As in Kafka, ClusterAction is enough for a fetch, but not for ListOffsets.
+  const isDenied = found.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+  const advice = isDenied ? "; allow the brokers' principal Describe on the topic" : '';
+  const message = `the leader responded with ${errorName(found.errorCode)}${advice}`;
   throw new SluiceError('REPLICA_NOT_AVAILABLE', message, { retriable: true });
 }
