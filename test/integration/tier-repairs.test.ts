@@ -268,10 +268,11 @@ test('segments that an open transaction holds back count as waiting', async () =
   await eventually(async () => assert.equal((await scene.status()).remoteSegments, 2));
 });
 
-test('a broker without a store that gets a tiered replica is a finding', async () => {
+test('a broker without a store is a finding, before and after it gets a tiered replica', async () => {
   await using scene = new Scene();
   await scene.start();
   await scene.start(2, scene.bucket, { 'sluice.remote.storage.url': '' });
+  await scene.untilFinding(/^broker 2 has no store/);
   await scene.create({}, [1, 2]);
-  assert.match(await scene.untilFinding(/^broker 2 cannot free the disk .* no store/), /sluice.remote.storage.url/);
+  assert.match(await scene.untilFinding(/^broker 2 has no store/), /sluice.remote.storage.url/);
 });

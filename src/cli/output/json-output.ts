@@ -379,7 +379,12 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     },
   ]),
   ...FILTERED_PARTITIONS,
-  'tier status': value({ brokers: [TIERED_BROKER], partitions: [TIERED_PARTITION], unavailableBrokers: ['number'] }),
+  'tier status': value({
+    brokers: [TIERED_BROKER],
+    partitions: [TIERED_PARTITION],
+    unavailableBrokers: ['number'],
+    brokersWithoutStore: ['number'],
+  }),
   'topics offsets': value([
     { topic: 'string', partition: 'number', offset: 'number?', timestamp: 'number?', 'unavailable?': 'string' },
   ]),

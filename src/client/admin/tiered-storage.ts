@@ -80,6 +80,8 @@ export interface TieredStorageDescription {
   readonly partitions: readonly TieredPartitionDescription[];
   /** The brokers that did not respond. */
   readonly unavailableBrokers: readonly BrokerId[];
+  /** The brokers of Sluice without `sluice.remote.storage.url`. The partitions that they lead are missing. */
+  readonly brokersWithoutStore: readonly BrokerId[];
 }
 
 const FIRST_VERSION = 3;
@@ -97,11 +99,15 @@ export async function describeTieredStorage(
   signal?.throwIfAborted();
   const reports: { readonly broker: BrokerId; readonly report: TierReport }[] = [];
   const unavailableBrokers: BrokerId[] = [];
+  const brokersWithoutStore: BrokerId[] = [];
   for (const [index, result] of results.entries()) {
     const broker = ids[index]!;
     if (result.status === 'rejected') {
       if (unavailableBrokers.push(broker) === ids.length || !isOutage(result.reason)) throw result.reason;
-    } else if (result.value !== null) reports.push({ broker, report: result.value });
+    } else if (result.value !== undefined) {
+      if (result.value !== null) reports.push({ broker, report: result.value });
+      if (!result.value?.url) brokersWithoutStore.push(broker);
+    }
   }
   return {
     brokers: reports.map(({ broker, report }) => brokerOf(broker, report)),
@@ -109,13 +115,19 @@ export async function describeTieredStorage(
       .flatMap(({ broker, report }) => partitionsOf(broker, report))
       .sort((left, right) => left.topic.localeCompare(right.topic, 'en') || left.partition - right.partition),
     unavailableBrokers,
+    brokersWithoutStore,
   };
 }
 
-async function reportOf(cluster: Cluster, broker: BrokerId, topics?: readonly string[]): Promise<TierReport | null> {
+/** Undefined if the broker cannot say, like one of Apache Kafka. Null if it has neither a store nor tiered replicas. */
+async function reportOf(
+  cluster: Cluster,
+  broker: BrokerId,
+  topics?: readonly string[],
+): Promise<TierReport | null | undefined> {
   const connection = await cluster.connection(broker);
   const { versions } = connection;
-  if (!versions.serves(sluiceQuery) || versions.choose(sluiceQuery) < FIRST_VERSION) return null;
+  if (!versions.serves(sluiceQuery) || versions.choose(sluiceQuery) < FIRST_VERSION) return undefined;
   const { errorCode, tier } = await connection.request(sluiceQuery, { wantsTier: true, tierTopics: topics ?? null });
   if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, `broker ${broker}`);
   return tier;

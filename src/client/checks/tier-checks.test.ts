@@ -10,10 +10,17 @@ function findingsOf(partition: Partial<TieredPartitionDescription>, broker: Part
   const findings = new Findings();
   const idle = { topic: 'orders', partition: 0, leader: 1, waitingBytes: 2048, waitingMs: 0 };
   const unhindered = { freeBytes: null, openTransactionOffset: null, uploadError: null, uploadRemedy: null };
-  const healthy = { broker: 1, lastErrorAgeMs: null, corruptObjectAgeMs: null, foreignObject: null, lostLogs: [] };
+  const healthy = {
+    broker: 1,
+    url: 's3://acme/a',
+    lastErrorAgeMs: null,
+    corruptObjectAgeMs: null,
+    foreignObject: null,
+    lostLogs: [],
+  };
   const brokers = [{ ...healthy, ...broker } as TieredBrokerDescription];
   const partitions = [{ ...idle, ...unhindered, ...partition } as TieredPartitionDescription];
-  judgeTier({ brokers, partitions, unavailableBrokers: [] }, findings);
+  judgeTier({ brokers, partitions, unavailableBrokers: [], brokersWithoutStore: [] }, findings);
   return findings.all;
 }
 
@@ -51,4 +58,11 @@ test('failing uploads hide neither a blocked follower nor a full cache disk', ()
     'error tier-cache',
     'warning tier-store',
   ]);
+});
+
+test('a cluster that has not uploaded anything is told why, and that its store is untested', () => {
+  const empty = { waitingBytes: 0, remoteSegments: 0 };
+  assert.deepEqual(judge(empty, { uploads: 0 }), ['note tier-uploads']);
+  assert.deepEqual(judge(empty, { uploads: 1 }), ['ok tier-uploads']);
+  assert.deepEqual(judge({ ...empty, remoteSegments: 1 }, { uploads: 0 }), ['ok tier-uploads']);
 });

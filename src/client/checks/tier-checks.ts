@@ -31,18 +31,52 @@ export async function checkTier(cluster: Cluster, brokers: readonly BrokerId[], 
   judgeTier(await describeTieredStorage(cluster, { brokers }), findings);
 }
 
-export function judgeTier({ brokers, partitions }: TieredStorageDescription, findings: Findings): void {
+export function judgeTier(description: TieredStorageDescription, findings: Findings): void {
+  const { brokers, partitions } = description;
+  if (brokers.length === 0) return;
   const before = findings.all.length;
-  for (const broker of brokers) {
+  checkUrls(description, findings);
+  for (const broker of brokers.filter(({ url }) => url !== '')) {
     const led = partitions.filter(({ leader }) => leader === broker.broker);
     checkUploads(broker.broker, led, findings);
     checkBroker(broker, led, findings);
     checkObjects(broker, findings);
     checkKept(broker, findings);
   }
-  if (brokers.length > 0 && findings.all.length === before) {
-    findings.ok('tier-uploads', `uploads keep up in ${formatCounted(partitions.length, 'tiered partition')}`);
+  if (findings.all.length > before) return;
+  const isUntried =
+    partitions.length > 0 &&
+    brokers.every(({ uploads }) => uploads === 0) &&
+    partitions.every(({ remoteSegments, waitingBytes }) => !remoteSegments && waitingBytes === 0);
+  if (isUntried) {
+    findings.note(
+      'tier-uploads',
+      'nothing is uploaded yet: a segment must first reach segment.bytes or segment.ms, or be past the local retention',
+      'A wrong store shows only then. To test it now, run "sluice doctor --config FILE --write" beside a broker.',
+    );
+  } else findings.ok('tier-uploads', `uploads keep up in ${formatCounted(partitions.length, 'tiered partition')}`);
+}
+
+/** The brokers notice a wrong URL only when they miss an object, which can take days. */
+function checkUrls({ brokers, brokersWithoutStore }: TieredStorageDescription, findings: Findings): void {
+  for (const broker of brokersWithoutStore) {
+    const message = `broker ${broker} has no store, so it neither uploads nor reads old records, and its partitions are missing in the sizes`;
+    findings.warning('tier-store', message, 'Set sluice.remote.storage.url, and restart the broker.', broker);
   }
+  const users = new Map<string, BrokerId[]>();
+  for (const { broker, url } of brokers) {
+    const place = url.replace(/\/\*?$/, '');
+    if (url !== '') users.set(place, [...(users.get(place) ?? []), broker]);
+  }
+  if (users.size < 2) return;
+  const places = [...users].map(
+    ([url, ids]) => `${url} (${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')})`,
+  );
+  findings.warning(
+    'tier-store',
+    visibleText(`the brokers have different stores: ${places.join(', ')}`),
+    'Give all the same sluice.remote.storage.url, restart them, and move misplaced objects there.',
+  );
 }
 
 function checkUploads(broker: BrokerId, partitions: readonly TieredPartitionDescription[], findings: Findings): void {
@@ -118,8 +152,13 @@ function checkBroker(
   }
   const isRecent = lastErrorAgeMs !== null && lastErrorAgeMs < RECENT_ERROR_MS;
   if (!isRecent || partitions.some(({ uploadError }) => uploadError !== null)) return;
-  const message = `a request of broker ${broker} to the object store failed ${Math.round(lastErrorAgeMs / 1000)} s ago: ${lastError}`;
-  findings.note('tier-store', visibleText(message), 'If this continues, reads of old records wait.', broker);
+  const message = `broker ${broker} had an error in tiered storage ${Math.round(lastErrorAgeMs / 1000)} s ago: ${lastError}`;
+  findings.note(
+    'tier-store',
+    visibleText(message),
+    'If this continues, uploads and reads of old records wait.',
+    broker,
+  );
 }
 
 function backlogOf(partitions: readonly TieredPartitionDescription[]): string {
@@ -135,14 +174,14 @@ function checkObjects(
   findings.error(
     'tier-corrupt',
     visibleText(`broker ${broker} has found the object ${corruptObject} corrupt or missing, and does not serve it`),
-    'Put back an intact copy, such as an earlier version in the bucket. Without one, move the consumers past its offsets.',
+    "Check this broker's URL and mount first. If they are right, put back an intact copy, such as an earlier version in the bucket. Without one, move the consumers past its offsets. This finding ends a day after the last such read, or with a restart.",
     broker,
   );
 }
 
 function checkKept({ broker, url, foreignObject, lostLogs }: TieredBrokerDescription, findings: Findings): void {
   if (foreignObject !== null) {
-    const message = `broker ${broker} removes nothing from ${url}, because ${foreignObject} is not from this cluster: a clone of the disks writes there too, or __remote_log_metadata has lost records`;
+    const message = `broker ${broker} removes nothing from ${url}, because ${foreignObject} is not from this cluster: a clone of the disks writes there too, a leader had a wrong URL, or __remote_log_metadata has lost records`;
     const remedy = `Stop the clone, or give it a copy of the objects at another URL. Restore what you need of the unknown segments with sluice tier restore (after a loss of the disks with --lost-records), because they will go. Then write an empty object ${SOLE_CLUSTER_MARKER} to each URL.`;
     findings.error('tier-shared', visibleText(message), remedy, broker);
   }
