@@ -30,7 +30,7 @@ describe('restoring lost leader epochs', () => {
     assert.deepEqual(restore(segments, 6000), [epochs]);
   });
 
-  it('gives it none if older segments disagree, because a restart would move its start up to them', () => {
+  it('gives it none if older segments disagree, because a restart without a checkpoint would start there', () => {
     const segments: [number, number][] = [
       [0, 1],
       [0, 2],

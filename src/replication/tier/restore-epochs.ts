@@ -9,8 +9,8 @@ import type { TieredReplica } from './tiered-replica.ts';
 const MAX_SEGMENTS_PER_TURN = 256;
 
 /**
- * Returns a task that returns true if it has more to do. The log gets the epochs only when they reach down to its start: recovery
- * takes the first epoch for the start of the log, and the leader would then remove the segments below it.
+ * Returns a task that returns true if it has more to do. The log gets the epochs only when they reach down to its start: without
+ * a checkpoint, recovery takes the first epoch for the start of the log, and the leader would then remove the segments below it.
  */
 export function epochRestorer(replica: TieredReplica): () => boolean {
   let anchor: EpochStart | undefined;

@@ -51,10 +51,27 @@ test('the start stays below the local files if the checkpoint or the leader epoc
       await opened.close();
       return startsOf(opened);
     };
-    for (const checkpointed of [1, 0, undefined]) assert.deepEqual(await reopen(checkpointed), [1, 4]);
+    for (const checkpointed of [1, undefined]) assert.deepEqual(await reopen(checkpointed), [1, 4]);
+    assert.deepEqual(await reopen(0), [0, 4], 'as in Kafka, an old checkpoint counts');
     rmSync(`${log.directory}/leader-epoch-checkpoint`);
     assert.deepEqual(await reopen(1), [1, 4]);
     assert.deepEqual(await reopen(1), [1, 4], 'with the rebuilt epochs');
+  }));
+
+test('rebuilt leader epochs do not become the start when local retention has passed them', () =>
+  withLog(async (log) => {
+    freeDisk(log, 2);
+    await log.close();
+    rmSync(`${log.directory}/leader-epoch-checkpoint`);
+    const { directory, topic, partition, config } = log;
+    const reopen = () => openLog({ directory, topic, partition, config, startOffset: 0 }, testDependencies());
+    const rebuilt = await reopen();
+    rebuilt.updateHighWatermark(6);
+    freeDisk(rebuilt, 4);
+    await rebuilt.close();
+    const opened = await reopen();
+    await opened.close();
+    assert.deepEqual(startsOf(opened), [0, 4]);
   }));
 
 test('a truncation below the local files does not move the start, and forgets what was tiered', () =>

@@ -72,12 +72,11 @@ export async function recover(log: LogState, options: RecoveryOptions): Promise<
 }
 
 /**
- * The names of the files say nothing about the start of a tiered log. The checkpoint and the leader epochs do, and either can be
- * behind. Epochs that begin with the local files may have been rebuilt from them, so they do not overrule the checkpoint.
+ * The names of the files say nothing about the start of a tiered log. The leader epochs may lack the oldest ones, if this replica
+ * or an uploader has rebuilt them. So they count only without a checkpoint: a start that is too late would delete records.
  */
 function tieredStart({ epochs }: LogState, checkpointed: Offset | undefined, firstOffset: Offset): Offset {
-  const ofEpochs = epochs.entries[0]?.startOffset ?? 0;
-  return ofEpochs < firstOffset ? Math.max(checkpointed ?? 0, ofEpochs) : (checkpointed ?? firstOffset);
+  return checkpointed ?? Math.min(epochs.entries[0]?.startOffset ?? 0, firstOffset);
 }
 
 /** Completes or reverts what the last process left unfinished, and lists the log's files. Throws the system's error. */
