@@ -38,6 +38,8 @@ const CHECKPOINT_DELAY_MS = 10_000;
 const MIN_RECORDS_TO_COPY = 200;
 
 export class CatalogShard {
+  /** What has failed for a whole period of retries, and has not succeeded since. */
+  readonly outages = new Set<'read' | 'write'>();
   readonly #index: number;
   readonly #context: ShardContext;
   readonly #file: CatalogFile;

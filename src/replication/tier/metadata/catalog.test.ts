@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { systemClock } from '../../../base/clock.ts';
 import { seededRandom } from '../../../base/random.ts';
 import { fc } from '../../../base/random-tests.test-support.ts';
 import { SimulatedDisk } from '../../../base/simulated-disk.test-support.ts';
@@ -14,6 +15,7 @@ import { areMetadataRecords } from './check-records.ts';
 import { findInLineage, isInLineage, segmentsInLineage, sharedEndOffset } from './lineage.ts';
 import { MemoryTopic, memoryCatalog } from './memory-catalog.test-support.ts';
 import { decodeEvent, encodeAddition, encodeUpdate, metadataPartitionOf } from './metadata-records.ts';
+import { unavailable } from './metadata-topic.ts';
 import { PageCache } from './segment-page.ts';
 
 const ORDERS = { topic: 'orders', topicId: '8vXk3u2_Rk6xq0Zr-9LmAw', partition: 3 };
@@ -95,6 +97,32 @@ test('the order of the records decides between giving up a copy and finishing it
     [...other.segments()].map(({ state }) => state),
     [2, 1],
   );
+});
+
+test('only the first caller waits for a metadata partition that is offline or refuses writes', async (t) => {
+  const topic = new MemoryTopic();
+  let nowMs = 0;
+  const catalog = memoryCatalog({ topic, clock: { ...systemClock, monotonicMs: () => nowMs } });
+  t.after(() => catalog.close());
+  const orders = catalog.follow(ORDERS);
+  await orders.catchUp();
+  const calls = { committedOffset: () => orders.catchUp(), append: () => orders.add(segmentOf(0, 9)) };
+  for (const method of ['committedOffset', 'append', 'append'] as const) {
+    const working = topic[method];
+    const attemptsOf = async (): Promise<number> => {
+      let attempts = 0;
+      topic[method] = async (): Promise<never> => {
+        attempts++;
+        nowMs += 10_000;
+        throw unavailable('it has no leader');
+      };
+      await assert.rejects(calls[method](), NOT_AVAILABLE);
+      return attempts;
+    };
+    assert.deepEqual([await attemptsOf(), await attemptsOf()], [3, 1], method);
+    Object.assign(topic, { [method]: working });
+    await calls[method]();
+  }
 });
 
 test('records and their partitions are those of Apache Kafka', () => {

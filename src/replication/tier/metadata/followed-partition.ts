@@ -59,7 +59,7 @@ export class FollowedPartition implements PartitionCatalog {
   }
 
   catchUp(signal?: AbortSignal): Promise<void> {
-    return this.#retry((shard) => shard.catchUp(), signal);
+    return this.#retry('read', (shard) => shard.catchUp(), signal);
   }
 
   async add(segment: RemoteSegment, signal?: AbortSignal): Promise<void> {
@@ -162,19 +162,28 @@ export class FollowedPartition implements PartitionCatalog {
   async #write(segment: RemoteSegment, value: Buffer, signal: AbortSignal | undefined): Promise<void> {
     assert(keyOf(segment) === keyOf(this.#partition), 'a segment belongs to the partition of its catalog');
     const records = [{ key: null, value, timestamp: this.#context.clock.wallMs() }];
-    await this.#retry((shard) => shard.append(buildBatch({ records })), signal);
+    await this.#retry('write', (shard) => shard.append(buildBatch({ records })), signal);
     await this.catchUp(signal);
   }
 
-  async #retry(attempt: (shard: CatalogShard) => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+  /** During an outage it makes one attempt, because the callers hold workers that the partitions of other shards need. */
+  async #retry(
+    kind: 'read' | 'write',
+    attempt: (shard: CatalogShard) => Promise<void>,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     const { clock, closed } = this.#context;
     const signals = [signal, closed];
     const deadlineMs = clock.monotonicMs() + RETRY_TIMEOUT_MS;
     for (let failures = 1; !signals.some((each) => each?.aborted); failures++) {
       try {
-        return await unlessStopped(attempt(this.#context.shardOf(this.#partition)), signals);
+        await unlessStopped(attempt(this.#context.shardOf(this.#partition)), signals);
+        this.#shard?.outages.delete(kind);
+        return;
       } catch (error) {
-        if (!(error instanceof SluiceError) || clock.monotonicMs() >= deadlineMs) throw error;
+        const isLate = clock.monotonicMs() >= deadlineMs;
+        if (isLate) this.#shard?.outages.add(kind);
+        if (!(error instanceof SluiceError) || isLate || this.#shard?.outages.has(kind)) throw error;
         await sleep(clock, backoffMs(BACKOFF, failures), { signals });
       }
     }
