@@ -83,6 +83,8 @@ One cause can fire several alerts: begin with nodes and disks.
 | \`SluiceFollowersKeepSegments\` | followers do not find uploaded segments in their broker's store, or it has none, for 5 minutes | \`sluice tier status\` gives the cause. Until it is removed, the disk of this broker fills up. |
 | \`SluiceTierCacheDiskFull\` | the disk of the cache has no room, so old records cannot be read, for 1 minute | Free some space, or set \`sluice.remote.storage.cache.dir\`. |
 | \`SluiceRemoteObjectCorrupt\` | a read has found an object corrupt or missing in the last 15 minutes | \`sluice doctor\` names it. Put back an intact copy, or move the consumers past its offsets. |
+| \`SluiceTierShared\` | a broker removes nothing, because its store has objects of another cluster with the same ids, for 1 minute | Stop a clone of the disks at once. \`sluice doctor\` names an object and the remedy. |
+| \`SluiceTieredLogLost\` | a partition has lost all replicas, and only the store has its earlier records, for 1 minute | Restore them before \`retention.ms\` has passed. \`sluice doctor\` gives the command. |
 
 ## Who can read them
 

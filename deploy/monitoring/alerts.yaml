@@ -238,3 +238,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has found an object corrupt or missing, and cannot serve its records."
           description: Run "sluice doctor", which names the object. Put back an intact copy, or move the consumers past its offsets.
+
+      - alert: SluiceTierShared
+        expr: sluice_tier_shared == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has found objects of another cluster with the same ids, and removes nothing from its store."
+          description: Run "sluice doctor", which names an object and the remedy. Stop a clone of the disks at once, because it may delete objects.
+
+      - alert: SluiceTieredLogLost
+        expr: sluice_tier_lost_logs > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Partitions on {{ $labels.instance }} have lost all replicas, and only the object store has their earlier records.
+          description: Run "sluice doctor", which gives the command that restores them. They go when retention.ms has passed.

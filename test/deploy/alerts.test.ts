@@ -171,6 +171,34 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await admin.deleteTopic('archive');
   },
 
+  'a tiered partition that loses its only replica, and a segment of a clone': async ({
+    cluster,
+    admin,
+    connect,
+    fire,
+  }) => {
+    const configs = { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true' };
+    await admin.createTopics([{ name: 'ledger', assignments: [[1]], configs }]);
+    {
+      await using client = connect();
+      const producer = client.producer();
+      for (let count = 0; count < 2; count++) await producer.send({ topic: 'ledger', value: randomBytes(600_000) });
+    }
+    await untilPasses(async () => assert.equal((await admin.describeTieredStorage()).partitions[0]!.remoteSegments, 1));
+    const broker = cluster.broker(1);
+    await broker.stop();
+    for (const name of ['first', 'second'])
+      rmSync(join(broker.environment.dataDirectory, name, 'ledger-0'), { recursive: true, force: true });
+    const folder = join(BUCKET, readdirSync(BUCKET).find((name) => name.startsWith('ledger-'))!, '0');
+    for (const kind of ['log', 'rsm-manifest'])
+      writeFileSync(join(folder, `${'0'.repeat(20)}-b3RoZXItdG9waWMtaWQtMQ.${kind}`), 'of a clone');
+    broker.start();
+    const instance = instanceOf(cluster, 1);
+    await fire({ TieredLogLost: { instance }, TierShared: { instance } });
+    writeFileSync(join(BUCKET, 'sluice-sole-cluster'), '');
+    await admin.deleteTopic('ledger');
+  },
+
   'a full disk': async ({ cluster, fire }) => {
     const disk = cluster.broker(2).environment.disk!;
     const instance = instanceOf(cluster, 2);
