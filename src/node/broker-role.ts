@@ -16,6 +16,7 @@ import {
   interBrokerListener,
   SECURITY_PROTOCOL_IDS,
 } from '../config/listeners.ts';
+import { TIER_FEATURE } from '../config/remote-log-topic.ts';
 import { registryAddress } from '../config/schema-registry.ts';
 import { supportedFeatures } from '../controller/registration.ts';
 import { withHostFeature } from '../controller/replica-hosts.ts';
@@ -195,7 +196,10 @@ export class BrokerRole {
         port,
         securityProtocol: SECURITY_PROTOCOL_IDS[protocol],
       })),
-      features: withHostFeature(supportedFeatures(quorum.image()), config()),
+      features: [
+        ...withHostFeature(supportedFeatures(quorum.image()), config()),
+        ...(this.#services.tier === undefined ? [] : [TIER_FEATURE]),
+      ],
       rack: config().get('broker.rack'),
       logDirs: logs.directories().flatMap(({ id }) => (id === undefined ? [] : [id])),
       previousBrokerEpoch,

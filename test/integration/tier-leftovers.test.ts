@@ -1,6 +1,6 @@
 /** What outages, crashes and changes of mind leave in the store goes, and takes no record with it. */
 import assert from 'node:assert/strict';
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { type Clock, systemClock } from '../../src/base/clock.ts';
@@ -116,6 +116,61 @@ describe('leftovers in the store', { concurrency: true }, () => {
     await catalog.add(earlier);
     await until(() => catalog.unfinished().length === 0);
     assert.ok(performance.now() - addedAtMs > (ROUNDS_FOR_LATE_OBJECTS * TASK_INTERVAL_MS) / 2);
+  });
+
+  it('include an unfinished copy beside a broker of Kafka only if other copies have its records', async (context) => {
+    const node = await new TieredSite(context).start('data');
+    const { catalog, earlier } = await withEarlierCopy(node, 2);
+    await node.configure('events', { 'local.retention.ms': '3600000' });
+    await using producer = node.client.producer();
+    await producer.send({ topic: 'events', value: 'd' });
+    const [broker] = node.services.quorum.image().brokers.values();
+    const { features } = broker!;
+    Object.assign(broker!, { features: features.filter(({ name }) => !name.startsWith('sluice.')) });
+    const segmentId = newUuid(node.services.tier!.context.random);
+    const only = { ...earlier, segmentId, endOffset: 3 };
+    await catalog.add(only);
+    await catalog.add(earlier);
+    await until(() => catalog.unfinished().every((each) => each.segmentId === segmentId));
+    assert.deepEqual(catalog.unfinished(), [only]);
+    Object.assign(broker!, { features });
+    await until(() => catalog.unfinished().length === 0);
+  });
+
+  it('stay in the catalog while the broker has the wrong store', async (context) => {
+    const site = new TieredSite(context);
+    const node = await site.start('data');
+    const folders = await Promise.all(['expired', 'deleted', 'local', 'kept'].map((name) => node.create(name, 'a')));
+    for (const folder of folders) renameSync(join(site.bucket, folder), join(site.home, folder));
+    writeFileSync(join(site.bucket, 'unrelated'), '');
+    await node.configure('expired', { 'retention.ms': '1' });
+    await node.configure('local', OFF);
+    await node.admin.deleteTopic('deleted');
+    await node.outlastRemoval();
+    assert.equal(node.services.tier!.counters.activities.delete.bytes, 0);
+    assert.match((await node.finding('tier-store'))!.message, /may be the wrong store/);
+    await node.stop();
+    for (const folder of folders) {
+      rmSync(join(site.bucket, folder), { recursive: true, force: true });
+      cpSync(join(site.home, folder), join(site.bucket, folder), { recursive: true });
+    }
+    await site.start('data');
+    await Promise.all(folders.slice(0, 3).map((folder) => site.untilPaths(folder, [])));
+  });
+
+  it('are reported if the check before their deletion keeps refusing', async (context) => {
+    const site = new TieredSite(context);
+    const node = await site.start('data');
+    const folder = await node.create('events', 'a');
+    const persist = context.mock.method(node.logOf('events'), 'persistStartOffset', async () => false);
+    await node.configure('events', { 'retention.ms': '1' });
+    await until(() => node.services.tier!.counters.activities.delete.errors > 0);
+    assert.match(
+      (await node.finding('tier-store'))!.message,
+      /events-0 stay because its start offset cannot be written/,
+    );
+    persist.mock.restore();
+    await site.untilPaths(folder, []);
   });
 });
 

@@ -156,7 +156,7 @@ function checkBroker(
   findings.note(
     'tier-store',
     visibleText(message),
-    'If this continues, uploads and reads of old records wait.',
+    'If this continues, uploads, removals and reads of old records wait.',
     broker,
   );
 }

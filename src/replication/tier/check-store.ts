@@ -1,27 +1,35 @@
 /**
- * Keeps a leader from uploading to a store that is writable but not the cluster's: a mistyped prefix, or a directory that is not
- * shared. No other broker would find those objects, and this one would delete its files.
+ * Keeps a broker from using a store that is writable but not the cluster's: a mistyped prefix, or a directory that is not shared.
+ * No other broker would find its uploads, and its deletions would leave the real objects behind.
  */
 import { SluiceError } from '../../base/errors.ts';
 import { OBJECT_KINDS, objectName } from '../../storage/remote/object-names.ts';
 import { type RemoteSegment, RemoteSegmentState } from '../../storage/remote/remote-segment.ts';
 import { findInLineage } from './metadata/lineage.ts';
+import type { TierContext } from './tier-context.ts';
 import { lineageOf, type TieredReplica } from './tiered-replica.ts';
 
 const MAX_OTHER_PARTITIONS = 8;
 
-/**
- * Rejects unless the store has the partition's newest copy. Before the first copy, that of one of `others` will do. Lost objects
- * look like a wrong store, so an operator can confirm the store with an object. A config would also confirm the wrong ones.
- */
+/** Rejects unless the store has the partition's newest copy. Before the first copy, that of one of `others` will do. */
 export async function checkStore(
   replica: TieredReplica,
   others: Iterable<TieredReplica>,
   signal: AbortSignal,
 ): Promise<void> {
-  const { store, image } = replica.context;
   const own = newestCopy(replica);
-  const copies = own === undefined ? newestCopies(others) : [own];
+  await requireAnyCopy(replica.context, own === undefined ? newestCopies(others) : [own], signal);
+}
+
+/**
+ * Rejects if there are `copies` and the store has none of them. Lost objects look like a wrong store, so an operator can confirm
+ * the store with an object. A config would also confirm the wrong ones.
+ */
+export async function requireAnyCopy(
+  { store, image }: Pick<TierContext, 'store' | 'image'>,
+  copies: readonly RemoteSegment[],
+  signal: AbortSignal,
+): Promise<void> {
   if (copies[0] === undefined) return;
   const confirmation = `sluice-store-of-${image().clusterId}`;
   for (const key of [...copies.flatMap((copy) => OBJECT_KINDS.map((kind) => objectName(copy, kind))), confirmation]) {
@@ -35,7 +43,7 @@ export async function checkStore(
   });
 }
 
-function newestCopies(replicas: Iterable<TieredReplica>): RemoteSegment[] {
+export function newestCopies(replicas: Iterable<TieredReplica>): RemoteSegment[] {
   const copies: RemoteSegment[] = [];
   for (const replica of replicas) {
     const isUploading = replica.partition.log.config.tier?.isCopyDisabled === false;

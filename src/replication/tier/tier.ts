@@ -8,6 +8,7 @@ import type { ReplicaObserver } from '../replicas.ts';
 import type { Replication } from '../replication.ts';
 import { AttachedPartitions } from './attached/attached-partitions.ts';
 import { CatalogSource } from './catalog-source.ts';
+import { newestCopies } from './check-store.ts';
 import { CopyLimits } from './copy-limits.ts';
 import { createDownloads } from './create-downloads.ts';
 import { KeptObjects } from './removal/kept-objects.ts';
@@ -50,7 +51,8 @@ export class Tier implements ReplicaObserver {
 
   /** Call it when the broker has applied the metadata for the first time. */
   start({ replicas, controllerChecks }: Pick<Replication, 'replicas' | 'controllerChecks'>): void {
-    const context = { ...this.context, kept: this.#kept, controller: controllerChecks };
+    const liveCopies = () => newestCopies(this.partitions());
+    const context = { ...this.context, liveCopies, kept: this.#kept, controller: controllerChecks };
     this.#removal = new TierRemoval(context, () => replicas.partitions());
     void this.#removal.run();
     const { clock, catalog, config } = this.context;

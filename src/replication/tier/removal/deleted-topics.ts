@@ -7,6 +7,7 @@ import { listFolders, listObjects } from '../../../object-store/object-store.ts'
 import { partitionPrefix, topicPrefix } from '../../../storage/remote/object-names.ts';
 import { descriptionName } from '../../../storage/remote/partition-description.ts';
 import { RemoteSegmentState, type TopicIdPartition } from '../../../storage/remote/remote-segment.ts';
+import { requireAnyCopy } from '../check-store.ts';
 import {
   firstOf,
   hasSegments,
@@ -64,6 +65,8 @@ export class DeletedTopics {
     else if (progress === undefined) this.#progress.set(prefix, { step: 'confirmed' });
     else if (await this.#isForeign(partition)) this.#progress.set(prefix, { step: 'foreign' });
     else if (await this.#isSoleWriter(partition)) {
+      // The topic's own objects prove nothing, because another broker, or this one before a restart, may have removed them.
+      await requireAnyCopy(this.#context, this.#context.liveCopies(), this.#context.signal);
       await this.#empty(partition);
       this.#progress.set(prefix, { step: 'emptied', rounds: 0 });
     }

@@ -1,6 +1,8 @@
 /** Retention and removal for one partition, during one leader epoch on this broker. */
+import { SluiceError } from '../../../base/errors.ts';
 import { type LeaderEpoch, type Offset, partitionName } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
+import { TIER_FEATURE } from '../../../config/remote-log-topic.ts';
 import { topicConfigsOf } from '../../../metadata/image.ts';
 import { MAX_PAGE_KEYS } from '../../../object-store/object-store.ts';
 import {
@@ -11,7 +13,9 @@ import {
 import { type RemoteSegment, RemoteSegmentState } from '../../../storage/remote/remote-segment.ts';
 import { deleteSegmentObjects, hasSegmentObjects } from '../../../storage/remote/segment-objects.ts';
 import type { Partition } from '../../partition.ts';
+import { requireAnyCopy } from '../check-store.ts';
 import type { PartitionCatalog } from '../metadata/catalog.ts';
+import { sharedEndOffset } from '../metadata/lineage.ts';
 import { CatalogGaps } from './catalog-gaps.ts';
 import {
   expiredLostSegments,
@@ -33,6 +37,9 @@ import {
 import { readDescription, type Survey, surveyPartition, unlessDamaged } from './survey.ts';
 import { Sweeper } from './sweeper.ts';
 
+/** A few are usual, because followers take a new start offset with their next fetch. */
+const REFUSALS_BEFORE_REPORT = 10;
+
 export class PartitionRemoval {
   readonly #partition: Partition;
   readonly #context: RemovalContext;
@@ -51,6 +58,8 @@ export class PartitionRemoval {
   #survey: (Survey & { readonly round: number }) | undefined;
   /** The round in which each unfinished copy of another leader, or failed one of this leader, was first seen. */
   #startedInRound = new Map<Uuid, number>();
+  /** How often in a row `#mayDelete` has refused. */
+  #refusals = 0;
   #isInspected = false;
   #lostLog: LostLog | undefined;
   /** What this leader has stored; empty after it has deleted the object. */
@@ -197,31 +206,41 @@ export class PartitionRemoval {
   *#removable(log: TieredLog): Generator<RemoteSegment> {
     const { clock } = this.#context;
     if (!this.#isTiered) return yield* this.#catalog.segments();
-    yield* removableSegments(log, this.#abandoned(), this.#leaderEpoch);
+    yield* removableSegments(log, this.#abandoned(log), this.#leaderEpoch);
     const { deletePolicy, retentionMs } = this.#partition.log.config;
     if (deletePolicy) yield* expiredLostSegments(log, retentionMs, clock.wallMs());
   }
 
   /**
-   * An earlier leader gets time to finish its copy. Kafka's brokers would delete one that is given up just after it was
-   * finished, while replicas rely on it. They also complete one that was given up, which then looks like another cluster's.
+   * An earlier leader gets time to finish its copy, because Kafka's brokers complete one that was given up, which then looks like
+   * another cluster's. They would also delete one that is given up just after it was finished, so beside them, other copies must
+   * have its records first.
    */
-  #abandoned(): RemoteSegment[] {
+  #abandoned(log: TieredLog): RemoteSegment[] {
     const idle = this.#catalog.unfinished().filter(({ segmentId }) => !this.#context.runningCopies.has(segmentId));
     const seen = new Map(idle.map(({ segmentId }) => [segmentId, this.#startedInRound.get(segmentId) ?? this.#round]));
     this.#startedInRound = seen;
-    return idle.filter(
-      ({ segmentId, state }) =>
-        state !== RemoteSegmentState.COPY_SEGMENT_STARTED ||
-        this.#round - seen.get(segmentId)! >= ROUNDS_FOR_LATE_OBJECTS,
-    );
+    return idle.filter((segment) => {
+      if (segment.state !== RemoteSegmentState.COPY_SEGMENT_STARTED) return true;
+      if (this.#round - seen.get(segment.segmentId)! < ROUNDS_FOR_LATE_OBJECTS) return false;
+      return (
+        !this.#mayHaveKafkaBroker() || isCovered(log, segment.startOffset, sharedEndOffset(segment, log.lineage) - 1)
+      );
+    });
+  }
+
+  #mayHaveKafkaBroker(): boolean {
+    const brokers = [...this.#context.image().brokers.values()];
+    return brokers.some(({ features }) => !features.some(({ name }) => name === TIER_FEATURE.name));
   }
 
   async #removeSegments(log: TieredLog): Promise<void> {
     if (!this.isCurrent) return;
     const segments = firstOf(this.#removable(log), MAX_SEGMENTS_PER_ROUND);
-    if (segments.length === 0 || !(await this.#isSoleWriter()) || !(await this.#mayDelete(log.startOffset))) return;
+    if (segments.length === 0 || !(await this.#isSoleWriter())) return;
     const signal = this.#signal;
+    await requireAnyCopy(this.#context, this.#expectedCopies(log, segments), signal);
+    if (!(await this.#mayDelete(log.startOffset))) return;
     for (const segment of segments) {
       if (await this.#finishIfComplete(segment)) continue;
       if (!this.isCurrent || this.#context.kept.foreignKey !== undefined) return;
@@ -238,6 +257,14 @@ export class PartitionRemoval {
       this.#sweeper.hasten(this.#round);
   }
 
+  /** The right store has one of these. The objects of an unfinished copy or deletion may be missing there too. */
+  #expectedCopies(log: TieredLog, removable: readonly RemoteSegment[]): RemoteSegment[] {
+    const first = removable.find(({ state }) => state === RemoteSegmentState.COPY_SEGMENT_FINISHED);
+    const newest = this.#catalog.covering(this.#catalog.highestOffset(log.lineage)?.offset ?? -1);
+    const own = first === undefined ? newest : [first, ...newest];
+    return own.length > 0 ? own : this.#context.liveCopies();
+  }
+
   /** If this cluster was cloned during the upload, the original has finished the copy and relies on it. */
   async #finishIfComplete(segment: RemoteSegment): Promise<boolean> {
     if (!this.#isTiered || segment.state !== RemoteSegmentState.COPY_SEGMENT_STARTED) return false;
@@ -249,15 +276,25 @@ export class PartitionRemoval {
 
   /**
    * Call it after choosing what to delete. If this broker still leads then, no later leader has written any of it, and every
-   * replica that can be elected cleanly has given up the records below `startOffset`.
+   * replica that can be elected cleanly has given up the records below `startOffset`. Rejects if a refusal lasts.
    */
   async #mayDelete(startOffset: Offset): Promise<boolean> {
+    const obstacle = await this.#findObstacle(startOffset);
+    this.#refusals = obstacle === undefined ? 0 : this.#refusals + 1;
+    if (this.#refusals < REFUSALS_BEFORE_REPORT) return obstacle === undefined && this.isCurrent;
+    const name = partitionName(this.#partition.topic, this.#partition.partition);
+    throw new SluiceError('REPLICA_NOT_AVAILABLE', `unneeded objects of ${name} stay because ${obstacle}`);
+  }
+
+  async #findObstacle(startOffset: Offset): Promise<string | undefined> {
     const partition = this.#partition;
-    if (!(await partition.log.persistStartOffset()) || !this.isCurrent) return false;
+    if (!(await partition.log.persistStartOffset())) return 'its start offset cannot be written to the disk';
+    if (!this.isCurrent) return 'its leader has changed';
     const { followers, inSync } = partition.leadership!;
-    if (followers.some((each) => each.startOffset < startOffset && inSync.maximal.includes(each.brokerId)))
-      return false;
-    return (await this.#context.controller.isLeader(partition, this.#leaderEpoch)) && this.isCurrent;
+    const late = followers.find((each) => each.startOffset < startOffset && inSync.maximal.includes(each.brokerId));
+    if (late !== undefined) return `broker ${late.brokerId} has not taken its start offset ${startOffset}`;
+    const isLeader = await this.#context.controller.isLeader(partition, this.#leaderEpoch);
+    return isLeader ? undefined : 'the controller does not confirm its leader';
   }
 
   /** Only a partition with segments has a description, because nobody would remove another one with its topic. */

@@ -24,6 +24,8 @@ export interface RemovalContext {
   readonly counters: TierCounters;
   readonly runningCopies: ReadonlySet<Uuid>;
   readonly kept: KeptObjects;
+  /** Finished copies of some of this broker's replicas, which the right store has. */
+  readonly liveCopies: () => RemoteSegment[];
   readonly clock: Clock;
   readonly logger: Logger;
   readonly config: () => BrokerConfig;

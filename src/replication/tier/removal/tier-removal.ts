@@ -1,10 +1,10 @@
 /** Runs retention and all removal from the store, once in each `remote.log.manager.task.interval.ms`. */
-import { messageOf } from '../../../base/errors.ts';
 import { type LeaderEpoch, partitionName, type TopicPartition } from '../../../base/units.ts';
 import { sleep } from '../../../base/waiting.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../../config/remote-log-topic.ts';
 import type { LogConfig } from '../../../storage/log/log-config.ts';
 import type { Partition } from '../../partition.ts';
+import { problemOf } from '../tier-figures.ts';
 import { DeletedTopics } from './deleted-topics.ts';
 import { PartitionRemoval } from './partition-removal.ts';
 import { hasSegments, type RemovalContext } from './removal-context.ts';
@@ -136,9 +136,10 @@ export class TierRemoval {
   #report(subject: string, error: unknown): undefined {
     const { clock, counters, logger, signal } = this.#context;
     if (signal.aborted) return;
-    counters.failed('delete', messageOf(error), clock.wallMs());
+    const { message, remedy } = problemOf(error);
+    counters.failed('delete', message, clock.wallMs());
     if (clock.monotonicMs() - this.#warnedAtMs < WARNING_INTERVAL_MS) return;
     this.#warnedAtMs = clock.monotonicMs();
-    logger.warn(`Cannot clean up the tier for ${subject}, and will try again: ${messageOf(error)}`);
+    logger.warn(`Cannot clean up the tier for ${subject}, and will try again: ${message}`, { remedy });
   }
 }
