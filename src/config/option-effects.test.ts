@@ -93,6 +93,22 @@ test('a value for a listener that does not exist prevents the start', () => {
   assert.match(problem ?? '', /PLAINTXT is not a listener of this broker; allowed: PLAINTEXT/);
 });
 
+test('a dedicated controller accepts the values for the listeners of brokers, and a broker still checks them', () => {
+  const shared = {
+    'controller.quorum.voters': '1@localhost:9093',
+    'controller.listener.names': 'CONTROLLER',
+    'listener.security.protocol.map': 'CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT',
+    'inter.broker.listener.name': 'INTERNAL',
+    'listener.name.internal.max.connections': '5',
+  };
+  const controller = { ...shared, 'process.roles': 'controller', 'node.id': '1', listeners: 'CONTROLLER://:9093' };
+  const broker = { ...shared, 'process.roles': 'broker', 'node.id': '2', listeners: 'INTERNAL://:9092' };
+  assert.equal(startProblem({ overrides: controller }), undefined);
+  assert.equal(startProblem({ overrides: broker }), undefined);
+  const mistyped = { ...broker, 'listener.name.intrnal.max.connections': '5' };
+  assert.match(startProblem({ overrides: mistyped }) ?? '', /INTRNAL is not a listener of this broker/);
+});
+
 test('a running broker refuses values that it would not start with', () => {
   const broker = loadBrokerConfig({});
   const set = (name: string, value: string) =>
