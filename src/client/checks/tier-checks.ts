@@ -174,7 +174,7 @@ function checkObjects(
   findings.error(
     'tier-corrupt',
     visibleText(`broker ${broker} has found the object ${corruptObject} corrupt or missing, and does not serve it`),
-    "Check this broker's URL and mount first. If they are right, put back an intact copy, such as an earlier version in the bucket. Without one, move the consumers past its offsets. This finding ends a day after the last such read, or with a restart.",
+    "Check this broker's URL and mount first. If they are right, put back an intact copy, such as an earlier version in the bucket. Without one, move the consumers past its offsets. This finding ends a day after the last such read, with a restart, or when the topic is deleted.",
     broker,
   );
 }

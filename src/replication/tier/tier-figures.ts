@@ -51,7 +51,12 @@ export class TierCounters {
   };
   lastError: { readonly message: string; readonly atMs: number } | undefined;
   corruptReads = 0;
-  lastCorruptObject: { readonly key: string; readonly atMs: number } | undefined;
+  /** The last one of each topic by its id, oldest first. */
+  readonly #corruptObjects = new Map<string, CorruptObject>();
+
+  get lastCorruptObject(): CorruptObject | undefined {
+    return [...this.#corruptObjects.values()].at(-1);
+  }
 
   /** A segment was uploaded or deleted, or a range was downloaded. */
   succeeded(activity: TierActivity, bytes = 0): void {
@@ -68,8 +73,24 @@ export class TierCounters {
   /** An object failed its checks, or is missing although the metadata names it. */
   foundCorrupt(key: string, atMs: number): void {
     this.corruptReads++;
-    this.lastCorruptObject = { key, atMs };
+    const topicId = topicIdIn(key);
+    this.#corruptObjects.delete(topicId);
+    this.#corruptObjects.set(topicId, { key, atMs });
   }
+
+  forgetDeletedTopics(exists: (topicId: string) => boolean): void {
+    for (const topicId of this.#corruptObjects.keys()) if (!exists(topicId)) this.#corruptObjects.delete(topicId);
+  }
+}
+
+interface CorruptObject {
+  readonly key: string;
+  readonly atMs: number;
+}
+
+/** A key begins with the folder of its topic. That of an attached topic has the original's folder, and ends with its own id. */
+function topicIdIn(key: string): string {
+  return (/ \(attached as .*([\w-]{22})\)$/.exec(key) ?? /([\w-]{22})\//.exec(key))?.[1] ?? '';
 }
 
 export interface TierFigures {

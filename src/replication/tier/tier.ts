@@ -68,6 +68,11 @@ export class Tier implements ReplicaObserver {
   /** Call it after the replicas have applied a change of the metadata. */
   onMetadataUpdate(): void {
     this.context.catalog.onMetadataChange();
+    this.#forgetDeletedTopics();
+  }
+
+  #forgetDeletedTopics(): void {
+    this.counters.forgetDeletedTopics((topicId) => this.context.image().topics.byId.get(topicId) !== undefined);
   }
 
   partitions(): Iterable<TieredPartition> {
@@ -111,6 +116,8 @@ export class Tier implements ReplicaObserver {
   }
 
   figures(): TierFigures {
+    // A download can fail after the deletion of its topic.
+    this.#forgetDeletedTopics();
     return {
       url: this.context.store.location,
       cacheBytes: this.downloads.cache.bytes,
