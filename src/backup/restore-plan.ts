@@ -50,12 +50,7 @@ export async function planRestore(job: ClusterJob, backup: Manifest, options: Re
     selected.filter(({ name }) => existing.has(name)),
     backup.id,
   );
-  if (foreign.length > 0 && !options.skipExisting) {
-    throw cannotRestore(
-      `these topics exist already: ${someOf(foreign)}`,
-      'Delete them, or leave them as they are with --skip-existing.',
-    );
-  }
+  if (foreign.length > 0 && !options.skipExisting) throw topicsExist(foreign);
   if (foreign.length > 0) job.note(`These topics exist and stay as they are: ${someOf(foreign)}`);
   const topics = selected
     .filter(({ name }) => !foreign.includes(name))
@@ -226,6 +221,13 @@ async function checkNewTopics({ cluster, signal }: ClusterJob, topics: readonly 
       throw cannotRestore(invalid.error.message, 'Change the config with --config, or leave it out with --reset.');
     allOrThrow(outcomes);
   }
+}
+
+export function topicsExist(names: readonly string[]): SluiceError {
+  return cannotRestore(
+    `these topics exist already: ${someOf(names)}`,
+    'Delete them, or leave them as they are with --skip-existing.',
+  );
 }
 
 function cannotRestore(reason: string, remedy: string): SluiceError {

@@ -7,7 +7,7 @@ import { endOf, type LogEnd } from '../../storage/remote/scan-partition.ts';
 import { type ClusterJob, someOf } from '../job.ts';
 import { type Configs, type Manifest, RESTORE_ID_CONFIG, type RecordFile, recordFilesOf } from '../manifest.ts';
 import { type RecordSource, restoreFrom } from '../restore.ts';
-import type { RestoreOptions } from '../restore-plan.ts';
+import { type RestoreOptions, topicsExist } from '../restore-plan.ts';
 import { describeAll, NO_SETTINGS } from '../save-settings.ts';
 import { readSegmentPart } from './read-segment.ts';
 import {
@@ -18,12 +18,15 @@ import {
   selectTopics,
   type TopicName,
 } from './stored-topics.ts';
+import { UploadWait } from './upload-wait.ts';
 
 export interface TierRestoreOptions extends Omit<RestoreOptions, 'groups' | 'acls' | 'settings'> {
   /** Whether to restore a topic of which the store lacks records. */
   readonly allowGaps: boolean;
   /** Whether a partition that has begun again at offset 0 gets its earlier records instead of the new ones. */
   readonly lostRecords?: boolean;
+  /** The restore waits while a broker has more than this to upload. */
+  readonly maxWaitingBytes?: number;
 }
 
 /** Without a description, the retention is unknown, and the default of the brokers might delete everything. */
@@ -43,6 +46,7 @@ export async function restoreTier(
   const existing = await listTopics(job.cluster, { signal: job.signal });
   const ownIds = new Set(existing.map(({ id }) => id));
   const restoreIds = new Map<StoredTopic, string>();
+  const foreign: string[] = [];
   const isCopy = (name: TopicName): boolean =>
     ownIds.has(name.topicId) && stored.some((other) => other !== name && other.topic === name.topic);
   for (const name of selectTopics(
@@ -50,25 +54,38 @@ export async function restoreTier(
     stored.filter((each) => !isCopy(each)),
     options.topics,
   )) {
-    const earlierId = existing.some((each) => each.name === name.topic) ? await restoreIdIn(job, name.topic) : '';
+    const found = existing.find((each) => each.name === name.topic);
+    const earlierId = found ? await restoreIdIn(job, name.topic) : '';
     const ends = endsIn(earlierId, name);
     const topic = await readStoredTopic(store, name, job.signal, ends, { wantsLostLog: options.lostRecords });
     restoreIds.set(topic, ends === undefined ? restoreIdOf(topic) : earlierId);
     if (ends !== undefined)
       job.note(`The restore of ${name.topic} continues, up to the ends that its first run has found.`);
-    if (topic.partitions.length > 0) topics.push(topic);
+    if (topic.partitions.length === 0) continue;
+    topics.push(topic);
+    if (found && !found.internal && earlierId === '') foreign.push(name.topic);
   }
+  // The plan of a restore sees only one topic.
+  if (foreign.length > 0 && !options.skipExisting) throw topicsExist(foreign);
   const problems = topics.flatMap((topic) => topic.problems);
   if (problems.length > 0 && !options.allowGaps)
     throw refusal(someOf(problems), 'Put the objects back, or restore the other records with --allow-gaps.');
   for (const problem of problems) job.note(problem);
 
+  const uploads = new UploadWait(
+    job,
+    topics.map(({ topic }) => topic).filter((name) => !foreign.includes(name)),
+    options.maxWaitingBytes,
+  );
   const restore = async (topic: StoredTopic, dryRun: boolean): Promise<boolean> => {
     const parts = new Map<RecordFile, SegmentPart>();
     const source: RecordSource = {
       flagsToContinue: '--skip-existing',
       verify: async (manifest) => recordFilesOf(manifest.topics).reduce((sum, [, { bytes }]) => sum + bytes, 0),
-      read: (_plan, file, signal) => readSegmentPart(store, parts.get(file)!, signal),
+      async *read(_plan, file, signal) {
+        await uploads.before(file.bytes, signal);
+        yield* readSegmentPart(store, parts.get(file)!, signal);
+      },
     };
     const all = { ...options, topics: [], groups: false, acls: false, settings: false, dryRun };
     const { manifest } = await restoreFrom(job, asBackup(restoreIds.get(topic)!, topic, parts), all, source);

@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { largeBacklog } from './upload-wait.ts';
+
+const PARTITION = {
+  topic: 'events',
+  leader: 1,
+  waitingBytes: 60,
+  freeBytes: 1000,
+  openTransactionOffset: null,
+  uploadError: null,
+  uploadRemedy: null,
+};
+
+test('the partitions of a broker count together, and a small disk lowers the limit', () => {
+  assert.equal(largeBacklog([PARTITION, { ...PARTITION, leader: 2 }], 100), undefined);
+  assert.equal(largeBacklog([PARTITION, { ...PARTITION, topic: 'clicks' }], 100)?.bytes, 120);
+  assert.equal(largeBacklog([{ ...PARTITION, freeBytes: 50 }], 100)?.bytes, 60);
+});
+
+test('a restore does not wait for segments that an open transaction holds back', () => {
+  assert.equal(largeBacklog([{ ...PARTITION, openTransactionOffset: 0n }], 1), undefined);
+});
