@@ -17,11 +17,23 @@ const ALLOWED = [
   ...['--allow-net'].filter((flag) => process.allowedNodeEnvironmentFlags.has(flag)),
 ];
 
+/** What systemd does to hide a file: it stays, but is /dev/null. */
+const MASK_SHELL = `
+    import childProcess from 'node:child_process';
+    import fs from 'node:fs';
+    import { syncBuiltinESMExports } from 'node:module';
+    for (const [module, name] of [[childProcess, 'spawn'], [fs, 'accessSync']]) {
+      const original = module[name];
+      module[name] = (path, ...rest) => original(path === '/bin/sh' ? '/dev/null' : path, ...rest);
+    }
+    syncBuiltinESMExports();`;
+
 /** Starts a program that sends its child each line of its input, and prints what comes of it. */
-function startParent(t: TestContext, options: readonly string[] = []) {
+function startParent(t: TestContext, options: readonly string[] = [], prelude = '') {
   const program = `
     import { createServer } from 'node:net';
     import { LimitedProcess } from '${pathToFileURL(fileBeside(import.meta.url, 'limited-process'))}';
+    ${prelude}
     await new Promise((resolve) => createServer().unref().listen(0, '127.0.0.1', resolve));
     const print = (value) => console.log(JSON.stringify(value));
     const onMessage = ({ output }) => (child.keepAlive(false), print(output));
@@ -90,6 +102,10 @@ describe('a limited process', { skip: process.platform !== 'linux', concurrency:
     const pid = await ask('announce and hang');
     parent.kill('SIGKILL');
     await untilEnded(pid);
+  });
+
+  it('starts if the shell exists but may not run', async (t) => {
+    assert.equal(await startParent(t, [], MASK_SHELL).ask('there'), 'there');
   });
 
   it('reports that its parent may not start processes', async (t) => {

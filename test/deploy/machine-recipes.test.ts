@@ -38,6 +38,12 @@ systemctl() {
   main=$!
 }`;
 
+it('the unit keeps the broker running when Linux ends one of its children for lack of memory', () => {
+  const unit = readFileSync(join(projectRoot, 'deploy/sluice.service'), 'utf8');
+  const service = unit.split(/^(?=\[)/m).find((section) => section.startsWith('[Service]'))!;
+  assert.deepEqual(service.match(/^OOMPolicy=.*/gm), ['OOMPolicy=continue']);
+});
+
 it('the archive runs without Node, under the unit, and through an upgrade', { skip }, async (t) => {
   assert.ok(hasUsers);
   const directory = makeTemporaryDirectory('sluice-machine');
