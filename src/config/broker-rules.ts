@@ -120,9 +120,9 @@ function addressLimitRules(config: BrokerConfig): string[] {
 
 /** A value for a listener that does not exist has no effect, and is probably a typing error. */
 function listenerValueRules(config: BrokerConfig): string[] {
-  // A dedicated controller may share its file with brokers, as in Kafka, and does not know their listeners.
-  if (!config.get('process.roles').includes('broker')) return [];
-  const listeners = config.get('listeners').map((entry) => entry.split('://')[0]!.trim());
+  // A dedicated controller may share its file with brokers, as in Kafka. Then the map names their listeners.
+  const shared = config.get('process.roles').includes('broker') ? '' : config.get('listener.security.protocol.map');
+  const listeners = [...config.get('listeners'), ...splitList(shared)].map((entry) => entry.split(':')[0]!.trim());
   const known = [
     ...new Set([...listeners, ...config.get('controller.listener.names')].map((name) => name.toUpperCase())),
   ];

@@ -93,7 +93,7 @@ test('a value for a listener that does not exist prevents the start', () => {
   assert.match(problem ?? '', /PLAINTXT is not a listener of this broker; allowed: PLAINTEXT/);
 });
 
-test('a dedicated controller accepts the values for the listeners of brokers, and a broker still checks them', () => {
+test('a dedicated controller accepts the values for the listeners of brokers, but no mistyped name', () => {
   const shared = {
     'controller.quorum.voters': '1@localhost:9093',
     'controller.listener.names': 'CONTROLLER',
@@ -107,6 +107,8 @@ test('a dedicated controller accepts the values for the listeners of brokers, an
   assert.equal(startProblem({ overrides: broker }), undefined);
   const mistyped = { ...broker, 'listener.name.intrnal.max.connections': '5' };
   assert.match(startProblem({ overrides: mistyped }) ?? '', /INTRNAL is not a listener of this broker/);
+  const unguarded = { ...controller, 'listener.name.controler.ssl.client.auth': 'required' };
+  assert.match(startProblem({ overrides: unguarded }) ?? '', /CONTROLER is not a listener/);
 });
 
 test('a running broker refuses values that it would not start with', () => {
