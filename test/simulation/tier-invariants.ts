@@ -114,6 +114,7 @@ export class TierInvariants {
     const now = { log, config, isLeader, start, localStart, removals, end };
     this.#checked.set(replica, now);
     if (before !== undefined) this.#count(before, now);
+    if (before?.log !== log) this.#watchConfig(replica);
     this.#allowDeletions(host, replica);
     const from = this.deletableBelow(replica);
     if (isLeader && start > from)
@@ -129,12 +130,26 @@ export class TierInvariants {
     }
   }
 
+  /** A broker that catches up can turn tiering off and on again within one event, between two checks. */
+  #watchConfig(replica: Partition): void {
+    const { log } = replica;
+    const setConfig = log.setConfig.bind(log);
+    log.setConfig = (config) => {
+      if (config.tier === undefined) this.#allowTieringOff(keyOf(replica));
+      setConfig(config);
+    };
+  }
+
+  /** Turning tiering off gives up what any replica has only in the tier. */
+  #allowTieringOff(key: string): void {
+    raise(this.#deletableBelow, key, this.#localStarts.get(key) ?? 0);
+  }
+
   #allowDeletions(host: SimulatedHost, replica: Partition): void {
     const { log, topic, partition } = replica;
     const key = keyOf(replica);
     if (log.config.tier !== undefined) raise(this.#localStarts, key, log.localStartOffset);
-    // Turning tiering off gives up what any replica has only in the tier.
-    else raise(this.#deletableBelow, key, this.#localStarts.get(key) ?? 0);
+    else this.#allowTieringOff(key);
     raise(
       this.#deletableBelow,
       key,
