@@ -241,6 +241,9 @@ export class PartitionRemoval {
     const signal = this.#signal;
     await requireAnyCopy(this.#context, this.#expectedCopies(log, segments), signal);
     if (!(await this.#mayDelete(log.startOffset))) return;
+    // Objects of an abandoned copy may still be on their way, also if the removal of a later segment fails.
+    if (segments.some(({ state }) => state !== RemoteSegmentState.COPY_SEGMENT_FINISHED))
+      this.#sweeper.hasten(this.#round);
     for (const segment of segments) {
       if (await this.#finishIfComplete(segment)) continue;
       if (!this.isCurrent || this.#context.kept.foreignKey !== undefined) return;
@@ -252,9 +255,6 @@ export class PartitionRemoval {
       await removeSegment(this.#context, this.#catalog, segment, { deleteObjects, signal });
     }
     this.#checkLostLog();
-    // Objects of an abandoned copy may still be on their way.
-    if (segments.some(({ state }) => state !== RemoteSegmentState.COPY_SEGMENT_FINISHED))
-      this.#sweeper.hasten(this.#round);
   }
 
   /** The right store has one of these. The objects of an unfinished copy or deletion may be missing there too. */

@@ -7,7 +7,7 @@ import { type RemovalContext, ROUNDS_FOR_LATE_OBJECTS } from './removal-context.
 import { findSegment, MAX_UNKNOWN_OBJECTS, type UnknownObject } from './survey.ts';
 
 /** Lists cost money, and leftovers are rare. By default, this is an hour. */
-const ROUNDS_PER_SWEEP = 120;
+export const ROUNDS_PER_SWEEP = 120;
 
 export class Sweeper {
   readonly #partition: TopicIdPartition;
@@ -15,6 +15,8 @@ export class Sweeper {
   readonly #catalog: PartitionCatalog;
   /** The round of the next sweep. */
   dueRound = 0;
+  /** A sweep before this round can miss objects that are still on their way. */
+  #arrivalRound = 0;
   /** The round in which each leftover was first seen, by key. */
   #seenInRound = new Map<string, number>();
 
@@ -26,7 +28,8 @@ export class Sweeper {
 
   /** Sweeps as soon as the late objects of this round can have arrived. */
   hasten(round: number): void {
-    this.dueRound = Math.min(this.dueRound, round + ROUNDS_FOR_LATE_OBJECTS);
+    this.#arrivalRound = round + ROUNDS_FOR_LATE_OBJECTS;
+    this.dueRound = Math.min(this.dueRound, this.#arrivalRound);
   }
 
   /** It calls `mayDelete` after it has chosen what to delete. */
@@ -46,7 +49,8 @@ export class Sweeper {
     for (const upload of uploads) await store.abortUpload(upload, signal);
     for (const { key } of due) await store.delete(key, signal);
     const hasMore = due.length < leftovers.length || leftovers.length === MAX_UNKNOWN_OBJECTS;
-    this.dueRound = round + (hasMore ? ROUNDS_FOR_LATE_OBJECTS : ROUNDS_PER_SWEEP);
+    const isEarly = round < this.#arrivalRound;
+    this.dueRound = round + (hasMore || isEarly ? ROUNDS_FOR_LATE_OBJECTS : ROUNDS_PER_SWEEP);
   }
 
   /** A finished copy can have an upload too, if a request to begin one was repeated. */
