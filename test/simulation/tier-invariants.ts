@@ -200,17 +200,23 @@ export class TierInvariants {
     );
   }
 
-  /** Describes something that a calm cluster has yet to remove. `leaders` are those of all tiered partitions. */
+  /** Describes a segment that a calm cluster has yet to remove. `leaders` are those of all tiered partitions. */
   findLeftOver(leaders: readonly Partition[]): string | undefined {
-    const needed = new Set(leaders.map((leader) => descriptionName(leader)));
     for (const segment of this.#segments.values()) {
       const name = `the segment ${objectName(segment, 'log')}`;
       const leader = leaders.find((each) => keyOf(each) === keyOf(segment));
       if (leader === undefined) return `${name} belongs to a deleted topic`;
       if (!this.#isSafe(segment)) return `${name} is incomplete, in state ${segment.state}`;
       if (segment.endOffset < leader.log.startOffset) return `${name} ends before the log starts`;
-      for (const kind of OBJECT_KINDS) needed.add(objectName(segment, kind));
     }
+    return undefined;
+  }
+
+  /** Describes something in the store that the catalog lacks, so that only a sweep finds it. */
+  findUnswept(leaders: readonly Partition[]): string | undefined {
+    const needed = new Set(leaders.map((leader) => descriptionName(leader)));
+    for (const segment of this.#segments.values())
+      for (const kind of OBJECT_KINDS) needed.add(objectName(segment, kind));
     const { objects, uploads } = this.#run.world.bucket;
     for (const key of objects.keys()) if (!needed.has(key)) return `the object ${key} belongs to no segment`;
     for (const { key } of uploads.values()) return `the upload of ${key} is unfinished`;

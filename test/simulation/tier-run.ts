@@ -3,6 +3,8 @@
  * steps, so that those meet each other often.
  */
 import { type Random, seededRandom } from '../../src/base/random.ts';
+import { ROUNDS_FOR_LATE_OBJECTS } from '../../src/replication/tier/removal/removal-context.ts';
+import { ROUNDS_PER_SWEEP } from '../../src/replication/tier/removal/sweeper.ts';
 import { CACHE_DIRECTORY, type CachedRange, RangeCache } from '../../src/storage/remote/range-cache.ts';
 import type { Layout } from '../harness/cluster/layouts.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
@@ -50,12 +52,15 @@ const SHORT_STEPS_PER_RUN = 4;
 const FIRST_FAULTY_STEP = 8;
 const TIMEOUT_MS = 60_000;
 const CLEANUP_TIMEOUT_MS = 120_000;
+/** A round of the removal takes its interval and the time of its requests, which are few in a calm cluster. */
+const WORK_PER_ROUND_MS = 30;
 
 /** Rejects with the first violation. */
 export async function simulateTier(seed: number, layout: Layout, options: TierOptions = {}): Promise<TierOutcome> {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1));
   const brokers = random.below(3) === 0 ? 4 : 3;
-  const run = new ClusterRun({ layout, seed, brokers, config: drawConfig(random), print: options.print });
+  const config = drawConfig(random);
+  const run = new ClusterRun({ layout, seed, brokers, config, print: options.print });
   const { world } = run;
   try {
     const tier = watchTier(run, random);
@@ -63,7 +68,7 @@ export async function simulateTier(seed: number, layout: Layout, options: TierOp
     await createTopics(tier);
     if (options.outageMs !== undefined) await outlastOutage(tier, options.outageMs);
     await runSteps(tier, options.steps ?? 40);
-    await finish(tier);
+    await finish(tier, Number(config['remote.log.manager.task.interval.ms']));
     const simulatedMs = Math.round(world.clock.monotonicMs());
     return { counts: tier.counts, events: world.events, simulatedMs, digest: world.trace.digest };
   } finally {
@@ -172,7 +177,7 @@ function drawShortSteps({ run: { world }, random }: TierWorld): TierStepKind[] {
   return drawn;
 }
 
-async function finish(tier: TierWorld): Promise<void> {
+async function finish(tier: TierWorld, intervalMs: number): Promise<void> {
   const { run, workload, invariants } = tier;
   const { world } = run;
   world.bucket.faults = HEALTHY;
@@ -181,10 +186,15 @@ async function finish(tier: TierWorld): Promise<void> {
   await world.runUntilSettled(workload.readAll(), CLEANUP_TIMEOUT_MS);
   const paused = workload.leaders().filter(({ log }) => log.config.tier!.isCopyDisabled);
   for (const topic of new Set(paused.map(({ topic }) => topic))) await configure(run, topic, COPY_ENABLED);
-  const findPending = (): string | undefined => findLocalSegment(tier) ?? invariants.findLeftOver(workload.leaders());
-  const untilMs = world.clock.monotonicMs() + CLEANUP_TIMEOUT_MS;
-  while (findPending() !== undefined) {
-    if (world.clock.monotonicMs() > untilMs) throw new InvariantViolation(`after the recovery, ${findPending()}`);
+  // An object can arrive just after a sweep. The next one sees it, and the one after that removes it.
+  const sweptMs = HEALTHY.slowMs! + (ROUNDS_PER_SWEEP + ROUNDS_FOR_LATE_OBJECTS) * (intervalMs + WORK_PER_ROUND_MS);
+  const startMs = world.clock.monotonicMs();
+  for (;;) {
+    const known = findLocalSegment(tier) ?? invariants.findLeftOver(workload.leaders());
+    const pending = known ?? invariants.findUnswept(workload.leaders());
+    if (pending === undefined) return;
+    const limitMs = known === undefined ? Math.max(sweptMs, CLEANUP_TIMEOUT_MS) : CLEANUP_TIMEOUT_MS;
+    if (world.clock.monotonicMs() - startMs > limitMs) throw new InvariantViolation(`after the recovery, ${pending}`);
     await world.runFor(250);
     invariants.checkOwnership();
   }
