@@ -166,6 +166,18 @@ test('if the local files begin after the start, clients learn both offsets, and 
   assert.deepEqual(await starts(), [101, 101]);
 });
 
+test("a follower takes the leader's start offset once it has written the records below it", () => {
+  const partition = leaderOfTwo();
+  partition.update({ ...STATE, leader: 2, leaderEpoch: 4, partitionEpoch: 8 });
+  const { log } = partition;
+  const records = [0, 1, 2].map(() => ({ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }));
+  assert.ok(log.appendAsFollower(buildBatch({ leaderEpoch: 4, records }), {}, 'wake-up').ok);
+  partition.followLeaderOffsets(3, 2);
+  assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [0, 0, 0]);
+  log.writeNow();
+  assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [2, 3, 3]);
+});
+
 test('requests wait for the write of their records, and fail if it does', () => {
   const partition = leaderOfTwo();
   const settled: ErrorCode[] = [];

@@ -100,6 +100,8 @@ export class Partition implements ServedPartition {
   #committedTo: Offset = 0;
   /** A follower's high watermark after its pending write; 0 if it has none. */
   #committedWhenWritten: Offset = 0;
+  /** The leader's start offset that came with `#committedWhenWritten`. The leader sends it again only if it changes. */
+  #startWhenWritten: Offset = 0;
   readonly #writeListener: WriteListener = {
     onWritten: (bytes) => this.#onWritten(bytes),
     onDropped: () => this.#onDropped(),
@@ -323,7 +325,7 @@ export class Partition implements ServedPartition {
 
   #onWritten(bytes: number): void {
     if (this.#leadership === undefined) {
-      if (this.#committedWhenWritten > 0) this.followLeaderOffsets(this.#committedWhenWritten, 0);
+      if (this.#committedWhenWritten > 0) this.followLeaderOffsets(this.#committedWhenWritten, this.#startWhenWritten);
       return;
     }
     this.#uncommittedBytes += bytes;
@@ -433,6 +435,7 @@ export class Partition implements ServedPartition {
     const { startOffset, endOffset } = log;
     const highWatermark = Math.max(before, Math.min(leaderHighWatermark, endOffset), startOffset);
     this.#committedWhenWritten = log.nextOffset > endOffset ? Math.min(leaderHighWatermark, log.nextOffset) : 0;
+    this.#startWhenWritten = leaderStartOffset;
     if (highWatermark > before) log.updateHighWatermark(highWatermark);
     if (leaderStartOffset > startOffset) log.advanceStartOffset(Math.min(leaderStartOffset, highWatermark));
     if (highWatermark > before) notify(this.#consumerFetches, UNKNOWN_BYTES);

@@ -10,6 +10,7 @@ import { buildBatch } from '../../records/builder.ts';
 import { Log } from '../../storage/log/log.ts';
 import { defaultLogConfig } from '../../storage/log/log-config.ts';
 import { createLog } from '../../storage/log/open-log.ts';
+import { refuseAppend } from '../../storage/log/prepare-append.ts';
 import { appendFetched, resetToLeader, truncateDiverged } from './follower-log.ts';
 
 let count = 0;
@@ -30,6 +31,13 @@ function newLog(epochs: readonly number[] = []): Log {
   );
   logs.push(log);
   for (const epoch of epochs) append(log, epoch);
+  return log;
+}
+
+function emptyLogAt(offset: number): Log {
+  const log = newLog();
+  log.truncateFullyAndStartAt(offset);
+  log.updateHighWatermark(offset);
   return log;
 }
 
@@ -101,12 +109,22 @@ describe('a follower', () => {
     assert.equal(log.endOffset, 2);
   });
 
-  it('appends a batch that starts before its empty log', () => {
-    const log = newLog();
-    log.truncateFullyAndStartAt(7);
+  it('appends a batch that starts before its empty log, and its deleted records stay deleted', () => {
+    const log = emptyLogAt(7);
     assert.equal(appendFetched(log, batchAt(5, 1, 4), 1).ok, true);
-    assert.equal(log.startOffset, 5);
-    assert.equal(log.endOffset, 9);
+    assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [7, 7, 9]);
+    const read = log.read(6, { maxBytes: 1000, minOneBatch: true, upTo: 9 });
+    assert.equal(read.ok || read.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
+  });
+
+  it('keeps its offsets if it cannot write a batch that starts before its empty log', (t) => {
+    const log = emptyLogAt(7);
+    const refusal = refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'the disk is full');
+    t.mock.method(Log.partsOf(log).writes, 'add', () => refusal, { times: 1 });
+    assert.equal(appendFetched(log, batchAt(5, 1, 4), 1).ok, false);
+    assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [7, 7, 7]);
+    assert.equal(appendFetched(log, batchAt(5, 1, 4), 1).ok, true);
+    assert.deepEqual([log.startOffset, log.highWatermark, log.endOffset], [7, 7, 9]);
   });
 
   it('rejects records that it already has', () => {

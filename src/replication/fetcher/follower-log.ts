@@ -15,9 +15,23 @@ export function appendFetched(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoc
   if (outcome.ok || outcome.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE || !startsBeforeEmptyLog(log, fetched)) {
     return outcome;
   }
-  // DeleteRecords moved the start of the leader's log into the middle of this batch. Batches are only copied as a whole.
+  return appendAcrossStart(log, fetched, leaderEpoch);
+}
+
+/**
+ * DeleteRecords moved the start of the leader's log into the middle of the first batch. Batches are only copied as a whole, so the
+ * files must begin earlier. The write is synchronous, so that nobody sees the start offset or the high watermark go back: the
+ * deleted records could be read again.
+ */
+function appendAcrossStart(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoch): AppendOutcome {
+  const { startOffset, endOffset, highWatermark } = log;
   log.truncateFullyAndStartAt(batch.baseOffset(fetched, 0));
-  return log.appendAsFollower(fetched, { leaderEpoch }, 'soon');
+  const outcome = log.appendAsFollower(fetched, { leaderEpoch }, 'now');
+  if (log.failure !== undefined) return outcome;
+  if (log.endOffset < endOffset) log.truncateFullyAndStartAt(endOffset, startOffset);
+  log.updateHighWatermark(highWatermark);
+  log.advanceStartOffset(startOffset);
+  return outcome;
 }
 
 function startsBeforeEmptyLog(log: Log, fetched: Buffer): boolean {
