@@ -104,8 +104,10 @@ test('only the first caller waits for a metadata partition that is offline or re
   let nowMs = 0;
   const catalog = memoryCatalog({ topic, clock: { ...systemClock, monotonicMs: () => nowMs } });
   t.after(() => catalog.close());
+  const waits = t.mock.method(topic, 'untilNews');
   const orders = catalog.follow(ORDERS);
-  await orders.catchUp();
+  // Until then, the catalog's own reader would add to the attempts.
+  await until(() => waits.mock.callCount() > 0, 'the catalog waits for new records');
   const calls = { committedOffset: () => orders.catchUp(), append: () => orders.add(segmentOf(0, 9)) };
   for (const method of ['committedOffset', 'append', 'append'] as const) {
     const working = topic[method];
