@@ -26,6 +26,7 @@ import {
 import { createRequire, isBuiltin, Module } from 'node:module';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import { messageOf } from './errors.ts';
 import { dependenciesOf, filesIn, type InstalledPackage, loadableFilesIn } from './installed-files.ts';
@@ -117,6 +118,11 @@ export function installedPath(path: string): string {
     if (!isInPlace(kept)) moveToCopy(kept);
   }
   return kept.copy + originalOf(path);
+}
+
+/** The path of a file beside a module, with the same extension: `.ts` when run from source, `.js` when built. */
+export function fileBeside(moduleUrl: string, name: string): string {
+  return fileURLToPath(new URL(`./${name}${moduleUrl.slice(moduleUrl.lastIndexOf('.'))}`, moduleUrl));
 }
 
 /** A path that starts the Node of this process. On Linux, that works even if an upgrade has deleted its file. */

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { describe, it, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { fileBeside } from './limited-process.ts';
+import { fileBeside } from './installation.ts';
 
 const WORKER = fileBeside(import.meta.url, 'stubborn-worker.test-support');
 const PERMISSION = process.allowedNodeEnvironmentFlags.has('--permission')
@@ -52,7 +52,7 @@ function startParent(t: TestContext, options: readonly string[] = [], prelude = 
   return { parent, ask, stderr };
 }
 
-/** A process that has ended has no command line, also if nobody has collected its exit code. */
+/** A process that has ended has no command line, even while it is a zombie. */
 async function untilEnded(pid: number): Promise<void> {
   try {
     while (readFileSync(`/proc/${pid}/cmdline`).length > 0) await sleep(20);

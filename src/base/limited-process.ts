@@ -7,7 +7,6 @@ import { type ChildProcess, type Serializable, spawn } from 'node:child_process'
 import { accessSync, constants } from 'node:fs';
 import type { Socket } from 'node:net';
 import { parse } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { messageOf } from './errors.ts';
 import { installedPath, keptPackage, openInstallation, runningNode } from './installation.ts';
 import type { ChildSettings } from './serve-parent.ts';
@@ -32,11 +31,6 @@ export interface LimitedProcessOptions<Incoming> {
   readonly onReady?: () => void;
   readonly onMessage: (message: Incoming) => void;
   readonly onEnd: (ending: Ending) => void;
-}
-
-/** The path of a file beside a module, with the same extension: `.ts` when run from source, `.js` when built. */
-export function fileBeside(moduleUrl: string, name: string): string {
-  return fileURLToPath(new URL(`./${name}${moduleUrl.slice(moduleUrl.lastIndexOf('.'))}`, moduleUrl));
 }
 
 export class LimitedProcess<Outgoing extends Serializable, Incoming> {

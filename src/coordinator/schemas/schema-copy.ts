@@ -63,7 +63,7 @@ export class SchemaCopy {
     return this.#isLoading ? this.#round?.catch(() => undefined) : undefined;
   }
 
-  /** Like `catchUp`, but never rejects, and a copy that nobody uses stays empty. */
+  /** Like `catchUp`, but never rejects, and does nothing unless this broker follows the topic already. */
   async refresh(): Promise<void> {
     if (this.#isFollowing) await this.catchUp().catch(() => undefined);
   }

@@ -44,7 +44,7 @@ export function readToken(path: string, what: string): string {
   throw storeMisconfigured(`${path} does not contain ${what}`, 'The file must have the token alone, on one line.');
 }
 
-/** Returns them as PEM. Node itself would silently trust nobody if the file has another form. */
+/** Returns the certificates as PEM. Node silently ignores those in another format. */
 export function readAuthorities(path: string): Buffer {
   const bytes = readFile(path, 'the certificates of AWS_CA_BUNDLE');
   const blocks = textOf(bytes)

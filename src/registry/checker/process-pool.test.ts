@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { systemClock } from '../../base/clock.ts';
-import { fileBeside } from '../../base/limited-process.ts';
+import { fileBeside } from '../../base/installation.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { record, TestRegistry } from '../registry.test-support.ts';

@@ -5,7 +5,8 @@
 import { clipText } from '../../base/clip-text.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { type Ending, fileBeside, LimitedProcess } from '../../base/limited-process.ts';
+import { fileBeside } from '../../base/installation.ts';
+import { type Ending, LimitedProcess } from '../../base/limited-process.ts';
 import type { Logger } from '../../base/logger.ts';
 import { invalidSchema, RegistryCode, RegistryError } from '../errors.ts';
 import type { Job, JobResult } from './jobs.ts';

@@ -20,8 +20,8 @@ export function appendFetched(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoc
 
 /**
  * DeleteRecords moved the start of the leader's log into the middle of the first batch. Batches are only copied as a whole, so the
- * files must begin earlier. The write is synchronous, so that nobody sees the start offset or the high watermark go back: the
- * deleted records could be read again.
+ * files must begin earlier. The write is synchronous, so that no fetch sees the start offset or the high watermark go back.
+ * Otherwise a consumer could read the deleted records.
  */
 function appendAcrossStart(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoch): AppendOutcome {
   const { startOffset, endOffset, highWatermark } = log;

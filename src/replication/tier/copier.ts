@@ -1,6 +1,6 @@
 /**
  * Copies the closed segments of a partition to the store during one leader epoch. A copy that fails stays in
- * COPY_SEGMENT_STARTED, which nobody reads, until a retry finishes it or the removal finds it.
+ * COPY_SEGMENT_STARTED until a retry finishes it or the removal deletes it. Brokers do not serve such a copy.
  */
 import { SluiceError } from '../../base/errors.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';

@@ -121,7 +121,7 @@ export class Downloads {
     return layout;
   }
 
-  /** Frees the indexes that nobody has used since the previous call. */
+  /** Frees the indexes that no reader has used since the previous call. */
   dropIdleLayouts(): void {
     for (const [name, layout] of this.#layouts) if (!this.#usedLayouts.delete(layout)) this.#dropLayout(name);
   }

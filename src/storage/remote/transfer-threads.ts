@@ -2,12 +2,11 @@
  * Uploads large segments, or downloads large ranges, in threads of low priority that have their own connections to the store.
  * So no byte of them passes the event loop. The threads decide nothing. They start with their first job, and end when idle.
  */
-import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { SluiceErrorCode } from '../../base/error-codes.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { installedPath, openInstallation } from '../../base/installation.ts';
+import { fileBeside, installedPath, openInstallation } from '../../base/installation.ts';
 import type { Logger } from '../../base/logger.ts';
 import { onAbort } from '../../base/waiting.ts';
 import { type PutOptions, storeUnavailable } from '../../object-store/object-store.ts';
@@ -128,10 +127,8 @@ export class TransferThreads {
   }
 
   #start(): Thread {
-    // The worker's file has the same extension as this one: `.ts` when run from source, `.js` when built.
-    const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'));
     openInstallation();
-    const file = installedPath(fileURLToPath(new URL(`./transfer-worker${extension}`, import.meta.url)));
+    const file = installedPath(fileBeside(import.meta.url, 'transfer-worker'));
     const thread: Thread = { worker: new Worker(file, { workerData: this.#address }), jobs: new Map() };
     const ended = (reason: string): void => {
       if (!this.#threads.delete(thread)) return;

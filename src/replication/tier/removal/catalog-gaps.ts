@@ -113,7 +113,7 @@ async function unlistedSegments({ store }: RemovalContext, led: LedPartition): P
 
 function endsGap(led: LedPartition, segment: RemoteSegment): boolean {
   const { lineage, startOffset } = led.log;
-  // Without its leader epochs, a replica cannot tell whether the records are its own.
+  // A replica needs its leader epochs to check that the records belong to its log.
   if (segment.endOffset < (lineage.epochs[0]?.startOffset ?? Number.POSITIVE_INFINITY)) return false;
   const end = sharedEndOffset(segment, lineage);
   const gap = firstGap(led, Math.max(segment.startOffset, startOffset));

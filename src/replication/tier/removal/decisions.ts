@@ -103,7 +103,7 @@ export function firstAvailableOffset(log: TieredLog): Offset {
 }
 
 /**
- * The segments that nobody needs, if all in-sync replicas have the start offset of `log`. `unfinished` are the catalog's,
+ * The segments that the leader may delete, if all in-sync replicas have the start offset of `log`. `unfinished` are the catalog's,
  * without the copies that a broker may still be making.
  *
  * No replica relies on an unfinished copy, and an earlier leader cannot finish one that the catalog has given up. A finished

@@ -249,7 +249,7 @@ export class PartitionRemoval {
       if (!this.isCurrent || this.#context.kept.foreignKey !== undefined) return;
       const deleteObjects = async (): Promise<void> => {
         await deleteSegmentObjects(this.#context.store, segment, signal);
-        // Once the catalog has forgotten the partition, nobody may come for the description.
+        // Delete the description now: after a crash, no broker may look at a partition that has left the catalog.
         if (this.#catalog.totals().segments === 0) await this.#describe();
       };
       await removeSegment(this.#context, this.#catalog, segment, { deleteObjects, signal });
@@ -297,7 +297,7 @@ export class PartitionRemoval {
     return isLeader ? undefined : 'the controller does not confirm its leader';
   }
 
-  /** Only a partition with segments has a description, because nobody would remove another one with its topic. */
+  /** Only a partition with segments has a description, because the removal of a deleted topic finds partitions in the catalog. */
   async #describe(): Promise<void> {
     if (!this.isCurrent) return;
     const { store, controller } = this.#context;
