@@ -15,7 +15,7 @@ import { ErrorCode } from '../protocol/error-codes.ts';
 import type { EpochEnd } from '../storage/log/leader-epochs.ts';
 import type { Log } from '../storage/log/log.ts';
 import type { ReadOptions, ReadOutcome } from '../storage/log/log-read.ts';
-import type { WriteListener } from '../storage/log/log-writes.ts';
+import type { WriteListener, WritePressure } from '../storage/log/log-writes.ts';
 import { type AppendOutcome, type AppendRefused, refuseAppend } from '../storage/log/prepare-append.ts';
 import type { ActiveProducer } from '../storage/producers/producer-state.ts';
 import type { VerificationRequest } from '../storage/producers/transaction-verification.ts';
@@ -171,6 +171,10 @@ export class Partition implements ServedPartition {
 
   get lastStableOffset(): Offset {
     return this.log.lastStableOffset;
+  }
+
+  get pressure(): WritePressure {
+    return this.log.pressure;
   }
 
   get delaysDelivery(): boolean {

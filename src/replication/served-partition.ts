@@ -7,6 +7,7 @@ import type { LeaderEpoch, Offset, TopicPartition } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { ErrorCode } from '../protocol/error-codes.ts';
 import type { EpochEnd } from '../storage/log/leader-epochs.ts';
+import type { WritePressure } from '../storage/log/log-writes.ts';
 import type { AppendOutcome, AppendRefused, LeaderAppendOptions } from '../storage/log/prepare-append.ts';
 import type { ActiveProducer } from '../storage/producers/producer-state.ts';
 import type { VerificationRequest } from '../storage/producers/transaction-verification.ts';
@@ -22,6 +23,7 @@ export interface ServedPartition extends TopicPartition {
   /** The first offset of an open transaction, or the high watermark. `read_committed` consumers read the records below it. */
   readonly lastStableOffset: Offset;
   readonly traffic: ClientTraffic;
+  readonly pressure: WritePressure;
   /** Whether the topic has `sluice.delayed.delivery.enable`. Share partitions then skip what `passedOverIn` returns. */
   readonly delaysDelivery: boolean;
 

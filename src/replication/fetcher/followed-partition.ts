@@ -84,7 +84,7 @@ export class FollowedPartition {
    */
   shouldPause(brokerId: BrokerId, nowMs: number): boolean {
     const { log } = this.partition;
-    if (log.isStalled) return true;
+    if (log.isStalled || log.isBacklogFull) return true;
     if (!log.isDiskFull || this.partition.state.inSyncReplicas.includes(brokerId)) return false;
     this.#fullSinceMs ??= nowMs;
     return nowMs - this.#fullSinceMs < FULL_DISK_PAUSE_MS;

@@ -16,9 +16,10 @@ import { defaultCleanerSettings } from '../cleaner/log-cleaner.ts';
 import { buildRecords, readAll, withDirectory } from '../log/log.test-support.ts';
 import { type AppendOutcome, Log } from '../log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../log/log-config.ts';
-import { HANG_MS, MAX_QUEUED_BYTES } from './directory-writer.ts';
+import { HANG_MS } from './directory-writer.ts';
 import { RESERVE_FILE } from './disk-reserve.ts';
 import { LogManager } from './log-manager.ts';
+import { MAX_ADMITTED_BYTES, MAX_QUEUED_BYTES } from './write-backlog.ts';
 
 const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
 
@@ -248,7 +249,7 @@ for (const { kind, directories, bytes } of [
   });
 }
 
-test('a full queue refuses records for its directory only, and slows a single directory down', async () => {
+test('a stalled directory pauses no producer, and refuses records when its queue is full', async () => {
   const value = 'x'.repeat(2 ** 20 - 100);
   const count = MAX_QUEUED_BYTES / 2 ** 20 + 1;
   const { logs, jobMs, pass } = await setUp(['/a', '/b']);
@@ -256,16 +257,44 @@ test('a full queue refuses records for its directory only, and slows a single di
   append(logs[0]);
   await pass(1);
   for (let index = 0; index < count; index++) assert.ok(append(logs[0], value).ok);
+  await Promise.all([logs[0].pressure.backpressure(), logs[0].pressure.untilRoom(1), pass(5000)]);
   const refused = append(logs[0]);
   assert.equal(refused.ok || refused.errorCode, ErrorCode.REQUEST_TIMED_OUT);
   assert.ok(append(logs[1]).ok);
+});
 
-  const single = await slowSingleDirectory();
-  const { endOffset } = single.log;
-  append(single.log);
-  single.clock.endTurn();
-  for (let index = 0; index < count + 1; index++) assert.ok(append(single.log, value).ok);
-  assert.ok(single.log.endOffset > endOffset);
+test('a saturated disk pauses its producers, never the event loop, and a quiet log overtakes them', async (context) => {
+  const { manager, log: quiet, jobMs, pass, started } = await slowSingleDirectory();
+  jobMs.set('/a', 100);
+  append(quiet);
+  await pass(200);
+  const wait = context.mock.method(started[0]!, 'wait');
+  const { backlog } = Log.partsOf(quiet).writer!;
+  const value = 'x'.repeat(2 ** 20 - 100);
+  const busy = Array.from({ length: 40 }, (_, partition) =>
+    manager.getOrCreate({ topic: 'busy', partition }, TOPIC_ID, defaultLogConfig),
+  );
+  const producers = busy.map(async (log) => {
+    for (let count = 0; count < 2; count++) {
+      if (!log.pressure.hasRoom) await log.pressure.untilRoom(value.length);
+      assert.ok(append(log, value).ok);
+      assert.ok(backlog.bytes <= MAX_ADMITTED_BYTES + 2 * 2 ** 20);
+      await log.pressure.backpressure();
+    }
+  });
+  for (let count = 0; count < 10; count++) {
+    append(quiet);
+    await pass(400);
+    assert.deepEqual([quiet.endOffset, backlog.isLong], [quiet.nextOffset, true]);
+  }
+  await Promise.all([...producers, pass(10_000)]);
+  assert.deepEqual([busy.every((log) => log.endOffset === 2), wait.mock.callCount()], [true, 0]);
+});
+
+test('a single directory gets a thread if the kernel pauses only some of its writes', async () => {
+  const { writer } = Log.partsOf((await setUp(['/a'])).logs[0]);
+  for (let index = 1; index <= 100; index++) if (writer!.wantsSample()) writer!.noteSample(index % 8 === 0 ? 100 : 0);
+  assert.ok(writer!.isActive);
 });
 
 async function slowSingleDirectory() {

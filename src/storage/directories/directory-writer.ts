@@ -12,11 +12,14 @@ import {
   type StartWriteThread,
   type WriteThread,
 } from '../../base/write-thread.ts';
+import { MAX_QUEUED_BYTES, WriteBacklog } from './write-backlog.ts';
 
 /** sluice.log.writer.thread. With `auto`, one of several directories always has a thread, and a single one while it is slow. */
 export type WriterThreadMode = 'auto' | 'always' | 'never';
 
 export interface QueuedJob {
+  /** In bytes. A job overtakes those that cost more, but not for ever. Default: 0. */
+  readonly cost?: number | undefined;
   /** Called when the job's round begins. Undefined if it is no longer needed. It must not change any log. */
   begin(): FileJob | undefined;
   /** Called once, with undefined if the job did not run. If the disk hangs, that may be after the directory has failed. */
@@ -38,15 +41,15 @@ export interface DirectoryWriterDependencies {
   readonly startWriteThread?: StartWriteThread | undefined;
 }
 
-/** Limit of the records that wait for one directory. */
-export const MAX_QUEUED_BYTES = 64 * 2 ** 20;
-/** A round takes no more jobs when it has so many bytes. */
-export const ROUND_BYTES = 2 * 2 ** 20;
 /** A write to the page cache takes microseconds. */
 const SLOW_WRITE_MS = 10;
 /** One slow write may only have lost the processor. */
 const SLOW_WRITES_IN_A_ROW = 3;
-const WRITES_PER_SAMPLE = 8;
+/** The kernel slows a writer down by pausing some of its writes. So slow writes also count if they take this much of a window. */
+const MAX_BLOCKED_MS = 250;
+const WINDOW_MS = 1000;
+/** A prime, so that the samples do not keep missing a pause that comes after a fixed number of pages. */
+const WRITES_PER_SAMPLE = 7;
 /** A directory counts as slow for this time after its last slow write. */
 const SLOW_FOR_MS = 60_000;
 /** The time without progress is counted in checks, so that a pause of the whole process does not count. */
@@ -56,8 +59,7 @@ export const HANG_MS = 30_000;
 const CLOSING_HANG_MS = 5000;
 
 export class DirectoryWriter {
-  /** Bytes of the records that wait in the logs of this directory. */
-  queuedBytes = 0;
+  readonly backlog = new WriteBacklog();
   readonly #options: DirectoryWriterOptions;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -66,8 +68,11 @@ export class DirectoryWriter {
   readonly #isAdaptive: boolean;
   #isActive: boolean;
   #thread: WriteThread | undefined;
-  #queue: QueuedJob[] = [];
-  #round: QueuedJob[] = [];
+  /** Weighted fair queueing: a job is due when it would finish if all waiting jobs shared the disk equally. */
+  #queue: { readonly queued: QueuedJob; readonly dueAt: number }[] = [];
+  /** The cost that has been served for each waiting job since the start. */
+  #servedCost = 0;
+  #round: { readonly queued: QueuedJob; readonly bytes: number }[] = [];
   #finishedCount = 0;
   #isTaskWaiting = false;
   #timer: Timer | undefined;
@@ -75,6 +80,8 @@ export class DirectoryWriter {
   #hangMs = HANG_MS;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
   #slowWrites = 0;
+  /** Begins with a slow write. */
+  #window = { endMs: Number.NEGATIVE_INFINITY, slowWrites: 0, blockedMs: 0 };
   #writesUntilSample = 1;
   #isStopped = false;
   /** Ends the waits of `perform`. */
@@ -115,7 +122,12 @@ export class DirectoryWriter {
   }
 
   get isFull(): boolean {
-    return this.queuedBytes >= MAX_QUEUED_BYTES && this.isBusy;
+    return this.backlog.bytes >= MAX_QUEUED_BYTES && this.isBusy;
+  }
+
+  /** Whether producers wait for the backlog. If the disk is stalled, they need their connections for other disks and leaders. */
+  get slowsProducers(): boolean {
+    return this.#isActive && !this.#isStopped && !this.isStalled;
   }
 
   /** Call before a write on the event loop. If it returns true, measure the write for `noteSample`. */
@@ -125,19 +137,33 @@ export class DirectoryWriter {
 
   noteSample(durationMs: number): void {
     this.#slowWrites = durationMs < SLOW_WRITE_MS ? 0 : this.#slowWrites + 1;
-    if (this.#slowWrites === 0) this.#writesUntilSample = WRITES_PER_SAMPLE;
-    if (this.#slowWrites < SLOW_WRITES_IN_A_ROW) return;
-    this.#slowUntilMs = this.#clock.monotonicMs() + SLOW_FOR_MS;
+    const nowMs = this.#clock.monotonicMs();
+    const isInWindow = nowMs - durationMs < this.#window.endMs;
+    if (this.#slowWrites === 0) {
+      if (!isInWindow) this.#writesUntilSample = WRITES_PER_SAMPLE;
+      return;
+    }
+    if (!isInWindow) this.#window = { endMs: nowMs + WINDOW_MS, slowWrites: 0, blockedMs: 0 };
+    this.#window.slowWrites++;
+    this.#window.blockedMs += durationMs;
+    const isThrottled = this.#window.slowWrites > 1 && this.#window.blockedMs >= MAX_BLOCKED_MS;
+    if (this.#slowWrites < SLOW_WRITES_IN_A_ROW && !isThrottled) return;
+    this.#slowUntilMs = nowMs + SLOW_FOR_MS;
     if (this.#isActive) return;
     this.#isActive = true;
     this.#logger.info('The disk is slow; a thread writes to it', { writeMs: Math.round(durationMs) });
   }
 
   submit(job: QueuedJob): void {
-    this.#queue.push(job);
-    if (!this.#isStopped)
-      this.#timer ??= this.#clock.every(CHECK_MS, () => this.#check(), { keepsProcessAlive: false });
+    this.#queue.push({ queued: job, dueAt: this.#servedCost + (job.cost ?? 0) });
+    this.watch();
     this.#schedule();
+  }
+
+  /** Checks the disk and the backlog every second, until there is no work. */
+  watch(): void {
+    if (this.#isStopped) return;
+    this.#timer ??= this.#clock.every(CHECK_MS, () => this.#check(), { keepsProcessAlive: false });
   }
 
   #schedule(): void {
@@ -156,12 +182,19 @@ export class DirectoryWriter {
     const jobs: FileJob[] = [];
     const skipped: QueuedJob[] = [];
     let bytes = 0;
-    for (const queued of this.#queue) {
-      if (jobs.length === MAX_ROUND_JOBS || bytes >= ROUND_BYTES) break;
+    const { roundBytes } = this.backlog;
+    for (const { queued } of this.#queue.sort((a, b) => a.dueAt - b.dueAt)) {
+      if (jobs.length === MAX_ROUND_JOBS || bytes >= roundBytes) break;
+      this.#servedCost += (queued.cost ?? 0) / this.#queue.length;
       const job = this.#isStopped ? undefined : queued.begin();
-      (job === undefined ? skipped : this.#round).push(queued);
-      if (job !== undefined) jobs.push(job);
-      if (job?.kind === 'write') bytes += job.bytes.length;
+      if (job === undefined) {
+        skipped.push(queued);
+        continue;
+      }
+      const jobBytes = job.kind === 'write' ? job.bytes.length : 0;
+      this.#round.push({ queued, bytes: jobBytes });
+      jobs.push(job);
+      bytes += jobBytes;
     }
     this.#queue = this.#queue.slice(jobs.length + skipped.length);
     if (jobs.length > 0) {
@@ -177,7 +210,7 @@ export class DirectoryWriter {
     while (this.#round.length > 0) {
       const result = this.#thread!.resultOf(this.#finishedCount);
       if (result === undefined) break;
-      const queued = this.#round[this.#finishedCount++]!;
+      const { queued, bytes } = this.#round[this.#finishedCount++]!;
       if (this.#finishedCount === this.#round.length) {
         this.#round = [];
         this.#finishedCount = 0;
@@ -185,8 +218,10 @@ export class DirectoryWriter {
       hasProgress = true;
       this.#silentChecks = 0;
       this.noteSample(result.durationMs);
+      if (bytes > 0) this.backlog.noteWrite(bytes, result.durationMs);
       queued.finish(result);
     }
+    this.backlog.wake({ all: !this.isBusy || this.isStalled });
     this.#schedule();
     if (this.#round.length === 0 && this.#afterRound.length > 0) for (const call of this.#afterRound.splice(0)) call();
     return hasProgress;
@@ -236,19 +271,7 @@ export class DirectoryWriter {
   }
 
   /**
-   * Slows producers down to the speed of the disk by blocking the event loop. If other directories would suffer from that,
-   * the queue stays full.
-   */
-  waitForRoom(): void {
-    const { isAlone } = this.#options;
-    while (this.isFull && !this.#isStopped && (isAlone || !this.isSlow)) {
-      if (isAlone) this.waitForJob();
-      else if (!this.#waitForJob(SLOW_WRITE_MS)) this.#slowUntilMs = this.#clock.monotonicMs() + CHECK_MS;
-    }
-  }
-
-  /**
-   * Resolves when the disk has done the jobs before this call and accepts changes, or the directory has failed. File work
+   * Resolves when the disk accepts changes, or the directory has failed. File work
    * that begins then will hardly meet a hanging disk. Undefined if the logs write on the event loop.
    */
   probe(): Promise<void> | undefined {
@@ -264,7 +287,7 @@ export class DirectoryWriter {
         this.#waits.delete(resolve);
         resolve();
       };
-      this.submit({ begin: () => job.begin(), finish });
+      this.submit({ ...job, finish });
     });
   }
 
@@ -287,6 +310,7 @@ export class DirectoryWriter {
     this.#thread?.close();
     for (const resolve of this.#waits) resolve();
     this.#waits.clear();
-    for (const queued of this.#queue.splice(0)) queued.finish(undefined);
+    for (const { queued } of this.#queue.splice(0)) queued.finish(undefined);
+    this.backlog.wake({ all: true });
   }
 }

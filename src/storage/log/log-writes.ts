@@ -14,8 +14,9 @@ import { WakeUp } from '../../base/wake-up.ts';
 import type { JobResult } from '../../base/write-thread.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
-import { type DirectoryWriter, type QueuedJob, ROUND_BYTES } from '../directories/directory-writer.ts';
+import type { DirectoryWriter, QueuedJob } from '../directories/directory-writer.ts';
 import type { DiskSpace } from '../directories/disk-reserve.ts';
+import { MAX_ROUND_BYTES } from '../directories/write-backlog.ts';
 import type { MissedBatches } from '../producers/missed-batches.ts';
 import { StagedProducers } from '../producers/staged-producers.ts';
 import type { TransactionVerifications } from '../producers/transaction-verification.ts';
@@ -55,12 +56,24 @@ interface WriteWait {
   readonly reject: (error: Error) => void;
 }
 
+/** How a saturated disk slows the producers of a log down. The promises never reject. */
+export interface WritePressure {
+  /** Whether a large request may be appended now. */
+  readonly hasRoom: boolean;
+  /** Resolves when so many bytes may be appended. Undefined if they may now. */
+  untilRoom(bytes: number): Promise<void> | undefined;
+  /** Call after an append. Resolves when its producer may send more. Undefined if it may now. */
+  backpressure(): Promise<void> | undefined;
+}
+
 /** From this size on, a copy costs as much as the write that it may save. */
 const MIN_UNCOPIED_BYTES = 12 * 1024;
 /** More would leave the processor's cache before it is written. */
 const MAX_STAGED_BYTES = 256 * 1024;
+/** Followers and coordinators get this much more of a saturated disk than producers, so that replicas keep up with leaders. */
+const REPLICATION_WEIGHT = 4;
 
-export class LogWrites {
+export class LogWrites implements WritePressure {
   listener: WriteListener | undefined;
   readonly producers: StagedProducers;
   readonly wakeUp: WakeUp;
@@ -70,6 +83,7 @@ export class LogWrites {
   #lastOffset: Offset = -1;
   #maxTimestamp: Timestamp = batch.NO_TIMESTAMP;
   #begunEpoch: LeaderEpoch | undefined;
+  #weight = 1;
   #isTaskWaiting = false;
   /** The writer thread has a job of this log. Nothing else may write to its files or truncate them. */
   #hasJob = false;
@@ -108,7 +122,25 @@ export class LogWrites {
   /** Call before an append is checked, because it may finish earlier writes. */
   prepare(time: WriteTime): void {
     if (time === 'now') this.writeNow();
-    else if (time === 'wake-up' && this.#log.writer?.isFull === true) this.#log.writer.waitForRoom();
+  }
+
+  get hasRoom(): boolean {
+    const { writer } = this.#log;
+    return writer?.slowsProducers !== true || writer.backlog.hasRoom;
+  }
+
+  untilRoom(bytes: number): Promise<void> | undefined {
+    if (this.hasRoom) return undefined;
+    this.#log.writer!.watch();
+    return this.#log.writer!.backlog.admit(bytes);
+  }
+
+  backpressure(): Promise<void> | undefined {
+    const { writer, offsets } = this.#log;
+    if (writer?.slowsProducers !== true || !writer.backlog.isLong || !this.isPending) return undefined;
+    const { end } = this;
+    writer.watch();
+    return writer.backlog.pause(() => offsets.end >= end || !this.isPending);
   }
 
   /** The end offset after the staged batches. */
@@ -124,7 +156,10 @@ export class LogWrites {
     const mayWait = (diskSpace?.take(bytes.length) ?? true) && time === 'wake-up';
     let refused: AppendRefused | undefined;
     if (time !== 'now' && this.#usesThread) {
-      if (writer!.isFull) return refuseAppend(ErrorCode.REQUEST_TIMED_OUT, 'too many records wait for the disk');
+      if (writer!.isFull && writer!.isStalled) {
+        return refuseAppend(ErrorCode.REQUEST_TIMED_OUT, 'too many records wait for the disk');
+      }
+      this.#weight = time === 'soon' ? REPLICATION_WEIGHT : 1;
       this.#stage(bytes, lastOffset, maxTimestamp);
     } else if (mayWait && bytes.length < MIN_UNCOPIED_BYTES && this.#staged.length < MAX_STAGED_BYTES) {
       this.#stage(bytes, lastOffset, maxTimestamp);
@@ -144,7 +179,7 @@ export class LogWrites {
     this.#maxTimestamp = this.isPending ? Math.max(this.#maxTimestamp, maxTimestamp) : maxTimestamp;
     this.#lastOffset = lastOffset;
     this.#staged.add(bytes);
-    if (this.#log.writer !== undefined) this.#log.writer.queuedBytes += bytes.length;
+    if (this.#log.writer !== undefined) this.#log.writer.backlog.bytes += bytes.length;
     if (this.#isTaskWaiting) return;
     this.#isTaskWaiting = true;
     this.wakeUp.write(this.#task);
@@ -207,13 +242,14 @@ export class LogWrites {
 
   #unstage(bytes: number): void {
     this.#staged.remove(bytes);
-    if (this.#log.writer !== undefined) this.#log.writer.queuedBytes -= bytes;
+    if (this.#log.writer !== undefined) this.#log.writer.backlog.bytes -= bytes;
   }
 
   /** How many of the staged bytes the next write puts into the active segment. Segments end where they would without staging. */
   #fittingBytes(staged: Buffer): number {
     // The first batch decides the age of a segment.
-    const maxBytes = this.#log.segments.active.size === 0 ? 1 : ROUND_BYTES;
+    const maxBytes =
+      this.#log.segments.active.size === 0 ? 1 : (this.#log.writer?.backlog.roundBytes ?? MAX_ROUND_BYTES);
     if (staged.length <= maxBytes && !this.#mustRoll(staged.length, this.#lastOffset, this.#maxTimestamp)) {
       return staged.length;
     }
@@ -275,6 +311,7 @@ export class LogWrites {
   #submit(job: QueuedJob): void {
     this.#hasJob = true;
     this.#log.writer!.submit({
+      cost: job.cost,
       begin: () => (this.#log.health.isUsable ? job.begin() : undefined),
       finish: (result) => {
         this.#hasUpkeepFailed ||= result === undefined || result.error !== undefined;
@@ -293,6 +330,7 @@ export class LogWrites {
     const bytes = (): Buffer => this.#staged.view().subarray(0, length);
     let isRefused = false;
     return {
+      cost: length / this.#weight,
       begin: () => {
         isRefused = this.#isDiskFull;
         return isRefused ? undefined : { kind: 'write', file, bytes: bytes(), position: segment.size, isAppend: true };

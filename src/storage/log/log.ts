@@ -27,7 +27,7 @@ import { isTransient } from './log-health.ts';
 import { type ReadOptions, type ReadOutcome, read, warm } from './log-read.ts';
 import type { LogState } from './log-state.ts';
 import { maxTimestampOffset, offsetForTimestamp, type TimestampedOffset } from './log-timestamps.ts';
-import type { WriteListener, WriteTime } from './log-writes.ts';
+import type { WriteListener, WritePressure, WriteTime } from './log-writes.ts';
 import {
   type AppendOutcome,
   type AppendRefused,
@@ -157,6 +157,20 @@ export class Log {
   /** Whether the writer thread of the log's directory has made no progress for some seconds. */
   get isStalled(): boolean {
     return this.#parts.writer?.isStalled === true;
+  }
+
+  /** Whether so many records wait for the log's disk that followers should fetch no more. */
+  get isBacklogFull(): boolean {
+    return this.#parts.writer?.isFull === true;
+  }
+
+  /** Whether a truncation would block the event loop until the writer thread has finished a job. */
+  get isWriting(): boolean {
+    return this.#parts.writes.hasJob;
+  }
+
+  get pressure(): WritePressure {
+    return this.#parts.writes;
   }
 
   /** Whether the log's disk was full at the last check or write. */
