@@ -6,12 +6,31 @@ import type { Logger } from '../base/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { parseAddressLimits } from '../config/broker-rules.ts';
 import { brokerListeners, controllerListeners, interBrokerListener } from '../config/listeners.ts';
+import { ClientPlaces } from '../network/client-places.ts';
 import type { ConnectionLimits } from '../network/connection-limits.ts';
 import type { ConnectionQuotaConfig } from '../network/connection-quotas.ts';
 import type { Quota } from '../security/quotas/quota-limits.ts';
 import { EntityType, QuotaName } from '../security/quotas/quota-names.ts';
 import { type ResolveHost, resolveHost } from './own-address.ts';
 import { clientQuotaWindows } from './quotas/client-quotas.ts';
+
+const OWN_REQUEST_BYTES = 64 * 1024;
+/** For connections between nodes, the HTTP listeners, threads, and files that are open for a moment. */
+const RESERVED_DESCRIPTORS = { share: 0.25, min: 96, max: 4096 };
+const MIN_CLIENTS = 16;
+/** An idle connection takes about a quarter of this. */
+const HEAP_BYTES_PER_CLIENT = 32 * 1024;
+
+/** `descriptors` are those that the logs leave. */
+export function clientPlaces(limits: { readonly descriptors: number; readonly heapBytes: number }): ClientPlaces {
+  const { share, min, max } = RESERVED_DESCRIPTORS;
+  const reserved = Math.min(max, Math.max(min, limits.descriptors * share));
+  const room = Math.min(limits.descriptors - reserved, limits.heapBytes / HEAP_BYTES_PER_CLIENT);
+  return new ClientPlaces({
+    maxClients: Math.max(MIN_CLIENTS, Math.floor(room)),
+    sparePlaces: Math.floor(reserved / 4),
+  });
+}
 
 /** Rejects with SluiceError INVALID_CONFIG if a host name in `max.connections.per.ip.overrides` does not resolve. */
 export async function connectionQuotaConfig(
@@ -117,6 +136,7 @@ export function connectionLimits(config: BrokerConfig, listener: string): Partia
     maxFrameBytes: config.getForListener(listener, 'socket.request.max.bytes'),
     maxUnauthenticatedFrameBytes: config.getForListener(listener, 'sluice.unauthenticated.request.max.bytes'),
     maxUnauthenticatedPerAddress: config.getForListener(listener, 'sluice.unauthenticated.connections.per.ip'),
+    ownRequestBytes: OWN_REQUEST_BYTES,
     idleMs: idleMs < 0 ? Number.POSITIVE_INFINITY : idleMs,
     authenticationMs: config.getForListener(listener, 'sluice.authentication.timeout.ms'),
   };

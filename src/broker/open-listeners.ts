@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import { systemErrorCode } from '../base/errors.ts';
 import type { FileSystem } from '../base/file-system.ts';
 import type { Logger } from '../base/logger.ts';
-import { processMemoryBytes } from '../base/process-memory.ts';
+import { heapLimitBytes, processMemoryBytes } from '../base/process-memory.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { type Endpoint, usesSasl, usesTls } from '../config/listeners.ts';
 import type { RequestHandler } from '../network/connection.ts';
@@ -11,14 +11,17 @@ import { type Listener, type ListenOptions, listen } from '../network/listener.t
 import { MemoryBudget } from '../network/memory-budget.ts';
 import type { Transport } from '../network/transport.ts';
 import type { Quota } from '../security/quotas/quota-limits.ts';
+import { descriptorsBesideLogs } from '../storage/directories/process-limits.ts';
 import type { AuditLog } from './audit/audit-log.ts';
 import { identifyByCertificate } from './authentication/certificate-principal.ts';
 import { ListenerCertificates } from './authentication/listener-certificates.ts';
-import { addressQuotas, connectionLimits, connectionQuotaConfig } from './connection-limits.ts';
+import { addressQuotas, clientPlaces, connectionLimits, connectionQuotaConfig } from './connection-limits.ts';
 
 /** The default of queued.max.request.bytes, as a share of the memory of this process. */
 const DEFAULT_BUDGET_SHARE = 0.125;
 const MAX_DEFAULT_BUDGET_BYTES = 512 * 2 ** 20;
+/** For the requests of other nodes, in addition to queued.max.request.bytes. Replicated records are in responses. */
+const NODE_BUDGET_BYTES = 16 * 2 ** 20;
 
 export interface OpenListeners {
   /** The ports by listener name. */
@@ -68,7 +71,14 @@ export async function openListeners(
     // Only protected listeners accept connections above the limit.
     if (quotas.config.protectedListeners.has(name)) closeExcessConnections(opened, quotas.config);
   };
-  const shared = { ...dependencies, quotas, budget: new MemoryBudget(budgetBytes(config)), onConnection };
+  const shared = {
+    ...dependencies,
+    quotas,
+    budget: new MemoryBudget(budgetBytes(config)),
+    nodeBudget: new MemoryBudget(NODE_BUDGET_BYTES),
+    places: clientPlaces({ descriptors: descriptorsBesideLogs(dependencies.fileSystem), heapBytes: heapLimitBytes() }),
+    onConnection,
+  };
   const ports = new Map<string, number>();
   const open = async (endpoint: Endpoint, host: string, port: number): Promise<Listener> => {
     const tls = usesTls(endpoint.protocol) ? certificates.optionsFor(endpoint) : undefined;

@@ -12,6 +12,8 @@ export interface ConnectionLimits {
    * Maximum number of requests in flight. At this limit, the connection stops reading. Before authentication, it is 1.
    */
   readonly maxRequestsInFlight: number;
+  /** Size of the requests that a connection may hold outside of the memory budget. */
+  readonly ownRequestBytes: number;
   /** Maximum size of queued responses for a slow client. At this limit, the connection stops reading. */
   readonly maxQueuedReplyBytes: number;
   /** Time without traffic after which the connection is closed (`connections.max.idle.ms`). */
@@ -31,6 +33,7 @@ export const DEFAULT_CONNECTION_LIMITS: ConnectionLimits = {
   maxUnauthenticatedRequests: 20,
   maxUnauthenticatedPerAddress: 1_000,
   maxRequestsInFlight: 256,
+  ownRequestBytes: 0,
   maxQueuedReplyBytes: 1_048_576,
   idleMs: 600_000,
   authenticationMs: 10_000,

@@ -5,8 +5,8 @@
  *     onData -> FrameReader -> #serve (handler, in order) -> ReplyQueue -> SocketWriter -> socket
  *        └────> #serveInPlace (whole requests, no copy) ─────────^
  *
- * It stops reading if too many requests are in flight, too many responses are queued, or the memory budget is
- * exhausted.
+ * It stops reading if too many requests are in flight, too many responses are queued, the memory budget is
+ * exhausted, or a request waits for an earlier one.
  */
 
 import { type Clock, nextTick, type Timer } from '../base/clock.ts';
@@ -17,18 +17,23 @@ import type { LatencyHistogram } from '../base/latency-histogram.ts';
 import type { Libc } from '../base/libc.ts';
 import type { Logger } from '../base/logger.ts';
 import { WakeUp } from '../base/wake-up.ts';
+import { ConnectionBudget } from './connection-budget.ts';
 import type { ConnectionLimits } from './connection-limits.ts';
 import { type ConnectionEvent, type ConnectionState, TRANSITIONS } from './connection-state.ts';
 import type { FrameMemory } from './frame-memory.ts';
 import { FRAME_PREFIX_BYTES, FrameReader, FrameRejected } from './frame-reader.ts';
-import { LoginBudget, type LoginMemory } from './login-memory.ts';
-import type { BudgetWaiter, MemoryBudget, RequestBudget } from './memory-budget.ts';
+import type { LoginMemory } from './login-memory.ts';
+import type { BudgetWaiter, MemoryBudget } from './memory-budget.ts';
 import { hasParts, type Reply, type ReplyOwner, ReplyQueue, ReplySlot, releaseReply } from './reply-queue.ts';
+import { apiKeyAt, type HoldsBack, RequestOrder } from './request-order.ts';
 import { PeerGone, type SendStatistics } from './send-file.ts';
 import { SessionSlots } from './session-slots.ts';
 import { SocketWriter } from './socket-writer.ts';
 import type { SocketListener, TransportSocket } from './transport.ts';
 import type { UpgradedConnection, UpgradeReceiver } from './upgrade.ts';
+
+/** Who is at the other end. It is unknown until a request shows it. */
+export type PeerRole = 'unknown' | 'client' | 'node';
 
 /** The connection of a request, as its handler sees it. */
 export interface Connection {
@@ -43,6 +48,10 @@ export interface Connection {
   readonly state: SessionSlots;
   /** Set after authentication. Before, requests must be small, are served one at a time, and must arrive soon. */
   authenticated: boolean;
+  /** Connections without a socket have neither this nor `admitAs`. */
+  readonly peerRole?: PeerRole;
+  /** A node gets the memory and file descriptors that are reserved for nodes. Returns false if there is no room for a client. */
+  admitAs?(role: 'client' | 'node'): boolean;
   /** Releases the memory of a request that is no longer used, before or after its response. */
   recycle(frame: Buffer): void;
   /** Reads no further request for this time. Responses are sent. */
@@ -76,6 +85,8 @@ export interface RequestHandler {
   (frame: Buffer, connection: Connection): Reply | Promise<Reply>;
   /** Is asked first, after the client has authenticated. */
   readonly inPlace?: InPlaceHandler;
+  /** Default: no request waits for the response to another one. */
+  readonly holdsBack?: (apiKey: number, peer: PeerRole) => HoldsBack;
 }
 
 /** Serves the request from `start` to `end` of bytes that are valid only until it returns, or returns false. */
@@ -92,6 +103,8 @@ export interface ConnectionDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly budget: MemoryBudget;
+  readonly nodeBudget: MemoryBudget;
+  readonly admitAs: (connection: ServedConnection, role: 'client' | 'node') => boolean;
   readonly loginMemory: LoginMemory;
   readonly memory: FrameMemory;
   readonly libc: Libc | undefined;
@@ -113,6 +126,7 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   readonly localPort: number;
   readonly state = new SessionSlots();
   authenticated: boolean;
+  peerRole: PeerRole = 'unknown';
   /** Receives the events of the socket. */
   readonly socketListener: SocketListener = {
     onData: (chunk) => this.#wakeUp.read(this.#onData, chunk),
@@ -125,7 +139,10 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   readonly #wakeUp: WakeUp;
   readonly #deps: ConnectionDependencies;
   readonly #limits: ConnectionLimits;
-  readonly #budget: RequestBudget;
+  readonly #budget: ConnectionBudget;
+  readonly #order = new RequestOrder();
+  /** Of the requests that count against the budget. */
+  readonly #slotsByFrame = new WeakMap<Buffer, ReplySlot>();
   readonly #reader: FrameReader;
   readonly #replies = new ReplyQueue();
   readonly #writer: SocketWriter;
@@ -139,6 +156,10 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   readonly #peerEndListeners: (() => void)[] = [];
   readonly #stopListeners: (() => void)[] = [];
   #receiver: UpgradeReceiver | undefined;
+  /** The next request, if it waits for the response to an earlier one. */
+  #heldBack: Buffer | undefined;
+  /** Of the request that is being passed to the handler. */
+  #apiKey = 0;
   #isStopping = false;
   #phase: ConnectionState = 'serving';
   #reading = true;
@@ -180,7 +201,7 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
     this.#openedMs = this.#lastActiveMs = this.#phaseSinceMs = deps.clock.monotonicMs();
     const maxBytes = (): number =>
       this.authenticated ? this.#limits.maxFrameBytes : this.#limits.maxUnauthenticatedFrameBytes;
-    this.#budget = this.authenticated ? deps.budget : new LoginBudget(this, deps.loginMemory, deps.budget);
+    this.#budget = new ConnectionBudget(this, deps.loginMemory, deps.budget, deps.limits.ownRequestBytes);
     this.#reader = new FrameReader({ minBytes: MIN_REQUEST_BYTES, maxBytes }, this.#budget, deps.memory);
     this.#writer = new SocketWriter({
       socket,
@@ -226,6 +247,25 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
 
   recycle(frame: Buffer): void {
     this.#deps.memory.give(frame);
+    const slot = this.#slotsByFrame.get(frame);
+    if (slot !== undefined) this.#releaseRequest(slot);
+  }
+
+  #releaseRequest(slot: ReplySlot): void {
+    const { requestBytes } = slot;
+    slot.requestBytes = 0;
+    if (requestBytes > 0) this.#budget.release(requestBytes);
+  }
+
+  admitAs(role: 'client' | 'node'): boolean {
+    if (this.peerRole === role || this.peerRole === 'node') return true;
+    if (!this.#deps.admitAs(this, role)) return false;
+    this.peerRole = role;
+    if (role === 'node') {
+      this.#stopWaitingForBudget();
+      this.#budget.moveTo(this.#deps.nodeBudget);
+    }
+    return true;
   }
 
   close(): void {
@@ -254,7 +294,7 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
       this.#receive(this.#receiver, chunk);
       return;
     }
-    const served = this.#reader.heldBytes === 0 ? this.#serveInPlace(chunk) : 0;
+    const served = this.#hasUnservedBytes ? 0 : this.#serveInPlace(chunk);
     if (served < chunk.length && this.#phase === 'serving') {
       this.#reader.push(served === 0 ? chunk : chunk.subarray(served));
       this.#serveCompleteRequests();
@@ -265,6 +305,10 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
     this.#waitForBudget();
     if (!this.authenticated) this.#deps.loginMemory.evictExcess();
   };
+
+  get #hasUnservedBytes(): boolean {
+    return this.#reader.heldBytes > 0 || this.#heldBack !== undefined;
+  }
 
   upgrade(receiver: UpgradeReceiver): UpgradedConnection<ReplyPart> {
     const connection = this;
@@ -305,7 +349,8 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
       const size = (chunk[at]! << 24) | (chunk[at + 1]! << 16) | (chunk[at + 2]! << 8) | chunk[at + 3]!;
       const start = at + FRAME_PREFIX_BYTES;
       if (size < MIN_REQUEST_BYTES || size > this.#limits.maxFrameBytes || start + size > chunk.length) break;
-      if (!this.#triesInPlace(inPlace, chunk, start, start + size)) break;
+      this.#apiKey = apiKeyAt(chunk, start);
+      if (!this.#order.mayBegin(this.#apiKey) || !this.#triesInPlace(inPlace, chunk, start, start + size)) break;
       this.#reader.countFrame(size);
       at = start + size;
     }
@@ -324,6 +369,10 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   openReply(latency: LatencyHistogram | undefined): ReplySlot {
     const slot = new ReplySlot(this);
     slot.latency = latency;
+    slot.holdsBack = this.#order.begin(
+      this.#apiKey,
+      this.#deps.handler.holdsBack?.(this.#apiKey, this.peerRole) ?? 'none',
+    );
     if (latency !== undefined) slot.startMs = this.#wakeUp.monotonicMs();
     this.#replies.add(slot);
     return slot;
@@ -391,11 +440,14 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
     this.#pulling = true;
     try {
       while (this.#mayServe()) {
-        const frame = this.#reader.next();
+        const frame = this.#heldBack ?? this.#reader.next();
         if (frame === undefined) {
           if (this.#peerEnded) this.#move('peer-ended');
           break;
         }
+        this.#apiKey = apiKeyAt(frame, 0);
+        this.#heldBack = this.#order.mayBegin(this.#apiKey) ? undefined : frame;
+        if (this.#heldBack !== undefined) break;
         if (!this.authenticated) this.#checkUnauthenticatedLimit(frame);
         this.#serve(frame);
         if (!this.#mayServe()) this.#flush();
@@ -419,6 +471,7 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   #mayServe(): boolean {
     return (
       this.#phase === 'serving' &&
+      (this.#heldBack === undefined || this.#order.mayBegin(this.#apiKey)) &&
       // A throttled connection finishes a partly received request, which holds memory that all connections share.
       (this.#throttle === undefined || this.#reader.reserved) &&
       this.#replies.length < (this.authenticated ? this.#limits.maxRequestsInFlight : 1) &&
@@ -430,12 +483,13 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
     const { inPlace } = this.#deps.handler;
     const requestBytes = frame.length + FRAME_PREFIX_BYTES;
     if (inPlace !== undefined && this.authenticated && this.#triesInPlace(inPlace, frame, 0, frame.length)) {
-      this.recycle(frame);
+      this.#deps.memory.give(frame);
       this.#budget.release(requestBytes);
       return;
     }
     const slot = this.openReply(undefined);
     slot.requestBytes = requestBytes;
+    this.#slotsByFrame.set(frame, slot);
     let outcome: Reply | Promise<Reply>;
     try {
       outcome = this.#deps.handler(frame, this);
@@ -458,11 +512,12 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
     this.#events++;
     if (this.#phase === 'closed' || this.#dropsResponses) releaseReply(reply);
     else this.#replies.answer(slot, reply);
-    if (slot.requestBytes > 0) this.#budget.release(slot.requestBytes);
+    if (slot.holdsBack) this.#order.end();
+    this.#releaseRequest(slot);
   }
 
   #handlerFailed(slot: ReplySlot, error: unknown): void {
-    this.#budget.release(slot.requestBytes);
+    this.#releaseRequest(slot);
     this.#fail(`a request failed: ${messageOf(error)}`, error);
   }
 
@@ -483,7 +538,7 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
     this.#events++;
     if (this.#phase === 'closed') return;
     this.#flush();
-    if (!this.#reading || this.#reader.heldBytes > 0 || this.#peerEnded) this.#pull();
+    if (!this.#reading || this.#hasUnservedBytes || this.#peerEnded) this.#pull();
     else this.#updateReading();
   }
 
@@ -508,7 +563,7 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
 
   #waitForBudget(): void {
     const budget = this.#budget;
-    if (!budget.exhausted || this.#waitingForBudget || this.#phase !== 'serving' || this.#reader.reserved) return;
+    if (!budget.mustWait || this.#waitingForBudget || this.#phase !== 'serving' || this.#reader.reserved) return;
     this.#waitingForBudget = true;
     this.#updateReading();
     budget.wait(this.#waiter, this.#reader.heldBytes);
@@ -560,9 +615,15 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   /** Discards received requests that were not handled yet. */
   #stopServing(): void {
     this.#throttle?.timer.cancel();
+    this.#stopWaitingForBudget();
+    this.#reader.discard();
+    if (this.#heldBack !== undefined) this.#budget.release(this.#heldBack.length + FRAME_PREFIX_BYTES);
+    this.#heldBack = undefined;
+  }
+
+  #stopWaitingForBudget(): void {
     if (this.#waitingForBudget) this.#budget.leave(this.#waiter);
     this.#waitingForBudget = false;
-    this.#reader.discard();
   }
 
   /** Runs once when the connection closes. Responses of handlers that still run are released in `#answered`. */

@@ -6,6 +6,7 @@ import { formatEndpoint } from '../base/endpoint.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
 import { type Libc, libc as systemLibc } from '../base/libc.ts';
 import type { LogFields, Logger } from '../base/logger.ts';
+import type { ClientPlaces } from './client-places.ts';
 import { type Connection, type ConnectionDependencies, type RequestHandler, ServedConnection } from './connection.ts';
 import { type ConnectionLimits, DEFAULT_CONNECTION_LIMITS } from './connection-limits.ts';
 import { ConnectionQuotas, UNLIMITED_CONNECTIONS } from './connection-quotas.ts';
@@ -44,6 +45,10 @@ export interface ListenDependencies {
   readonly logger: Logger;
   /** Shared by all listeners of a process; default without a limit. */
   readonly budget?: MemoryBudget;
+  /** The same for the requests of other nodes. */
+  readonly nodeBudget?: MemoryBudget;
+  /** Default: clients may use all file descriptors. */
+  readonly places?: ClientPlaces;
   /** Shared by all listeners of a process; default without a limit. */
   readonly quotas?: ConnectionQuotas;
   /** Called after each new connection. */
@@ -101,6 +106,7 @@ class SocketAcceptor implements Listener {
   readonly #options: ListenOptions;
   readonly #transport: Transport;
   readonly #quotas: ConnectionQuotas;
+  readonly #places: ClientPlaces | undefined;
   readonly #onConnection: (listenerName: string) => void;
   readonly #deps: ConnectionDependencies;
   readonly #open = new Set<ServedConnection>();
@@ -122,12 +128,15 @@ class SocketAcceptor implements Listener {
     this.statistics = deps.statistics ?? createSendStatistics();
     this.#transport = deps.transport ?? nodeTransport;
     this.#quotas = deps.quotas ?? new ConnectionQuotas(UNLIMITED_CONNECTIONS);
+    this.#places = deps.places;
     this.#onConnection = deps.onConnection ?? (() => undefined);
     const limits = { ...DEFAULT_CONNECTION_LIMITS, ...options.limits };
     this.#deps = {
       clock: deps.clock,
       logger: deps.logger,
       budget: deps.budget ?? new MemoryBudget(-1),
+      nodeBudget: deps.nodeBudget ?? new MemoryBudget(-1),
+      admitAs: (connection, role) => this.#admitAs(connection, role),
       loginMemory: new LoginMemory(Math.max(LOGIN_MEMORY_BYTES, 4 * limits.maxUnauthenticatedFrameBytes)),
       memory: new FrameMemory(),
       libc: deps.libc === null ? undefined : (deps.libc ?? systemLibc),
@@ -183,7 +192,7 @@ class SocketAcceptor implements Listener {
         {
           admit: (remoteAddress, decide) => this.#admit(remoteAddress, decide),
           onGone: (remoteAddress) => this.#quotas.release(remoteAddress, this.name),
-          onHandshake: (remoteAddress) => this.#beginHandshake(remoteAddress),
+          onHandshake: (remoteAddress, destroy) => this.#beginHandshake(remoteAddress, destroy),
           onHandshakeError: (peer, reason) => {
             this.#handshakeErrors.line({ listener: this.name, peer, reason });
             this.#options.onHandshakeError?.(peer, reason);
@@ -197,7 +206,8 @@ class SocketAcceptor implements Listener {
             this.#setSendBuffer(socket);
             const connection = new ServedConnection(socket, facts, this.#deps);
             this.#open.add(connection);
-            if (!this.#admitsUnauthenticated(connection)) connection.destroy();
+            if (this.#admitsUnauthenticated(connection)) this.#places?.enter(connection);
+            else connection.destroy();
             this.#options.onOpen?.(connection, socket.peerSubject);
             connection.onClose(() => this.#forget(connection));
             if (this.#closing !== undefined) connection.destroy();
@@ -243,9 +253,23 @@ class SocketAcceptor implements Listener {
     if (descriptor >= 0) this.#deps.libc?.setSendBuffer(descriptor, sendBufferBytes!);
   }
 
-  #beginHandshake(remoteAddress: string): (() => void) | undefined {
-    const peer = { remoteAddress, authenticated: false };
-    return this.#admitsUnauthenticated(peer) ? () => this.#unauthenticated.forget(peer) : undefined;
+  #beginHandshake(remoteAddress: string, destroy: () => void): (() => void) | undefined {
+    const peer = { remoteAddress, authenticated: false, destroy };
+    if (!this.#admitsUnauthenticated(peer)) return undefined;
+    this.#places?.enter(peer);
+    return () => {
+      this.#unauthenticated.forget(peer);
+      this.#places?.leave(peer);
+    };
+  }
+
+  #admitAs(connection: ServedConnection, role: 'client' | 'node'): boolean {
+    const places = this.#places;
+    if (role === 'node') places?.leave(connection);
+    if (role === 'node' || places === undefined || places.admitClient(connection)) return true;
+    const reason = `the limits of open files and of the heap allow ${places.maxClients} connections of clients`;
+    this.#refusals.line({ listener: this.name, peer: connection.remoteAddress, reason });
+    return false;
   }
 
   #admitsUnauthenticated(peer: Pick<Connection, 'remoteAddress' | 'authenticated'>): boolean {
@@ -258,6 +282,7 @@ class SocketAcceptor implements Listener {
 
   #forget(connection: ServedConnection): void {
     this.#open.delete(connection);
+    this.#places?.leave(connection);
     this.#unauthenticated.forget(connection);
     if (this.#open.size === 0) this.#whenEmpty?.();
   }

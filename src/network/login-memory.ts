@@ -3,7 +3,6 @@
  * the listener instead of the budget of all requests. Nobody waits for that memory: above the limit, the connections that
  * have held some for the longest time are closed. A real login holds it for a moment only.
  */
-import type { BudgetWaiter, RequestBudget } from './memory-budget.ts';
 
 export interface LoggingIn {
   readonly authenticated: boolean;
@@ -37,56 +36,5 @@ export class LoginMemory {
       this.add(holder, -bytes);
       if (!holder.authenticated) holder.evict();
     }
-  }
-}
-
-/** The budget as one connection sees it. Its bytes move to the shared budget when the client has logged in. */
-export class LoginBudget implements RequestBudget {
-  readonly #connection: LoggingIn;
-  readonly #logins: LoginMemory;
-  readonly #shared: RequestBudget;
-  #loginBytes = 0;
-  /** Stays true if a later login on the same connection fails. */
-  #usesShared = false;
-
-  constructor(connection: LoggingIn, logins: LoginMemory, shared: RequestBudget) {
-    this.#connection = connection;
-    this.#logins = logins;
-    this.#shared = shared;
-  }
-
-  get exhausted(): boolean {
-    return this.#hasLoggedIn() && this.#shared.exhausted;
-  }
-
-  take(bytes: number): void {
-    if (this.#hasLoggedIn()) this.#shared.take(bytes);
-    else this.#addLoginBytes(bytes);
-  }
-
-  release(bytes: number): void {
-    if (this.#hasLoggedIn()) this.#shared.release(bytes);
-    else this.#addLoginBytes(-bytes);
-  }
-
-  wait(waiter: BudgetWaiter, heldBytes: number): void {
-    this.#shared.wait(waiter, heldBytes);
-  }
-
-  leave(waiter: BudgetWaiter): void {
-    this.#shared.leave(waiter);
-  }
-
-  #hasLoggedIn(): boolean {
-    if (this.#usesShared || !this.#connection.authenticated) return this.#usesShared;
-    this.#usesShared = true;
-    this.#shared.take(this.#loginBytes);
-    this.#addLoginBytes(-this.#loginBytes);
-    return true;
-  }
-
-  #addLoginBytes(bytes: number): void {
-    this.#loginBytes += bytes;
-    this.#logins.add(this.#connection, bytes);
   }
 }

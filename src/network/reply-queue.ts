@@ -22,6 +22,8 @@ export class ReplySlot {
   next: ReplySlot | undefined = undefined;
   /** Size of the request in the memory budget. */
   requestBytes = 0;
+  /** Later requests may be waiting for its response. */
+  holdsBack = false;
   /** Gets the time from `startMs` to the answer. */
   latency: LatencyHistogram | undefined = undefined;
   startMs = 0;

@@ -80,7 +80,7 @@ export interface ServerListener {
   /** An accepted connection is closed. `onSocket` was not called for it if its TLS handshake failed. */
   onGone(remoteAddress: string): void;
   /** A TLS handshake begins. Returns the function to call when it ends, or undefined to close the connection. */
-  onHandshake?(remoteAddress: string): (() => void) | undefined;
+  onHandshake?(remoteAddress: string, destroy: () => void): (() => void) | undefined;
   /** A client and this server did not agree on TLS, or do not accept each other's certificate. */
   onHandshakeError?(remoteAddress: string, reason: string): void;
   /** A connection is ready. Returns the listener for its events. */
@@ -263,7 +263,10 @@ function listen(address: ListenAddress, listener: ServerListener): Promise<Trans
       attach(socket, receiver, { data: adopted === undefined });
       return;
     }
-    const onEnd = listener.onHandshake === undefined ? () => undefined : listener.onHandshake(remoteAddress);
+    const onEnd =
+      listener.onHandshake === undefined
+        ? () => undefined
+        : listener.onHandshake(remoteAddress, () => socket.destroy());
     if (onEnd === undefined) socket.destroy();
     else secure.accept(socket, onEnd);
   };

@@ -20,6 +20,7 @@ import { createHandlers } from '../broker/requests/handlers.ts';
 import { createInPlaceDispatch } from '../broker/requests/in-place.ts';
 import { type FrameHandler, frameHandlerOf, internalConnection } from '../broker/requests/internal-requests.ts';
 import { listenerRoles } from '../broker/requests/listener-apis.ts';
+import { holdsBack } from '../broker/requests/pipelining.ts';
 import { RequestErrors } from '../broker/requests/request-errors.ts';
 import { RequestStatistics } from '../broker/requests/request-statistics.ts';
 import { ServingGate } from '../broker/requests/serving-gate.ts';
@@ -206,7 +207,10 @@ function createRequestHandlers(
   };
   const statistics = services.requestStatistics;
   const inPlace = createInPlaceDispatch(handlers, { ...dependencies, statistics }, options);
-  return Object.assign(statistics.measure(handlers, createDispatch(handlers, dependencies, options)), { inPlace });
+  return Object.assign(statistics.measure(handlers, createDispatch(handlers, dependencies, options)), {
+    inPlace,
+    holdsBack,
+  });
 }
 
 /** Until the metadata is complete, only controller listeners are open. */

@@ -42,7 +42,8 @@ export class Acknowledgements implements Expiring {
    * leader, the same offsets can belong to other records.
    */
   add(partition: ServedPartition, { lastOffset, durable }: Appended, result: AppendResult): void {
-    if (durable !== undefined && this.#requiredAcks !== 0) this.#waitForFlush(durable, result);
+    // Also with acks=0, because the next request of the connection must see the records.
+    if (durable !== undefined) this.#waitForFlush(durable, result);
     const needsReplicas = this.#requiredAcks === ALL_REPLICAS;
     const outcome = needsReplicas ? partition.commitOutcome(lastOffset + 1) : partition.writeOutcome(lastOffset + 1);
     if (outcome !== undefined) {

@@ -101,6 +101,7 @@ export class RequestUsage {
   readonly #startedMs: number;
   #workMs: number | undefined;
   #isTimeCounted = false;
+  #throttledUntilMs = 0;
 
   constructor(client: QuotaClient, quotas: ClientQuotas) {
     this.#client = client;
@@ -111,6 +112,15 @@ export class RequestUsage {
   /** Stops measuring processing time. Later waits do not count against the request quota. */
   endWork(): void {
     this.#workMs ??= this.#quotas.clock.monotonicMs() - this.#startedMs;
+  }
+
+  /** Notes a throttle time that has begun before the response. */
+  noteThrottle(throttleMs: number): void {
+    this.#throttledUntilMs = Math.max(this.#throttledUntilMs, this.#quotas.clock.monotonicMs() + throttleMs);
+  }
+
+  get remainingThrottleMs(): number {
+    return Math.max(0, Math.ceil(this.#throttledUntilMs - this.#quotas.clock.monotonicMs()));
   }
 
   /** Counts the time of the event loop that the request has used, once. */
@@ -133,7 +143,7 @@ export class RequestUsage {
 
   /** Counts nothing if the client is throttled, because it then gets an empty response. */
   countFetched(bytes: number): number {
-    const throttleMs = Math.max(this.#count(this.#quotas.fetch, bytes), this.countTime());
+    const throttleMs = Math.max(this.#count(this.#quotas.fetch, bytes), this.countTime(), this.remainingThrottleMs);
     if (throttleMs > 0) this.#count(this.#quotas.fetch, -bytes);
     return throttleMs;
   }

@@ -15,8 +15,8 @@ export interface OrderedRequest<Verified, Response> {
   verify(): Verified | Promise<Verified>;
   /** Appends before it returns. The next request does not wait for the response. */
   append(verified: Verified): Response | Promise<Response>;
-  /** Called at once if the request has to wait. */
-  onDelayed(response: Promise<Response>): void;
+  /** Called at once if the request has to wait. A callback of `appended` runs after `append`. */
+  onDelayed(appended: Promise<unknown>): void;
 }
 
 export function appendInOrder<Verified, Response>(
@@ -32,6 +32,6 @@ export function appendInOrder<Verified, Response>(
   };
   const appended = verified.then(leave, leave);
   connection.set(LAST_WAITING, appended);
-  onDelayed(response);
+  onDelayed(verified);
   return response;
 }

@@ -28,7 +28,7 @@ import { includesVersion } from '../../protocol/versions.ts';
 import { type Access, FULL_ACCESS } from '../../security/access.ts';
 import type { RequestAudit } from '../audit/request-audit.ts';
 import { type ClientQuotas, RequestUsage } from '../quotas/client-quotas.ts';
-import { throttleResponse } from '../quotas/throttle-response.ts';
+import { throttleOnArrival, throttleResponse } from '../quotas/throttle-response.ts';
 import { cancellationOf } from './cancellation.ts';
 import { checkRights, merge } from './check-rights.ts';
 import { principalOf } from './connection-principal.ts';
@@ -36,6 +36,7 @@ import { errorResponse } from './error-response.ts';
 import { type CheckedRequest, CLOSE, type Handler, NO_REPLY, type Outcome, type RequestContext } from './handler.ts';
 import type { HandlerFailures } from './handler-failures.ts';
 import { type ListenerRoles, serves } from './listener-apis.ts';
+import { peerRoleOf } from './peer-role.ts';
 import type { RequestErrors } from './request-errors.ts';
 import type { ServingGate } from './serving-gate.ts';
 
@@ -104,13 +105,16 @@ export function createDispatch(
   return (frame, connection) => dispatch.handleFrame(frame, connection);
 }
 
+const NO_BYTES = Buffer.alloc(0);
+
 type Values = Readonly<Record<string, unknown>>;
 
 interface DecodedRequest {
   readonly handler: Handler;
   readonly header: RequestHeader;
   readonly body: unknown;
-  readonly frame: Buffer;
+  /** Empty after the handler has released the request. */
+  frame: Buffer;
   readonly connection: Connection;
   readonly usage: RequestUsage | undefined;
 }
@@ -131,7 +135,7 @@ class Dispatch {
   }
 
   handleFrame(frame: Buffer, connection: Connection): Reply | Promise<Reply> {
-    const { authenticator, rolesOf, audit } = this.#options;
+    const { authenticator, rolesOf } = this.#options;
     const bareReply = connection.authenticated ? undefined : authenticator?.handleBareMessage(frame, connection);
     if (bareReply !== undefined) return bareReply;
     let request: DecodedRequest;
@@ -159,10 +163,27 @@ class Dispatch {
     } catch (error) {
       return this.#closeConnection(connection, `malformed request: ${messageOf(error)}`);
     }
-    const intercepted = this.#options.interceptor?.intercept(request.handler.api.name);
-    const reply = intercepted === undefined ? this.#route(request) : this.#routeAfter(intercepted, request);
-    request.usage?.endWork();
+    return this.#admits(request) ? this.#begin(request) : 'close';
+  }
+
+  #admits({ handler, body, connection }: DecodedRequest): boolean {
+    if (connection.admitAs === undefined || !connection.authenticated) return true;
+    const role = peerRoleOf(handler, body, this.#options.accessControl?.accessOf(connection) ?? FULL_ACCESS);
+    return role === 'unknown' || connection.admitAs(role);
+  }
+
+  #begin(request: DecodedRequest): Reply | Promise<Reply> {
+    const { interceptor, audit } = this.#options;
+    const { connection, usage, frame } = request;
     const { api } = request.handler;
+    if (usage !== undefined) {
+      // As in Kafka, the time of requests without a response does not count.
+      if (connection.peerRole === 'node' || expectsNoResponse(request)) usage.exempt();
+      if (api.key === produce.key) throttleOnArrival(connection, usage, usage.countProduced(frame.length));
+    }
+    const intercepted = interceptor?.intercept(api.name);
+    const reply = intercepted === undefined ? this.#route(request) : this.#routeAfter(intercepted, request);
+    if (usage !== undefined) throttleOnArrival(connection, usage, usage.countTime());
     return audit?.covers(api) === true ? audit.follow({ ...request, api }, reply) : reply;
   }
 
@@ -237,7 +258,7 @@ class Dispatch {
   }
 
   #handle(request: DecodedRequest): Reply | Promise<Reply> {
-    const { handler, header, frame, connection, usage } = request;
+    const { handler, header, connection, usage } = request;
     const { accessControl } = this.#options;
     try {
       const access = accessControl?.accessOf(connection) ?? FULL_ACCESS;
@@ -248,7 +269,7 @@ class Dispatch {
       const cancellation = cancellationOf(connection);
       const context: RequestContext = { header, connection, cancellation, access, usage, needsRequestUntil: undefined };
       const outcome = checked.request === undefined ? NO_REPLY : handler.handle(checked.request, context);
-      if (handler.traits.releasesRequest === true) recycle(frame, context);
+      if (handler.traits.releaseRequest !== undefined) recycle(request, context);
       if (checked.denied !== undefined) return this.#addDenied(request, checked, outcome);
       if (!(outcome instanceof Promise)) return this.#encode(request, outcome);
       return outcome.then(
@@ -300,10 +321,9 @@ class Dispatch {
   /** For a response whose errors are counted already. Those of a forwarded request count at the controller. */
   #encodeCounted(request: DecodedRequest, outcome: Outcome<unknown>): Reply {
     try {
-      const { handler, header, frame, connection, usage } = request;
+      const { handler, header, connection, usage } = request;
       if (usage === undefined) return replyOf(handler.api, header, outcome);
-      const counted = { api: handler.api, frameBytes: frame.length, usage, connection };
-      return replyOf(handler.api, header, throttleResponse(counted, outcome));
+      return replyOf(handler.api, header, throttleResponse(connection, usage, outcome));
     } catch (error) {
       return this.#fail(request, error);
     }
@@ -324,9 +344,17 @@ class Dispatch {
 }
 
 /** After a failure it is unknown who still uses the frame, so the garbage collector gets it. */
-function recycle(frame: Buffer, { connection, needsRequestUntil }: RequestContext): void {
-  if (needsRequestUntil === undefined) connection.recycle(frame);
-  else needsRequestUntil.then(() => connection.recycle(frame)).catch(() => undefined);
+function recycle(request: DecodedRequest, { needsRequestUntil }: RequestContext): void {
+  const release = (): void => {
+    const { handler, body, frame, connection, usage } = request;
+    handler.traits.releaseRequest?.(body as never);
+    request.frame = NO_BYTES;
+    // The free memory lets other connections continue, whose work is not that of this request.
+    usage?.endWork();
+    connection.recycle(frame);
+  };
+  if (needsRequestUntil === undefined) release();
+  else needsRequestUntil.then(release).catch(() => undefined);
 }
 
 /** Such a client notices a failure only if the connection closes. */

@@ -23,7 +23,7 @@ export interface RequestContext {
   readonly access: Access;
   /** Undefined if no client has a quota, and for requests of brokers. */
   readonly usage?: RequestUsage | undefined;
-  /** A handler with `releasesRequest` sets this before it returns if it still needs the bytes of the request. */
+  /** A handler with `releaseRequest` sets this before it returns if it still needs the bytes of the request. */
   needsRequestUntil?: Promise<unknown> | undefined;
 }
 
@@ -50,8 +50,8 @@ export const CLOSE = Symbol('close');
 export type Outcome<Response> = Response | typeof NO_REPLY | typeof CLOSE;
 
 /**
- * Handles the requests of one API. Dispatch calls `handle` in the order in which the requests of a connection arrive. To keep
- * that order, for example for appends, a handler must do the work before its first `await`.
+ * Handles the requests of one API. Dispatch calls `handle` in the order in which the requests of a connection arrive. If
+ * they are pipelined (pipelining.ts), a handler must do its work before its first `await` to keep that order.
  */
 export interface Handler {
   readonly api: Api;
@@ -94,8 +94,11 @@ export interface HandlerTraits {
   readonly beforeAuthentication?: boolean;
   /** The handler itself waits for the serving gate, because it must handle some requests earlier. */
   readonly skipsServingGate?: boolean;
-  /** After `handle` has returned, the handler does not need the bytes of the request. Their buffer can be reused. */
-  readonly releasesRequest?: boolean;
+  /**
+   * For a handler that does not need the bytes of the request after `handle` has returned: removes all views of them from the
+   * decoded request. Their memory is then free while the response waits.
+   */
+  readonly releaseRequest?: (request: never) => void;
 }
 
 export function handler<Req extends Fields, Res extends Fields>(

@@ -8,6 +8,7 @@ import { assert } from '../../base/assert.ts';
 import type { InPlaceConnection, InPlaceHandler } from '../../network/connection.ts';
 import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
 import type { ReplySlot } from '../../network/reply-queue.ts';
+import { produce } from '../../protocol/apis/produce.ts';
 import { decodeRequestBody } from '../../protocol/frames.ts';
 import { MalformedMessage } from '../../protocol/message-errors.ts';
 import { MAX_REQUEST_ELEMENTS, Reader } from '../../protocol/reader.ts';
@@ -70,6 +71,9 @@ class InPlaceDispatch implements InPlaceRequest {
     const follows = bytes === this.#lastBytes && start === this.#nextStart && connection === this.connection;
     this.#lastBytes = undefined;
     if (handler === undefined || !(follows || this.#admits(connection))) return false;
+    // Dispatch finds out whether the first Fetch comes from a follower.
+    if (connection.peerRole === 'unknown' && !(handler.api.key === produce.key && connection.admitAs?.('client')))
+      return false;
     const reader = new Reader(bytes, start, end, MAX_REQUEST_ELEMENTS);
     this.#slot = undefined;
     this.#requestBytes = end - start;

@@ -12,6 +12,11 @@ export function openFileLimit(fileSystem: FileSystem): number {
   return limit === undefined ? MAX_OPEN_FILES : Math.min(MAX_OPEN_FILES, Math.floor(limit / 2));
 }
 
+/** The file descriptors that the logs leave for everything else. */
+export function descriptorsBesideLogs(fileSystem: FileSystem): number {
+  return (processLimit(fileSystem) ?? Number.POSITIVE_INFINITY) - openFileLimit(fileSystem);
+}
+
 /** Known only on Linux. */
 function processLimit(fileSystem: FileSystem): number | undefined {
   if (!fileSystem.exists(LIMITS_FILE)) return undefined;

@@ -69,8 +69,8 @@ export const handleProduce = (services: BrokerServices) => {
     return appendInOrder<Verifications, ProduceOutcome>(context.connection.state, {
       verify: () => verify(services, request, context),
       append,
-      onDelayed: (response) => {
-        context.needsRequestUntil = response;
+      onDelayed: (appended) => {
+        context.needsRequestUntil = appended;
       },
     });
   };
@@ -88,7 +88,7 @@ export const handleProduce = (services: BrokerServices) => {
     }),
     onTopics(Operation.write, 'topicData'),
   ];
-  return handler(produce, rights, handle, { releasesRequest: true, inPlace });
+  return handler(produce, rights, handle, { releaseRequest, inPlace });
 };
 
 /** Whether nothing must be verified before the append, and no earlier request waits. */
@@ -103,6 +103,12 @@ function isImmediate(
     if (services.topicSchemas.demandOf(nameOf(services, topic, apiVersion)) !== null) return false;
   }
   return true;
+}
+
+function releaseRequest({ topicData }: ProduceRequest): void {
+  for (const { partitionData } of topicData) {
+    for (const data of partitionData) (data as Mutable<PartitionData>).records = null;
+  }
 }
 
 function mayWriteAll(

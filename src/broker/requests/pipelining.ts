@@ -1,0 +1,16 @@
+/**
+ * Kafka handles the requests of a connection one at a time, so each sees what the earlier ones have done. These are the
+ * exceptions that Sluice makes for speed.
+ */
+import type { PeerRole } from '../../network/connection.ts';
+import type { HoldsBack } from '../../network/request-order.ts';
+import { fetch } from '../../protocol/apis/fetch.ts';
+import { offsetCommit } from '../../protocol/apis/offset-commit.ts';
+import { produce } from '../../protocol/apis/produce.ts';
+
+export function holdsBack(apiKey: number, peer: PeerRole): HoldsBack {
+  // They append in the order of their arrival, and only their responses wait.
+  if (apiKey === produce.key || apiKey === offsetCommit.key) return 'other APIs';
+  // A Fetch that waits has nothing to show to later requests. Those of a node are made for unrelated callers.
+  return apiKey === fetch.key || peer === 'node' ? 'none' : 'all';
+}

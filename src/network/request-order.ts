@@ -1,0 +1,35 @@
+/** Decides whether a request may begin while earlier ones of its connection have no response. */
+
+/**
+ * Which later requests wait for the response to a request: all, those of other APIs, or none.
+ */
+export type HoldsBack = 'all' | 'other APIs' | 'none';
+
+const NO_API = -1;
+
+export class RequestOrder {
+  /** Requests without a response that hold others back. All have the same API. */
+  #count = 0;
+  #pipelinedApi = NO_API;
+
+  mayBegin(apiKey: number): boolean {
+    return this.#count === 0 || apiKey === this.#pipelinedApi;
+  }
+
+  /** Returns whether the caller must call `end` when the request has its response. */
+  begin(apiKey: number, holdsBack: HoldsBack): boolean {
+    if (holdsBack === 'none') return false;
+    this.#count++;
+    this.#pipelinedApi = holdsBack === 'all' ? NO_API : apiKey;
+    return true;
+  }
+
+  end(): void {
+    this.#count--;
+  }
+}
+
+/** `start` is the position of a request, after its length prefix. */
+export function apiKeyAt(bytes: Buffer, start: number): number {
+  return (bytes[start]! << 8) | bytes[start + 1]!;
+}
