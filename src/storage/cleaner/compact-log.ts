@@ -98,6 +98,7 @@ class CompactionRun {
       indexMaxBytes: log.config.indexMaxBytes,
       upTo: this.#range.upTo,
     });
+    await this.#allowGaps();
     for (const group of groups) await this.#replace(group);
     const summary = await engine.end();
     this.#checkStopped();
@@ -110,6 +111,17 @@ class CompactionRun {
       segmentsBefore: segments.length,
       segmentsAfter: groups.length,
     };
+  }
+
+  /** Recovery will accept gaps in the range, so a power loss must not be able to add any. */
+  async #allowGaps(): Promise<void> {
+    const log = this.#log;
+    const { upTo } = this.#range;
+    // The log reports a failed flush itself.
+    if (log.offsets.recoveryPoint < upTo) await log.durability.flush().catch(() => Promise.reject(new Stopped()));
+    await untilDiskResponds(log);
+    this.#checkStopped();
+    await log.gaps.allowBelow(upTo);
   }
 
   /** Adds the keys of the dirty segments to the key map. Returns the first offset that is not in it. */

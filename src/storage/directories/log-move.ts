@@ -27,12 +27,12 @@ export interface LogMoveParts {
   readonly logger: Logger;
 }
 
-/** First offset of a copy: the base offset of the batch that holds the log's local start offset. */
+/** First offset of a copy: the log's local start offset, or the base offset of a batch that holds it. */
 export function firstOffsetToCopy(log: Log): Offset {
   const first = log.read(log.localStartOffset, { maxBytes: 1, minOneBatch: true, upTo: log.endOffset });
   if (!first.ok) throw readFailed(log, first.message);
   first.region?.release();
-  return first.region === undefined ? log.endOffset : first.startOffset;
+  return Math.min(first.startOffset, log.localStartOffset);
 }
 
 export class LogMove {
@@ -105,7 +105,7 @@ export class LogMove {
     this.#restartIfNeeded();
     if (this.#lacksTier) await this.#startFromTier();
     if (this.#cancelled) return 0;
-    await this.current.warm(this.future.endOffset);
+    await this.current.warm(this.#nextOffset);
     if (this.#cancelled) return 0;
     const region = this.#next();
     if (region === undefined) return 0;
@@ -134,8 +134,12 @@ export class LogMove {
     this.current.writeNow();
     while (!this.#restartIfNeeded() && this.lag > 0) {
       const region = this.#next();
-      if (region === undefined || region.length > left) {
-        region?.release();
+      if (region === undefined) {
+        this.#copyLastGap();
+        break;
+      }
+      if (region.length > left) {
+        region.release();
         return false;
       }
       const bytes = this.#bufferFor(region);
@@ -154,10 +158,23 @@ export class LogMove {
     return region.length <= SLICE_BYTES ? this.#buffer.subarray(0, region.length) : Buffer.allocUnsafe(region.length);
   }
 
+  /** The copy begins below the log's start if that lies inside a batch. */
+  get #nextOffset(): Offset {
+    return Math.max(this.future.endOffset, this.current.localStartOffset);
+  }
+
+  /** No batch is left, but the log ends later than its last one. */
+  #copyLastGap(): void {
+    const { writes, offsets } = Log.partsOf(this.future);
+    this.future.writeNow();
+    writes.roll(this.current.endOffset);
+    offsets.appendedTo(this.current.endOffset);
+  }
+
   /** The next bytes to copy, or undefined. */
   #next(): FileRegion | undefined {
-    const { current, future } = this;
-    const outcome = current.read(future.endOffset, {
+    const { current } = this;
+    const outcome = current.read(this.#nextOffset, {
       maxBytes: SLICE_BYTES,
       minOneBatch: true,
       upTo: current.endOffset,
@@ -192,7 +209,8 @@ export class LogMove {
   #restartIfNeeded(): boolean {
     const { current, future } = this;
     const isTruncated = Log.partsOf(current).offsets.truncations !== this.#truncations;
-    if (!isTruncated && future.endOffset >= current.localStartOffset) return this.#lacksTier;
+    const isOvertaken = future.endOffset < current.localStartOffset && future.endOffset < firstOffsetToCopy(current);
+    if (!isTruncated && !isOvertaken) return this.#lacksTier;
     this.#truncations = Log.partsOf(current).offsets.truncations;
     this.#logger.info('Copying a log again from its start', { log: current.directory, isTruncated });
     future.truncateFullyAndStartAt(firstOffsetToCopy(current));

@@ -273,3 +273,29 @@ test('a crash at any operation of a move leaves the complete log in one director
   }
   assert.deepEqual([...outcomes].sort(), ['/a', '/b']);
 });
+
+for (const [what, startOffset, endOffset] of [
+  ['begins with a gap', 0, 22],
+  ['starts inside a batch', 6, 22],
+  ['ends with a gap', 0, 15],
+  ['is only a gap', 1, 3],
+] as const) {
+  test(`a log that ${what} has the same offsets after a move and a power loss`, async () => {
+    const world = await start(newDisk());
+    const log = world.manager.getOrCreate(T0, TOPIC_ID, CONFIG);
+    log.beginEpoch(2);
+    for (const baseOffset of [5, 10, 20]) {
+      assert.ok(log.appendAsFollower(buildRecords({ values: ['a', 'b'.repeat(700)], baseOffset, leaderEpoch: 3 })).ok);
+    }
+    log.truncateTo(endOffset);
+    log.advanceStartOffset(startOffset);
+    const stateOf = (each: Log) => [each.startOffset, each.endOffset, readAll(each, startOffset)];
+    const [state, epochs] = [stateOf(log), [...log.epochStarts]];
+    world.manager.move(T0, '/b');
+    await moved(world);
+    assert.deepEqual(stateOf(world.manager.get(T0)!), state);
+    assert.deepEqual(world.manager.get(T0)!.epochStarts, epochs);
+    world.disk.losePower();
+    assert.deepEqual(stateOf((await start(world.disk)).manager.get(T0)!), state);
+  });
+}

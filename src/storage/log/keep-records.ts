@@ -12,6 +12,8 @@ import type { LogState } from './log-state.ts';
 export const MAX_KEPT_BYTES = 256 * 2 ** 20;
 /** Per partition, so that repeated unclean elections do not fill the disk. */
 const MAX_COPIES = 4;
+/** Begins the id of what recovery has set aside. Those directories do not count as copies. */
+export const RECOVERY_ID_PREFIX = 'recovery';
 const CHUNK_BYTES = 2 ** 20;
 const ID_BYTES = 16;
 
@@ -47,7 +49,8 @@ export function keepRecords(log: LogState, offset: Offset): void {
 
 function isCopyOf(log: LogState, directoryName: string): boolean {
   const id = parsePartitionDirectory(directoryName)?.id;
-  return id !== undefined && directoryName === renamedDirectoryName(log, { kind: 'stray', id });
+  if (id === undefined || id.startsWith(RECOVERY_ID_PREFIX)) return false;
+  return directoryName === renamedDirectoryName(log, { kind: 'stray', id });
 }
 
 function copySegments({ segments, offsets, fileSystem }: LogState, offset: Offset, path: string): number {

@@ -158,10 +158,10 @@ function reportCorruptBatch({ health }: LogState, segment: Segment, offset: Offs
   return `segment ${segment.baseOffset} has a corrupt batch before offset ${offset}`;
 }
 
-/** Like Kafka, a read skips a gap between segments. Compaction leaves gaps; in other logs records are missing. */
-function reportMissingRecords({ segments, config, compaction, health }: LogState, index: number): void {
+/** Like Kafka, a read skips a gap between segments. Unless the log knows the gap, records are missing. */
+function reportMissingRecords({ segments, gaps, health }: LogState, index: number): void {
   const next = segments.all[index + 1];
-  if (next === undefined || config.compactPolicy || compaction.cleanedTo !== undefined) return;
+  if (next === undefined || gaps.isKnown(next.baseOffset)) return;
   health.reportDamage(`records between ${segments.all[index]!.file.path} and ${next.file.path} are missing`);
 }
 

@@ -28,6 +28,7 @@ import { LogOffsets } from './log-offsets.ts';
 import { LogSegments } from './log-segments.ts';
 import { LogWrites } from './log-writes.ts';
 import { PartitionDirectory } from './partition-directory.ts';
+import { SegmentGaps } from './segment-gaps.ts';
 
 export interface LogDependencies {
   readonly fileSystem: FileSystem;
@@ -78,6 +79,7 @@ export class LogState {
   readonly listeners: LogListeners = {};
   readonly partitionDirectory: PartitionDirectory;
   readonly segments: LogSegments;
+  readonly gaps: SegmentGaps;
   readonly recentWrites: RecentWrites;
   readonly offsets = new LogOffsets();
   readonly epochs: LeaderEpochs;
@@ -134,6 +136,7 @@ export class LogState {
         indexes: dependencies.indexes ?? new IndexMemory({ limitBytes: MAX_INDEX_BYTES }),
       },
     );
+    this.gaps = new SegmentGaps(this, fileNames);
     this.recentWrites = new RecentWrites(dependencies.tailMemory ?? new TailMemory(), WakeUp.of(clock));
     this.writes = new LogWrites(this);
     this.durability = new LogDurability(this, { fileSystem, clock, logger: this.logger });

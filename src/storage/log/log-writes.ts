@@ -20,9 +20,11 @@ import { MAX_ROUND_BYTES } from '../directories/write-backlog.ts';
 import type { MissedBatches } from '../producers/missed-batches.ts';
 import { StagedProducers } from '../producers/staged-producers.ts';
 import type { TransactionVerifications } from '../producers/transaction-verification.ts';
+import { MAX_RELATIVE_OFFSET } from '../segment/offset-index.ts';
 import type { RecentWrites } from '../segment/recent-writes.ts';
 import { type LogConfig, maxSegmentMs } from './log-config.ts';
 import { type AppendRefused, refuseAppend } from './prepare-append.ts';
+import type { SegmentGaps } from './segment-gaps.ts';
 import { StagedBatches } from './staged-batches.ts';
 import { indexJob, rollJob, type UpkeepParts } from './upkeep-jobs.ts';
 
@@ -42,6 +44,7 @@ export type WriteTime = 'now' | 'soon' | 'wake-up';
 
 interface WriteParts extends UpkeepParts {
   readonly config: LogConfig;
+  readonly gaps: SegmentGaps;
   readonly verifications: TransactionVerifications;
   readonly missedBatches: MissedBatches;
   readonly recentWrites: RecentWrites;
@@ -265,10 +268,20 @@ export class LogWrites implements WritePressure {
   /** Begins a segment for `bytes`, and returns the length of their first batch. Throws the system's error. */
   #rollFor(bytes: Buffer): number {
     if (!this.#log.health.isUsable) throw this.#log.health.unusableError();
-    this.roll(batch.baseOffset(bytes, 0));
+    this.roll(this.#baseFor(bytes));
     // Recovery does not check a closed segment that is durable.
     void this.#log.durability.flush();
     return batch.batchBytes(bytes, 0);
+  }
+
+  /** Where a new segment for `bytes` begins. A gap before them belongs inside it, if its indexes can reach that far. */
+  #baseFor(bytes: Buffer): Offset {
+    const { end } = this.#log.offsets;
+    const first = batch.baseOffset(bytes, 0);
+    for (let at = 0; first > end && at < bytes.length; at += batch.batchBytes(bytes, at)) {
+      if (batch.lastOffset(bytes, at) - end > MAX_RELATIVE_OFFSET) return first;
+    }
+    return end;
   }
 
   /** Gives the writer thread the next job of this log, if there is one. */
@@ -296,7 +309,7 @@ export class LogWrites implements WritePressure {
       this.#isProbed = true;
       return { begin: () => ({ kind: 'probe' }), finish: () => undefined };
     }
-    const beforeRoll = this.#hasUpkeepFailed ? undefined : rollJob(this.#log, batch.baseOffset(staged, 0));
+    const beforeRoll = this.#hasUpkeepFailed ? undefined : rollJob(this.#log, this.#baseFor(staged));
     return beforeRoll ?? this.#appendJob(this.#rollFor(staged));
   }
 
@@ -404,6 +417,7 @@ export class LogWrites implements WritePressure {
     for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) {
       segments.tail.add(bytes, at, segment.size);
       segment.added(bytes, at);
+      this.#log.gaps.noteBatch(bytes, at, offsets.end);
       const completed = producers.apply(bytes, at);
       offsets.appendedTo(batch.lastOffset(bytes, at) + 1);
       if (completed === undefined) continue;
@@ -471,6 +485,7 @@ export class LogWrites implements WritePressure {
     if (closing.baseOffset === base && closing.size === 0) return;
     durability.syncTruncation();
     checkpoints.correctRecoveryPoint();
+    this.#log.gaps.prepareRoll(base);
     closing.finishIndexes();
     // A recovery of the new segment begins with this snapshot.
     if (base > (snapshots.latest ?? -1)) snapshots.write(base, producers.entries);

@@ -517,6 +517,7 @@ export class Log {
     // not do so below the old end offset: after a crash the new segment would hide records there.
     const canCreateFirst =
       !durability.isTruncationUnsynced && !this.#parts.checkpoints.isRecoveryPointTooHigh && offset >= offsets.end;
+    if (canCreateFirst) this.#parts.gaps.forbidNewGaps();
     const created = canCreateFirst && reused === undefined ? segments.create(offset) : undefined;
     // Delete the oldest segment first: a crash in between leaves no gap before a segment that stays.
     segments.delete(old.filter((segment) => reused === undefined || segment.baseOffset < offset));
@@ -716,7 +717,9 @@ export class Log {
     this.#parts.missedBatches.takeOver(other.#parts.missedBatches);
     const { replicatedTo } = other.#parts.offsets;
     if (replicatedTo !== undefined) this.updateHighWatermark(replicatedTo);
-    if (other.latestEpoch > this.latestEpoch) this.beginEpoch(other.latestEpoch);
+    // The batches do not show where an epoch began whose first records are compacted.
+    this.#parts.epochs.clear();
+    for (const { epoch, startOffset } of other.epochStarts) this.#parts.epochs.assign(epoch, startOffset);
     this.advanceStartOffset(other.#parts.offsets.start);
   }
 

@@ -1,7 +1,8 @@
 /**
  * Loads the log in a partition's directory. After a clean shutdown recovery trusts the files. After any other it checks
  * every batch from the recovery point on, truncates the log at the first corrupt one, and rebuilds indexes, leader
- * epochs and producers from the batches that stay. A missing or corrupt index alone never truncates a log.
+ * epochs and producers from the batches that stay. A missing or corrupt index alone never truncates a log. Valid batches
+ * that cannot stay are set aside.
  */
 import { messageOf } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/file-system.ts';
@@ -28,6 +29,7 @@ import { OFFSET_ENTRY_BYTES } from '../segment/offset-index.ts';
 import type { Segment } from '../segment/segment.ts';
 import { TIME_ENTRY_BYTES } from '../segment/time-index.ts';
 import { settleInterruptedSwap } from './interrupted-swap.ts';
+import { setAside } from './set-aside.ts';
 
 export interface RecoveryOptions {
   /** From recovery-point-offset-checkpoint. */
@@ -64,7 +66,7 @@ export async function recover(log: LogState, options: RecoveryOptions): Promise<
   else await loadClean(log);
   // The recovery point may be above these segments, and then no flush looks at them again.
   for (const { transactionIndex } of segments.all) if (transactionIndex.dirty) await transactionIndex.sync();
-  if (segments.all.length > 0 && offsets.end < offsets.start) deleteAll(log);
+  if (segments.all.length > 0 && offsets.end < offsets.start) await removeAll(log);
   if (segments.all.length === 0) startEmpty(log);
   finish(log, options);
   // New entries would hide what the time index lacks.
@@ -228,25 +230,19 @@ async function checkFrom(log: LogState, first: number, options: RecoveryOptions)
   log.epochs.truncateFromEnd(from);
   for (let index = first; index < segments.all.length; index++) {
     const segment = segments.all[index]!;
-    if (index > first && isAfterMissingBatches(log, segment)) {
-      logger.warn('Truncating the log where batches are missing', {
-        endOffset: offsets.end,
-        nextSegment: segment.baseOffset,
-        segmentsDropped: segments.all.length - index,
-      });
-      deleteFrom(log, index);
-      break;
-    }
     offsets.restore({ end: index === first ? from : segment.baseOffset });
     if (index > first) log.snapshots.write(segment.baseOffset, log.producers.entries);
+    const segmentsDropped = segments.all.length - index - 1;
+    const indexedTo = segmentsDropped > 0 ? indexedEnd(segment) : 0;
     const cutBytes = await checkSegment(log, segment, index === first ? resumed : undefined);
+    const endOffset = offsets.end;
     if (cutBytes > 0) {
-      logger.warn('Truncating the log at the first corrupt batch', {
-        endOffset: offsets.end,
-        cutBytes,
-        segmentsDropped: segments.all.length - index - 1,
-      });
-      deleteFrom(log, index + 1);
+      logger.warn('Truncating the log at the first corrupt batch', { endOffset, cutBytes, segmentsDropped });
+      await truncateAfter(log, index);
+    } else if (await hasLostItsEnd(log, index, indexedTo)) {
+      const nextSegment = segments.all[index + 1]!.baseOffset;
+      logger.warn('Truncating the log where batches are missing', { endOffset, nextSegment, segmentsDropped });
+      await truncateAfter(log, index);
     }
     options.onProgress?.(segments.all.length - index - 1);
   }
@@ -271,25 +267,61 @@ function findResumePoint(log: LogState, segment: Segment, { recoveryPoint }: Rec
   return position === undefined ? undefined : { offset, position };
 }
 
-/**
- * Segments reach the disk in any order, so one can be complete although the end of the previous one was lost. In a
- * compacted log gaps are normal.
- */
-function isAfterMissingBatches({ offsets, config, compaction }: LogState, segment: Segment): boolean {
-  if (segment.baseOffset < offsets.end) return true;
-  const mayHaveGaps = config.compactPolicy || compaction.cleanedTo !== undefined;
-  return segment.baseOffset > offsets.end && !mayHaveGaps;
+/** The segment had records up to this offset at least, according to the time index that the last process left. */
+function indexedEnd({ timeIndex }: Segment): Offset {
+  const { timestamp, offset } = timeIndex.lastEntry();
+  return timestamp > 0 ? offset + 1 : 0;
 }
 
-function deleteFrom({ segments, durability }: LogState, index: number): void {
-  const deleted = segments.all.slice(index);
-  segments.set(segments.all.slice(0, index));
+/**
+ * Call after the check of the segment at `index`. Segments reach the disk in any order, so the next one can be complete although
+ * the end of this one was lost.
+ */
+async function hasLostItsEnd(log: LogState, index: number, indexedTo: Offset): Promise<boolean> {
+  const { segments, offsets, gaps } = log;
+  const next = segments.all[index + 1]?.baseOffset ?? offsets.end;
+  if (next <= offsets.end) return next < offsets.end;
+  if (gaps.isKnown(next)) return false;
+  if (gaps.isRecorded || (indexedTo > offsets.end && indexedTo <= next)) return true;
+  // Kafka and earlier versions do not record their gaps, so signs of compaction decide.
+  for (const segment of segments.all.slice(Math.max(0, index - 1))) await lookForCompaction(log, segment);
+  return !gaps.mayBeCompacted;
+}
+
+async function lookForCompaction({ gaps }: LogState, segment: Segment): Promise<void> {
+  if (gaps.mayBeCompacted) return;
+  const cursor = new BatchCursor({
+    from: 0,
+    to: segment.size,
+    windowBytes: CHECK_WINDOW_BYTES,
+    need: batch.batchBytes,
+  });
+  const file = segment.borrow();
+  try {
+    let end = segment.baseOffset;
+    while (!gaps.mayBeCompacted && (await nextBatchAsync(cursor, file)) && isValid(segment, cursor, end)) {
+      gaps.noteBatch(cursor.bytes, cursor.at, end);
+      end = batch.lastOffset(cursor.bytes, cursor.at) + 1;
+    }
+  } finally {
+    segment.file.giveBack();
+  }
+}
+
+/** Ends the log with the checked batches of the segment at `index`. The damage goes last, so that a crash cannot hide it. */
+async function truncateAfter(log: LogState, index: number): Promise<void> {
+  const { segments, durability } = log;
+  const last = segments.all[index]!;
   // The last one first: a crash in between leaves no gap.
-  segments.delete(deleted.reverse());
+  const removed = segments.all.slice(index + 1).reverse();
+  await setAside(log, removed, last);
+  segments.set(segments.all.slice(0, index + 1));
+  segments.delete(removed);
+  last.file.use().truncateSync(last.size);
   durability.markTruncated();
 }
 
-/** Keeps the valid batches from the resume point on. Returns how many bytes it truncated after them. */
+/** Takes in the valid batches from the resume point on. Returns how many bytes the file has after them. */
 async function checkSegment(log: LogState, segment: Segment, resumed: ResumePoint | undefined): Promise<number> {
   const fileBytes = segment.size;
   const from = resumed?.position ?? 0;
@@ -300,16 +332,13 @@ async function checkSegment(log: LogState, segment: Segment, resumed: ResumePoin
   } else segment.resumeAt(resumed.offset, resumed.position);
   const file = segment.borrow();
   try {
-    while ((await nextBatchAsync(cursor, file)) && isValid(log, segment, cursor)) {
+    while ((await nextBatchAsync(cursor, file)) && isValid(segment, cursor, log.offsets.end)) {
+      log.gaps.noteBatch(cursor.bytes, cursor.at, log.offsets.end);
       segment.added(cursor.bytes, cursor.at);
       addEpoch(log, cursor);
       const completed = log.producers.apply(cursor.bytes, cursor.at);
       log.offsets.appendedTo(batch.lastOffset(cursor.bytes, cursor.at) + 1);
       if (completed !== undefined) log.segments.indexTransaction(segment, completed);
-    }
-    if (segment.size < fileBytes) {
-      file.truncateSync(segment.size);
-      log.durability.markTruncated();
     }
   } finally {
     segment.file.giveBack();
@@ -319,17 +348,19 @@ async function checkSegment(log: LogState, segment: Segment, resumed: ResumePoin
   return fileBytes - segment.size;
 }
 
-function isValid({ offsets }: LogState, segment: Segment, { bytes, at, size }: BatchCursor): boolean {
+function isValid(segment: Segment, { bytes, at, size }: BatchCursor, previousEnd: Offset): boolean {
   const base = batch.baseOffset(bytes, at);
-  if (base < offsets.end || !Number.isSafeInteger(base) || batch.lastOffsetDelta(bytes, at) < 0) return false;
+  if (base < previousEnd || !Number.isSafeInteger(base) || batch.lastOffsetDelta(bytes, at) < 0) return false;
   if (!segment.canHold(batch.lastOffset(bytes, at))) return false;
   return crc32c(bytes, at + batch.CRC_START, at + size) === batch.storedCrc(bytes, at);
 }
 
 /** According to the checkpoint, all records in the files were deleted. This happens if an older directory was restored. */
-function deleteAll({ segments, offsets, epochs, snapshots, durability, logger }: LogState): void {
+async function removeAll(log: LogState): Promise<void> {
+  const { segments, offsets, epochs, snapshots, durability, logger } = log;
   logger.warn('Dropping all segments because they are below the log start offset', { startOffset: offsets.start });
   const deleted = segments.all;
+  await setAside(log, deleted);
   segments.set([]);
   segments.delete(deleted);
   durability.markTruncated();
@@ -357,6 +388,7 @@ function finish(log: LogState, options: RecoveryOptions): void {
     partitionDirectory.markUnsynced();
     snapshots.distrustLatest();
   }
+  log.gaps.noteRecovered();
   producers.updateEndOffset(offsets.end);
   epochs.truncateFromEnd(offsets.end);
   epochs.truncateFromStart(offsets.start);
