@@ -56,6 +56,8 @@ export interface Connection {
   recycle(frame: Buffer): void;
   /** Reads no further request for this time. Responses are sent. */
   throttle(delayMs: number): void;
+  /** The same until `end` resolves, which must not reject. Connections without a socket do not have it. */
+  pauseUntil?(end: Promise<unknown>): void;
   /** Stops reading requests, and closes the connection after the responses to those in flight. */
   close(): void;
   /** Calls `listener` once when the connection is closed, or at once if it is. */
@@ -169,6 +171,8 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
   #waitingForBudget = false;
   /** Ends the pause of a client that has exceeded a quota. */
   #throttle: { readonly timer: Timer; readonly untilMs: number } | undefined;
+  /** Calls of `pauseUntil` that have not ended. */
+  #pauses = 0;
   /** The client has closed its sending side. Requests that it sent before are still served. */
   #peerEnded = false;
   /** A handler returned `close`. Later responses are not sent. */
@@ -243,6 +247,13 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
       if (this.#phase === 'serving') this.#pull();
     });
     this.#throttle = { timer, untilMs };
+  }
+
+  pauseUntil(end: Promise<unknown>): void {
+    this.#pauses++;
+    void end.then(() => {
+      if (--this.#pauses === 0 && this.#phase === 'serving') this.#pull();
+    });
   }
 
   recycle(frame: Buffer): void {
@@ -473,7 +484,7 @@ export class ServedConnection implements InPlaceConnection, ReplyOwner {
       this.#phase === 'serving' &&
       (this.#heldBack === undefined || this.#order.mayBegin(this.#apiKey)) &&
       // A throttled connection finishes a partly received request, which holds memory that all connections share.
-      (this.#throttle === undefined || this.#reader.reserved) &&
+      ((this.#throttle === undefined && this.#pauses === 0) || this.#reader.reserved) &&
       this.#replies.length < (this.authenticated ? this.#limits.maxRequestsInFlight : 1) &&
       this.queuedReplyBytes <= this.#limits.maxQueuedReplyBytes
     );

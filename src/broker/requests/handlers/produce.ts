@@ -1,7 +1,8 @@
 /**
  * Produce (0), versions 3-13. Every partition gets its records when the request arrives, so pipelined requests keep their
  * order. Only the response waits: for the write, the disk and other replicas. The first records of a transaction are an
- * exception, because the transaction coordinator is asked before. So are records whose schema the broker must look up.
+ * exception, because the transaction coordinator is asked before. So are records whose schema the broker must look up, and large
+ * requests for a disk whose backlog is full. A connection that adds to the backlog of a saturated disk is paused.
  */
 
 import { Deadlines } from '../../../base/deadlines.ts';
@@ -54,6 +55,8 @@ type Verifications = ReadonlyMap<PartitionData, Verification>;
 
 /** Kafka's admin client id, which may write to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client';
+/** A smaller request never waits for room: its connection pauses afterwards, which limits the memory well enough. */
+const MIN_WAITING_BYTES = 16 * 1024;
 const NO_ERRORS = [] as const;
 const NO_LEADER = {};
 
@@ -67,7 +70,7 @@ export const handleProduce = (services: BrokerServices) => {
     };
     if (isImmediate(services, request, context.connection, context.header)) return append();
     return appendInOrder<Verifications, ProduceOutcome>(context.connection.state, {
-      verify: () => verify(services, request, context),
+      verify: () => andThen(untilRoom(services, request, context), () => verify(services, request, context)),
       append,
       onDelayed: (appended) => {
         context.needsRequestUntil = appended;
@@ -102,7 +105,41 @@ function isImmediate(
   for (const topic of request.topicData) {
     if (services.topicSchemas.demandOf(nameOf(services, topic, apiVersion)) !== null) return false;
   }
-  return true;
+  return findWithoutRoom(services, request, apiVersion) === undefined;
+}
+
+function recordBytesOf({ topicData }: ProduceRequest): number {
+  let bytes = 0;
+  for (const { partitionData } of topicData) for (const { records } of partitionData) bytes += records?.length ?? 0;
+  return bytes;
+}
+
+/** A partition whose disk the request must wait for. */
+function findWithoutRoom(
+  services: BrokerServices,
+  request: ProduceRequest,
+  version: number,
+): ServedPartition | undefined {
+  if (recordBytesOf(request) < MIN_WAITING_BYTES) return undefined;
+  for (const topic of request.topicData) {
+    for (const { index } of topic.partitionData) {
+      const target = findPartition(services, topic, index, version);
+      if (typeof target !== 'number' && !target.pressure.hasRoom) return target;
+    }
+  }
+  return undefined;
+}
+
+function untilRoom(
+  services: BrokerServices,
+  request: ProduceRequest,
+  { header, connection }: RequestContext,
+): Promise<void> | undefined {
+  const room = findWithoutRoom(services, request, header.apiVersion)?.pressure.untilRoom(recordBytesOf(request));
+  // The pause lasts until after the append, or the connection would read one more request each time.
+  if (room !== undefined)
+    connection.pauseUntil?.(room.then(() => new Promise<void>((end) => services.clock.afterTurn(end))));
+  return room;
 }
 
 function releaseRequest({ topicData }: ProduceRequest): void {
@@ -279,6 +316,8 @@ class Produced implements SettledListener {
     response.logAppendTimeMs = outcome.appendTimeMs;
     response.logStartOffset = outcome.startOffset;
     this.pending.add(found, outcome, response);
+    const pause = found.pressure.backpressure();
+    if (pause !== undefined) this.#connection.pauseUntil?.(pause);
     return response;
   }
 

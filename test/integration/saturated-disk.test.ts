@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { test } from 'node:test';
+import { systemClock } from '../../src/base/clock.ts';
+import { disk } from '../../src/base/disk.ts';
+import { silentLogger } from '../../src/base/logger.ts';
+import { simulatedWriteThreads } from '../../src/base/simulated-write-thread.test-support.ts';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import type { BrokerServices } from '../../src/broker/services.ts';
+import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import { startNode } from '../../src/node/node.ts';
+import { createTopics } from '../../src/protocol/apis/create-topics.ts';
+import { type ProduceResponse, produce } from '../../src/protocol/apis/produce.ts';
+import { MAX_ADMITTED_BYTES } from '../../src/storage/directories/write-backlog.ts';
+import { buildRecords } from '../../src/storage/log/log.test-support.ts';
+import { TestConnection } from '../harness/protocol/test-connection.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
+
+const BATCH_BYTES = 1_000_000;
+
+for (const { connections, requests, maxWaiting } of [
+  { connections: 1, requests: 30, maxWaiting: 10 },
+  { connections: 60, requests: 1, maxWaiting: MAX_ADMITTED_BYTES / BATCH_BYTES + 3 },
+]) {
+  test(`a saturated disk refuses nothing of ${connections} connections, and limits its backlog`, async (context) => {
+    const root = makeTemporaryDirectory('sluice-saturated');
+    const [port] = await unusedPorts(1);
+    const overrides = {
+      'log.dirs': root,
+      listeners: `PLAINTEXT://127.0.0.1:${port}`,
+      'sluice.log.writer.thread': 'always',
+    };
+    let services: BrokerServices | undefined;
+    let mostWaiting = 0;
+    const durationMs = (): number => {
+      const log = services?.logs.get({ topic: 'busy', partition: 0 });
+      if (log !== undefined) mostWaiting = Math.max(mostWaiting, log.nextOffset - log.endOffset);
+      return log?.endOffset === 0 ? 400 : 1;
+    };
+    const node = await startNode(
+      { config: loadBrokerConfig({ overrides }) },
+      {
+        logger: silentLogger,
+        fileSystem: disk,
+        startWriteThread: simulatedWriteThreads(systemClock, { durationMs }),
+        onServices: (each) => {
+          services = each;
+        },
+      },
+    );
+    const producers = Array.from({ length: connections }, () => new TestConnection(port!));
+    context.after(async () => {
+      for (const each of producers) each.close();
+      await node.close();
+      rmSync(root, { recursive: true, force: true });
+    });
+    await producers[0]!.request(createTopics, 5, {
+      topics: [{ name: 'busy', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
+      timeoutMs: 60_000,
+    });
+    const records = buildRecords({ values: ['x'.repeat(BATCH_BYTES)], timestamp: Date.now() });
+    const request = {
+      acks: 1,
+      timeoutMs: 60_000,
+      topicData: [{ name: 'busy', partitionData: [{ index: 0, records }] }],
+    };
+    await Promise.all(producers.map((each) => each.connect()));
+    const sent = producers.flatMap((each) => Array.from({ length: requests }, () => each.request(produce, 9, request)));
+    for (const { responses } of (await Promise.all(sent)) as unknown as ProduceResponse[])
+      assert.equal(responses[0]!.partitionResponses[0]!.errorCode, 0);
+    assert.ok(mostWaiting <= maxWaiting, `${mostWaiting} batches waited`);
+  });
+}
