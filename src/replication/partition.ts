@@ -393,6 +393,10 @@ export class Partition implements ServedPartition {
     return this.log.beginVerification(request);
   }
 
+  wouldAddProducer(producerId: number): boolean {
+    return this.isLeader && !this.log.knowsProducer(producerId);
+  }
+
   activeProducers(): readonly ActiveProducer[] {
     return this.log.activeProducers();
   }

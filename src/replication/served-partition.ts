@@ -51,6 +51,8 @@ export interface ServedPartition extends TopicPartition {
   stopAwaiting(wait: CommitWait): void;
   /** Call before a producer begins a transaction (KIP-890), and append with the result. */
   beginVerification(request: VerificationRequest): Verified | AppendRefused;
+  /** Whether an append of this producer would make the log remember one more. */
+  wouldAddProducer(producerId: number): boolean;
   activeProducers(): readonly ActiveProducer[];
 
   /** Loads what a `read` at `offset` would have to wait for from the disk. Undefined if there is nothing to load. Never rejects. */

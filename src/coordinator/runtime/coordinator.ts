@@ -98,6 +98,17 @@ export abstract class Coordinator<State extends ShardState<Rec>, Rec> {
     return this.write(key, (state) => ({ records: [], reply: operation(state) }), errorReply);
   }
 
+  /** For estimates of memory: it includes what is not committed yet. */
+  activeStateOf(key: string): State | undefined {
+    const shard = this.shard(this.partitionFor(key));
+    return shard?.phase === 'active' ? shard.state : undefined;
+  }
+
+  /** Like `activeStateOf`, for all shards, also those that are loading. */
+  states(): State[] {
+    return this.shards().map(({ state }) => state);
+  }
+
   protected shard(partition: number): Shard<State, Rec> | undefined {
     return this.#shards.get(partition);
   }

@@ -698,6 +698,16 @@ export class Log {
     if (batches.length >= batch.BATCH_HEADER_BYTES) this.#parts.missedBatches.add(batches, 0);
   }
 
+  /** Including those that are being verified. */
+  get producerCount(): number {
+    return this.#parts.producers.entries.size + this.#parts.verifications.size;
+  }
+
+  knowsProducer(producerId: number): boolean {
+    const { producers, writes } = this.#parts;
+    return producers.entries.has(producerId) || writes.producers.has(producerId);
+  }
+
   activeProducers(): ActiveProducer[] {
     return this.#parts.producers.describe();
   }

@@ -94,6 +94,11 @@ export class StagedProducers {
     }
     return states;
   }
+
+  /** Whether a batch of the producer is staged. */
+  has(producerId: ProducerId): boolean {
+    return this.#lastOf(producerId) !== undefined;
+  }
 }
 
 function copyOf(entry: ProducerEntry): ProducerEntry {

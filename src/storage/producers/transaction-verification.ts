@@ -37,6 +37,10 @@ export class TransactionVerifications {
   readonly #ended: { readonly offset: Offset; readonly producerId: ProducerId; readonly verification: Verification }[] =
     [];
 
+  get size(): number {
+    return this.#running.size;
+  }
+
   /** Whether no verification is running. */
   get isIdle(): boolean {
     return this.#running.size === 0;
