@@ -72,6 +72,9 @@ The first of these that has a value applies:
 5. the file
 6. the default
 
+A relative directory begins at the working directory of \`sluice start\`, and tools name it by its absolute path. A slash at the end
+of a directory makes no difference. Neither does a comma at the end of a list, except in a change while brokers run.
+
 The tables show the defaults of \`sluice start\`. Unlike in Kafka, the default of \`listeners\` is open only to this machine,
 because a new broker has no authentication. The data is in \`./sluice-data\`, which survives a reboot, unless \`log.dirs\` or \`log.dir\`
 is set. A broker from \`startBroker()\` takes a free port and a temporary directory instead.

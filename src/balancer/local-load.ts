@@ -1,5 +1,7 @@
 /** What this broker reports to the balancer. */
+
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { cordonedDirectories } from '../config/cordoned-directories.ts';
 import type { DiskLoad } from '../protocol/apis/sluice-query.ts';
 import type { ServedPartitions } from '../replication/served-partition.ts';
 import { ClientTraffic } from '../replication/statistics.ts';
@@ -15,7 +17,7 @@ export function localLoad(logs: LogManager, partitions: ServedPartitions, config
         const { bytesIn, bytesOut, requests } = typeof found === 'number' ? new ClientTraffic() : found.traffic;
         return { topic, partition, bytes: size, bytesIn, bytesOut, requests };
       });
-      return { ...(await logs.volume(path)), isCordoned: config.get('cordoned.log.dirs').includes(path), replicas };
+      return { ...(await logs.volume(path)), isCordoned: cordonedDirectories(config).includes(path), replicas };
     }),
   );
 }

@@ -69,5 +69,7 @@ function wrap(logger: Logger, tallies: Tallies, passes: Pass): Logger {
     warn: limited(logger.warn),
     error: limited(logger.error),
     with: (fields) => wrap(logger.with(fields), tallies, passes),
+    levels: logger.levels,
+    named: (name) => wrap(logger.named?.(name) ?? logger, tallies, passes),
   };
 }

@@ -1,5 +1,6 @@
 import { writeSync } from 'node:fs';
 import { systemErrorCode } from './errors.ts';
+import { type LevelName, type LoggerName, LogLevels } from './log-levels.ts';
 import { visibleLines, visibleText } from './visible-text.ts';
 
 /** The data of a log line besides its message. */
@@ -13,11 +14,21 @@ export interface Logger {
   error(message: string, fields?: LogFields): void;
   /** A logger that adds `fields` to each line. */
   with(fields: LogFields): Logger;
+  /** Shared with all loggers that are derived from this one. Undefined if the logger does not filter by level. */
+  readonly levels?: LogLevels | undefined;
+  /** A logger with the level of this name. */
+  named?(name: LoggerName): Logger;
 }
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent';
 
-const LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error', 'silent'];
+const LEVELS: Readonly<Record<LogLevel, LevelName>> = {
+  debug: 'DEBUG',
+  info: 'INFO',
+  warn: 'WARN',
+  error: 'ERROR',
+  silent: 'OFF',
+};
 const STANDARD_ERROR = 2;
 const FULL_PIPE_PAUSE_MS = 10;
 
@@ -29,11 +40,20 @@ export function createLogger(level: LogLevel): Logger {
   return jsonLogger(level, process.stderr.isTTY === true ? (line) => writeLine(plainLine(line)) : writeLine);
 }
 
+/** Returns the dependencies of a part of a node that has a log level of its own. */
+export function loggingAs<T extends { readonly logger: Logger }>(name: LoggerName, dependencies: T): T {
+  return { ...dependencies, logger: dependencies.logger.named?.(name) ?? dependencies.logger };
+}
+
+export function jsonLogger(minLevel: LogLevel, write: (line: string) => void): Logger {
+  return namedLogger(new LogLevels(LEVELS[minLevel]), 'kafka', write, '');
+}
+
 /** `shared` is the encoded fields that each line has. */
-export function jsonLogger(minLevel: LogLevel, write: (line: string) => void, shared = ''): Logger {
+function namedLogger(levels: LogLevels, name: LoggerName, write: (line: string) => void, shared: string): Logger {
   const at = (level: LogLevel): Logger['info'] => {
-    if (LEVELS.indexOf(level) < LEVELS.indexOf(minLevel)) return ignore;
     return (message, fields = {}) => {
+      if (!levels.isEnabled(name, LEVELS[level])) return;
       const start = `"level":"${level}","time":"${new Date().toISOString()}"`;
       write(`{${start}${shared}${encodeFields(fields)},"msg":${JSON.stringify(message)}}\n`);
     };
@@ -43,7 +63,9 @@ export function jsonLogger(minLevel: LogLevel, write: (line: string) => void, sh
     info: at('info'),
     warn: at('warn'),
     error: at('error'),
-    with: (fields) => jsonLogger(minLevel, write, shared + encodeFields(fields)),
+    with: (fields) => namedLogger(levels, name, write, shared + encodeFields(fields)),
+    levels,
+    named: (other) => namedLogger(levels, other, write, shared),
   };
 }
 
@@ -95,7 +117,7 @@ export function plainLine(json: string): string {
 
 const ignore = (): void => undefined;
 
-/** Discards everything: for embedded brokers, and for tests that do not check the log. */
+/** Discards everything, for example in tests that do not check the log. */
 export const silentLogger: Logger = {
   debug: ignore,
   info: ignore,

@@ -9,7 +9,7 @@ import { hasWorkerFile, WorkerEngine } from '../storage/cleaner/worker-engine.ts
 import type { LogManagerOptions } from '../storage/directories/log-manager.ts';
 
 export function logDirectories(config: BrokerConfig): readonly string[] {
-  return config.get('log.dirs') ?? config.get('log.dir');
+  return config.get('log.dirs');
 }
 
 export function logManagerOptions(

@@ -1,5 +1,6 @@
 import type { Balancer } from '../balancer/balancer.ts';
 import type { Clock } from '../base/clock.ts';
+import type { LogLevels } from '../base/log-levels.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig, DynamicValues } from '../config/broker-config.ts';
 import type { Controller } from '../controller/controller.ts';
@@ -50,6 +51,7 @@ export interface BrokerServices {
   /** Why this node could not run with these dynamic values, of which those in `changed` are new. Undefined if it could. */
   dynamicConfigProblem(values: DynamicValues, changed: readonly string[]): Promise<string | undefined>;
   readonly auditLog: AuditLog;
+  readonly logLevels: LogLevels;
   readonly rolesOf: (listener: string) => ListenerRoles;
   readonly accessControl: AccessControl;
   readonly clientQuotas: ClientQuotas;

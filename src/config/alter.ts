@@ -14,7 +14,7 @@ import { refusalOf } from './effect.ts';
 import { validateGroupConfigs } from './group-config.ts';
 import { shownValue } from './hidden-values.ts';
 import { explainUnknownOption } from './hints.ts';
-import { type Option, parseValue } from './option.ts';
+import { type Option, parseValue, splitList } from './option.ts';
 import { LOCAL_TOPICS, validateTopicChange, validateTopicConfigs } from './topic-config.ts';
 import { findTopicOption } from './topic-options.ts';
 
@@ -128,8 +128,8 @@ function applyOperation(
       if (option?.type !== 'list') {
         return refused('INVALID_CONFIG', `${name}: is not a list, so values cannot be added or removed`);
       }
-      const items = elements(current ?? option.default ?? '');
-      const asked = new Set(elements(value ?? ''));
+      const items = splitList(current ?? option.default ?? '');
+      const asked = new Set(splitList(value ?? ''));
       if (operation === ALTER_OPERATION.APPEND) return [...new Set([...items, ...asked])].join(',');
       return items.filter((item) => !asked.has(item)).join(',');
     }
@@ -141,10 +141,6 @@ function applyOperation(
 function listOption({ kind }: AlterTarget, name: string): Option | undefined {
   if (kind === 'topic') return findTopicOption(name);
   return kind === 'broker' ? findBrokerOption(name) : undefined;
-}
-
-function elements(text: string): string[] {
-  return text.split(',').filter((item) => item !== '');
 }
 
 function validateAlteration(

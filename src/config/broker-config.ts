@@ -15,7 +15,7 @@ import type { Effect } from './effect.ts';
 import { intendedVariable } from './environment.ts';
 import { shownValue } from './hidden-values.ts';
 import type { JaasFile } from './jaas-file.ts';
-import { canonicalText, isSensitive, type Option, type OptionValue, parseValue } from './option.ts';
+import { canonicalText, isSensitive, normalizeValue, type Option, type OptionValue, parseValue } from './option.ts';
 
 /** Sources of a value. Each one overrides those before it. */
 export type ConfigSource = 'default' | 'file' | 'environment' | 'flag' | 'dynamic-default' | 'dynamic-broker';
@@ -48,11 +48,14 @@ export interface DynamicValues {
 }
 
 export interface BrokerConfig {
-  /** The effective value: dynamic, static, from a fallback option (such as log.retention.hours), or the default. */
+  /**
+   * The effective value: dynamic, static, from a fallback option (such as log.retention.hours), or the default. It is
+   * normalized: directories are absolute paths, for example.
+   */
   get<N extends BrokerOptionName>(name: N): BrokerOptionValue<N>;
   /** The value of a listener (`listener.name.<listener>.[<mechanism>.]<option>`), or the general one. */
   getForListener<N extends BrokerOptionName>(listener: string, name: N, mechanism?: string): BrokerOptionValue<N>;
-  /** The value of this name as text, without fallback options. Null if unset. */
+  /** The value of this name as it was written, without fallback options. Null if unset. */
   text(name: string): string | null;
   /** Whether this name has a static or dynamic value. */
   hasOwnValue(name: string): boolean;
@@ -125,7 +128,10 @@ export function createBrokerConfig(
     if (raw === null) return null;
     const parsed = parseValue(brokerOptions[deciding], raw);
     const times = fallbackMultiplier(name, deciding);
-    return parsed.ok ? (typeof parsed.value === 'number' ? scaled(parsed.value, times) : parsed.value) : null;
+    if (!parsed.ok) return null;
+    return typeof parsed.value === 'number'
+      ? scaled(parsed.value, times)
+      : normalizeValue(brokerOptions[name], parsed.value);
   };
   const get = (name: BrokerOptionName): OptionValue => {
     let cached = cache.get(name);

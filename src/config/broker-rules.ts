@@ -1,7 +1,9 @@
 /** Rules that involve several broker options. Each value has already been validated on its own. */
+
 import type { BrokerConfig } from './broker-config.ts';
 import { findBrokerOption } from './broker-options.ts';
 import { controllerViolations } from './controller-quorum.ts';
+import { cordonViolations } from './cordoned-directories.ts';
 import { shownValue } from './hidden-values.ts';
 import { consoleListenerViolations, httpViolations } from './http-rules.ts';
 import { listenerViolations } from './listeners.ts';
@@ -41,30 +43,13 @@ export function brokerRuleViolations(config: BrokerConfig): string[] {
     ...listenerViolations(config),
     ...listenerValueRules(config),
     ...controllerViolations(config),
-    ...cordonedDirectoryRules(config),
+    ...cordonViolations(config),
     ...httpViolations(config),
     ...consoleListenerViolations(config),
     ...registryViolations(config),
     ...tieredStorageViolations(config),
   );
   return lines;
-}
-
-/**
- * The controller does not know cordoned directories, so it would assign partitions to a broker whose directories are
- * all cordoned.
- */
-function cordonedDirectoryRules(config: BrokerConfig): string[] {
-  const cordoned = config.get('cordoned.log.dirs');
-  if (cordoned.length === 0) return [];
-  const shown = `cordoned.log.dirs=${cordoned.join(',')}`;
-  const directories = config.get('log.dirs');
-  const unknown = cordoned.find((path) => path !== '*' && !directories.includes(path));
-  if (unknown !== undefined) return [`${shown}: ${unknown} is not in log.dirs; allowed: ${directories.join(', ')}`];
-  if (!cordoned.includes('*') && directories.some((path) => !cordoned.includes(path))) return [];
-  return [
-    `${shown}: refused because new partitions need a directory. Leave one out, or move the partitions of this broker to others.`,
-  ];
 }
 
 function above(option: string, value: number, limit: string, limitValue: number): string {

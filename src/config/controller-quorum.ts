@@ -36,7 +36,7 @@ const VOTER = /^(\d+)@(.+)$/;
 const ADDRESS = /^\[?([^\]/@]+)\]?:(\d{1,5})$/;
 
 export function usesZooKeeper(config: BrokerConfig): boolean {
-  return (config.get('zookeeper.connect') ?? '').trim() !== '';
+  return (config.get('zookeeper.connect') ?? '') !== '';
 }
 
 /** Only for nodes without ZooKeeper. */
@@ -87,7 +87,7 @@ function choiceByAddress(config: BrokerConfig): ControllerResult {
 function quorumOfVoters(config: BrokerConfig, entries: readonly string[], shown: string): ControllerResult {
   const voters: ConfiguredVoter[] = [];
   for (const entry of entries) {
-    const [, id, hostAndPort = ''] = VOTER.exec(entry.trim()) ?? [];
+    const [, id, hostAndPort = ''] = VOTER.exec(entry) ?? [];
     const address = addressIn(hostAndPort);
     if (id === undefined || address === undefined)
       return refused(`${shown}: allowed: id@host:port, separated by commas`);
@@ -146,8 +146,9 @@ export function controllerViolations(config: BrokerConfig): string[] {
   const result = usesZooKeeper(config) ? undefined : controllerChoice(config);
   if (result?.ok === false) return [result.error];
   if (config.get('process.roles').includes('broker') || result?.choice.kind === 'quorum') return [];
+  if (result?.choice.kind === 'self' && result.choice.named !== undefined && hasControllerListener(config)) return [];
   return [
-    'process.roles=controller: refused because a single controller is also a broker. Set process.roles=broker,controller, or name several controllers in controller.quorum.voters.',
+    'process.roles=controller: refused because a single controller is also a broker, unless it has a controller listener whose address is in controller.quorum.bootstrap.servers or controller.quorum.voters. Add those, or set process.roles=broker,controller.',
   ];
 }
 

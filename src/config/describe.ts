@@ -1,4 +1,5 @@
 /** Creates DescribeConfigs responses: each config of a topic, broker or group with its value, source and synonyms. */
+import { LOGGER_NAMES, type LogLevels } from '../base/log-levels.ts';
 import { ATTACHMENT_CONFIG } from './attachment.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { brokerOptionNames, brokerOptions, brokerSynonyms, findBrokerOption } from './broker-options.ts';
@@ -22,6 +23,7 @@ export const CONFIG_SOURCE = {
   DYNAMIC_DEFAULT_BROKER: 3,
   STATIC_BROKER: 4,
   DEFAULT: 5,
+  BROKER_LOGGER: 6,
   CLIENT_METRICS: 7,
   GROUP: 8,
 } as const;
@@ -138,11 +140,20 @@ export function describeClientMetricsConfigs(
     });
 }
 
+/** Kafka describes these only while they are set, and tools take their presence for a throttle. */
+const THROTTLE_RATES: ReadonlySet<string> = new Set([
+  'leader.replication.throttled.rate',
+  'follower.replication.throttled.rate',
+  'replica.alter.log.dirs.io.max.bytes.per.second',
+]);
+
 /** Describes this broker, including values of single listeners and of the whole cluster. */
 export function describeBrokerConfigs(broker: BrokerConfig, options: DescribeOptions = {}): ConfigEntry[] {
   const others = [...broker.given.keys(), ...broker.dynamic.perBroker.keys(), ...broker.dynamic.clusterDefault.keys()];
   const listenerNames = new Set(others.filter((name) => !Object.hasOwn(brokerOptions, name)));
-  const names = [...brokerOptionNames, ...listenerNames].filter(wantedNames(options));
+  const names = [...brokerOptionNames, ...listenerNames]
+    .filter(wantedNames(options))
+    .filter((name) => !THROTTLE_RATES.has(name) || broker.hasOwnValue(name));
   return names.map((name) => {
     const option = findBrokerOption(name);
     const sensitive = option === undefined || isSensitive(option);
@@ -165,6 +176,14 @@ export function describeClusterDefaults(broker: BrokerConfig, options: DescribeO
     );
     return entry(name, option, value, synonyms, option === undefined || option.mode === 'read-only', options);
   });
+}
+
+export function describeLogLevels(levels: LogLevels, options: DescribeOptions = {}): ConfigEntry[] {
+  return LOGGER_NAMES.filter(wantedNames(options)).map((name) => ({
+    ...entry(name, undefined, levels.levelOf(name), [], false, options),
+    configSource: CONFIG_SOURCE.BROKER_LOGGER,
+    isSensitive: false,
+  }));
 }
 
 function wantedNames({ names }: DescribeOptions): (name: string) => boolean {

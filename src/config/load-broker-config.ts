@@ -10,7 +10,7 @@ import { optionForVariable } from './environment.ts';
 import { HIDDEN, markRestsOfSecrets, shownValue } from './hidden-values.ts';
 import { explainMistakenTierOption, explainUnknownOption } from './hints.ts';
 import { jaasFileOf } from './jaas-file.ts';
-import { parseValue } from './option.ts';
+import { parseValue, splitList } from './option.ts';
 import { parseProperties } from './properties-file.ts';
 
 export interface BrokerConfigSources {
@@ -94,14 +94,22 @@ function checkedValues(
     // What an overridden value refers to need not exist.
     if (last.get(name) !== value && hasReference(value.text)) continue;
     const resolved = providers.resolve(value.text, { isSecret: shownValue(name, '') === HIDDEN });
+    const text = resolved.ok ? withoutEmptyElements(name, resolved.text) : value.text;
     const problem = resolved.ok
-      ? optionProblem(name, { ...value, text: resolved.text }, value.text)
+      ? optionProblem(name, { ...value, text }, value.text)
       : `${name}: ${resolved.problem} (${value.origin})`;
     if (problem !== undefined && isOfUnusedTier(name, last)) ignoredOptions.set(name, 'tiered storage is off');
     else if (problem !== undefined) problems.push(problem);
-    else if (resolved.ok) given.set(name, { ...value, text: resolved.text });
+    else given.set(name, { ...value, text });
   }
   return { given, ignoredOptions };
+}
+
+/** Templates leave a comma at the end of a list, which Kafka 3 accepts. A value of only commas stays invalid. */
+function withoutEmptyElements(name: string, text: string): string {
+  if (findBrokerOption(name)?.type !== 'list') return text;
+  const elements = splitList(text);
+  return elements.length === 0 || elements.length === text.split(',').length ? text : elements.join(',');
 }
 
 /** As in Kafka, the options of a plug-in may stay in the file while tiered storage is off. */

@@ -3,6 +3,7 @@
  * text that a user wrote, and `parseValue` returns the typed value.
  */
 
+import { resolve } from 'node:path';
 import { type Effect, HONOURED } from './effect.ts';
 
 /** Kafka's ConfigDef types. A `password` is never shown. */
@@ -44,6 +45,8 @@ export interface Option<Value extends OptionValue = OptionValue> {
   readonly mayBeEmpty: boolean;
   /** An additional rule, with a description of what it allows. */
   readonly check: { readonly accepts: (text: string) => boolean; readonly allowed: string } | undefined;
+  /** Gives a text, or each element of a list, the form in which a broker uses and compares it. */
+  readonly normalize: ((text: string) => string) | undefined;
   /** For tests: accepted, but neither listed nor documented. */
   readonly internal: boolean;
 }
@@ -57,6 +60,7 @@ interface Shared {
   readonly perListener?: boolean;
   readonly fallbacks?: readonly Fallback[];
   readonly check?: { readonly accepts: (text: string) => boolean; readonly allowed: string };
+  readonly normalize?: (text: string) => string;
   readonly internal?: boolean;
 }
 
@@ -122,6 +126,7 @@ function declare<Value extends OptionValue>(
     ignoreCase: spec.ignoreCase ?? false,
     mayBeEmpty: spec.mayBeEmpty ?? false,
     check: spec.check,
+    normalize: spec.normalize,
     internal: spec.internal ?? false,
   };
 }
@@ -197,8 +202,8 @@ function typedValue(option: Option, text: string): OptionValue | undefined {
     case 'double':
       return /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/.test(text) ? Number(text) : undefined;
     case 'list':
-      // As in Kafka, repeated elements count once.
-      return [...new Set(splitList(text))];
+      // As in Kafka, repeated elements count once. Empty ones stay, and make the value invalid.
+      return text === '' ? [] : [...new Set(text.split(',').map((element) => element.trim()))];
     default:
       return canonicalWord(option, text);
   }
@@ -211,9 +216,24 @@ function wholeNumber(type: OptionType, text: string): number | undefined {
   return exact < bounds.min || exact > bounds.max ? undefined : Number(exact);
 }
 
-/** Splits a comma-separated list and trims its elements. An empty text is an empty list. */
+/** Splits a comma-separated list, trims its elements, and leaves out empty ones. */
 export function splitList(text: string): readonly string[] {
-  return text.trim() === '' ? [] : text.trim().split(/\s*,\s*/);
+  return text
+    .split(',')
+    .map((element) => element.trim())
+    .filter((element) => element !== '');
+}
+
+/** Kafka's protocol and tools name directories by their absolute paths, without a slash at the end. */
+export function absolutePath(path: string): string {
+  return path === '' ? path : resolve(path);
+}
+
+/** Applies the option's `normalize` to a parsed value. Elements that become equal count once. */
+export function normalizeValue({ normalize }: Option, value: OptionValue): OptionValue {
+  if (normalize === undefined) return value;
+  if (typeof value === 'string') return normalize(value);
+  return Array.isArray(value) ? [...new Set(value.map((element) => normalize(element)))] : value;
 }
 
 function canonicalWord(option: Option, text: string): string {

@@ -308,23 +308,21 @@ export class Controller {
   /** Sets finalized feature levels. The form of the response depends on `apiVersion`. */
   async updateFeatures(request: UpdateFeaturesRequest, apiVersion: number): Promise<UpdateFeaturesResponse> {
     const config = this.#config();
-    const upgrade = request.featureUpdates.find(({ feature }) => feature === KRAFT_VERSION_FEATURE);
-    if (upgrade !== undefined) return this.#upgradeQuorum(request, upgrade.maxVersionLevel);
-    return this.#respond((image) => updateFeatures(image, request, apiVersion, config), updateFeaturesErrorResponse);
-  }
-
-  /** The voters decide about `kraft.version`, so it cannot change together with other features. */
-  async #upgradeQuorum(
-    { featureUpdates, validateOnly }: UpdateFeaturesRequest,
-    level: number,
-  ): Promise<UpdateFeaturesResponse> {
     const peers = this.#quorum.peers?.();
-    if (peers === undefined || featureUpdates.length > 1) {
-      const reason = peers === undefined ? 'the cluster has no quorum of controllers' : 'it must be updated alone';
-      const errorMessage = `No feature was updated: ${KRAFT_VERSION_FEATURE} cannot change, because ${reason}.`;
-      return updateFeaturesErrorResponse({ errorCode: ErrorCode.INVALID_UPDATE_VERSION, errorMessage });
+    const decide = (validateOnly: boolean) =>
+      this.#respond(
+        (image) => updateFeatures(image, { ...request, validateOnly }, apiVersion, config, peers?.kraftVersion),
+        updateFeaturesErrorResponse,
+      );
+    const level = request.featureUpdates.findLast(({ feature }) => feature === KRAFT_VERSION_FEATURE)?.maxVersionLevel;
+    if (peers !== undefined && level !== undefined && level !== peers.kraftVersion) {
+      // The voters store this level and cannot lower it again, so all other updates are checked first.
+      const checked = await decide(true);
+      if (checked.errorCode !== ErrorCode.NONE) return checked;
+      const upgraded = await peers.upgrade(level, request);
+      if (upgraded.errorCode !== ErrorCode.NONE) return { ...upgraded, results: [] };
     }
-    return { ...(await peers.upgrade(level, { validateOnly })), results: [] };
+    return decide(request.validateOnly);
   }
 
   /**

@@ -7,6 +7,7 @@ import { pushAll } from '../base/push-all.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts';
 import { differsInRecords, minLevelOf, requirementOf } from '../metadata/metadata-version.ts';
+import { KRAFT_VERSION_FEATURE } from '../metadata/quorums/raft/leadership.ts';
 import { METADATA_VERSION_FEATURE, type MetadataRecord, newRecord } from '../metadata/records.ts';
 import {
   type UpdateFeaturesRequest,
@@ -26,17 +27,24 @@ const UNSAFE_DOWNGRADE = 3;
 
 type Update = UpdateFeaturesRequest['featureUpdates'][number];
 
-/** The updates are atomic. Version 0 allows downgrades with another field, which Kafka ignores, too. */
+/**
+ * The updates are atomic. Version 0 allows downgrades with another field, which Kafka ignores, too. An update of `kraft.version`
+ * is only checked, because the voters store that level. `kraftVersion` is undefined with ZooKeeper.
+ */
 export function updateFeatures(
   image: MetadataImage,
   { featureUpdates, validateOnly }: UpdateFeaturesRequest,
   apiVersion: number,
   config: BrokerConfig,
+  kraftVersion?: number,
 ): Decision<UpdateFeaturesResponse> {
   const records: MetadataRecord[] = [];
   const updates = new Map(featureUpdates.map((update) => [update.feature, update]));
   for (const update of updates.values()) {
-    const problem = problemOf(image, update) ?? unmetDependency(image, update, updates);
+    const isOfQuorum = update.feature === KRAFT_VERSION_FEATURE;
+    const problem = isOfQuorum
+      ? quorumProblem(update, kraftVersion)
+      : (problemOf(image, update) ?? unmetDependency(image, update, updates));
     if (problem !== undefined) {
       const { feature, maxVersionLevel } = update;
       const errorMessage = `No feature was updated: ${feature} cannot be set to level ${maxVersionLevel}. ${problem}`;
@@ -45,6 +53,7 @@ export function updateFeatures(
         result: updateFeaturesErrorResponse({ errorCode: ErrorCode.INVALID_UPDATE_VERSION, errorMessage }),
       };
     }
+    if (isOfQuorum) continue;
     if (update.feature === ELR_FEATURE && update.maxVersionLevel > 0) pushAll(records, minInSyncRecords(image, config));
     records.push(newRecord('featureLevel', { name: update.feature, featureLevel: update.maxVersionLevel }));
   }
@@ -79,6 +88,16 @@ function problemOf(image: MetadataImage, { feature, maxVersionLevel: level, upgr
     return 'The metadata log may contain records that the lower level does not support.';
   }
   return undefined;
+}
+
+function quorumProblem(
+  { maxVersionLevel: level, upgradeType }: Update,
+  current: number | undefined,
+): string | undefined {
+  if (level === (current ?? 0)) return undefined;
+  if (current === undefined) return 'The cluster has no quorum of controllers.';
+  if (level < current) return `It cannot be lowered from ${current}.`;
+  return upgradeType === UPGRADE ? undefined : `It is at level ${current}, so this is not a downgrade.`;
 }
 
 /** A request can raise `metadata.version` together with a feature that needs it. */

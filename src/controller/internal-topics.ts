@@ -14,7 +14,6 @@ import { ALTER_OPERATION } from '../config/alter.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
 import {
-  type BrokerImage,
   isActiveBroker,
   type MetadataImage,
   type PartitionImage,
@@ -25,6 +24,7 @@ import {
 import type { MetadataRecord } from '../metadata/records.ts';
 import type { CreateTopicsRequest } from '../protocol/apis/create-topics.ts';
 import { incrementalAlterConfigs } from './configs.ts';
+import { mayGetReplicas } from './log-directories.ts';
 import { countHosts, placeReplicas, type UsableBroker } from './placement.ts';
 import { alterPartitionReassignments } from './reassignments.ts';
 import { withHost } from './replica-hosts.ts';
@@ -80,7 +80,9 @@ export function withInternalSettings(topic: NewTopic, image: MetadataImage, conf
   const configs = [...topic.configs, ...missingFrom(given, settings)];
   if (topic.assignments.length > 0) return { ...topic, configs };
   const { numPartitions, replicationFactor } = topic;
-  const brokers = [...image.brokers.values()].filter(mayHoldReplicas).map((broker) => withHost(broker, config));
+  const brokers = [...image.brokers.values()]
+    .filter(({ id }) => mayGetReplicas(image, id))
+    .map((broker) => withHost(broker, config));
   return {
     ...topic,
     numPartitions: numPartitions === -1 ? settings.partitions : numPartitions,
@@ -90,11 +92,6 @@ export function withInternalSettings(topic: NewTopic, image: MetadataImage, conf
         : replicationFactor,
     configs,
   };
-}
-
-/** As for new partitions: fenced brokers count, because they are expected back. */
-function mayHoldReplicas({ inControlledShutdown, logDirs, cordonedLogDirs }: BrokerImage): boolean {
-  return !inControlledShutdown && (logDirs.length === 0 || cordonedLogDirs.length < logDirs.length);
 }
 
 /**
@@ -139,7 +136,7 @@ function missingReplicas(
   // A replica on a fenced broker would only hold up the reassignment.
   const all = new Map([...image.brokers.values()].map((broker) => [broker.id, withHost(broker, config)]));
   const brokers = [...all.values()].filter(({ id }) => {
-    return isActiveBroker(image, id) && mayHoldReplicas(image.brokers.get(id)!);
+    return isActiveBroker(image, id) && mayGetReplicas(image, id);
   });
   const factor = Math.min(countHosts(brokers), replicationFactor);
   const needsReplicas = (partition: PartitionImage): boolean => stayingReplicas(partition).length < factor;

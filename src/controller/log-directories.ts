@@ -1,7 +1,9 @@
 /** The log directories of replicas as the controller knows them (KIP-858). */
+
 import type { BrokerId } from '../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
-import { type MetadataImage, type PartitionImage, UNASSIGNED_DIRECTORY } from '../metadata/image.ts';
+import { ALL_DIRECTORIES } from '../config/cordoned-directories.ts';
+import { brokerConfigsOf, type MetadataImage, type PartitionImage, UNASSIGNED_DIRECTORY } from '../metadata/image.ts';
 
 /** Kafka's DirectoryId.LOST: the directory has failed, and the broker does not know which one it was. */
 export const LOST_DIRECTORY: Uuid = 'AAAAAAAAAAAAAAAAAAAAAg';
@@ -30,4 +32,19 @@ export function isOnlineDirectory(image: MetadataImage, id: BrokerId, directory:
   const online = image.brokers.get(id)?.logDirs;
   if (online === undefined || directory === LOST_DIRECTORY) return false;
   return online.length === 0 || online.includes(directory);
+}
+
+/**
+ * Whether all directories of a registered broker are cordoned. Only the broker can translate paths, and reports their ids. A
+ * stored `*` needs no report, so it applies at once, to a broker that is down, and at every `metadata.version`.
+ */
+export function isCordoned(image: MetadataImage, id: BrokerId): boolean {
+  const { logDirs, cordonedLogDirs } = image.brokers.get(id)!;
+  if (logDirs.length > 0 && logDirs.every((directory) => cordonedLogDirs.includes(directory))) return true;
+  return brokerConfigsOf(image, id).perBroker.get('cordoned.log.dirs')?.trim() === ALL_DIRECTORIES;
+}
+
+/** Fenced brokers may get new replicas, because they are expected back. */
+export function mayGetReplicas(image: MetadataImage, id: BrokerId): boolean {
+  return !image.brokers.get(id)!.inControlledShutdown && !isCordoned(image, id);
 }

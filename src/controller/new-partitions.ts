@@ -8,7 +8,7 @@ import { partitionRecord } from '../metadata/image-records.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { type ApiError, apiError } from './api-error.ts';
-import { defaultDirectory } from './log-directories.ts';
+import { defaultDirectory, isCordoned, mayGetReplicas } from './log-directories.ts';
 import { placeReplicas } from './placement.ts';
 import { sharedHostIn, withHost } from './replica-hosts.ts';
 
@@ -22,10 +22,7 @@ export function placePartitions(
   config: BrokerConfig,
   random: Random,
 ): Assignments | ApiError {
-  const usable = [...image.brokers.values()].filter(
-    ({ inControlledShutdown, logDirs, cordonedLogDirs }) =>
-      !inControlledShutdown && (logDirs.length === 0 || cordonedLogDirs.length < logDirs.length),
-  );
+  const usable = [...image.brokers.values()].filter(({ id }) => mayGetReplicas(image, id));
   const brokers = usable.map((broker) => withHost(broker, config));
   const placed = placeReplicas(brokers, request, random);
   if (typeof placed !== 'string') return placed;
@@ -34,7 +31,7 @@ export function placePartitions(
 }
 
 /**
- * Checks a manual assignment: all brokers are registered, replicas share a host only if that is allowed, and all
+ * Checks a manual assignment: all brokers are registered and not cordoned, replicas share a host only if that is allowed, and all
  * partitions have the same number of replicas.
  */
 export function checkAssignments(
@@ -51,6 +48,11 @@ export function checkAssignments(
     const unknown = replicas.find((id) => !image.brokers.has(id));
     if (unknown !== undefined)
       return invalid(`The assignment of partition ${partition} names broker ${unknown}, which is not registered.`);
+    const cordoned = replicas.find((id) => isCordoned(image, id));
+    if (cordoned !== undefined)
+      return invalid(
+        `The assignment of partition ${partition} names broker ${cordoned}, whose log directories are all cordoned.`,
+      );
     const duplicate = replicas.find((id, at) => replicas.indexOf(id) !== at);
     if (duplicate !== undefined)
       return invalid(`The assignment of partition ${partition} names broker ${duplicate} twice.`);

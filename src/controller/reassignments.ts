@@ -5,6 +5,7 @@
  *     1 2 3 ──to 2 3 4──▶ 2 3 4 1, adding 4, removing 1 ──4 in sync──▶ 2 3 4
  *       ▲────cancel──────────────┘
  */
+
 import { clipText } from '../base/clip-text.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -21,6 +22,7 @@ import type {
 import { ErrorCode, errorMessage } from '../protocol/error-codes.ts';
 import { type ApiError, apiError, isApiError } from './api-error.ts';
 import { electionFor } from './elections.ts';
+import { isCordoned } from './log-directories.ts';
 import { checkReplicaLimit } from './new-partitions.ts';
 import { changePartition, type PartitionTarget } from './partition-change.ts';
 import { type PartitionRules, partitionRules } from './partition-rules.ts';
@@ -172,10 +174,9 @@ function checkTarget(
   const invalid = (message: string): ApiError => apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message);
   if (requested.length === 0) return invalid('The assignment has no replicas.');
   for (const id of requested) {
-    const broker = image.brokers.get(id);
-    if (broker === undefined) return invalid(`The assignment names broker ${id}, which is not registered.`);
-    const { logDirs, cordonedLogDirs } = broker;
-    if (logDirs.length > 0 && cordonedLogDirs.length >= logDirs.length) {
+    if (!image.brokers.has(id)) return invalid(`The assignment names broker ${id}, which is not registered.`);
+    // A replica may stay, so that several cordoned brokers can be drained one after the other.
+    if (!partition.replicas.includes(id) && isCordoned(image, id)) {
       return invalid(`The assignment names broker ${id}, whose log directories are all cordoned.`);
     }
   }

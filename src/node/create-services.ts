@@ -2,6 +2,8 @@
 
 import { Balancer } from '../balancer/balancer.ts';
 import { localLoad } from '../balancer/local-load.ts';
+import { LogLevels } from '../base/log-levels.ts';
+import { loggingAs } from '../base/logger.ts';
 import { AccessControl } from '../broker/access-control.ts';
 import { RequestAudit } from '../broker/audit/request-audit.ts';
 import { AddressTickets } from '../broker/authentication/address-tickets.ts';
@@ -22,6 +24,7 @@ import { type FrameHandler, frameHandlerOf, internalConnection } from '../broker
 import { listenerRoles } from '../broker/requests/listener-apis.ts';
 import { holdsBack } from '../broker/requests/pipelining.ts';
 import { RequestErrors } from '../broker/requests/request-errors.ts';
+import { withRequestLog } from '../broker/requests/request-log.ts';
 import { RequestStatistics } from '../broker/requests/request-statistics.ts';
 import { ServingGate } from '../broker/requests/serving-gate.ts';
 import { ShareSessions } from '../broker/requests/share-sessions.ts';
@@ -78,7 +81,7 @@ export function createServices(
     hasPartition: (topic, partition) => quorum.image().topics.byName.get(topic)?.partitions[partition] !== undefined,
     topicName: (id) => quorum.image().topics.byId.get(id)?.name,
   };
-  const replication = createReplication(context, nodeQuorum, topics, gateway);
+  const replication = createReplication(loggingAs('state.change.logger', context), nodeQuorum, topics, gateway);
   const { replicas } = replication;
   const tier = createTier(context, {
     image,
@@ -101,7 +104,12 @@ export function createServices(
   const payloadWorkers = new PayloadWorkers(clock, logger);
   context.lifecycle.onStop(() => payloadWorkers.close());
   const internalTopics = new InternalTopics({ createTopics, quorum });
-  const coordinators = createCoordinators(context, { quorum, replicas, producerIds, internalTopics });
+  const coordinators = createCoordinators(loggingAs('org.apache.kafka.coordinator', context), {
+    quorum,
+    replicas,
+    producerIds,
+    internalTopics,
+  });
   const servingGate = new ServingGate({ clock });
   const { entry: schemasEntry, ...schemas } = createSchemas(context, { quorum, servingGate, replicas, createTopics });
   const services: BrokerServices = {
@@ -110,9 +118,13 @@ export function createServices(
     config,
     dynamicConfigProblem: context.dynamicConfigProblem,
     auditLog: context.auditLog,
+    logLevels: logger.levels ?? new LogLevels('OFF'),
     consoleSample: context.consoleSample,
     rolesOf: listenerRoles(context.staticConfig),
-    accessControl: new AccessControl(context.staticConfig, { clock, logger, image: () => imageForLogins(quorum) }),
+    accessControl: new AccessControl(
+      context.staticConfig,
+      loggingAs('kafka.authorizer.logger', { clock, logger, image: () => imageForLogins(quorum) }),
+    ),
     clientQuotas: new ClientQuotas(context.staticConfig, { clock, image }),
     clientMetrics: new ClientMetrics({ clock, random, config, image }),
     saslAuthenticator: createSaslAuthenticator(context, nodeQuorum),
@@ -207,10 +219,8 @@ function createRequestHandlers(
   };
   const statistics = services.requestStatistics;
   const inPlace = createInPlaceDispatch(handlers, { ...dependencies, statistics }, options);
-  return Object.assign(statistics.measure(handlers, createDispatch(handlers, dependencies, options)), {
-    inPlace,
-    holdsBack,
-  });
+  const dispatch = statistics.measure(handlers, createDispatch(handlers, dependencies, options));
+  return Object.assign(withRequestLog(handlers, { dispatch, inPlace }, { clock, logger }), { holdsBack });
 }
 
 /** Until the metadata is complete, only controller listeners are open. */

@@ -4,7 +4,7 @@ import { systemClock } from '../base/clock.ts';
 import { disk } from '../base/disk.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import { SluiceError } from '../base/errors.ts';
-import { createLogger, type LogLevel, silentLogger } from '../base/logger.ts';
+import { createLogger, type LogLevel } from '../base/logger.ts';
 import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
 import { sleep } from '../base/waiting.ts';
 import { createHandlers } from '../broker/requests/handlers.ts';
@@ -197,13 +197,18 @@ class EmbeddedBrokerProcess {
         ...(this.#httpUrl === undefined ? {} : { 'sluice.http.listener': this.#httpUrl.split('//')[1]! }),
       },
     });
-    const logger = logLevel === undefined ? silentLogger : createLogger(logLevel);
+    const logger = createLogger(logLevel ?? 'silent');
+    // A change of log levels must not end the audit log.
+    const auditLogger = createLogger(logLevel ?? 'silent');
     const http = this.#options.http ? new (await import('./http/node-http.ts')).NodeHttp(loaded, logger) : undefined;
     let services: BrokerServices | undefined;
     const onServices = (created: BrokerServices): void => {
       services = created;
     };
-    this.#broker = await startNode({ config: loaded }, { logger, interceptor: this.#faults, http, onServices });
+    this.#broker = await startNode(
+      { config: loaded },
+      { logger, auditLogger, interceptor: this.#faults, http, onServices },
+    );
     const registry = services?.registryEndpoint.open;
     this.#registryListener = registry && formatEndpoint(registry);
     this.#httpUrl = http?.url;

@@ -1,5 +1,4 @@
 /** The directories of a node that does not run, and who they say that the node is. */
-import { resolve } from 'node:path';
 import type { Clock } from '../base/clock.ts';
 import { makeDurableDirectory } from '../base/durable-directory.ts';
 import { SluiceError } from '../base/errors.ts';
@@ -53,7 +52,7 @@ export async function withStoppedNode<T>(
 /** The directory of the metadata comes first. */
 export function configuredDirectories(config: BrokerConfig): string[] {
   const paths = [config.get('metadata.log.dir'), ...logDirectories(config)].filter((path) => path !== null);
-  return [...new Set(paths.map((path) => resolve(path)))];
+  return [...new Set(paths)];
 }
 
 function lock(directory: string, fileSystem: FileSystem): DirectoryLock {

@@ -247,3 +247,15 @@ test('a login at the console tries only the passwords that the user has, and a n
   await eventually(async () => assert.match(nodes.log(1), /"set":"SCRAM-SHA-512"/));
   assert.doesNotMatch(nodes.log(1), /"action":"Login"/);
 });
+
+test('a change of log levels needs AlterConfigs on the cluster, and is recorded', async () => {
+  const resource = { type: 'broker-logger', name: '2' } as const;
+  const [admin, eve] = [adminOf('admin', 'hush-1'), adminOf('eve', 'hush-2')];
+  assert.deepEqual(await linesOf(() => admin.alterConfigs([{ ...resource, set: { root: 'ERROR' } }])), [
+    ['User:admin', 'IncrementalAlterConfigs', 'done', 'brokerLogger', '2', { configs: { root: 'ERROR' } }],
+  ]);
+  const [denied] = await linesOf(() => eve.alterConfigs([{ ...resource, set: { root: 'DEBUG' } }]));
+  assert.deepEqual(denied?.slice(0, 5), ['User:eve', 'IncrementalAlterConfigs', 'denied', 'brokerLogger', '2']);
+  assert.equal((await admin.describeConfigs([{ ...resource, options: ['root'] }]))[0]?.entries[0]?.value, 'ERROR');
+  assert.equal((await eve.describeConfigs([resource]))[0]?.ok, false);
+});

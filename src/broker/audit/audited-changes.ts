@@ -4,7 +4,7 @@ import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { ALTER_OPERATION } from '../../config/alter.ts';
 import { findBrokerOption } from '../../config/broker-options.ts';
 import { HIDDEN, shownValue } from '../../config/hidden-values.ts';
-import { RESOURCE_TYPE } from '../../metadata/config-resource.ts';
+import { BROKER_LOGGER, RESOURCE_TYPE } from '../../metadata/config-resource.ts';
 import { addRaftVoter } from '../../protocol/apis/add-raft-voter.ts';
 import { alterClientQuotas } from '../../protocol/apis/alter-client-quotas.ts';
 import { alterConfigs } from '../../protocol/apis/alter-configs.ts';
@@ -312,7 +312,7 @@ function configChanges(
   return resources.map((resource) => {
     const { resourceType, resourceName, configs } = resource;
     const errorCode = errorOf(keyOf(resource));
-    const type = nameOfCode(RESOURCE_TYPE, resourceType)
+    const type = nameOfCode({ ...RESOURCE_TYPE, BROKER_LOGGER }, resourceType)
       .toLowerCase()
       .replace(/_(.)/, (_, letter: string) => letter.toUpperCase());
     return change(type, resourceName, errorCode, () => ({ configs: shownConfigs(resourceType, configs, errorCode) }));

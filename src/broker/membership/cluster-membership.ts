@@ -35,6 +35,8 @@ export interface ClusterMembershipOptions {
   readonly maxHandOverMs: number;
   /** The log directories that failed. */
   readonly offlineLogDirs: () => readonly Uuid[];
+  /** The online log directories that get no new partitions. Default: none. */
+  readonly cordonedLogDirs?: () => readonly Uuid[];
 }
 
 export interface ClusterMembershipDependencies {
@@ -70,6 +72,8 @@ export class ClusterMembership {
   #heartbeatTimer: Timer | undefined;
   #state: 'new' | 'joined' | 'leaving' | 'left' = 'new';
   #mayShutDown = false;
+  /** The broker epoch and the cordoned directories of the last report. Empty if none were cordoned. */
+  #reportedCordon = '';
   /** When the controller last accepted a heartbeat, and since when it has accepted all of them. */
   #contact: { readonly lastMs: number; readonly sinceMs: number | undefined } = { lastMs: 0, sinceMs: undefined };
   #fencingReason: string | undefined;
@@ -115,7 +119,9 @@ export class ClusterMembership {
     this.#unsubscribe = quorum.subscribe(() => {
       this.#checkRegistration();
       this.#registerDirectories();
+      this.#reportCordonedDirectories();
     });
+    this.#reportCordonedDirectories();
     await Promise.race([this.#untilUnfenced(), cancelled]);
   }
 
@@ -255,6 +261,9 @@ export class ClusterMembership {
         wantFence: this.#wantsFence || lagProblem !== undefined,
         wantShutDown,
         offlineLogDirs: offlineLogDirs(),
+        cordonedLogDirs: supports(quorum.image(), 'cordonedDirectories')
+          ? (this.#options.cordonedLogDirs?.() ?? [])
+          : null,
       },
       { timeoutMs: Math.max(heartbeatIntervalMs, MIN_HEARTBEAT_TIMEOUT_MS) },
     );
@@ -291,12 +300,32 @@ export class ClusterMembership {
       const reason = `serving the other log directories needs ${requirementOf('directoryIds')}`;
       this.#dependencies.logger.error('Broker gives up all its partitions', { reason });
     }
+    await this.#reportDirectories();
+  }
+
+  /** Does not wait for the next heartbeat, because brokers send no regular ones with ZooKeeper. */
+  #reportCordonedDirectories(): void {
+    const { quorum, logger } = this.#dependencies;
+    const cordoned = this.#options.cordonedLogDirs?.() ?? [];
+    const report = cordoned.length === 0 ? '' : [this.#brokerEpoch, ...cordoned].join();
+    if (report === this.#reportedCordon || !this.#isUnfenced()) return;
+    this.#reportedCordon = report;
+    if (supports(quorum.image(), 'cordonedDirectories')) void this.#reportDirectories();
+    else if (cordoned.length > 0) {
+      logger.warn('The controller cannot see which log directories are cordoned', {
+        reason: `that needs ${requirementOf('cordonedDirectories')}`,
+        remedy: `To cordon all of them, use: sluice config alter broker ${this.#options.brokerId} --set 'cordoned.log.dirs=*'`,
+      });
+    }
+  }
+
+  async #reportDirectories(): Promise<void> {
     while (this.#state === 'joined') {
       try {
         await this.#sendHeartbeat(false);
         return;
       } catch (error) {
-        this.#dependencies.logger.debug('Reporting a failed log directory failed', { reason: messageOf(error) });
+        this.#dependencies.logger.debug('Reporting the state of log directories failed', { reason: messageOf(error) });
       }
       await sleep(this.#dependencies.clock, RETRY_MS);
     }

@@ -1,9 +1,12 @@
 /** Describes and changes the configs of topics, brokers, groups and other resources. */
+
 import { SluiceError } from '../../base/errors.ts';
 import { describeConfigs as describeApi } from '../../protocol/apis/describe-configs.ts';
 import { incrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts';
 import { listConfigResources as listApi } from '../../protocol/apis/list-config-resources.ts';
+import { metadata } from '../../protocol/apis/metadata.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { BrokerConnection } from '../broker-connection.ts';
 import type { Cluster, Destination } from '../cluster.ts';
 import { brokerError } from '../errors.ts';
 import { type Outcome, throwIfNotController, toOutcome } from './outcome.ts';
@@ -89,7 +92,10 @@ export async function describeConfigs(
         includeSynonyms: settings.synonyms ?? false,
         includeDocumentation: settings.documentation ?? false,
       };
-      return (await cluster.call(destination, describeApi, body, settings)).results;
+      return cluster.retrying(settings.signal, async () => {
+        const connection = await connectionTo(cluster, destination);
+        return (await connection.request(describeApi, body)).results;
+      });
     }),
   );
   const results = new Map(described.flat().map((each) => [`${each.resourceType} ${each.resourceName}`, each]));
@@ -131,7 +137,7 @@ export async function alterConfigs(
   const altered = await Promise.all(
     [...byDestination(changes)].map(([destination, group]) =>
       cluster.retrying(settings.signal, async () => {
-        const connection = await cluster.connection(destination === 'any' ? 'controller' : destination);
+        const connection = await connectionTo(cluster, destination === 'any' ? 'controller' : destination);
         const response = await connection.request(incrementalAlterConfigs, {
           resources: group.map((change) => ({
             resourceType: RESOURCE_TYPES[change.type],
@@ -190,6 +196,15 @@ export async function listConfigResources(
     const type = names.get(resourceType);
     return type === undefined ? [] : [{ type, name: resourceName }];
   });
+}
+
+/** Whether the bootstrap server is the listener of a controller (KIP-919). It serves configs, but names no brokers. */
+export async function isAtController(cluster: Cluster): Promise<boolean> {
+  return cluster.brokers.length === 0 && !(await cluster.connection('any')).versions.ranges.has(metadata.key);
+}
+
+async function connectionTo(cluster: Cluster, destination: Destination): Promise<BrokerConnection> {
+  return cluster.connection(destination === 'any' || (await isAtController(cluster)) ? 'any' : destination);
 }
 
 /** How error messages name a resource. */

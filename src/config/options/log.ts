@@ -1,6 +1,6 @@
 /** Options of the logs on disk: directories, segments, retention, flushing, compression and compaction. */
 import { ignored } from '../effect.ts';
-import { bool, DOUBLE_MAX, double, INT_MAX, int, LONG_MAX, list, long, string } from '../option.ts';
+import { absolutePath, bool, DOUBLE_MAX, double, INT_MAX, int, LONG_MAX, list, long, string } from '../option.ts';
 import { JAVA_THREADS } from './reasons.ts';
 
 const MINUTE_MS = 60_000;
@@ -16,13 +16,21 @@ const gzipLevel = {
 
 export const logOptions = {
   'log.dirs': list(
-    { default: null, fallbacks: [{ option: 'log.dir', times: 1 }] },
+    { default: null, normalize: absolutePath, fallbacks: [{ option: 'log.dir', times: 1 }] },
     'Directories for the data, usually one per disk.',
   ),
-  'log.dir': list({ default: '/tmp/kafka-logs' }, 'Directory for the data, if log.dirs is unset.'),
+  'log.dir': list(
+    { default: '/tmp/kafka-logs', normalize: absolutePath },
+    'Directory for the data, if log.dirs is unset.',
+  ),
   'cordoned.log.dirs': list(
-    { default: '', mayBeEmpty: true, mode: 'per-broker' },
-    'Directories of log.dirs that get no new partitions. At least one must not be cordoned.',
+    {
+      default: '',
+      mayBeEmpty: true,
+      mode: 'per-broker',
+      normalize: (path) => (path === '*' ? path : absolutePath(path)),
+    },
+    'Directories of log.dirs that get no new partitions, or * for all of them.',
   ),
   'log.segment.bytes': int({ default: 1073741824, min: 1048576, mode: CLUSTER_WIDE }, 'Maximum size of a segment.'),
   'log.roll.ms': long(

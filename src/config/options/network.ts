@@ -149,15 +149,15 @@ export const networkOptions = {
     'Java class that computes client quotas.',
   ),
   'leader.replication.throttled.rate': long(
-    { default: null, min: 0, mode: 'per-broker' },
+    { default: null, min: 0, mode: 'cluster-wide' },
     'Maximum bytes per second that this broker sends to throttled replicas.',
   ),
   'follower.replication.throttled.rate': long(
-    { default: null, min: 0, mode: 'per-broker' },
+    { default: null, min: 0, mode: 'cluster-wide' },
     'Maximum bytes per second that throttled replicas on this broker fetch.',
   ),
   'replica.alter.log.dirs.io.max.bytes.per.second': long(
-    { default: null, min: 1, mode: 'per-broker' },
+    { default: null, min: 1, mode: 'cluster-wide' },
     'Maximum bytes per second for moves between log directories.',
   ),
   'unstable.api.versions.enable': bool(

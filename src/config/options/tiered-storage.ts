@@ -1,7 +1,7 @@
 /** Options of tiered storage: Sluice's own, Kafka's, and those of Aiven's plug-in that name a store. */
 
 import { ignored, refused } from '../effect.ts';
-import { bool, double, int, LONG_MAX, list, long, password, short, string } from '../option.ts';
+import { absolutePath, bool, double, int, LONG_MAX, list, long, password, short, string } from '../option.ts';
 
 const GIB = 2 ** 30;
 const CLUSTER_WIDE = 'cluster-wide';
@@ -64,7 +64,7 @@ export const tieredStorageOptions = {
     'Maximum size of the files that hold records downloaded from tiered storage.',
   ),
   'sluice.remote.storage.cache.dir': string(
-    { default: null },
+    { default: null, normalize: absolutePath },
     'Directory for records downloaded from tiered storage. The broker chooses one if it is unset.',
   ),
   'remote.log.storage.system.enable': bool(

@@ -126,7 +126,10 @@ function continueWith({ loggedVoters, formerVoters }: StoredLog, node: NodeSetti
   }
   const known = loggedVoters?.map(({ id }) => id) ?? formerVoters;
   const wasAlone = known === undefined || (known.length === 1 && known[0] === node.nodeId);
-  if (node.otherController !== undefined && wasAlone) return refuse(refusals.notOwnAddress(node.otherController));
+  // The last voter of a dynamic quorum may still name the controller that it has replaced.
+  const isDynamic = loggedVoters !== undefined && node.hasControllerListener;
+  if (node.otherController !== undefined && wasAlone && !isDynamic)
+    return refuse(refusals.notOwnAddress(node.otherController));
   if (known === undefined) return member;
   if (!wasAlone && (!node.hasControllerListener || (isAlone(node) && known.length === 0))) {
     return refuse(refusals.votersNotNamed(known));

@@ -43,7 +43,8 @@ export async function quorumSettings(config: BrokerConfig): Promise<QuorumSettin
   }
   if (choice.kind === 'other') {
     const { id, address } = choice;
-    const named = id === undefined ? { voters: [], servers: [address] } : { voters: [{ id, ...address }], servers: [] };
+    // With `kraft.version` 1 the log names the voter, but has no address if it lacks a controller listener.
+    const named = { voters: id === undefined ? [] : [{ id, ...address }], servers: [address] };
     return { ...settingsOf(config, { ...named, isController: false }), onlyController: address };
   }
   const { named } = choice;

@@ -75,7 +75,14 @@ export type Operation =
   | { readonly op: 'describeProducers'; readonly topic: string; readonly partition: number }
   | { readonly op: 'describeLogDirs' }
   | { readonly op: 'listConfigResources' }
-  | { readonly op: 'tool'; readonly main: string; readonly parameters: readonly string[]; readonly input?: string }
+  | {
+      readonly op: 'tool';
+      readonly main: string;
+      readonly parameters: readonly string[];
+      readonly input?: string;
+      /** A regular expression. The tool is repeated, a limited number of times, until its output matches. */
+      readonly until?: string;
+    }
   /** Opens a producer that is never closed, so a transaction that is open when the script ends stays open. */
   | { readonly op: 'openProducer'; readonly name: string; readonly codec: CodecName; readonly transactionalId?: string }
   /** Sends with an open producer. A transactional one first begins a transaction if none is open. */

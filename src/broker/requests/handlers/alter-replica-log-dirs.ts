@@ -1,5 +1,6 @@
 /** AlterReplicaLogDirs (34), versions 1-2: moves logs between the directories of this broker (KIP-113). */
 
+import { cordonedDirectories } from '../../../config/cordoned-directories.ts';
 import {
   type AlterReplicaLogDirsResponse,
   alterReplicaLogDirs,
@@ -31,6 +32,6 @@ export const handleAlterReplicaLogDirs = (services: BrokerServices) =>
 function move(services: BrokerServices, path: string, id: { topic: string; partition: number }): ErrorCode {
   const found = services.replicas.find(id.topic, id.partition);
   if (found === ErrorCode.KAFKA_STORAGE_ERROR) return found;
-  if (services.config().get('cordoned.log.dirs').includes(path)) return ErrorCode.INVALID_REPLICA_ASSIGNMENT;
+  if (cordonedDirectories(services.config()).includes(path)) return ErrorCode.INVALID_REPLICA_ASSIGNMENT;
   return services.logs.move(id, path);
 }

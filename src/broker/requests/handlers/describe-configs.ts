@@ -5,9 +5,11 @@ import {
   describeClientMetricsConfigs,
   describeClusterDefaults,
   describeGroupConfigs,
+  describeLogLevels,
   describeTopicConfigs,
 } from '../../../config/describe.ts';
 import { topicNameProblem } from '../../../controller/topic-names.ts';
+import { BROKER_LOGGER } from '../../../metadata/config-resource.ts';
 import { configsOf, RESOURCE_TYPE, topicConfigsOf } from '../../../metadata/image.ts';
 import {
   type DescribeConfigsRequest,
@@ -17,6 +19,7 @@ import {
 import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
+import { otherNodeProblem } from '../alter-log-levels.ts';
 import { handler } from '../handler.ts';
 import { onConfigs } from '../rights.ts';
 
@@ -40,6 +43,8 @@ export const handleDescribeConfigs = (services: BrokerServices) =>
             return describeTopic(resource, options, services);
           case RESOURCE_TYPE.BROKER:
             return describeBroker(resource, options, services);
+          case BROKER_LOGGER:
+            return describeLoggers(resource, options, services);
           case RESOURCE_TYPE.GROUP:
             return describeGroup(resource, options, services);
           case RESOURCE_TYPE.CLIENT_METRICS:
@@ -48,7 +53,7 @@ export const handleDescribeConfigs = (services: BrokerServices) =>
             return failure(
               resource,
               ErrorCode.INVALID_REQUEST,
-              'only topics, brokers, groups and client metrics have configs',
+              'only topics, brokers, loggers, groups and client metrics have configs',
             );
         }
       }),
@@ -77,6 +82,12 @@ function describeBroker(resource: Resource, options: Options, services: BrokerSe
     return failure(resource, ErrorCode.INVALID_REQUEST, message);
   }
   return success(resource, describeBrokerConfigs(services.config(), options));
+}
+
+function describeLoggers(resource: Resource, options: Options, { brokerId, logLevels }: BrokerServices): Result {
+  const problem = otherNodeProblem(resource.resourceName, brokerId);
+  if (problem !== undefined) return failure(resource, ErrorCode.INVALID_REQUEST, problem);
+  return success(resource, describeLogLevels(logLevels, options));
 }
 
 /** A group can have configs before it exists. */

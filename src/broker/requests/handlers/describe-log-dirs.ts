@@ -1,5 +1,6 @@
 /** DescribeLogDirs (35), versions 1-5: the log directories with their logs and free space. */
 
+import { cordonedDirectories } from '../../../config/cordoned-directories.ts';
 import { type DescribeLogDirsResponse, describeLogDirs } from '../../../protocol/apis/describe-log-dirs.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';
@@ -25,7 +26,7 @@ export const handleDescribeLogDirs = (services: BrokerServices) =>
         ...directory.logs.filter(isRequested).map((log) => currentLog(log, services)),
         ...directory.futures.filter(({ log }) => isRequested(log)).map(futureLog),
       ]);
-      const isCordoned = services.config().get('cordoned.log.dirs').includes(directory.path);
+      const isCordoned = cordonedDirectories(services.config()).includes(directory.path);
       return { logDir: directory.path, topics, isCordoned, ...volume };
     };
     return { results: await Promise.all(services.logs.directories().map(describe)) };

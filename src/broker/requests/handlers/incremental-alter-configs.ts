@@ -1,13 +1,17 @@
-/** IncrementalAlterConfigs (44), versions 0-1: changes single configs. The controller handles it. */
+/** IncrementalAlterConfigs (44), versions 0-1: changes single configs. The controller handles all but log levels. */
 
+import { BROKER_LOGGER } from '../../../metadata/config-resource.ts';
 import {
   type IncrementalAlterConfigsRequest,
   incrementalAlterConfigs,
 } from '../../../protocol/apis/incremental-alter-configs.ts';
+import type { Access } from '../../../security/access.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
+import { alterLogLevels } from '../alter-log-levels.ts';
 import { checkBrokerConfigs } from '../check-broker-configs.ts';
-import { handler } from '../handler.ts';
+import { merge } from '../check-rights.ts';
+import { type CheckedRequest, handler } from '../handler.ts';
 import { onConfigs } from '../rights.ts';
 
 export const handleIncrementalAlterConfigs = (services: BrokerServices) =>
@@ -18,6 +22,27 @@ export const handleIncrementalAlterConfigs = (services: BrokerServices) =>
     {
       forController: true,
       checkBeforeForwarding: (request: IncrementalAlterConfigsRequest, access) =>
-        checkBrokerConfigs(services, request, { access, replacesAll: false }),
+        handleOwnPart(services, request, access),
     },
   );
+
+/** Changes log levels, and checks the changes of broker options. The controller gets what remains. */
+function handleOwnPart(
+  services: BrokerServices,
+  request: IncrementalAlterConfigsRequest,
+  access: Access,
+): Promise<CheckedRequest> | undefined {
+  const loggers = request.resources.filter(({ resourceType }) => resourceType === BROKER_LOGGER);
+  const rest = {
+    ...request,
+    resources: request.resources.filter(({ resourceType }) => resourceType !== BROKER_LOGGER),
+  };
+  const checking = checkBrokerConfigs(services, rest, { access, replacesAll: false });
+  if (loggers.length === 0) return checking;
+  const response = alterLogLevels(services, { ...request, resources: loggers }, access);
+  const unchecked: CheckedRequest = { request: rest.resources.length === 0 ? undefined : rest, denied: undefined };
+  return Promise.resolve(checking ?? unchecked).then((checked) => ({
+    ...checked,
+    denied: merge(response, checked.denied),
+  }));
+}

@@ -1,5 +1,6 @@
 /** ListConfigResources (74), versions 0-1: the resources that have configs. Version 0 lists only client metrics. */
 
+import { BROKER_LOGGER } from '../../../metadata/config-resource.ts';
 import { type MetadataImage, RESOURCE_TYPE, resourceOfConfigKey } from '../../../metadata/image.ts';
 import { type ListConfigResourcesResponse, listConfigResources } from '../../../protocol/apis/list-config-resources.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
@@ -10,8 +11,6 @@ import { handler } from '../handler.ts';
 import { onCluster } from '../rights.ts';
 import { clientsWith } from './sluice-query.ts';
 
-/** The log levels of a broker. Only the protocol has this type, because the metadata does not store them. */
-const BROKER_LOGGER = 8;
 const ANY_TYPE = [...Object.values(RESOURCE_TYPE), BROKER_LOGGER];
 
 export const handleListConfigResources = (services: BrokerServices) =>

@@ -8,9 +8,9 @@ export async function drain(broker: string, options: MoveOptions): Promise<void>
   const drainedId = wholeNumber('broker', broker);
   await moveReplicas(
     options,
-    ({ brokers, partitions }) =>
+    ({ brokers, partitions, cordonedBrokers = [] }) =>
       planDrain(
-        brokers.filter(({ id, fenced }) => id !== drainedId && !fenced),
+        brokers.filter(({ id, fenced }) => id !== drainedId && !fenced && !cordonedBrokers.includes(id)),
         partitions.filter(({ replicas }) => replicas.includes(drainedId)),
       ),
     drainedId,

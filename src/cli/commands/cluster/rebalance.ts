@@ -12,11 +12,11 @@ export interface RebalanceOptions extends MoveOptions {
 export async function rebalance(options: RebalanceOptions): Promise<void> {
   const { replicationFactor } = options;
   const minReplicas = replicationFactor === undefined ? 1 : wholeNumber('--replication-factor', replicationFactor, 1);
-  await moveReplicas(options, ({ brokers, partitions }) => {
+  await moveReplicas(options, ({ brokers, partitions, cordonedBrokers = [] }) => {
     const topics = new Set(options.topic);
     const missing = options.topic.find((name) => !partitions.some(({ topic }) => topic === name));
     if (missing !== undefined) throw new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${missing}`);
-    const available = brokers.filter(({ fenced }) => !fenced);
+    const available = brokers.filter(({ id, fenced }) => !fenced && !cordonedBrokers.includes(id));
     if (minReplicas > available.length) {
       const message = `${minReplicas} replicas need as many brokers, but only ${available.length} are available`;
       throw new SluiceError('INVALID_REPLICATION_FACTOR', message);

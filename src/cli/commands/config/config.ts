@@ -12,7 +12,8 @@ import type { ListConfigsOptions } from './list.ts';
 const TYPES = Object.keys(RESOURCE_TYPES) as ResourceType[];
 
 const NAME_HELP = `
-TYPE is one of ${TYPES.join(', ')}. NAME is a topic, a broker id, a group or a client metrics subscription.`;
+TYPE is one of ${TYPES.join(', ')}. NAME is a topic, a broker id, a group or a client metrics subscription.
+broker-logger has the log levels of a node, such as root=DEBUG. For a dedicated controller, give its address as --brokers.`;
 
 export function addConfigCommand(program: Command): void {
   const config = program

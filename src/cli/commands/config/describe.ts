@@ -2,7 +2,12 @@
 
 import { Admin } from '../../../client/admin/admin.ts';
 import { fromBrokers } from '../../../client/admin/availability.ts';
-import type { ConfigDescription, ConfigEntry, ResourceType } from '../../../client/admin/configs.ts';
+import {
+  type ConfigDescription,
+  type ConfigEntry,
+  isAtController,
+  type ResourceType,
+} from '../../../client/admin/configs.ts';
 import { listAvailableGroups } from '../../../client/admin/groups.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
@@ -40,9 +45,10 @@ export async function describeConfig(
       { synonyms: options.synonyms, signal },
     );
   const isPerBroker = (type === 'broker' || type === 'broker-logger') && names.every((each) => /^\d+$/.test(each));
-  const { results: outcomes, errors } = isPerBroker
-    ? await fromBrokers(cluster, names.map(Number), (id, signal) => describe([String(id)], signal))
-    : { results: await describe(names), errors: [] };
+  const { results: outcomes, errors } =
+    isPerBroker && !(await isAtController(cluster))
+      ? await fromBrokers(cluster, names.map(Number), (id, signal) => describe([String(id)], signal))
+      : { results: await describe(names), errors: [] };
   const isShown = ({ source }: ConfigEntry): boolean =>
     options.all || keys !== undefined || DYNAMIC_SOURCES[type].includes(source);
   const described = outcomes.flatMap((each) => (each.ok ? [{ ...each, entries: each.entries.filter(isShown) }] : []));

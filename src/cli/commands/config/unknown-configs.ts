@@ -17,10 +17,9 @@ export async function rejectUnknownConfigs(
   const [outcome] = await admin.describeConfigs([{ type, name: described }]);
   if (outcome?.ok !== true) return;
   const known = new Set(outcome.entries.map((entry) => entry.name));
-  // A broker does not describe the stored value of a listener's option while it ignores that value.
-  const isOfListener = (key: string): boolean =>
-    type === 'broker' && key.startsWith('listener.name.') && findBrokerOption(key) !== undefined;
-  const unknown = keys.filter((key) => !known.has(key) && !isOfListener(key));
+  // A broker describes neither unset throttle rates, nor the stored value of a listener's option while it ignores that value.
+  const isOption = (key: string): boolean => type === 'broker' && findBrokerOption(key) !== undefined;
+  const unknown = keys.filter((key) => !known.has(key) && !isOption(key));
   if (unknown.length === 0) return;
   throw new SluiceError('UNKNOWN_CONFIG', `${type}s have no config ${unknown.join(', ')}`, {
     remedy: `sluice config describe ${type} ${described} --all lists all configs.`,

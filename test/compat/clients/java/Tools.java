@@ -11,9 +11,13 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.regex.Pattern;
 import org.apache.kafka.common.utils.internals.Exit;
 
 final class Tools {
+    private static final int MAX_ATTEMPTS = 60;
+    private static final int RETRY_MS = 250;
+
     /** Ends a tool that calls Exit, instead of the JVM. */
     private static final class Exited extends Error {
         Exited() {
@@ -23,7 +27,17 @@ final class Tools {
 
     private Tools() { }
 
+    /** With "until", repeats the tool until its output matches, because brokers learn of changes after a while. */
     static JsonNode run(JsonNode op) throws Exception {
+        Pattern until = Pattern.compile(op.path("until").asText(""));
+        for (int attempt = 1; ; attempt++) {
+            JsonNode result = runOnce(op);
+            if (attempt == MAX_ATTEMPTS || until.matcher(result.get("stdout").asText()).find()) return result;
+            Thread.sleep(RETRY_MS);
+        }
+    }
+
+    private static JsonNode runOnce(JsonNode op) throws Exception {
         List<String> parameters = new ArrayList<>();
         op.get("parameters").forEach(each -> parameters.add(each.asText()));
         ByteArrayOutputStream stdout = new ByteArrayOutputStream();
