@@ -29,6 +29,10 @@ const UPGRADES: readonly { readonly commit: string; readonly quorum: Quorum }[] 
   { commit: '78167f8', quorum: 'raft' },
   { commit: '78167f8', quorum: 'grown' },
   { commit: '78167f8', quorum: 'local' },
+  { commit: 'a6113bd7', quorum: 'zookeeper' },
+  { commit: 'a6113bd7', quorum: 'raft' },
+  { commit: 'a6113bd7', quorum: 'grown' },
+  { commit: 'a6113bd7', quorum: 'local' },
 ];
 
 class VersionedCluster {

@@ -1,4 +1,4 @@
-/** The data that 78167f8 stored opens whole in every layout, and the cluster continues with it. */
+/** The data that releases stored opens whole in every layout, and the cluster continues with it. */
 
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
@@ -15,8 +15,9 @@ import { restoreTree } from './file-tree.ts';
 import { LAYOUT_PORTS, NODE_IDS, startLayout, waitUntilHealthy } from './layouts.ts';
 
 const TIMEOUT_MS = 240_000;
-const folder = join(projectRoot, 'test/released/78167f8');
-const contents: Readonly<Record<string, unknown>> = JSON.parse(readFileSync(join(folder, 'layouts.json'), 'utf8'));
+const CASES = ['78167f8', 'a6113bd7'].flatMap((commit) =>
+  Object.entries(CAPTURES).map(([name, capture]) => ({ commit, name, ...capture })),
+);
 
 /** An upgrade keeps the addresses that the voters have stored. Another run of this test may use them for a moment. */
 async function capturedPort(): Promise<number> {
@@ -45,8 +46,12 @@ async function checkTransactions(client: Client): Promise<void> {
   assert.deepEqual(values, ['committed', 'new']);
 }
 
-for (const [name, { layout, signal, isGrown }] of Object.entries(CAPTURES)) {
-  test(`the data of 78167f8 opens without loss: ${name}, after ${signal}`, { timeout: TIMEOUT_MS }, async (context) => {
+for (const { commit, name, layout, signal, isGrown } of CASES) {
+  const folder = join(projectRoot, 'test/released', commit);
+  const contents: Readonly<Record<string, unknown>> = JSON.parse(readFileSync(join(folder, 'layouts.json'), 'utf8'));
+  test(`the data of ${commit} opens without loss: ${name}, after ${signal}`, {
+    timeout: TIMEOUT_MS,
+  }, async (context) => {
     const root = makeTemporaryDirectory('sluice-released');
     restoreTree(join(folder, `${name}.json.gz`), root);
     const port = isGrown ? await capturedPort() : await unusedConsecutivePorts(LAYOUT_PORTS);

@@ -1,10 +1,15 @@
 /** Programs for a released version still compile, which the build checks, and run. */
+
 import { test } from 'node:test';
 import { run as runKafkaJS } from './786f72c/kafkajs-program.ts';
 import { run } from './786f72c/program.ts';
 import { run as runLater, runSecured } from './78167f8/program.ts';
+import { runQueues, runSchemas, runShareConsumer } from './a6113bd7/program.ts';
 
 test('a program of 786f72c that uses every export of sluice runs unchanged', run);
 test('a program of 786f72c that uses sluice/kafkajs runs unchanged', runKafkaJS);
 test('a program of 78167f8 with transactions, handlers and injected faults runs unchanged', runLater);
 test('a program of 78167f8 with users, ACLs, tokens and quotas runs unchanged', runSecured);
+test('a program of a6113bd7 with a queue runs unchanged', runQueues);
+test('a program of a6113bd7 with a share consumer runs unchanged', runShareConsumer);
+test('a program of a6113bd7 with schemas runs unchanged', runSchemas);

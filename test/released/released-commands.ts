@@ -5,10 +5,13 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { ended, type SluiceCommand } from '../harness/sluice/sluice-command.ts';
+import { text } from 'node:stream/consumers';
+import { type CommandResult, ended, type SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import type { CommandLine } from './786f72c/command-lines.ts';
 import type { ReleasedInterface } from './capture-interface.ts';
+
+type Environment = Readonly<Record<string, string>>;
 
 export function releasedInterface(commit: string): ReleasedInterface {
   return JSON.parse(readFileSync(join(projectRoot, 'test/released', commit, 'interface.json'), 'utf8'));
@@ -37,10 +40,12 @@ export class ReleasedCommands {
     return optionsOf(this.#released).filter((option) => !this.#used.has(option));
   }
 
-  async runAll(lines: readonly CommandLine[]): Promise<void> {
+  async runAll(lines: readonly CommandLine[], environment: Environment = {}): Promise<void> {
     const failures: string[] = [];
     for (const line of lines) {
-      await this.#run(line).catch((error: Error) => failures.push(`sluice ${line.args}: ${error.message}`));
+      await this.#run(line, environment).catch((error: Error) =>
+        failures.push(`sluice ${line.args}: ${error.message}`),
+      );
     }
     assert.deepEqual(failures, []);
   }
@@ -64,9 +69,11 @@ export class ReleasedCommands {
     assert.equal((await running.ended).code, 0);
   }
 
-  async #run({ args: line, input = '' }: CommandLine): Promise<void> {
+  async #run({ args: line, input = '' }: CommandLine, environment: Environment): Promise<void> {
     const { command, args } = this.#parse(line);
-    const { code, stdout, stderr } = await this.#sluice.run(args, { input });
+    const { code, stdout, stderr } = args.includes('--container')
+      ? await this.#runAsProcess(args, environment)
+      : await this.#sluice.run(args, { input, environment });
     assert.equal(code, 0, stderr);
     if (!args.includes('--json')) return;
     const { kind, shape } = this.#shapeOf(command, args);
@@ -77,6 +84,13 @@ export class ReleasedCommands {
       const isEmpty = Array.isArray(value) && value.length === 0;
       assert.ok(!isEmpty || args.includes('--cancel'), 'the list is empty');
     }
+  }
+
+  /** The commands of a node start, stop and lock as processes. */
+  async #runAsProcess(args: readonly string[], environment: Environment): Promise<CommandResult> {
+    const child = this.#sluice.start(args, environment);
+    const [stdout, stderr, [code]] = await Promise.all([text(child.stdout!), text(child.stderr!), once(child, 'exit')]);
+    return { code, stdout, stderr };
   }
 
   /** Splits a line into the command and its arguments, and marks its options as used. */
@@ -105,6 +119,7 @@ export class ReleasedCommands {
 
 const KINDS: Readonly<Record<string, (value: unknown) => boolean>> = {
   any: (value) => value !== undefined,
+  json: (value) => value !== undefined,
   text: (value) => value === null || typeof value === 'string' || typeof (value as never)?.['base64'] === 'string',
   'string?': (value) => value === null || typeof value === 'string',
   'number?': (value) => value === null || typeof value === 'number',

@@ -29,6 +29,7 @@ export const DIMENSIONS = {
     /** Upgraded from a released commit. */
     'release-786f72c',
     'release-78167f8',
+    'release-a6113bd7',
     /** Taken over from Apache Kafka with static or dynamic voters, or at an older `metadata.version`. */
     'kafka-static',
     'kafka-dynamic',
@@ -56,6 +57,7 @@ const NODES_BY_ORIGIN: Readonly<Record<Layout['origin'], readonly Layout['nodes'
   'dynamic-voters': ['combined', 'dedicated', 'all-cores'],
   'release-786f72c': ['single', 'one-voter', 'zookeeper', 'migrating'],
   'release-78167f8': DIMENSIONS.nodes,
+  'release-a6113bd7': DIMENSIONS.nodes,
   'kafka-static': ['combined', 'dedicated', 'all-cores'],
   'kafka-dynamic': ['combined', 'dedicated', 'all-cores'],
   'kafka-older': ['combined', 'dedicated', 'all-cores'],
