@@ -1,8 +1,13 @@
 import { existsSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, resolve } from 'node:path';
+import { disk } from './disk.ts';
+import { placeInVolume } from './mounts.ts';
 
 /** Whether a volume is mounted at this directory, so that a directory beside it is on another volume. */
 export function isVolumeRoot(directory: string): boolean {
   if (!existsSync(directory)) return false;
-  return statSync(directory).dev !== statSync(join(directory, '..')).dev;
+  const parent = dirname(resolve(directory));
+  if (statSync(directory).dev !== statSync(parent).dev) return true;
+  // A bind mount can be on the same device.
+  return placeInVolume(directory, disk)?.mountPoint !== placeInVolume(parent, disk)?.mountPoint;
 }

@@ -58,7 +58,8 @@ export class BrokerRole {
 
   /** Call it when the metadata is available. Resolves when the broker serves clients. */
   async start(): Promise<void> {
-    const { lifecycle, logs } = this.#node;
+    const { nodeId, lifecycle, logs, mounts } = this.#node;
+    mounts.checkRegistration(logs.directories(), this.#services.quorum.image().brokers.get(nodeId));
     refuseTieredTopics(this.#node, this.#services.quorum.image());
     await this.#refuseTwin();
     lifecycle.check();
@@ -180,7 +181,8 @@ export class BrokerRole {
     const { nodeId, config, logs, random, lifecycle } = this.#node;
     const { quorum, controllerGateway } = this.#services;
     const incarnationId = newIncarnationId(random);
-    const previousBrokerEpoch = logs.beginIncarnation(incarnationId, quorum.image().brokers.get(nodeId));
+    const last = quorum.image().brokers.get(nodeId);
+    const previousBrokerEpoch = logs.beginIncarnation(incarnationId, last);
     lifecycle.onStop(() => this.membership.leave());
     lifecycle.onCancel(() => {
       this.membership.cancelJoin();
@@ -199,6 +201,7 @@ export class BrokerRole {
       features: [
         ...withHostFeature(supportedFeatures(quorum.image()), config()),
         ...(this.#services.tier === undefined ? [] : [TIER_FEATURE]),
+        ...this.#node.mounts.features(logs.directories(), last),
       ],
       rack: config().get('broker.rack'),
       logDirs: logs.directories().flatMap(({ id }) => (id === undefined ? [] : [id])),

@@ -1,6 +1,5 @@
 /** The checks of a start that need neither locks nor other nodes. The start and `sluice doctor` run the same ones. */
 
-import type { FileSystem } from '../base/file-system.ts';
 import { checkAuditFile } from '../broker/audit/audit-output.ts';
 import { configuredUsers } from '../broker/authentication/first-users.ts';
 import { checkSaslSettings } from '../broker/authentication/sasl-settings.ts';
@@ -10,16 +9,15 @@ import { usesZooKeeper } from '../config/controller-quorum.ts';
 import { brokerListeners, controllerListeners } from '../config/listeners.ts';
 import { directoryConflict } from '../storage/directories/meta-properties.ts';
 import { clusterIdOf, decideIdentity } from './identity/identity.ts';
+import { MountGuard, type MountGuardDependencies } from './identity/mount-guard.ts';
 import { readDirectories } from './identity/node-directories.ts';
 import { nodeIdOf, quorumSettings } from './identity/node-settings.ts';
 
 /** Rejects with the SluiceError with which a start would fail. Changes nothing, so the node may run meanwhile. */
-export async function checkStart(
-  config: BrokerConfig,
-  { fileSystem }: { readonly fileSystem: FileSystem },
-): Promise<void> {
+export async function checkStart(config: BrokerConfig, dependencies: MountGuardDependencies): Promise<void> {
   checkConfiguration(config);
-  const directories = readDirectories(config, fileSystem);
+  new MountGuard(config, dependencies).checkMachine();
+  const directories = readDirectories(config, dependencies.fileSystem);
   if (usesZooKeeper(config)) {
     const conflict = directoryConflict(directories, { nodeId: nodeIdOf(config), clusterId: clusterIdOf(directories) });
     if (conflict !== undefined) throw conflict;

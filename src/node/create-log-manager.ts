@@ -5,6 +5,7 @@ import type { Uuid } from '../base/uuid.ts';
 import { cleanerSettings, logManagerOptions } from '../broker/log-options.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
+import { directoryOf, isOnlineDirectory } from '../controller/log-directories.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
 import { replicaConfigOf } from '../replication/replica-config.ts';
 import type { Replicas } from '../replication/replicas.ts';
@@ -25,6 +26,7 @@ export interface LogManagerContext {
 
 export function createLogManager(context: LogManagerContext, dependencies: LogManagerDependencies): LogManager {
   const { brokerId, config, image, replicas, onMoved, onDirectoryFailure } = context;
+  const awaits = new WeakMap<MetadataImage, boolean>();
   const logs: LogManager = new LogManager(
     {
       ...logManagerOptions(config(), brokerId),
@@ -32,6 +34,10 @@ export function createLogManager(context: LogManagerContext, dependencies: LogMa
         return config().get('producer.id.expiration.ms');
       },
       cordonedDirectories: () => config().get('cordoned.log.dirs'),
+      awaitsDirectory: () => {
+        if (!awaits.has(image())) awaits.set(image(), awaitsDirectory(brokerId, image()));
+        return awaits.get(image())!;
+      },
       configOf: (topic) => replicaConfigOf(topic, resolveTopicConfig(config(), topicConfigsOf(image(), topic))).log,
       isStray: (log) => isStrayLog(log, brokerId, image()),
       assignedDirectory: (partition) => assignedDirectory(partition, brokerId, image()),
@@ -48,6 +54,13 @@ export function createLogManager(context: LogManagerContext, dependencies: LogMa
     dependencies,
   );
   return logs;
+}
+
+function awaitsDirectory(brokerId: BrokerId, image: MetadataImage): boolean {
+  if ((image.brokers.get(brokerId)?.logDirs.length ?? 0) < 2) return false;
+  return [...image.topics.byId.values()].some(({ partitions }) =>
+    partitions.some((each) => each.leader < 0 && !isOnlineDirectory(image, brokerId, directoryOf(each, brokerId))),
+  );
 }
 
 function assignedDirectory(

@@ -11,6 +11,7 @@ import type { TierLocation } from '../config/tiered-storage.ts';
 import type { Transport } from '../network/transport.ts';
 import type { ObjectStore } from '../object-store/object-store.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
+import type { MountGuard } from './identity/mount-guard.ts';
 import type { NodeDirectories } from './identity/node-directories.ts';
 import type { Lifecycle } from './lifecycle.ts';
 
@@ -36,6 +37,7 @@ export interface NodeContext {
   readonly nodes: ClusterNodes;
   readonly logs: LogManager;
   readonly directories: NodeDirectories;
+  readonly mounts: MountGuard;
   readonly consoleSample: BrokerServices['consoleSample'];
   /** Stops the node, because it cannot continue safely. */
   readonly fail: (error: Error) => void;

@@ -28,6 +28,7 @@ import { createLogManager } from './create-log-manager.ts';
 import { createServices } from './create-services.ts';
 import type { StartedNode } from './http/broker-status.ts';
 import type { NodeHttp } from './http/node-http.ts';
+import { MountGuard } from './identity/mount-guard.ts';
 import { NodeDirectories } from './identity/node-directories.ts';
 import { nodeIdOf } from './identity/node-settings.ts';
 import { isStartCancelled, Lifecycle, startCancelled } from './lifecycle.ts';
@@ -46,6 +47,8 @@ export interface NodeDependencies {
   readonly fileSystem?: FileSystem;
   /** For the files of `fileSystem`. Default: worker threads with the default file system, otherwise none. */
   readonly startWriteThread?: StartWriteThread | undefined;
+  /** See `MountGuardDependencies`. */
+  readonly stateDirectory?: string | undefined;
   readonly transport?: Transport;
   /** Default: the store that the options name. */
   readonly openObjectStore?: NodeContext['openObjectStore'];
@@ -108,7 +111,7 @@ export async function startNode(
   }
 }
 
-type Optional = 'http' | 'startWriteThread' | 'openObjectStore';
+type Optional = 'http' | 'startWriteThread' | 'openObjectStore' | 'stateDirectory';
 type Dependencies = Required<Omit<NodeDependencies, Optional>> & Pick<NodeDependencies, Optional>;
 
 class Node implements RunningNode {
@@ -162,6 +165,7 @@ class Node implements RunningNode {
       nodes: createClusterNodes(nodeId, { ...dependencies, config, image }),
       logs,
       directories: new NodeDirectories(staticConfig, nodeId, { logs, fileSystem, random }),
+      mounts: new MountGuard(staticConfig, dependencies),
       consoleSample: () => dependencies.http?.console?.sample(),
       fail: (error) => this.#fail(error),
     };
@@ -210,6 +214,7 @@ class Node implements RunningNode {
     const { staticConfig, lifecycle, nodes, logs, directories, logger } = node;
     const { http } = this.#dependencies;
     checkConfiguration(staticConfig);
+    node.mounts.checkMachine();
     lifecycle.onStop(() => http?.close());
     lifecycle.onStop(() => node.auditLog.close());
     lifecycle.onStop(() => nodes.client.close());
@@ -248,6 +253,7 @@ class Node implements RunningNode {
       created.services.servingGate.open();
       logger.info('Controller started', { nodeId: this.brokerId, clusterId: this.clusterId });
     }
+    node.mounts.remember(logger);
     http?.onReady(this);
   }
 

@@ -192,6 +192,10 @@ export const serverOptions = {
     { default: '', mayBeEmpty: true },
     'Options whose stored dynamic values this node ignores, for example because one of them locks everybody out.',
   ),
+  'sluice.unmounted.dirs.accept': list(
+    { default: '' },
+    'Directories that the node uses although their disk seems not to be mounted. Set it for one start, after a disk was removed for good.',
+  ),
   'sluice.older.metadata.accept': bool(
     { default: false },
     'Whether a broker starts with metadata that is older than its log directories, such as a backup. It then renames the logs that this metadata does not know.',

@@ -25,10 +25,15 @@ export function metadataDirectory(config: BrokerConfig): string {
   return configured === null ? paths[0]! : (paths.find((path) => resolve(path) === resolve(configured)) ?? configured);
 }
 
+/** The log directories and the directory of the metadata log. */
+export function nodeDirectories(config: BrokerConfig): string[] {
+  return [...new Set([...logDirectories(config), metadataDirectory(config)])];
+}
+
 /** Changes nothing. Throws a SluiceError if `meta.properties` or `quorum-state` is corrupt. */
 export function readDirectories(config: BrokerConfig, fileSystem: FileSystem): DirectoryState[] {
   const home = metadataDirectory(config);
-  return [...new Set([...logDirectories(config), home])].map((path) => {
+  return nodeDirectories(config).map((path) => {
     const nothing = { path, isForMetadata: path === home, properties: undefined, metadataLog: undefined };
     const empty = { ...nothing, failure: undefined, isUsed: false, isFormatted: false };
     try {
@@ -93,7 +98,7 @@ export class NodeDirectories {
         return fileSystem.lock(this.metadataPath);
       });
     }
-    for (const path of new Set([this.metadataPath, ...logDirectories(this.#config)])) protectMetadata(path, fileSystem);
+    for (const path of nodeDirectories(this.#config)) protectMetadata(path, fileSystem);
     const failures = new Map(logs.directories().map(({ path, failure }) => [path, failure]));
     return readDirectories(this.#config, fileSystem).map((state) => ({
       ...state,

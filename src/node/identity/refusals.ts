@@ -12,6 +12,12 @@ export function unreadableMetadata(path: string, failure: Error): SluiceError {
   });
 }
 
+export function notMounted(path: string, evidence: string): SluiceError {
+  return new SluiceError('DISK_NOT_MOUNTED', `the disk of ${path} is not mounted: ${evidence}`, {
+    remedy: `Mount the disk, or a new one in its place. To store the data without that disk, start once with --set sluice.unmounted.dirs.accept=${path}`,
+  });
+}
+
 export function unknownContent(path: string, failure: Error): SluiceError {
   const message = `this node has no metadata, and ${path} may have it but cannot be used (${diskErrorText(failure, path)})`;
   return new SluiceError('NO_LOG_DIRECTORY', message, {

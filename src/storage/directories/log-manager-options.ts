@@ -35,6 +35,8 @@ export interface LogManagerOptions extends TaskTimes {
   readonly onProgress?: (progress: OpenProgress) => void;
   /** Directories that get no new logs if there are others (`cordoned.log.dirs`). Called for each new log. */
   readonly cordonedDirectories?: () => readonly string[];
+  /** Whether a partition has no leader because a directory of this broker is missing. */
+  readonly awaitsDirectory?: () => boolean;
   /** `producer.id.expiration.ms`. Read at each use, so it may be a getter. */
   readonly producerIdExpirationMs?: number;
   /** How many logs of one directory are loaded in parallel. */

@@ -446,7 +446,7 @@ export class LogManager {
     if (this.#unidentified.has(name))
       throw storageFailed(`the topic id of ${name} is unknown because its partition.metadata is corrupt`);
     const preferred = this.#preferred.get(name);
-    const directory = preferred?.online === true ? preferred : this.#emptiest();
+    const directory = preferred?.online === true ? preferred : this.#emptiest(isNew);
     try {
       const { producerIdExpirationMs } = this.#options;
       const { topic, partition } = id;
@@ -464,8 +464,13 @@ export class LogManager {
     }
   }
 
-  #emptiest(): LogDirectory {
+  #emptiest(isNew: boolean): LogDirectory {
     const cordoned = new Set(this.#options.cordonedDirectories?.());
+    // If a missing directory comes back, it takes the place of a new one, and hides the logs in that.
+    const substitutes = this.#directories.filter((directory) => directory.isNew || directory.logs.size === 0);
+    if (isNew && substitutes.length > 0 && this.#options.awaitsDirectory?.() === true) {
+      for (const { path } of substitutes) cordoned.add(path);
+    }
     // A log is created on the event loop, which a hanging disk would block.
     const responding = this.#directories.filter(({ writer }) => !writer.isStalled);
     // If all directories are cordoned, a partition that was assigned to this broker still needs one.

@@ -36,6 +36,7 @@ import { findLogs } from '../../../repair/stored-logs.ts';
 import { parseMappingRules, rulesWithChangedMeaning } from '../../../security/tls/principal-mapping.ts';
 import { readCleanShutdown } from '../../../storage/recovery/clean-shutdown.ts';
 import { newestBrokerEpoch } from '../../../storage/recovery/incarnations.ts';
+import { stateDirectory } from '../../state-directory.ts';
 import { loadConfiguration } from '../start/configuration.ts';
 import { noteIgnored, START_REMEDY } from './migration-checks.ts';
 
@@ -56,7 +57,7 @@ export async function checkConfigFile(path: string, findings: Findings): Promise
     noteIgnored(config.withoutEffect(), findings);
     checkMappingRules(config, findings);
     await checkHttpListener(config);
-    await checkStart(config, dependencies);
+    await checkStart(config, { ...dependencies, stateDirectory: stateDirectory() });
     const image = storedImage(config);
     if (image !== undefined && roleOf(config) === 'only') checkAgeOfMetadata(config, image);
     const live = new LiveConfig(config, nodeIdOf(config), dependencies);

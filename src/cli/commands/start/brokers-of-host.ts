@@ -8,11 +8,12 @@ import { hostname } from 'node:os';
 import { disk } from '../../../base/disk.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import type { BrokerId } from '../../../base/units.ts';
-import { isVolumeRoot } from '../../../base/volume-root.ts';
 import { logDirectories } from '../../../broker/log-options.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { controllerChoice, usesZooKeeper } from '../../../config/controller-quorum.ts';
 import { advertisedListeners, parseListeners } from '../../../config/listeners.ts';
+import { nodeDirectories } from '../../../node/identity/node-directories.ts';
+import { brokerDirectory, checkSameVolume } from './broker-directory.ts';
 import {
   controllerAddress,
   httpListenerOptions,
@@ -41,13 +42,16 @@ export function brokersOfHost(config: BrokerConfig, cores: number): BrokerOfHost
   const last = all.findLastIndex(({ dataDirectories }, index) => {
     return index < cores || dataDirectories.some((directory) => disk.exists(directory));
   });
+  for (const { brokerId } of all.slice(1, last + 1)) {
+    for (const directory of nodeDirectories(config)) checkSameVolume(directory, brokerId);
+  }
   return all.slice(0, last + 1);
 }
 
 function brokerAt(config: BrokerConfig, index: number): BrokerOfHost {
   const firstId = config.get('node.id');
   const brokerId = firstId + index * ID_DISTANCE;
-  const own = (directory: string): string => (index === 0 ? directory : `${directory}-${brokerId}`);
+  const own = (directory: string): string => (index === 0 ? directory : brokerDirectory(directory, brokerId));
   const dataDirectories = logDirectories(config).map(own);
   const placement = 'sluice.one.replica.per.host.enable=true';
   const directories = `log.dirs=${dataDirectories.join(',')}`;
@@ -100,11 +104,7 @@ function check(config: BrokerConfig): void {
     refuse('port 0 changes with every start', 'Choose a fixed port, because the brokers must find each other again.');
   }
   for (const directory of logDirectories(config)) {
-    if (isVolumeRoot(directory)) {
-      const remedy = `Use a directory in it, such as ${directory}/data, because the other brokers store their data beside it.`;
-      refuse(`a volume is mounted at ${directory}`, remedy);
-    }
-    const localClusterDirectory = `${directory}-${nodeId + 1}`;
+    const localClusterDirectory = brokerDirectory(directory, nodeId + 1);
     if (disk.exists(localClusterDirectory)) {
       const remedy = 'Start it with the same value of --brokers, or choose another directory.';
       refuse(`${localClusterDirectory} belongs to a cluster that was started with --brokers and a number`, remedy);

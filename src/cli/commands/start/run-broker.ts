@@ -13,6 +13,7 @@ import { ExitCode } from '../../exit-codes.ts';
 import { keepPackage } from '../../keep-package.ts';
 import { colours } from '../../output/colours.ts';
 import { printMessage, reportError } from '../../output/output.ts';
+import { stateDirectory } from '../../state-directory.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import { BrokerConsole } from './broker-console.ts';
 import { STOP_MESSAGE } from './broker-process.ts';
@@ -58,7 +59,7 @@ export async function runBroker(
   const http = new NodeHttp(config, logger, (status) => new BrokerConsole(status, config, logger));
   const starting = startNode(
     { config, signal: start.signal },
-    { logger, auditLogger: auditLoggerOf(options), onFailure, http },
+    { logger, auditLogger: auditLoggerOf(options), onFailure, http, stateDirectory: stateDirectory() },
   );
   let stopping: Promise<void> | undefined;
   const stop = (): Promise<void> => {

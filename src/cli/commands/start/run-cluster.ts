@@ -5,6 +5,7 @@
 import { systemClock } from '../../../base/clock.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { printMessage } from '../../output/output.ts';
+import { brokerDirectory, checkSameVolume } from './broker-directory.ts';
 import { type BrokerProcess, startBrokerProcess } from './broker-process.ts';
 import {
   controllerAddress,
@@ -30,10 +31,14 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
   const stopChildren = async (): Promise<void> => {
     await Promise.all(children.map(stopChild));
   };
-  const first = await runBroker({ ...options, set }, stopChildren);
   const config = loadConfiguration({ ...options, set });
   const [dataDirectory = ''] = config.get('log.dirs') ?? config.get('log.dir');
   const metadataDirectory = config.get('metadata.log.dir');
+  for (let index = 1; index < count; index++) {
+    for (const directory of [dataDirectory, metadataDirectory ?? dataDirectory])
+      checkSameVolume(directory, config.get('node.id') + index);
+  }
+  const first = await runBroker({ ...options, set }, stopChildren);
   const controller = controllerAddress(config, first.broker.advertised);
   const distance = portDistance(config, count);
   for (let index = 1; index < count; index++) {
@@ -41,8 +46,8 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
     const overrides = [
       `node.id=${brokerId}`,
       ...listenerOptions(config, index * distance),
-      `log.dirs=${dataDirectory}-${brokerId}`,
-      ...(metadataDirectory === null ? [] : [`metadata.log.dir=${metadataDirectory}-${brokerId}`]),
+      `log.dirs=${brokerDirectory(dataDirectory, brokerId)}`,
+      ...(metadataDirectory === null ? [] : [`metadata.log.dir=${brokerDirectory(metadataDirectory, brokerId)}`]),
       'process.roles=broker',
       `controller.quorum.voters=${first.broker.brokerId}@${controller}`,
       ...httpListenerOptions(config, index),
@@ -60,7 +65,7 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
   });
   const addresses = [first.addresses, ...others].join(',');
   const readyMs = processAgeMs();
-  const dataDirectories = [dataDirectory, ...children.map(({ brokerId }) => `${dataDirectory}-${brokerId}`)];
+  const dataDirectories = [dataDirectory, ...children.map(({ brokerId }) => brokerDirectory(dataDirectory, brokerId))];
   const data = `data in ${dataDirectory} and ${dataDirectory}-N`;
   const warning = `Broker ${first.broker.brokerId} is the only controller: if it stops, the cluster stops.`;
   const readyLine = `${count} brokers are ready after ${readyMs} ms: clients connect to ${addresses}${registryNote(first)} (${data}). ${warning}`;
