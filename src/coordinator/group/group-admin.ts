@@ -9,6 +9,7 @@ import type { ClassicGroup } from './classic/classic-group.ts';
 import { metadataOf } from './classic/member.ts';
 import { CLASSIC_STATE_NAMES } from './classic/states.ts';
 import type { GroupContext, GroupResult } from './group-type.ts';
+import { isDeletedTopic } from './offsets/deleted-topics.ts';
 import { deleteGroupOffsets } from './offsets/expiry.ts';
 
 export type ListedGroup = ListGroupsResponse['groups'][number];
@@ -25,7 +26,13 @@ export function listGroups(
   const states = new Set(filters.states.map((state) => state.trim().toLowerCase()));
   const types = new Set(filters.types.map((type) => type.trim().toLowerCase()));
   const listed: ListedGroup[] = [];
-  for (const { groupId, type, protocolType, stateName: groupState } of groups.values()) {
+  for (const group of groups.values()) {
+    const {
+      groupId,
+      type,
+      protocolType,
+      stateName: groupState,
+    } = group.type === 'classic' ? groups.live(group) : group;
     if (states.size > 0 && !states.has(groupState.toLowerCase())) continue;
     if (types.size > 0 && !types.has(type)) continue;
     listed.push({ groupId, protocolType, groupState, groupType: type });
@@ -39,7 +46,8 @@ export function describeClassicGroup(
   apiVersion: number,
 ): DescribedGroup {
   const group = groups.classic(groupId);
-  if (group !== undefined) return { ...describeGroup(group), lastRebalance: rebalances.last(groupId) ?? null };
+  if (group !== undefined)
+    return { ...describeGroup(groups.live(group)), lastRebalance: rebalances.last(groupId) ?? null };
   const dead = {
     groupId,
     groupState: CLASSIC_STATE_NAMES.dead,
@@ -88,12 +96,15 @@ export interface GroupProgress {
   readonly partitions: readonly { readonly topic: string; readonly partition: number; readonly offset: Offset }[];
 }
 
-export function groupProgress({ groups, offsets }: GroupContext): GroupProgress[] {
+export function groupProgress(context: GroupContext): GroupProgress[] {
+  const { groups, offsets } = context;
   return Array.from(groups.values(), ({ groupId, members }) => ({
     groupId,
     members: members.size,
     partitions: [...(offsets.topics(groupId) ?? [])].flatMap(([topic, partitions]) =>
-      Array.from(partitions, ([partition, { offset }]) => ({ topic, partition, offset: Number(offset) })),
+      [...partitions]
+        .filter(([, { topicId }]) => !isDeletedTopic(context, topic, topicId))
+        .map(([partition, { offset }]) => ({ topic, partition, offset: Number(offset) })),
     ),
   }));
 }

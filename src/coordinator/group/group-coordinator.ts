@@ -1,7 +1,4 @@
-/**
- * The group coordinator of this broker, for the groups whose partition of `__consumer_offsets` it leads. It also deletes
- * the offsets of deleted topics.
- */
+/** The group coordinator of this broker, for the groups whose partition of `__consumer_offsets` it leads. */
 
 import { pushAll } from '../../base/push-all.ts';
 import type { MetadataDelta } from '../../metadata/delta.ts';
@@ -61,13 +58,13 @@ import {
 import { type StreamsHeartbeatReply, streamsHeartbeat, streamsHeartbeatError } from './modern/streams/heartbeat.ts';
 import { StreamsGroups } from './modern/streams/streams-groups.ts';
 import { commitErrorResponse, commitOffsets, deleteOffsets } from './offsets/commit.ts';
-import { deleteTopicOffsets } from './offsets/expiry.ts';
 import { type FetchedGroup, type FetchGroup, fetchErrorResponse, fetchOffsets } from './offsets/fetch.ts';
 
 export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord> {
   protected readonly shardOptions: ShardOptions<GroupShard, CoordinatorRecord> = {
     format: groupFormat(),
     createState: (timers) => new GroupShard(this.context, timers),
+    createCommittedState: ({ context }) => new GroupShard(this.context, context.timers, context),
     codec: () => this.context.config().get('offsets.topic.compression.codec'),
     loadChunkBytes: () => this.context.config().get('offsets.load.buffer.size'),
     commitTimeoutMs: () => this.context.config().get('offsets.commit.timeout.ms'),
@@ -75,16 +72,7 @@ export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord>
 
   override onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
     super.onMetadataUpdate(delta, image);
-    const deleted = delta.deletedTopics.filter(({ name }) => name !== this.context.topic);
-    for (const shard of this.shards()) {
-      shard.state.onMetadataUpdate(delta, image);
-      if (deleted.length === 0) continue;
-      // A shard that is loading rejects this. It keeps the offsets of the deleted topics until they expire normally.
-      void shard.write<void>(
-        ({ context }) => ({ records: deleteTopicOffsets(context, deleted), reply: undefined }),
-        () => undefined,
-      );
-    }
+    for (const shard of this.shards()) shard.state.onMetadataUpdate(delta, image);
   }
 
   joinGroup(request: JoinGroupRequest, client: GroupClient): Promise<JoinGroupResponse> {
@@ -261,11 +249,14 @@ export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord>
 
   /** Topics must have their name, and their id if the request's version contains it. */
   fetchOffsets(request: FetchGroup, options: { readonly requireStable: boolean }): Promise<FetchedGroup> {
-    return this.read(
-      request.groupId,
-      (state) => fetchOffsets(state.context, request, options),
-      (errorCode) => fetchErrorResponse(request, errorCode),
-    );
+    const fetch = ({ context }: GroupShard) => fetchOffsets(context, request, options);
+    const failed = (errorCode: Code) => fetchErrorResponse(request, errorCode);
+    const shard = this.shard(this.partitionFor(request.groupId));
+    if (shard === undefined) return Promise.resolve(failed(ErrorCode.NOT_COORDINATOR));
+    // With an offset from before an acknowledged commit, the group would repeat records.
+    return options.requireStable || shard.mayLackAcknowledged
+      ? shard.readLatest(fetch, failed)
+      : shard.read(fetch, failed);
   }
 
   deleteOffsets(request: OffsetDeleteRequest): Promise<OffsetDeleteResponse> {

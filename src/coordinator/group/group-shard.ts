@@ -20,6 +20,7 @@ import {
   type OffsetKey,
   type OffsetValue,
 } from './offsets/committed-offsets.ts';
+import { DeletedTopicCleaner, withTopicId } from './offsets/deleted-topics.ts';
 import { expireOffsets } from './offsets/expiry.ts';
 import { Rebalances } from './rebalances.ts';
 
@@ -35,10 +36,14 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
   readonly context: GroupContext;
   readonly #managers = new Map<GroupType, GroupManager>();
   readonly #managerOfKind = new Map<RecordKind, GroupManager>();
+  readonly #cleaner: DeletedTopicCleaner | undefined;
 
-  constructor(services: GroupServices, timers: ShardTimers<CoordinatorRecord>) {
-    const rebalances = new Rebalances(services);
-    this.context = { ...services, timers, rebalances, groups: new Groups(), offsets: new CommittedOffsets() };
+  /** With `latest`, this is the committed state of that shard. */
+  constructor(services: GroupServices, timers: ShardTimers<CoordinatorRecord>, latest?: GroupContext) {
+    const rebalances = latest?.rebalances ?? new Rebalances(services);
+    const groups = new Groups(latest?.groups);
+    this.context = { ...services, timers, rebalances, groups, offsets: new CommittedOffsets(latest?.offsets) };
+    this.#cleaner = latest === undefined ? new DeletedTopicCleaner(this.context) : undefined;
     for (const type of GROUP_TYPES) {
       const manager = new type(this.context);
       this.#managers.set(type, manager);
@@ -78,6 +83,7 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
   }
 
   onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
+    this.#cleaner?.onMetadataUpdate(delta);
     for (const manager of this.#managers.values()) manager.onMetadataUpdate?.(delta, image);
   }
 
@@ -85,7 +91,9 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
     const { groups, offsets } = this.context;
     // A group that only commits offsets has no group record: create it with its first offset.
     if (value !== null && groups.get(key.group) === undefined) groups.set(new ClassicGroup(key.group, 'empty'));
-    offsets.replay(key, value, position);
+    const offset = value && withTopicId(this.context, key.topic, value);
+    offsets.replay(key, offset, position);
+    if (offset !== null) this.#cleaner?.onOffsetReplayed(key.topic, offset.topicId);
   }
 
   #scheduleExpiry(): void {

@@ -4,6 +4,18 @@ import type { Group } from './group.ts';
 /** All groups of a shard by id, of every type. */
 export class Groups {
   readonly #byId = new Map<string, Group>();
+  readonly #latest: Groups | undefined;
+
+  /** `latest` is given for the committed state of a shard. */
+  constructor(latest?: Groups) {
+    this.#latest = latest;
+  }
+
+  /** The group's counterpart in the latest state, which alone has what is not stored, such as a classic rebalance. */
+  live<G extends Group>(group: G): G {
+    const live = this.#latest?.get(group.groupId);
+    return live?.type === group.type ? (live as G) : group;
+  }
 
   get(groupId: string): Group | undefined {
     return this.#byId.get(groupId);

@@ -89,13 +89,14 @@ export abstract class Coordinator<State extends ShardState<Rec>, Rec> {
     return shard?.write(operation, errorReply, transaction) ?? Promise.resolve(errorReply(ErrorCode.NOT_COORDINATOR));
   }
 
-  /** Like `write`, for a request without records. */
+  /** Like `write`, for a request that reads the committed state. */
   read<Reply>(
     key: string,
     operation: (state: State) => Reply,
     errorReply: (errorCode: ErrorCode) => Reply,
   ): Promise<Reply> {
-    return this.write(key, (state) => ({ records: [], reply: operation(state) }), errorReply);
+    const shard = this.shard(this.partitionFor(key));
+    return shard?.read(operation, errorReply) ?? Promise.resolve(errorReply(ErrorCode.NOT_COORDINATOR));
   }
 
   /** For estimates of memory: it includes what is not committed yet. */

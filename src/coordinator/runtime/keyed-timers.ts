@@ -1,13 +1,32 @@
 import type { Clock, Timer } from '../../base/clock.ts';
-import type { CoordinatorResult, ShardTimers } from './shard-state.ts';
+import type { ShardTask, ShardTimers } from './shard-state.ts';
 
-/** The timers of one shard by key. `run` executes the operation of an expired timer as a request of the shard. */
+/** `refused`: the log did not take the records. `postponed`: the task did not run, because the log would refuse them. */
+export type TaskOutcome = 'refused' | 'postponed' | undefined;
+
+type RunTask<Rec> = (task: ShardTask<Rec>, isRetry: boolean) => TaskOutcome;
+
+interface Scheduled<Rec> {
+  readonly key: string;
+  readonly task: ShardTask<Rec>;
+  readonly refusals: number;
+  readonly dueMs: number;
+  readonly timer: Timer;
+}
+
+const MIN_RETRY_MS = 100;
+const MAX_RETRY_MS = 3000;
+const POSTPONE_MS = 250;
+
+/** The timers of one shard by key. `run` executes the task of an expired timer as a request of the shard. */
 export class KeyedTimers<Rec> implements ShardTimers<Rec> {
   readonly #clock: Clock;
-  readonly #run: (operation: () => CoordinatorResult<unknown, Rec>) => void;
-  readonly #timers = new Map<string, Timer>();
+  readonly #run: RunTask<Rec>;
+  readonly #timers = new Map<string, Scheduled<Rec>>();
+  /** The timers that the current request has cancelled. */
+  #cancelled: Scheduled<Rec>[] | undefined;
 
-  constructor(clock: Clock, run: (operation: () => CoordinatorResult<unknown, Rec>) => void) {
+  constructor(clock: Clock, run: RunTask<Rec>) {
     this.#clock = clock;
     this.#run = run;
   }
@@ -16,28 +35,53 @@ export class KeyedTimers<Rec> implements ShardTimers<Rec> {
     return this.#timers.size;
   }
 
-  schedule(key: string, delayMs: number, operation: () => CoordinatorResult<unknown, Rec>): void {
-    this.#timers.get(key)?.cancel();
+  schedule(key: string, delayMs: number, task: ShardTask<Rec>, refusals = 0): void {
+    this.#timers.get(key)?.timer.cancel();
     const timer = this.#clock.after(delayMs, () => {
       // The timer may have been replaced in the same event-loop turn in which it expired.
-      if (this.#timers.get(key) !== timer) return;
-      this.#timers.delete(key);
-      this.#run(operation);
+      if (this.#timers.get(key)?.timer === timer) this.runNow(key, task, refusals);
     });
-    this.#timers.set(key, timer);
+    this.#timers.set(key, { key, task, refusals, timer, dueMs: this.#clock.monotonicMs() + delayMs });
+  }
+
+  runNow(key: string, task: ShardTask<Rec>, refusals = 0): void {
+    this.#timers.get(key)?.timer.cancel();
+    this.#timers.delete(key);
+    const outcome = this.#run(task, refusals > 0);
+    if (outcome === 'postponed') this.schedule(key, POSTPONE_MS, task, refusals);
+    if (outcome === 'refused')
+      this.schedule(key, Math.min(MIN_RETRY_MS * 2 ** refusals, MAX_RETRY_MS), task, refusals + 1);
   }
 
   cancel(key: string): void {
-    this.#timers.get(key)?.cancel();
+    const scheduled = this.#timers.get(key);
+    if (scheduled === undefined) return;
+    scheduled.timer.cancel();
     this.#timers.delete(key);
+    this.#cancelled ??= [];
+    this.#cancelled.push(scheduled);
   }
 
   has(key: string): boolean {
     return this.#timers.has(key);
   }
 
+  beginRequest(): void {
+    this.#cancelled = undefined;
+  }
+
+  /** For a request whose records were refused: a member that could not leave, for example, still needs its session timeout. */
+  restoreCancelled(): void {
+    for (const { key, dueMs, task, refusals } of this.#cancelled ?? []) {
+      if (!this.has(key))
+        this.schedule(key, Math.max(Math.ceil(dueMs - this.#clock.monotonicMs()), MIN_RETRY_MS), task, refusals);
+    }
+    this.#cancelled = undefined;
+  }
+
   cancelAll(): void {
-    for (const timer of this.#timers.values()) timer.cancel();
+    for (const { timer } of this.#timers.values()) timer.cancel();
     this.#timers.clear();
+    this.#cancelled = undefined;
   }
 }

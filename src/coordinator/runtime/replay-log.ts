@@ -15,7 +15,7 @@ import type { RecordPosition } from './shard-state.ts';
 
 export interface LogVisitor {
   record(key: Buffer | null, value: Buffer | null, position: RecordPosition): void;
-  endTransaction(producerId: ProducerId, committed: boolean): void;
+  endTransaction(producerId: ProducerId, committed: boolean, offset: Offset): void;
 }
 
 export interface ReplayOptions {
@@ -84,6 +84,6 @@ function visit(visitor: LogVisitor, { offset, key, value }: RecordView, bytes: B
   }
   const type = controlTypeOf(key);
   if (type === ControlType.COMMIT || type === ControlType.ABORT) {
-    visitor.endTransaction(batch.producerId(bytes, at), type === ControlType.COMMIT);
+    visitor.endTransaction(batch.producerId(bytes, at), type === ControlType.COMMIT, offset);
   }
 }

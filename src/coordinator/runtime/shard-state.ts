@@ -10,8 +10,9 @@ export interface CoordinatorResult<Reply, Rec> {
   /**
    * For state that changes before its record is written, as in a classic group between two generations. If set, the
    * records are not replayed. Instead this is called with NONE when they are committed, or with the reason why not.
+   * With `isAppended` the records stay in the log in spite of the error, and are committed later.
    */
-  readonly onWriteCompleted?: (errorCode: ErrorCode) => void;
+  readonly onWriteCompleted?: (errorCode: ErrorCode, isAppended?: boolean) => void;
 }
 
 /** Offset of a replayed record and the transaction that it belongs to. */
@@ -40,10 +41,19 @@ export interface RecordFormat<Rec> {
   decode(key: Buffer | null, value: Buffer | null): Rec | undefined;
 }
 
-/** Timers of a shard. Their operations run as requests of the shard, and only while it is active. */
+/** Work of the coordinator itself. It may run several times, so it must decide from the state as it is then. */
+export type ShardTask<Rec> = () => CoordinatorResult<unknown, Rec>;
+
+/** Timers of a shard. Their tasks run as requests of the shard, and only while it is active. */
 export interface ShardTimers<Rec> {
-  /** Runs `operation` once after `delayMs` and replaces the timer with the same key. */
-  schedule(key: string, delayMs: number, operation: () => CoordinatorResult<unknown, Rec>): void;
+  /**
+   * Runs `task` after `delayMs`, and again until the log takes its records. Replaces the timer with the same key. If the
+   * shard closes before the commit, `onLoaded` of the next one must find the work again.
+   */
+  schedule(key: string, delayMs: number, task: ShardTask<Rec>): void;
+  /** Like `schedule`, but the first attempt is made before this returns. Not for use within a request or a replay. */
+  runNow(key: string, task: ShardTask<Rec>): void;
+  /** The timer continues if the log refuses the records of the request that cancels it. */
   cancel(key: string): void;
   has(key: string): boolean;
 }

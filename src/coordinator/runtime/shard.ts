@@ -6,29 +6,37 @@
  *       └────────────────────────────────────────────────────────────────────^
  *
  * A request runs, and its records are appended and replayed, in one event-loop turn, so no locks are needed. The reply
- * is sent when the records are committed. A request that only reads waits until the records that it saw are committed.
+ * is sent when the records are committed. A request that only reads gets the committed state at once.
+ *
+ * Records that the log has taken are either committed in the end, or the shard closes. So the coordinator's own tasks are
+ * repeated only if the log refuses their records.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { suppressRepeats } from '../../base/limited-logger.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Offset, ProducerId } from '../../base/units.ts';
-import { type ErrorCode as Code, ErrorCode, errorName } from '../../protocol/error-codes.ts';
+import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import { type BatchHeader, BatchWriter, maxRecordBytesOf } from '../../records/builder.ts';
 import { buildMarker, type TransactionMarker } from '../../records/transaction-marker.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { VerificationGuard } from '../../storage/producers/transaction-verification.ts';
 import { CommitQueue } from './commit-queue.ts';
-import { KeyedTimers } from './keyed-timers.ts';
+import { CommittedState } from './committed-state.ts';
+import { KeyedTimers, type TaskOutcome } from './keyed-timers.ts';
 import type { ReplayBudget } from './replay-budget.ts';
 import { replayLog } from './replay-log.ts';
-import type { CoordinatorResult, RecordFormat, ShardState, ShardTimers } from './shard-state.ts';
+import type { CoordinatorResult, RecordFormat, ShardState, ShardTask, ShardTimers } from './shard-state.ts';
 
 export type ShardPhase = 'loading' | 'active' | 'closed';
 
 export interface ShardOptions<State, Rec> {
   readonly format: RecordFormat<Rec>;
   readonly createState: (timers: ShardTimers<Rec>) => State;
+  /** Creates the state for `read`, which gets only `replay` and `endTransaction`. Without it, reads wait as writes do. */
+  readonly createCommittedState?: (latest: State) => State;
   /** For a coordinator that reads the log by itself. The shard then only writes. */
   readonly skipsReplay?: boolean;
   /** Codec number of the batches; see CODECS. */
@@ -54,6 +62,8 @@ export interface ClientTransaction {
 /** Target size of a batch, well below the default fetch size of consumers. A single larger record exceeds it. */
 const BATCH_TARGET_BYTES = 512 * 1024;
 
+const FAILED = Symbol('the operation has thrown');
+
 export class Shard<State extends ShardState<Rec>, Rec> {
   readonly partition: Partition;
   readonly state: State;
@@ -61,11 +71,15 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #timers: KeyedTimers<Rec>;
+  /** For errors that every retry repeats. */
+  readonly #problemLogger: Logger;
+  readonly #committed: CommittedState<State> | undefined;
   readonly #commits: CommitQueue;
   readonly #stopListening: (() => void)[];
   #phase: ShardPhase = 'loading';
   /** End offset of the last write. Replies wait until all records below it are committed. */
   #writtenTo: Offset = 0;
+  #loadedTo: Offset = 0;
 
   /** If a write fails after its records were replayed, the shard closes and calls `onLost`. */
   constructor(
@@ -78,14 +92,20 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     this.#clock = dependencies.clock;
     this.partition = partition;
     this.#logger = dependencies.logger.with({ topic: partition.topic, partition: partition.partition });
-    this.#timers = new KeyedTimers(dependencies.clock, (operation) => this.#runTimer(operation));
+    this.#timers = new KeyedTimers(dependencies.clock, (task, isRetry) => this.#attempt(task, isRetry));
     this.state = options.createState(this.#timers);
+    this.#problemLogger = suppressRepeats(this.#logger, dependencies.clock);
+    const committed = options.createCommittedState?.(this.state);
+    this.#committed = committed && new CommittedState(committed, () => partition.highWatermark);
     this.#commits = new CommitQueue(
       { timeoutMs: options.commitTimeoutMs, highWatermark: () => this.partition.highWatermark },
       dependencies,
     );
     this.#stopListening = [
-      partition.onReadable(() => this.#commits.advance()),
+      partition.onReadable(() => {
+        this.#advanceCommitted();
+        this.#commits.advance();
+      }),
       partition.onDropped(() => {
         if (this.#writtenTo <= partition.log.endOffset) return;
         this.close();
@@ -96,6 +116,15 @@ export class Shard<State extends ShardState<Rec>, Rec> {
 
   get phase(): ShardPhase {
     return this.#phase;
+  }
+
+  /** Whether the previous coordinator may have acknowledged records that the committed state does not have yet. */
+  get mayLackAcknowledged(): boolean {
+    return this.partition.highWatermark < this.#loadedTo;
+  }
+
+  get #isUnderMinIsr(): boolean {
+    return this.partition.state.inSyncReplicas.length < this.partition.effectiveMinIsr;
   }
 
   /** Replays the log. Resolves when the shard is active or closed; never rejects. */
@@ -113,6 +142,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
       const records = this.#options.skipsReplay ? 0 : await this.#replayLog(budget);
       if (records === undefined) return;
       this.#writtenTo = this.partition.log.endOffset;
+      this.#loadedTo = this.#writtenTo;
       this.#phase = 'active';
       this.state.onLoaded?.();
       const ms = Math.round(this.#clock.monotonicMs() - startedMs);
@@ -123,14 +153,20 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   }
 
   #replayLog(budget: ReplayBudget): Promise<number | undefined> {
+    const applyToBoth = (offset: Offset, apply: (state: State) => void): void => {
+      apply(this.state);
+      this.#committed?.add(offset + 1, undefined, apply);
+      this.#committed?.advance();
+    };
     return replayLog(
       this.partition.log,
       {
         record: (key, value, position) => {
           const record = this.#options.format.decode(key, value);
-          if (record !== undefined) this.state.replay(record, position);
+          if (record !== undefined) applyToBoth(position.offset, (state) => state.replay(record, position));
         },
-        endTransaction: (producerId, committed) => this.state.endTransaction?.(producerId, committed),
+        endTransaction: (producerId, committed, offset) =>
+          applyToBoth(offset, (state) => state.endTransaction?.(producerId, committed)),
       },
       {
         chunkBytes: this.#options.loadChunkBytes(),
@@ -151,13 +187,8 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   ): Promise<Reply> {
     const phaseError = this.#phaseError();
     if (phaseError !== ErrorCode.NONE) return Promise.resolve(errorReply(phaseError));
-    let result: CoordinatorResult<Reply, Rec>;
-    try {
-      result = operation(this.state);
-    } catch (error) {
-      this.#logger.error('Coordinator request failed', { reason: messageOf(error), stack: stackOf(error) });
-      return Promise.resolve(errorReply(ErrorCode.UNKNOWN_SERVER_ERROR));
-    }
+    const result = this.#decide(operation, this.state);
+    if (result === FAILED) return Promise.resolve(errorReply(ErrorCode.UNKNOWN_SERVER_ERROR));
     return new Promise((resolve) => {
       const done = (errorCode: Code): void => {
         resolve(errorCode === ErrorCode.NONE ? result.reply : errorReply(errorCode));
@@ -180,12 +211,49 @@ export class Shard<State extends ShardState<Rec>, Rec> {
       this.#fail('Cannot end a transaction', error);
       return Promise.resolve(ErrorCode.NOT_COORDINATOR);
     }
+    this.#committed?.add(this.#writtenTo, outcome.durable, (state) =>
+      state.endTransaction?.(marker.producerId, marker.committed),
+    );
     return new Promise((resolve) => this.#commits.add(this.#writtenTo, outcome.durable, resolve));
   }
 
-  /** Runs a request that only reads. The reply is sent when all records that the state contains are committed. */
+  /** Runs a request on the committed state. */
   read<Reply>(operation: (state: State) => Reply, errorReply: (errorCode: Code) => Reply): Promise<Reply> {
+    // A new leader learns what is committed with the next fetches of its followers, if it has enough of them.
+    if (this.mayLackAcknowledged && !this.#isUnderMinIsr) return this.readLatest(operation, errorReply);
+    const committed = this.#advanceCommitted();
+    if (committed === undefined) return this.#readAndWait(operation, errorReply);
+    const reply = this.#decide(operation, committed);
+    return Promise.resolve(reply === FAILED ? errorReply(ErrorCode.UNKNOWN_SERVER_ERROR) : reply);
+  }
+
+  /** For a reply that must reflect all earlier writes. It waits for their commit only if they change the reply. */
+  readLatest<Reply>(operation: (state: State) => Reply, errorReply: (errorCode: Code) => Reply): Promise<Reply> {
+    const committed = this.#advanceCommitted();
+    if (committed !== undefined && this.#committed?.isBehind) {
+      const reply = this.#decide(operation, committed);
+      if (reply !== FAILED && isDeepStrictEqual(reply, this.#decide(operation, this.state)))
+        return Promise.resolve(reply);
+    }
+    return this.#readAndWait(operation, errorReply);
+  }
+
+  #readAndWait<Reply>(operation: (state: State) => Reply, errorReply: (errorCode: Code) => Reply): Promise<Reply> {
     return this.write((state) => ({ records: [], reply: operation(state) }), errorReply);
+  }
+
+  /** Runs a task now, and again until the log takes its records. Replaces the task or timer with the same key. */
+  runTask(key: string, task: ShardTask<Rec>): void {
+    this.#timers.runNow(key, task);
+  }
+
+  /** Resolves when the records so far are committed, however long that takes, or when the shard is closed. */
+  async untilCommitted(): Promise<void> {
+    const endOffset = this.#writtenTo;
+    while (this.#phase === 'active') {
+      const errorCode = await new Promise<Code>((resolve) => this.#commits.add(endOffset, undefined, resolve));
+      if (errorCode === ErrorCode.NONE) return;
+    }
   }
 
   /** Stops serving the partition and fails pending requests with NOT_COORDINATOR. */
@@ -210,13 +278,37 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     }
   }
 
-  #runTimer(operation: () => CoordinatorResult<unknown, Rec>): void {
-    if (this.#phase !== 'active') return;
-    void this.write<unknown>(operation, (errorCode) => {
-      // After a change of the coordinator the new one runs this operation itself.
-      const level = errorCode === ErrorCode.NOT_COORDINATOR ? 'debug' : 'warn';
-      this.#logger[level]('Cannot write the records of a coordinator timer', { error: errorName(errorCode) });
-    });
+  #attempt(task: ShardTask<Rec>, isRetry: boolean): TaskOutcome {
+    if (this.#phase === 'closed') return undefined;
+    if (this.#phase === 'loading' || (isRetry && this.#isUnderMinIsr)) return 'postponed';
+    const result = this.#decide(task, this.state);
+    if (result === FAILED) return undefined;
+    const writtenTo = this.#writtenTo;
+    this.#commit(result, () => undefined);
+    const isRefused = result.records.length > 0 && this.#writtenTo === writtenTo;
+    return isRefused && this.phase === 'active' ? 'refused' : undefined;
+  }
+
+  #decide<Result>(operation: (state: State) => Result, state: State): Result | typeof FAILED {
+    this.#timers.beginRequest();
+    try {
+      return operation(state);
+    } catch (error) {
+      this.#logger.error('Coordinator request failed', { reason: messageOf(error), stack: stackOf(error) });
+      return FAILED;
+    }
+  }
+
+  /** Returns the committed state if requests may read it. */
+  #advanceCommitted(): State | undefined {
+    if (this.#phase !== 'active') return undefined;
+    try {
+      this.#committed?.advance();
+      return this.#committed?.state;
+    } catch (error) {
+      this.#fail('Cannot apply committed coordinator records', error);
+      return undefined;
+    }
   }
 
   /** Appends and replays the records of a result synchronously; calls `done` when they are committed or failed. */
@@ -225,9 +317,9 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     done: (errorCode: Code) => void,
     transaction?: ClientTransaction,
   ): void {
-    const complete = (appendError: Code): void => {
+    const complete = (appendError: Code, isAppended = true): void => {
       const errorCode = toCoordinatorError(appendError);
-      if (this.#phase !== 'closed') this.#notifyResult(result, errorCode);
+      if (this.#phase !== 'closed') this.#notifyResult(result, errorCode, isAppended);
       done(errorCode);
     };
     if (result.records.length === 0) {
@@ -248,36 +340,43 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     const verification = transaction?.verification;
     const outcome = this.partition.append(bytes, { origin: 'coordinator', verification }, -1);
     if (!outcome.ok) {
-      this.#logger.warn('Cannot append coordinator records', { reason: outcome.message });
-      complete(outcome.errorCode);
+      this.#problemLogger.warn('Cannot append coordinator records', { reason: outcome.message });
+      this.#timers.restoreCancelled();
+      complete(outcome.errorCode, false);
       return;
     }
     this.#writtenTo = outcome.lastOffset + 1;
     const producerId = transaction?.producerId ?? batch.NO_PRODUCER_ID;
+    const { records } = result;
+    const replay = (state: State): void => {
+      for (let index = 0; index < records.length; index++) {
+        state.replay(records[index]!, { offset: outcome.firstOffset + index, producerId });
+      }
+    };
+    this.#committed?.add(this.#writtenTo, outcome.durable, replay);
     const mustReplay = result.onWriteCompleted === undefined;
-    if (mustReplay && !this.#replay(result.records, outcome.firstOffset, producerId)) {
+    if (mustReplay && !this.#replay(replay)) {
       done(ErrorCode.NOT_COORDINATOR);
       return;
     }
     this.#commits.add(this.#writtenTo, outcome.durable, (errorCode) => {
+      this.#advanceCommitted();
       complete(errorCode);
       if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR) this.#fail('Cannot flush coordinator records', undefined);
     });
   }
 
-  #notifyResult(result: CoordinatorResult<unknown, Rec>, errorCode: Code): void {
+  #notifyResult(result: CoordinatorResult<unknown, Rec>, errorCode: Code, isAppended: boolean): void {
     try {
-      result.onWriteCompleted?.(errorCode);
+      result.onWriteCompleted?.(errorCode, isAppended);
     } catch (error) {
       this.#fail('Cannot apply committed coordinator records', error);
     }
   }
 
-  #replay(records: readonly Rec[], firstOffset: Offset, producerId: ProducerId): boolean {
+  #replay(replay: (state: State) => void): boolean {
     try {
-      for (let index = 0; index < records.length; index++) {
-        this.state.replay(records[index]!, { offset: firstOffset + index, producerId });
-      }
+      replay(this.state);
       return true;
     } catch (error) {
       this.#fail('Cannot replay new coordinator records', error);

@@ -21,12 +21,6 @@ export interface KeyedCall {
   readonly call: ShareCall;
 }
 
-/** After these errors the coordinator that loads the partition does the work. */
-const NOT_IN_CHARGE: ReadonlySet<ErrorCode> = new Set([
-  ErrorCode.NOT_COORDINATOR,
-  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-]);
-
 export class ShareCoordinator extends Coordinator<ShareShard, CoordinatorRecord> {
   protected readonly shardOptions: ShardOptions<ShareShard, CoordinatorRecord> = {
     format: SHARE_STATE_FORMAT,
@@ -87,7 +81,7 @@ export class ShareCoordinator extends Coordinator<ShareShard, CoordinatorRecord>
   override onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
     super.onMetadataUpdate(delta, image);
     if (delta.deletedTopics.length === 0) return;
-    for (const shard of this.shards()) this.#dropDeletedTopics(shard, image);
+    for (const shard of this.shards()) this.#dropDeletedTopics(shard);
   }
 
   override close(): void {
@@ -96,7 +90,7 @@ export class ShareCoordinator extends Coordinator<ShareShard, CoordinatorRecord>
   }
 
   #startTimers(): Timer[] {
-    const { clock, config, image } = this.context;
+    const { clock, config } = this.context;
     const every = (periodMs: number, task: (shard: StateShard) => void): Timer =>
       clock.every(periodMs, () => this.shards().forEach(task), { keepsProcessAlive: false });
     const coldMs = config().get('share.coordinator.cold.partition.snapshot.interval.ms');
@@ -104,14 +98,17 @@ export class ShareCoordinator extends Coordinator<ShareShard, CoordinatorRecord>
       every(coldMs, (shard) => this.#snapshotCold(shard, coldMs)),
       every(config().get('share.coordinator.state.topic.prune.interval.ms'), (shard) => {
         // A topic may have been deleted while no coordinator had loaded the partition.
-        this.#dropDeletedTopics(shard, image());
+        this.#dropDeletedTopics(shard);
         void this.#prune(shard);
       }),
     ];
   }
 
-  #dropDeletedTopics(shard: StateShard, { topics }: MetadataImage): void {
-    this.#writeForEach(shard, ({ key }) => (topics.byId.has(key.topicId) ? undefined : SNAPSHOT.tombstone(key)));
+  #dropDeletedTopics(shard: StateShard): void {
+    const { image } = this.context;
+    this.#writeForEach(shard, 'deleted-topics', ({ key }) =>
+      image().topics.byId.has(key.topicId) ? undefined : SNAPSHOT.tombstone(key),
+    );
   }
 
   /** The old snapshot of an idle share partition would keep all later records of the others in the log. */
@@ -120,23 +117,23 @@ export class ShareCoordinator extends Coordinator<ShareShard, CoordinatorRecord>
     const nowMs = this.context.clock.wallMs();
     // The absolute value, because a snapshot from a clock that was ahead must not stay until that time.
     const isCold = ({ writeTimestamp }: ShareState): boolean => Math.abs(nowMs - writeTimestamp) >= coldMs;
-    this.#writeForEach(shard, (state) => (isCold(state) ? snapshotOf(state, nowMs) : undefined));
+    this.#writeForEach(shard, 'cold-snapshots', (state) => (isCold(state) ? snapshotOf(state, nowMs) : undefined));
   }
 
-  #writeForEach(shard: StateShard, recordOf: (state: ShareState) => CoordinatorRecord | undefined): void {
-    void shard.write<void>(
-      ({ states }) => ({ records: [...states.values()].flatMap((state) => recordOf(state) ?? []), reply: undefined }),
-      (errorCode) => {
-        if (NOT_IN_CHARGE.has(errorCode)) return;
-        const details = { partition: shard.partition.partition, error: errorName(errorCode) };
-        this.context.logger.warn('Cannot clean up the state of share groups', details);
-      },
-    );
+  #writeForEach(
+    shard: StateShard,
+    taskKey: string,
+    recordOf: (state: ShareState) => CoordinatorRecord | undefined,
+  ): void {
+    shard.runTask(taskKey, () => ({
+      records: [...shard.state.states.values()].flatMap((state) => recordOf(state) ?? []),
+      reply: undefined,
+    }));
   }
 
   /** The read waits for the commit, so no snapshot is deleted before its successor is safe. */
   async #prune(shard: StateShard): Promise<void> {
-    const offset = await shard.read(
+    const offset = await shard.readLatest(
       (state) => state.firstNeededOffset(),
       () => -1,
     );

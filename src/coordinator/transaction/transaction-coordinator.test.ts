@@ -139,10 +139,30 @@ describe('the transaction coordinator', () => {
       void each.then(() => responses++);
     }
     await broker.advance(500);
-    assert.deepEqual([responses, sent(broker)], [0, []]);
+    assert.deepEqual([responses, sent(broker)], [2, []]);
+    assert.equal(await broker.status('t'), 'Ongoing');
+    assert.deepEqual(await coordinator.list(() => true), [await described]);
     broker.setInSyncReplicas([1]);
     await broker.settle();
     assert.deepEqual([responses, sent(broker)], [4, ['1 0 commit']]);
+  });
+
+  it('completes a transaction after its decision has timed out and its last record was refused', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const [producer, other] = [await broker.begin('t', 0), await broker.begin('other', 0)];
+    const { coordinator, partition } = broker;
+    broker.setInSyncReplicas([1, 2]);
+    void coordinator.endTransaction('t', producer, COMMIT);
+    await broker.advance(6000);
+    const verify = await broker.immediately(coordinator.verifyPartitions('other', other));
+    assert.equal(verify(TEST_TOPIC, 0), ErrorCode.NONE);
+    partition.update({ ...partition.state, partitionEpoch: partition.state.partitionEpoch + 1, inSyncReplicas: [1] });
+    partition.setMinInSyncReplicas(2);
+    await broker.advance(1000);
+    assert.deepEqual([sent(broker), await broker.status('t')], [['1 0 commit'], 'PrepareCommit']);
+    partition.setMinInSyncReplicas(1);
+    await broker.advance(300);
+    assert.equal(await broker.status('t'), 'CompleteCommit');
   });
 
   it('stops if there is a later coordinator', async () => {

@@ -57,7 +57,7 @@ const NO_PRODUCER: ProducerEpoch = { producerId: -1, producerEpoch: -1 };
  * the wait, the client would pause and retry.
  */
 const MAX_COMPLETION_WAIT_MS = 1000;
-/** Pause before another attempt to write to `__transaction_state`. */
+/** Pause before a request checks again whether the previous transaction is complete. */
 const RETRY_MS = 100;
 
 type TransactionsShard = Shard<TransactionShard, TransactionRecord>;
@@ -73,6 +73,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
   protected readonly shardOptions: ShardOptions<TransactionShard, TransactionRecord> = {
     format: transactionFormat(() => (this.#version > 0 ? 1 : 0)),
     createState: () => new TransactionShard((prepared) => this.#complete(prepared)),
+    createCommittedState: () => new TransactionShard(() => undefined),
     codec: () => UNCOMPRESSED,
     loadChunkBytes: () => this.context.config().get('transaction.state.log.load.buffer.size'),
     commitTimeoutMs: () => this.context.config().get('request.timeout.ms'),
@@ -167,22 +168,21 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
    * Resolves with a function that returns the error code of a partition: TRANSACTION_ABORTABLE if the partition is not
    * in the producer's transaction.
    */
-  verifyPartitions(
+  async verifyPartitions(
     transactionalId: string,
     producer: ProducerEpoch,
   ): Promise<(topic: string, partition: number) => Code> {
     const shard = this.#shardOf(transactionalId);
-    if (shard === undefined) return Promise.resolve(() => ErrorCode.NOT_COORDINATOR);
-    return shard.read<(topic: string, partition: number) => Code>(
-      ({ transactions }) => {
-        const current = transactions.get(transactionalId);
-        const errorCode = checkProducer(current, producer);
-        if (errorCode !== ErrorCode.NONE) return () => errorCode;
-        return (topic, partition) =>
-          current?.partitions.get(topic)?.has(partition) === true ? ErrorCode.NONE : ErrorCode.TRANSACTION_ABORTABLE;
-      },
-      (errorCode) => () => errorCode,
+    if (shard === undefined) return () => ErrorCode.NOT_COORDINATOR;
+    const current = await shard.readLatest<Transaction | Code | undefined>(
+      ({ transactions }) => transactions.get(transactionalId),
+      (errorCode) => errorCode,
     );
+    if (typeof current === 'number') return () => current;
+    const errorCode = checkProducer(current, producer);
+    if (errorCode !== ErrorCode.NONE) return () => errorCode;
+    return (topic, partition) =>
+      current?.partitions.get(topic)?.has(partition) === true ? ErrorCode.NONE : ErrorCode.TRANSACTION_ABORTABLE;
   }
 
   /** EndTxn. The result contains the producer id and epoch of the next transaction. */
@@ -291,7 +291,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
     const completion = this.#completing.get(transactionalId);
     if (completion !== undefined) return completion;
     const current = this.#shardOf(transactionalId)?.state.transactions.get(transactionalId);
-    // If it is still prepared, a newer coordinator has fenced this one, which has not unloaded the shard yet.
+    // If it is still prepared, the log has refused its last record, or a newer coordinator has fenced this one.
     return current !== undefined && isPrepared(current) ? this.#pause() : undefined;
   }
 
@@ -308,20 +308,11 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
     const { transactionalId, producerId, producerEpoch, clientVersion: transactionVersion } = prepared;
     // The shard calls this while it writes the decision. In the next turn of the event loop, the producer has its answer.
     await new Promise<void>((resolve) => this.context.clock.afterTurn(resolve));
-    // `read` waits until the decision is committed.
     const shard = this.#shardOf(transactionalId);
     if (shard === undefined) return;
     const isCurrent = (): boolean =>
       shard.phase === 'active' && shard.state.transactions.get(transactionalId) === prepared;
-    const untilWritten = async (write: () => Promise<Code>): Promise<void> => {
-      while (isCurrent() && (await write()) !== ErrorCode.NONE) await this.#pause();
-    };
-    await untilWritten(() =>
-      shard.read<Code>(
-        () => ErrorCode.NONE,
-        (errorCode) => errorCode,
-      ),
-    );
+    await shard.untilCommitted();
     const marker = {
       transactionalId,
       producerId,
@@ -331,12 +322,10 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
       coordinatorEpoch: shard.partition.state.leaderEpoch,
     };
     if (!isCurrent() || !(await this.#markers.send(marker, prepared.partitions, isCurrent))) return;
-    await untilWritten(() =>
-      shard.write<Code>(
-        () => ({ records: [{ transactionalId, transaction: complete(prepared, this.#nowMs) }], reply: ErrorCode.NONE }),
-        (errorCode) => errorCode,
-      ),
-    );
+    shard.runTask(`complete:${transactionalId}`, () => ({
+      records: isCurrent() ? [{ transactionalId, transaction: complete(prepared, this.#nowMs) }] : [],
+      reply: undefined,
+    }));
   }
 
   #pause(): Promise<void> {
@@ -381,15 +370,12 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
     const nowMs = this.#nowMs;
     const idExpirationMs = this.context.config().get('transactional.id.expiration.ms');
     for (const shard of this.shards()) {
-      void shard.write<void>(
-        ({ transactions }) => ({
-          records: [...transactions.values()]
-            .filter((transaction) => isExpired(transaction, nowMs, idExpirationMs))
-            .map(({ transactionalId }) => ({ transactionalId, transaction: null })),
-          reply: undefined,
-        }),
-        () => undefined,
-      );
+      shard.runTask('expire-ids', () => ({
+        records: [...shard.state.transactions.values()]
+          .filter((transaction) => isExpired(transaction, nowMs, idExpirationMs))
+          .map(({ transactionalId }) => ({ transactionalId, transaction: null })),
+        reply: undefined,
+      }));
     }
   }
 }

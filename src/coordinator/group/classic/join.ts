@@ -129,13 +129,15 @@ function writeNewGroup(
   replaced: Group | undefined,
 ): GroupResult<void> {
   const records = [...(replaced?.tombstones() ?? []), newGroupRecord(group)];
-  const onWriteCompleted = (errorCode: ErrorCode): void => {
+  const onWriteCompleted = (errorCode: ErrorCode, isAppended = false): void => {
     if (errorCode === ErrorCode.NONE) {
       held.release();
       return;
     }
-    if (context.groups.get(group.groupId) === group) context.groups.delete(group.groupId);
-    if (replaced !== undefined) context.groups.set(replaced);
+    if (!isAppended) {
+      if (replaced === undefined) context.groups.delete(group.groupId);
+      else context.groups.set(replaced);
+    }
     held.fail(joinErrorResponse(errorCode, ''));
     // More clients may have joined while the record was being written.
     group.failPendingRequests(errorCode);

@@ -147,10 +147,7 @@ function completeJoin(context: GroupContext, group: ClassicGroup): GroupResult<v
   group.startGeneration(context.clock.wallMs());
   const fields = { group: group.groupId, generation: group.generation, members: group.members.size };
   context.logger.debug('Group generation started', fields);
-  if (group.isEmpty) {
-    // If this write fails, the next load restores the previous generation. Its members then expire.
-    return { records: [classicGroupRecord(group, new Map())], reply: undefined, onWriteCompleted: () => undefined };
-  }
+  if (group.isEmpty) return writeEmptyGroup(context, group);
   for (const member of group.members.values()) {
     group.completeJoinRequests(member, joinResponse(group, member.memberId));
     renewSession(context, group, member);
@@ -159,6 +156,20 @@ function completeJoin(context: GroupContext, group: ClassicGroup): GroupResult<v
   }
   awaitSyncs(context, group);
   return EMPTY_RESULT;
+}
+
+/** Without this record, the next coordinator would bring back the members of the previous generation. */
+function writeEmptyGroup(context: GroupContext, group: ClassicGroup): GroupResult<void> {
+  const { groupId } = group;
+  const write = (): GroupResult<void> =>
+    context.groups.get(groupId) === group && group.isEmpty
+      ? { records: [classicGroupRecord(group, new Map())], reply: undefined, onWriteCompleted: () => undefined }
+      : EMPTY_RESULT;
+  // The members are gone already, so a repetition of the request or timer that removed them would write nothing.
+  const onWriteCompleted = (errorCode: Code, isAppended = false): void => {
+    if (errorCode !== ErrorCode.NONE && !isAppended) context.timers.schedule(`empty-${groupId}`, 0, write);
+  };
+  return { ...write(), onWriteCompleted };
 }
 
 /** Removes members that have joined but not sent a SyncGroup request within the rebalance timeout. */

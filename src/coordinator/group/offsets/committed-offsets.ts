@@ -23,7 +23,7 @@ export interface CommittedOffset {
   readonly unchangedSince: Timestamp;
   /** -1 unless an old client set a retention time. */
   readonly expireTimestamp: Timestamp;
-  /** ZERO_UUID if the record has no topic id. */
+  /** See `withTopicId` for records without one. */
   readonly topicId: Uuid;
   /** Offset of the commit's own record in the log. The commit with the higher record offset wins. */
   readonly recordOffset: Offset;
@@ -42,6 +42,13 @@ export class CommittedOffsets {
   readonly #pending = new Map<ProducerId, PartitionMap<CommittedOffset>>();
   /** Producers whose open transaction has committed an offset of the partition. */
   readonly #openTransactions = new PartitionMap<Set<ProducerId>>();
+
+  readonly #latest: CommittedOffsets | undefined;
+
+  /** The committed state of a shard shares its values with the `latest` one, to save memory. */
+  constructor(latest?: CommittedOffsets) {
+    this.#latest = latest;
+  }
 
   /** Number of committed offsets, without those of open transactions. */
   get size(): number {
@@ -83,10 +90,23 @@ export class CommittedOffsets {
     }
   }
 
+  /** The topic ids of the partition's committed offset and of those in open transactions. */
+  topicIds(group: string, topic: string, partition: number): Uuid[] {
+    const pending = Array.from(this.#openTransactions.get(group, topic, partition) ?? [], (id) =>
+      this.#pending.get(id),
+    );
+    return [this.#offsets, ...pending].flatMap((offsets) => offsets?.get(group, topic, partition)?.topicId ?? []);
+  }
+
   replay(key: OffsetKey, value: OffsetValue | null, position: RecordPosition): void {
     const { group, topic, partition } = key;
     if (value === null) {
       this.#remove(group, topic, partition);
+      return;
+    }
+    const shared = this.#latest?.get(group, topic, partition);
+    if (shared?.recordOffset === position.offset && position.producerId === batch.NO_PRODUCER_ID) {
+      this.#offsets.set(group, topic, partition, shared);
       return;
     }
     const before = this.#offsets.get(group, topic, partition);

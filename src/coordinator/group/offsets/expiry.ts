@@ -1,8 +1,7 @@
-/** Expires old offsets and empty groups, and deletes the offsets of deleted topics and groups. */
+/** Expires old offsets and empty groups, and deletes the offsets of deleted groups. */
 
 import { pushAll } from '../../../base/push-all.ts';
 import type { Timestamp } from '../../../base/units.ts';
-import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
 import { canBeReplaced, type Group } from '../group.ts';
 import type { GroupContext } from '../group-type.ts';
@@ -50,21 +49,6 @@ function isExpired(
 ): boolean {
   if (retentionStart === undefined) return false;
   return expireTimestamp === -1 ? nowMs - retentionStart >= offsetsRetentionMs : nowMs >= expireTimestamp;
-}
-
-/** Creates tombstones for the offsets of deleted topics. Offsets of a new topic with the same name are kept. */
-export function deleteTopicOffsets(
-  { offsets }: GroupContext,
-  topics: readonly { readonly name: string; readonly id: Uuid }[],
-): CoordinatorRecord[] {
-  const records: CoordinatorRecord[] = [];
-  for (const { name, id } of topics) {
-    offsets.forEachOffsetOfTopic(name, (group, partition, { topicId }) => {
-      if (topicId !== ZERO_UUID && topicId !== id) return;
-      records.push(OFFSET_COMMIT.tombstone({ group, topic: name, partition }));
-    });
-  }
-  return records;
 }
 
 /** Creates tombstones for all offsets of a group, including those of open transactions. */

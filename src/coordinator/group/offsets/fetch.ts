@@ -5,6 +5,7 @@ import type { OffsetFetchRequest, OffsetFetchResponse } from '../../../protocol/
 import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
 import type { GroupContext } from '../group-type.ts';
 import type { CommittedOffset } from './committed-offsets.ts';
+import { isDeletedTopic } from './deleted-topics.ts';
 
 export type FetchGroup = Omit<OffsetFetchRequest['groups'][number], 'includeTimes'> & {
   readonly includeTimes?: boolean;
@@ -46,25 +47,24 @@ export function fetchOffsets(
     const all = [...(committedTopics ?? [])].map(([name, partitions]) => ({
       name,
       topicId: ZERO_UUID,
-      partitions: [...partitions].map(([partition, committed]) => describe(name, partition, committed)),
+      partitions: [...partitions]
+        .filter(([, { topicId }]) => !isDeletedTopic(context, name, topicId))
+        .map(([partition, committed]) => describe(name, partition, committed)),
     }));
-    return { groupId, topics: all, errorCode: ErrorCode.NONE };
+    return { groupId, topics: all.filter(({ partitions }) => partitions.length > 0), errorCode: ErrorCode.NONE };
   }
   const some = topics.map(({ name, topicId, partitionIndexes }) => ({
     name,
     topicId,
     partitions: partitionIndexes.map((partition) => {
       const committed = committedTopics?.get(name)?.get(partition);
-      const isOfDeletedTopic = committed !== undefined && isDifferentTopic(committed.topicId, topicId);
+      const isOfDeletedTopic =
+        committed !== undefined &&
+        (topicId === ZERO_UUID ? isDeletedTopic(context, name, committed.topicId) : topicId !== committed.topicId);
       return describe(name, partition, isOfDeletedTopic ? undefined : committed);
     }),
   }));
   return { groupId, topics: some, errorCode: ErrorCode.NONE };
-}
-
-/** Whether two known topic ids differ: the offset was then committed to a deleted topic of the same name. */
-function isDifferentTopic(committedId: string, requestedId: string): boolean {
-  return committedId !== ZERO_UUID && requestedId !== ZERO_UUID && committedId !== requestedId;
 }
 
 function noOffset(partitionIndex: number, errorCode: Code = ErrorCode.NONE): FetchedPartition {

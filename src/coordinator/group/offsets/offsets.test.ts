@@ -70,8 +70,8 @@ describe('committed offsets', () => {
     const completed: string[] = [];
     const request = { groupId: 'g', memberId: null, memberEpoch: -1, topics: null };
     void broker.coordinator.commitOffsets(commitRequest(5), 9).then(() => completed.push('commit'));
-    void broker.coordinator.fetchOffsets(request, { requireStable: false }).then(() => completed.push('fetch'));
-    await broker.settle();
+    void broker.coordinator.fetchOffsets(request, { requireStable: true }).then(() => completed.push('fetch'));
+    assert.equal(await committedOffset(broker), -1);
     assert.deepEqual(completed, []);
     while (broker.disk.pending > 0) {
       broker.disk.completePending();

@@ -141,7 +141,7 @@ export function canDowngrade(
 }
 
 /**
- * The classic group exists immediately, and is removed if the write fails. `replaced` is the previous member id of a
+ * The classic group exists immediately, and is removed if the log refuses it. `replaced` is the previous member id of a
  * static member that came back, with its new id.
  */
 export function downgrade(
@@ -179,8 +179,8 @@ export function downgrade(
   // In a classic group a member cannot wait for single partitions, so all members start with a rebalance.
   prepareRebalance(shard, downgraded, 'the last member with the consumer protocol left');
   shard.logger.info('Consumer group converted to a classic group', { group: groupId, members: members.length });
-  const onWriteCompleted = (errorCode: ErrorCode): void => {
-    if (errorCode === ErrorCode.NONE || shard.groups.get(groupId) !== downgraded) return;
+  const onWriteCompleted = (errorCode: ErrorCode, isAppended = false): void => {
+    if (errorCode === ErrorCode.NONE || isAppended) return;
     shard.groups.set(group);
     downgraded.failPendingRequests(errorCode);
   };

@@ -26,7 +26,7 @@ import { type Initialization, ShareGroups, type StartOffsets } from './share-gro
 import { topicsWithState, withDeleted } from './state-partitions.ts';
 
 export interface ShareGroupDependencies {
-  readonly groups: Pick<GroupCoordinator, 'write'>;
+  readonly groups: Pick<GroupCoordinator, 'read' | 'write'>;
   readonly shareStates: Pick<ShareStateStore, 'initialize' | 'delete'>;
 }
 
@@ -56,16 +56,20 @@ export class ShareGroupService {
 
   describe(groupId: string): Promise<DescribedShareGroup> {
     const failed = (errorCode: ErrorCode) => shareGroupErrorResponse(groupId, { errorCode });
-    const describe = (shares: ShareGroups) => ({ records: [], reply: describeShareGroup(shares, groupId) });
-    return this.#dependencies.groups.write(groupId, (shard) => describe(shard.of(ShareGroups)), failed);
+    return this.#dependencies.groups.read(
+      groupId,
+      (shard) => describeShareGroup(shard.of(ShareGroups), groupId),
+      failed,
+    );
   }
 
   /** The partitions that have a state. A group that does not exist has none. */
   initializedPartitions(groupId: string): Promise<TopicPartitions | RequestError> {
-    return this.#write(groupId, (shares) => ({
-      records: [],
-      reply: shares.find(groupId)?.statePartitions.initialized ?? NO_PARTITIONS,
-    }));
+    return this.#dependencies.groups.read<TopicPartitions | RequestError>(
+      groupId,
+      (shard) => shard.of(ShareGroups).find(groupId)?.statePartitions.initialized ?? NO_PARTITIONS,
+      errorOf,
+    );
   }
 
   /** Gives partitions of an empty group a new state. Creates the group if there is none. */

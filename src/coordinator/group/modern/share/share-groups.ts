@@ -86,17 +86,25 @@ export class ShareGroups extends ModernGroups<ShareGroup, ShareMember, TopicPart
     return [group.statePartitionsRecord(withDeleting(group.statePartitions, topicIds), this.shard.image())];
   }
 
-  /** Groups forget deleted topics. The share coordinators delete the state of these by themselves. */
+  override onLoaded(): void {
+    super.onLoaded();
+    this.#forgetDeletedTopics();
+  }
+
   override onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
     super.onMetadataUpdate(delta, image);
-    const topicIds = delta.deletedTopics.map(({ id }) => id);
-    if (topicIds.length === 0) return;
-    this.shard.timers.schedule(`share-deleted-topics:${topicIds[0]}`, 0, () => ({
-      records: this.shard.groups.ofType(ShareGroup).flatMap((group) => {
-        const known = topicsWithState(group.statePartitions);
-        if (!topicIds.some((topicId) => known.has(topicId))) return [];
+    if (delta.deletedTopics.length > 0) this.#forgetDeletedTopics();
+  }
+
+  /** The share coordinators delete the state of these topics by themselves. */
+  #forgetDeletedTopics(): void {
+    const { timers, groups, image } = this.shard;
+    timers.schedule('share-deleted-topics', 0, () => ({
+      records: groups.ofType(ShareGroup).flatMap((group) => {
+        const topicIds = [...topicsWithState(group.statePartitions)].filter((id) => !image().topics.byId.has(id));
+        if (topicIds.length === 0) return [];
         this.#abandon(group, topicIds);
-        return [group.statePartitionsRecord(withoutTopics(group.statePartitions, topicIds), image)];
+        return [group.statePartitionsRecord(withoutTopics(group.statePartitions, topicIds), image())];
       }),
       reply: undefined,
     }));

@@ -27,7 +27,7 @@ export function describeStreamsGroup(streams: StreamsGroups, groupId: string): D
     lastRebalance: streams.shard.rebalances.last(groupId) ?? null,
     members: Array.from(group.members.values(), (member) => ({
       ...metadataOf(member),
-      ...(group.reportedOffsets.get(member.memberId) ?? NO_OFFSETS),
+      ...(streams.shard.groups.live(group).reportedOffsets.get(member.memberId) ?? NO_OFFSETS),
       memberId: member.memberId,
       memberEpoch: member.memberEpoch,
       assignment: toTaskLists(member.assigned),

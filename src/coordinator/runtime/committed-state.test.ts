@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CommittedState, MAX_UNCOMMITTED_CHANGES } from './committed-state.ts';
+
+test('a change waits for its flush, and later ones wait behind it', async () => {
+  const committed = new CommittedState<number[]>([], () => 2);
+  const durable = Promise.resolve();
+  committed.add(1, durable, (state) => state.push(1));
+  for (const end of [2, 3]) committed.add(end, undefined, (state) => state.push(end));
+  committed.advance();
+  assert.equal(committed.state?.length, 0);
+  await durable;
+  committed.advance();
+  assert.deepEqual(committed.state, [1, 2]);
+});
+
+test('a state that had to apply changes early cannot be read until they are committed', () => {
+  let highWatermark = 1;
+  const committed = new CommittedState<number[]>([], () => highWatermark);
+  for (let end = 1; end <= MAX_UNCOMMITTED_CHANGES + 2; end++)
+    committed.add(end, undefined, (state) => state.push(end));
+  committed.advance();
+  assert.equal(committed.state, undefined);
+  highWatermark = 2;
+  committed.advance();
+  assert.deepEqual(committed.state, [1, 2]);
+});
