@@ -68,6 +68,7 @@ import type { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../protocol/
 import { ErrorCode, errorName, isRetriable } from '../protocol/error-codes.ts';
 import type { Principal } from '../security/principal.ts';
 import { createAcls, createAclsErrorResponse, deleteAcls, deleteAclsErrorResponse } from './acls.ts';
+import { activationRecords } from './activation.ts';
 import { alterPartition, alterPartitionErrorResponse } from './alter-partition.ts';
 import { type ApiError, apiErrorOf, isApiError } from './api-error.ts';
 import { applyBalancerMoves, balancerMovesErrorResponse } from './balancer-moves.ts';
@@ -146,7 +147,16 @@ export class Controller {
     const { quorum, random, logger, clock } = dependencies;
     this.#config = options.config;
     this.#quorum = quorum;
-    this.#pending = new PendingImage(quorum);
+    this.#pending = new PendingImage(quorum, (image) => {
+      const records = activationRecords(image, options.config());
+      if (records.length > 0 && image.brokers.size > 0) {
+        this.#problemLogger.warn(
+          'Repairing the cluster metadata, because nodes may have used different values of min.insync.replicas',
+          { changes: records.length, remedy: 'Check the value: sluice config describe broker' },
+        );
+      }
+      return records;
+    });
     this.#random = random;
     this.#clock = clock;
     this.#logger = logger;
@@ -160,6 +170,7 @@ export class Controller {
 
   /** This broker has become the active controller, or has stopped being it. */
   roleChanged(active: boolean): void {
+    this.#pending.roleChanged();
     if (active) this.#tasks.start();
     else this.#tasks.stop();
   }

@@ -3,20 +3,12 @@
  * `min.insync.replicas`, and a change of it clears the eligible leader replicas.
  */
 import type { BrokerConfig } from '../config/broker-config.ts';
-import {
-  brokerConfigsOf,
-  configsOf,
-  emptyImage,
-  type MetadataImage,
-  NO_LEADER,
-  RESOURCE_TYPE,
-} from '../metadata/image.ts';
+import { resourceOfConfigKey } from '../metadata/config-resource.ts';
+import { emptyImage, type MetadataImage, NO_LEADER, RESOURCE_TYPE } from '../metadata/image.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { type ApiError, apiError } from './api-error.ts';
-import { ELR_FEATURE, keepsEligibleLeaders } from './partition-rules.ts';
-
-const MIN_IN_SYNC = 'min.insync.replicas';
+import { clusterMinInSync, ELR_FEATURE, keepsEligibleLeaders, MIN_IN_SYNC } from './partition-rules.ts';
 
 /** For new clusters: enables the feature, with the `min.insync.replicas` of this configuration. */
 export function eligibleLeaderRecords(config: BrokerConfig): MetadataRecord[] {
@@ -25,17 +17,29 @@ export function eligibleLeaderRecords(config: BrokerConfig): MetadataRecord[] {
 }
 
 /** Sets `min.insync.replicas` for the whole cluster and removes it from single brokers. */
-export function minInSyncRecords(image: MetadataImage, config: BrokerConfig): MetadataRecord[] {
+export function minInSyncRecords(
+  image: MetadataImage,
+  config: BrokerConfig,
+  minInSync = config.get(MIN_IN_SYNC),
+): MetadataRecord[] {
   const setMinInSync = (resourceName: string, value: string | null): MetadataRecord =>
     newRecord('config', { resourceType: RESOURCE_TYPE.BROKER, resourceName, name: MIN_IN_SYNC, value });
   const records: MetadataRecord[] = [];
-  if (!configsOf(image, RESOURCE_TYPE.BROKER, '').has(MIN_IN_SYNC)) {
-    records.push(setMinInSync('', String(config.get(MIN_IN_SYNC))));
-  }
-  for (const id of image.brokers.keys()) {
-    if (brokerConfigsOf(image, id).perBroker.has(MIN_IN_SYNC)) records.push(setMinInSync(String(id), null));
-  }
+  if (clusterMinInSync(image) === undefined) records.push(setMinInSync('', String(minInSync)));
+  for (const id of minInSyncByNode(image).keys()) records.push(setMinInSync(id, null));
   return records;
+}
+
+/** The dynamic values of single nodes by id, also of those that are not registered now. */
+export function minInSyncByNode(image: MetadataImage): Map<string, number> {
+  const values = new Map<string, number>();
+  for (const [key, configs] of image.configs) {
+    if (!configs.has(MIN_IN_SYNC)) continue;
+    const { resourceType, resourceName } = resourceOfConfigKey(key);
+    if (resourceType === RESOURCE_TYPE.BROKER && resourceName !== '')
+      values.set(resourceName, Number(configs.get(MIN_IN_SYNC)));
+  }
+  return values;
 }
 
 /** An error if the change would give brokers different values of `min.insync.replicas`. */

@@ -4,11 +4,20 @@ import type { BrokerId } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
-import { isActiveBroker, type MetadataImage, type TopicImage, topicConfigsOf } from '../metadata/image.ts';
+import {
+  configsOf,
+  isActiveBroker,
+  type MetadataImage,
+  RESOURCE_TYPE,
+  type TopicImage,
+  topicConfigsOf,
+} from '../metadata/image.ts';
 import { ELR_FEATURE, supports } from '../metadata/metadata-version.ts';
 import { defaultDirectory, isOnlineDirectory } from './log-directories.ts';
 
 export { ELR_FEATURE };
+
+export const MIN_IN_SYNC = 'min.insync.replicas';
 
 export interface PartitionRules {
   /** `min.insync.replicas`, but at most the number of replicas. */
@@ -28,6 +37,12 @@ export function keepsEligibleLeaders(image: MetadataImage): boolean {
   return (image.features.get(ELR_FEATURE) ?? 0) >= 1;
 }
 
+/** The value that is stored for all brokers, if any. */
+export function clusterMinInSync(image: MetadataImage): number | undefined {
+  const stored = configsOf(image, RESOURCE_TYPE.BROKER, '').get(MIN_IN_SYNC);
+  return stored === undefined ? undefined : Number(stored);
+}
+
 /** `isUp` replaces the state in the image, for example while a broker is being fenced. */
 export function partitionRules(
   image: MetadataImage,
@@ -35,9 +50,12 @@ export function partitionRules(
   config: BrokerConfig,
   isUp: (brokerId: BrokerId) => boolean = (id) => isActiveBroker(image, id),
 ): PartitionRules {
-  const topicConfig = resolveTopicConfig(config, topicConfigsOf(image, topic.name));
+  const own = topicConfigsOf(image, topic.name);
+  const topicConfig = resolveTopicConfig(config, own);
+  // `config` gets a new value of the cluster only when it is committed, but decisions must follow the order of the log.
+  const minInSync = (own.has(MIN_IN_SYNC) ? undefined : clusterMinInSync(image)) ?? topicConfig.get(MIN_IN_SYNC);
   return {
-    minInSync: Math.min(topicConfig.get('min.insync.replicas'), topic.partitions[0]?.replicas.length ?? 1),
+    minInSync: Math.min(minInSync, topic.partitions[0]?.replicas.length ?? 1),
     eligibleLeaders: keepsEligibleLeaders(image),
     isrShrinkEndsEpoch: !supports(image, 'isrShrinkInSameEpoch'),
     uncleanElection: topicConfig.get('unclean.leader.election.enable'),

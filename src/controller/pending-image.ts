@@ -22,6 +22,9 @@ export interface Decision<Result> {
 
 export type DecisionQuorum = Pick<MetadataQuorum, 'image' | 'isActiveController' | 'append'>;
 
+/** The records that must precede the first decision of a controller. */
+type Activation = (image: MetadataImage) => readonly MetadataRecord[];
+
 export class PendingImage {
   readonly #quorum: DecisionQuorum;
   /** The committed image with all records in flight applied. Undefined if there are none. */
@@ -30,9 +33,17 @@ export class PendingImage {
   /** Raised when a write fails, because all writes in flight fail with it. */
   #generation = 0;
   #lastCommit: Promise<unknown> = Promise.resolve();
+  readonly #activation: Activation;
+  #isActivated = false;
 
-  constructor(quorum: DecisionQuorum) {
+  constructor(quorum: DecisionQuorum, activation: Activation = () => []) {
     this.#quorum = quorum;
+    this.#activation = activation;
+  }
+
+  /** Another controller may have written records, so the next decision follows a new activation. */
+  roleChanged(): void {
+    this.#isActivated = false;
   }
 
   /**
@@ -43,11 +54,19 @@ export class PendingImage {
     if (!this.#quorum.isActiveController()) {
       throw new SluiceError('NOT_CONTROLLER', 'this broker is not the active controller', { retriable: true });
     }
+    if (!this.#isActivated) this.#activate();
     const image = this.#image ?? this.#quorum.image();
     const { records, result } = decide(image);
     if (records.length > 0) this.#write(image, recordsFor(image, records));
     await this.#lastCommit;
     return result;
+  }
+
+  #activate(): void {
+    const image = this.#image ?? this.#quorum.image();
+    const records = this.#activation(image);
+    if (records.length > 0) this.#write(image, recordsFor(image, records));
+    this.#isActivated = true;
   }
 
   #write(image: MetadataImage, records: readonly MetadataRecord[]): void {
@@ -76,6 +95,7 @@ export class PendingImage {
     // Either all writes have committed, or all writes in flight fail, so the image of the quorum is the current state.
     this.#image = undefined;
     if (committed) return;
+    this.#isActivated = false;
     this.#generation++;
     this.#inFlight = 0;
     this.#lastCommit = Promise.resolve();
