@@ -193,7 +193,7 @@ export const serverOptions = {
     'Options whose stored dynamic values this node ignores, for example because one of them locks everybody out.',
   ),
   'sluice.unmounted.dirs.accept': list(
-    { default: '' },
+    { default: '', mayBeEmpty: true },
     'Directories that the node uses although their disk seems not to be mounted. Set it for one start, after a disk was removed for good.',
   ),
   'sluice.older.metadata.accept': bool(

@@ -35,10 +35,12 @@ export interface MountGuardDependencies {
 export class MountGuard {
   readonly #config: BrokerConfig;
   readonly #fileSystem: FileSystem;
+  readonly #accepted: readonly string[];
   readonly #notes: string | undefined;
 
   constructor(config: BrokerConfig, { fileSystem, stateDirectory }: MountGuardDependencies) {
     this.#config = config;
+    this.#accepted = config.get('sluice.unmounted.dirs.accept').map((path) => resolve(path));
     this.#fileSystem = fileSystem;
     this.#notes = stateDirectory === undefined ? undefined : `${stateDirectory}/volumes`;
   }
@@ -91,8 +93,7 @@ export class MountGuard {
   }
 
   #refuse(path: string, evidence: string): void {
-    const accepted = this.#config.get('sluice.unmounted.dirs.accept');
-    if (!accepted.some((each) => resolve(each) === resolve(path))) throw notMounted(path, evidence);
+    if (!this.#accepted.includes(resolve(path))) throw notMounted(path, evidence);
   }
 
   #isDeeper(path: string, formerDepth: number): boolean {
