@@ -21,6 +21,8 @@ export interface WorkloadSettings {
   readonly first?: number;
   readonly rate?: number;
   readonly compression?: string;
+  /** For confluent-kafka and Java: values have this size, and the producer pipelines and times out as it does by default. */
+  readonly bulkBytes?: number;
   /** For members of a group. */
   readonly group?: string;
   readonly protocol?: 'classic' | 'consumer';

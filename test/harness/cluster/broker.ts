@@ -83,7 +83,8 @@ export class Broker {
     const brokerCommand = [this.command.command, ...this.command.parameters];
     const [command, ...parameters] = [...host.prefix, ...(machine?.prefix ?? []), ...brokerCommand];
     const output = openSync(this.#outputFile, 'a');
-    const child = spawn(command!, parameters, { stdio: ['ignore', output, output], cwd: this.environment.home });
+    const env = { ...process.env, XDG_STATE_HOME: join(this.environment.home, 'state') };
+    const child = spawn(command!, parameters, { stdio: ['ignore', output, output], cwd: this.environment.home, env });
     endWithThisProcess(child);
     this.#child = child;
     this.#expectsExit = false;

@@ -3,9 +3,10 @@
  * short or take long, and the wall clock is wrong. The faults are read from a file of 32-bit numbers in shared memory,
  * so they can change while the program runs:
  *
- *   0  disk faults: the bits WRITE_FAILS, SYNC_FAILS, SHORT_WRITES and SLOW
+ *   0  disk faults: the bits WRITE_FAILS, SYNC_FAILS, SHORT_WRITES, SLOW and SATURATED
  *   1  how long a slow write or sync takes, in ms
  *   2  how far the wall clock is ahead, in seconds
+ *   3  how many bytes a saturated disk writes in a second
  *
  * FAULTY_MACHINE_SWITCHES names that file, FAULTY_MACHINE_DIRECTORY the directory.
  */
@@ -24,8 +25,8 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { WRITE_FAILS = 1, SYNC_FAILS = 2, SHORT_WRITES = 4, SLOW = 8 };
-enum { FIELDS = 3 };
+enum { WRITE_FAILS = 1, SYNC_FAILS = 2, SHORT_WRITES = 4, SLOW = 8, SATURATED = 16 };
+enum { FIELDS = 4 };
 
 static const volatile int32_t no_faults[FIELDS];
 static const volatile int32_t *fields = no_faults;
@@ -52,8 +53,27 @@ __attribute__((constructor)) static void load_settings(void) {
   fields = shared;
 }
 
+/* All threads share the disk: a call ends when it has written the bytes of all earlier calls, and its own. */
+static void wait_for_turn(size_t bytes) {
+  static int64_t busy_until_us;
+  int32_t rate = fields[3];
+  if (rate <= 0) return;
+  struct timespec now;
+  REAL(clock_gettime)(CLOCK_MONOTONIC, &now);
+  int64_t now_us = now.tv_sec * 1000000LL + now.tv_nsec / 1000, seen = busy_until_us, end;
+  do end = (seen > now_us ? seen : now_us) + (int64_t)bytes * 1000000 / rate;
+  while (!__atomic_compare_exchange_n(&busy_until_us, &seen, end, 0, __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST));
+  usleep(end - now_us);
+}
+
+static size_t bytes_in(const struct iovec *pieces, int count) {
+  size_t bytes = 0;
+  while (count-- > 0) bytes += pieces[count].iov_len;
+  return bytes;
+}
+
 /* Returns the active disk faults if the file is below the directory, otherwise 0. Waits first if the disk is slow. */
-static int32_t disk_faults_of(int file) {
+static int32_t disk_faults_of(int file, size_t bytes) {
   int32_t faults = fields[0];
   if (faults == 0) return 0;
   char link[64];
@@ -64,11 +84,12 @@ static int32_t disk_faults_of(int file) {
   path[length] = 0;
   if (strncmp(path, directory, strlen(directory)) != 0) return 0;
   if (faults & SLOW) usleep((useconds_t)fields[1] * 1000);
+  if (faults & SATURATED) wait_for_turn(bytes);
   return faults;
 }
 
 static int fails(int file, int32_t kind) {
-  if (!(disk_faults_of(file) & kind)) return 0;
+  if (!(disk_faults_of(file, 0) & kind)) return 0;
   errno = EIO;
   return 1;
 }
@@ -80,7 +101,7 @@ static size_t shortened(size_t length) {
 
 #define WRITE_ONE(name, position_type)                                               \
   ssize_t name(int file, const void *bytes, size_t length, position_type position) { \
-    int32_t faults = disk_faults_of(file);                                           \
+    int32_t faults = disk_faults_of(file, length);                                   \
     if (faults & WRITE_FAILS) return errno = EIO, -1;                                \
     size_t taken = faults & SHORT_WRITES ? shortened(length) : length;               \
     return REAL(name)(file, bytes, taken, position);                                 \
@@ -90,14 +111,14 @@ WRITE_ONE(pwrite, off_t)
 WRITE_ONE(pwrite64, off64_t)
 
 ssize_t write(int file, const void *bytes, size_t length) {
-  int32_t faults = disk_faults_of(file);
+  int32_t faults = disk_faults_of(file, length);
   if (faults & WRITE_FAILS) return errno = EIO, -1;
   return REAL(write)(file, bytes, faults & SHORT_WRITES ? shortened(length) : length);
 }
 
 /* Writes only a part of the first piece. */
 ssize_t writev(int file, const struct iovec *pieces, int count) {
-  int32_t faults = disk_faults_of(file);
+  int32_t faults = disk_faults_of(file, bytes_in(pieces, count));
   if (faults & WRITE_FAILS) return errno = EIO, -1;
   if (!(faults & SHORT_WRITES) || count == 0) return REAL(writev)(file, pieces, count);
   return REAL(write)(file, pieces[0].iov_base, shortened(pieces[0].iov_len));
@@ -105,7 +126,7 @@ ssize_t writev(int file, const struct iovec *pieces, int count) {
 
 #define WRITE_PIECES(name, single, position_type)                                                 \
   ssize_t name(int file, const struct iovec *pieces, int count, position_type position) {         \
-    int32_t faults = disk_faults_of(file);                                                        \
+    int32_t faults = disk_faults_of(file, bytes_in(pieces, count));                               \
     if (faults & WRITE_FAILS) return errno = EIO, -1;                                             \
     if (!(faults & SHORT_WRITES) || count == 0) return REAL(name)(file, pieces, count, position); \
     return REAL(single)(file, pieces[0].iov_base, shortened(pieces[0].iov_len), position);        \

@@ -10,8 +10,8 @@ import { runSuccessfully } from '../system/program.ts';
 import { commandExists } from '../system/toolchain.ts';
 
 /** The same values as in faulty-machine.c. */
-const DISK_FAULTS = { 'write fails': 1, 'sync fails': 2, 'short writes': 4, slow: 8 } as const;
-const FIELDS = 3;
+const DISK_FAULTS = { 'write fails': 1, 'sync fails': 2, 'short writes': 4, slow: 8, saturated: 16 } as const;
+const FIELDS = 4;
 const NUMBER_BYTES = 4;
 const SOURCE = join(projectRoot, 'test', 'harness', 'cluster', 'faulty-machine.c');
 
@@ -19,6 +19,8 @@ export interface MachineFault {
   readonly disk?: keyof typeof DISK_FAULTS;
   /** The duration of each write and sync if the disk is slow. */
   readonly delayMs?: number;
+  /** What a saturated disk writes. Writes and syncs wait for their turn. */
+  readonly bytesPerSecond?: number;
   readonly clockAheadSeconds?: number;
 }
 
@@ -51,9 +53,9 @@ export function createFaultyMachine(
   };
   return {
     prefix: ['env', ...Object.entries(environment).map(([name, value]) => `${name}=${value}`)],
-    setFault: ({ disk, delayMs = 0, clockAheadSeconds = 0 }) => {
+    setFault: ({ disk, delayMs = 0, clockAheadSeconds = 0, bytesPerSecond = 0 }) => {
       const diskFault = disk === undefined ? 0 : DISK_FAULTS[disk];
-      writeInPlace(file, Int32Array.of(diskFault, delayMs, clockAheadSeconds));
+      writeInPlace(file, Int32Array.of(diskFault, delayMs, clockAheadSeconds, bytesPerSecond));
     },
   };
 }

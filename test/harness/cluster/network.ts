@@ -36,6 +36,8 @@ export interface Network {
    * has no netem.
    */
   slow(host: Host): Promise<'netem' | 'tbf'>;
+  /** Limits what the host sends, until `restoreSpeed`. */
+  limit(host: Host, bytesPerSecond: number): Promise<void>;
   restoreSpeed(host: Host): Promise<void>;
   close(): Promise<void>;
 }
@@ -67,6 +69,7 @@ function loopbackNetwork(): Network {
     restoreAll: async () => undefined,
     restore: async () => undefined,
     slow: async () => refuse(),
+    limit: async () => refuse(),
     restoreSpeed: async () => undefined,
     close: async () => undefined,
   };
@@ -136,6 +139,11 @@ class NamespaceNetwork implements Network {
       await run('tc', [...command, ...NARROW_BANDWIDTH]);
       return 'tbf';
     }
+  }
+
+  async limit(host: Host, bytesPerSecond: number): Promise<void> {
+    const bucket = ['tbf', 'rate', `${bytesPerSecond}bps`, 'burst', '64kb', 'latency', '100ms'];
+    await run('tc', ['-n', host.name, 'qdisc', 'replace', 'dev', 'eth0', 'root', ...bucket]);
   }
 
   async restoreSpeed(host: Host): Promise<void> {

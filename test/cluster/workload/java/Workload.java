@@ -107,6 +107,11 @@ public final class Workload {
     // With more, this client hangs if a response is lost and five later batches are written: brokers remember only five batches
     // of a producer, and the client retries OUT_OF_ORDER_SEQUENCE_NUMBER until the delivery timeout (TransactionManager.canRetry).
     properties.put("max.in.flight.requests.per.connection", "1");
+    String text = settings.has("bulkBytes") ? " " + "x".repeat(settings.get("bulkBytes").asInt()) : " java";
+    if (settings.has("bulkBytes")) {
+      properties.keySet().removeAll(
+          List.of("max.in.flight.requests.per.connection", "request.timeout.ms", "socket.connection.setup.timeout.ms"));
+    }
     KafkaProducer<String, String> producer = new KafkaProducer<>(properties);
     int partitions = settings.get("partitions").asInt();
     double rate = settings.get("rate").asDouble();
@@ -121,7 +126,7 @@ public final class Workload {
         value++;
       }
       if (!sends.isEmpty()) writeLine("invoke", "\"sends\":[" + String.join(",", sends) + "]");
-      for (long number = from; number < value; number++) send(producer, (int) (number % partitions), number, " java");
+      for (long number = from; number < value; number++) send(producer, (int) (number % partitions), number, text);
       Thread.sleep(BURST_MS);
     }
     producer.close(Duration.ofSeconds(90));

@@ -40,6 +40,13 @@ RESILIENT = {
     'socket.timeout.ms': 5000,
     'log_level': 0,
 }
+# The library's own values, for producers with bulkBytes.
+BULK = {
+    'max.in.flight.requests.per.connection': 5,
+    'request.timeout.ms': 30_000,
+    'socket.timeout.ms': 60_000,
+    'socket.connection.setup.timeout.ms': 30_000,
+}
 DEBUG_CONTEXTS = 'broker,topic,metadata,cgrp,eos,protocol'
 LOG_BYTES = 64 * 1024 * 1024
 # Errors after which the record is certainly not written.
@@ -150,8 +157,10 @@ def produce(settings, writer):
         'queue.buffering.max.messages': 100_000,
         'compression.type': settings.get('compression', 'none'),
         'error_cb': lambda error: writer.note('fatal', error=error.name()) if error.fatal() else None,
+        **(BULK if 'bulkBytes' in settings else {}),
     }, logger=logger)
-    padding = [b' ' + os.urandom(length).hex().encode() for length in (3, 20, 60, 200)]
+    lengths = [settings['bulkBytes'] // 2] * 4 if 'bulkBytes' in settings else (3, 20, 60, 200)
+    padding = [b' ' + os.urandom(length).hex().encode() for length in lengths]
     value = settings['first']
     since = time.monotonic()
     due_values = 0.0
