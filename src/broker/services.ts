@@ -1,6 +1,7 @@
 import type { Balancer } from '../balancer/balancer.ts';
 import type { Clock } from '../base/clock.ts';
 import type { LogLevels } from '../base/log-levels.ts';
+import type { StateLimits } from '../base/state-limits.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig, DynamicValues } from '../config/broker-config.ts';
 import type { Controller } from '../controller/controller.ts';
@@ -83,6 +84,7 @@ export interface BrokerServices {
   readonly logs: LogManager;
   /** Handlers find partitions behind their interface. The rest is for metrics and checkpoints. */
   readonly replicas: ServedPartitions & Pick<Replicas, 'count' | 'highWatermarkOf' | 'partitions' | 'statistics'>;
+  readonly stateLimits: StateLimits;
   readonly fetchSessions: FetchSessions;
   readonly shareSessions: ShareSessions;
   readonly sharePartitions: SharePartitions;

@@ -4,7 +4,10 @@ import { Balancer } from '../balancer/balancer.ts';
 import { localLoad } from '../balancer/local-load.ts';
 import { LogLevels } from '../base/log-levels.ts';
 import { loggingAs } from '../base/logger.ts';
+import { heapLimitBytes } from '../base/process-memory.ts';
+import { createStateLimits } from '../base/state-limits.ts';
 import { AccessControl } from '../broker/access-control.ts';
+import { countDurableState } from '../broker/admission/admission.ts';
 import { RequestAudit } from '../broker/audit/request-audit.ts';
 import { AddressTickets } from '../broker/authentication/address-tickets.ts';
 import { SaslAuthenticator } from '../broker/authentication/sasl-authenticator.ts';
@@ -112,6 +115,7 @@ export function createServices(
   });
   const servingGate = new ServingGate({ clock });
   const { entry: schemasEntry, ...schemas } = createSchemas(context, { quorum, servingGate, replicas, createTopics });
+  const stateLimits = createStateLimits(heapLimitBytes(), { clock, logger });
   const services: BrokerServices = {
     brokerId,
     clock,
@@ -126,7 +130,7 @@ export function createServices(
       loggingAs('kafka.authorizer.logger', { clock, logger, image: () => imageForLogins(quorum) }),
     ),
     clientQuotas: new ClientQuotas(context.staticConfig, { clock, image }),
-    clientMetrics: new ClientMetrics({ clock, random, config, image }),
+    clientMetrics: new ClientMetrics({ clock, random, config, image, memory: stateLimits.clientMetrics }),
     saslAuthenticator: createSaslAuthenticator(context, nodeQuorum),
     addressTickets: new AddressTickets(brokerId, { random, brokers: nodes.brokers }),
     registryEndpoint: new RegistryEndpoint(brokerId, context.staticConfig, { image }),
@@ -155,16 +159,29 @@ export function createServices(
     delayedDelivery: replication.delayedDelivery,
     transactionVerifier: new TransactionVerifier(
       { brokerId },
-      { clock, config, image, coordinator: coordinators.transactions, brokers: nodes.brokers },
+      {
+        clock,
+        config,
+        image,
+        producerMemory: stateLimits.producers,
+        coordinator: coordinators.transactions,
+        brokers: nodes.brokers,
+      },
     ),
+    stateLimits,
     fetchSessions: new FetchSessions(
-      { maxSessions: config().get('max.incremental.fetch.session.cache.slots') },
+      { maxSessions: config().get('max.incremental.fetch.session.cache.slots'), memory: stateLimits.fetchSessions },
       { clock, random },
     ),
-    shareSessions: new ShareSessions({ clock, maxSessions: () => config().get('group.share.max.share.sessions') }),
+    shareSessions: new ShareSessions({
+      clock,
+      maxSessions: () => config().get('group.share.max.share.sessions'),
+      memory: stateLimits.shareSessions,
+    }),
     sharePartitions: new SharePartitions({
       clock,
       replicas,
+      memory: stateLimits.sharePartitions,
       states: coordinators.shareStates,
       deadLetters,
       settingsOf: (groupId) => cachedShareGroupSettings(config(), configsOf(image(), RESOURCE_TYPE.GROUP, groupId)),
@@ -177,6 +194,7 @@ export function createServices(
     brokerLiveness: role.brokerLiveness,
     handleEnveloped: (frame, connection) => internal.handleEnveloped(frame, connection),
   };
+  countDurableState(services);
   return {
     services,
     replication,

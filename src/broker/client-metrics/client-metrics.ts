@@ -4,8 +4,10 @@
  */
 
 import type { Clock } from '../../base/clock.ts';
+import { heapBytesOf } from '../../base/heap-bytes.ts';
 import { javaAddressText } from '../../base/ip-address.ts';
 import type { Random } from '../../base/random.ts';
+import { noStateLimit, type StateLimit } from '../../base/state-limits.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { newUuid, type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -47,7 +49,9 @@ export interface MeasuredClient {
 
 interface Instance {
   client: MeasuredClient;
-  connectionId: number;
+  /** The instances whose last request came over the same connection. */
+  siblings: Set<Uuid> | undefined;
+  bytes: number;
   subscription: ClientSubscription;
   /** The version of the configured subscriptions from which `subscription` was derived. */
   version: number;
@@ -69,6 +73,7 @@ export interface ClientMetricsDependencies {
   readonly random: Random;
   readonly config: () => BrokerConfig;
   readonly image: () => MetadataImage;
+  readonly memory?: StateLimit;
 }
 
 /** As in Kafka. The client that was silent for the longest time is forgotten first. */
@@ -80,8 +85,8 @@ const ALL_METRICS = '*';
 /** Kafka's order. Clients choose the first one that they support. */
 const ACCEPTED_CODECS = [CODECS.zstd, CODECS.lz4, CODECS.gzip, CODECS.snappy];
 const MAX_METRICS_PER_CLIENT = 100;
-/** The limit for all clients together. Metrics above it are dropped. */
-const MAX_METRICS = 200_000;
+const INSTANCE_BYTES = 500;
+const INSTANCES = sessionKey<Set<Uuid>>('client instances');
 const PREFIX = 'org.apache.kafka.';
 /** The only attribute of a value that is about the whole client, and not about a broker, topic or partition. */
 const CLIENT_ID_ATTRIBUTE = 'client_id';
@@ -90,7 +95,7 @@ export class ClientMetrics {
   readonly #dependencies: ClientMetricsDependencies;
   /** In the order of their last requests. */
   readonly #instances = new Map<Uuid, Instance>();
-  #metricCount = 0;
+  readonly #memory: StateLimit;
   #configs: MetadataImage['configs'] | undefined;
   #subscriptionText = '';
   #subscriptions: readonly MetricsSubscription[] = [];
@@ -99,6 +104,7 @@ export class ClientMetrics {
 
   constructor(dependencies: ClientMetricsDependencies) {
     this.#dependencies = dependencies;
+    this.#memory = dependencies.memory ?? noStateLimit(dependencies.clock);
   }
 
   /** Clients that have sent a request lately. */
@@ -169,15 +175,14 @@ export class ClientMetrics {
       if (error instanceof CorruptRecords || error instanceof MalformedMetrics) return ErrorCode.INVALID_RECORD;
       throw error;
     }
-    const room = Math.min(MAX_METRICS_PER_CLIENT, MAX_METRICS - this.#metricCount + instance.client.metrics.size);
     const metrics = new Map(
       points
         .filter(isClientLevelMetric)
-        .slice(0, room)
+        .slice(0, MAX_METRICS_PER_CLIENT)
         .map(({ name, value }) => [name, value]),
     );
-    this.#metricCount += metrics.size - instance.client.metrics.size;
     instance.client = { ...instance.client, metrics, measuredAt: this.#dependencies.clock.wallMs() };
+    this.#count(instance);
     return ErrorCode.NONE;
   }
 
@@ -192,15 +197,27 @@ export class ClientMetrics {
     const known = this.#instances.get(id);
     const instance = known?.version === this.#version ? known : this.#newInstance(id, clientId, connection, known);
     instance.lastRequestMs = this.#dependencies.clock.monotonicMs();
-    if (instance.connectionId !== connection.id || known === undefined) {
-      instance.connectionId = connection.id;
-      connection.onClose(() => {
-        if (this.#instances.get(id)?.connectionId === connection.id) this.#forget(id);
-      });
-    }
-    this.#instances.delete(id);
+    this.#forget(id);
     this.#instances.set(id, instance);
+    this.#count(instance);
+    const siblings = connection.state.get(INSTANCES);
+    instance.siblings = (siblings ?? new Set<Uuid>()).add(id);
+    if (siblings === undefined) this.#forgetOnClose(connection, instance.siblings);
     return instance;
+  }
+
+  #forgetOnClose(connection: Connection, ids: Set<Uuid>): void {
+    connection.state.set(INSTANCES, ids);
+    connection.onClose(() => {
+      for (const id of ids) this.#forget(id);
+    });
+  }
+
+  #count(instance: Instance): void {
+    if (this.#instances.get(instance.client.instanceId) !== instance) return;
+    this.#memory.release(instance.bytes);
+    instance.bytes = INSTANCE_BYTES + heapBytesOf(instance.client);
+    this.#memory.take(instance.bytes);
   }
 
   #newInstance(id: Uuid, clientId: string | null, connection: Connection, known: Instance | undefined): Instance {
@@ -210,7 +227,8 @@ export class ClientMetrics {
     const subscription = this.#subscriptionOf(client);
     return {
       client: { measuredAt: undefined, metrics: new Map(), ...known?.client, ...client },
-      connectionId: known?.connectionId ?? -1,
+      siblings: undefined,
+      bytes: 0,
       subscription,
       version: this.#version,
       lastGetMs: -Infinity,
@@ -260,13 +278,18 @@ export class ClientMetrics {
     const nowMs = this.#dependencies.clock.monotonicMs();
     for (const [id, { lastRequestMs, subscription }] of this.#instances) {
       const isOld = nowMs - lastRequestMs > Math.max(MIN_EXPIRY_MS, MISSED_INTERVALS * subscription.intervalMs);
-      if (!isOld && this.#instances.size < MAX_CLIENTS) return;
+      if (!this.#memory.hasRoom(0, 'high')) this.#memory.reportShortage();
+      else if (!isOld && this.#instances.size < MAX_CLIENTS) return;
       this.#forget(id);
     }
   }
 
   #forget(id: Uuid): void {
-    this.#metricCount -= this.#instances.get(id)?.client.metrics.size ?? 0;
+    const instance = this.#instances.get(id);
+    if (instance === undefined) return;
+    this.#memory.release(instance.bytes);
+    instance.bytes = 0;
+    instance.siblings?.delete(id);
     this.#instances.delete(id);
   }
 }

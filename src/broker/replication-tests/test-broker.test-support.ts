@@ -5,6 +5,7 @@ import { isFileRegion } from '../../base/file-region.ts';
 import type { FileSystem } from '../../base/file-system.ts';
 import { type Logger, silentLogger } from '../../base/logger.ts';
 import { type Random, seededRandom } from '../../base/random.ts';
+import { createStateLimits } from '../../base/state-limits.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { loadBrokerConfig } from '../../config/load-broker-config.ts';
@@ -144,6 +145,7 @@ export class TestBroker {
       topics,
       logs: this.logs,
       replicas: this.replication.replicas,
+      stateLimits: createStateLimits(Number.POSITIVE_INFINITY, { clock, logger }),
       fetchSessions: this.sessions,
       topicSchemas: { demandOf: () => null },
       servingGate: { isOpen: true },

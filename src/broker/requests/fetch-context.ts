@@ -6,6 +6,20 @@ import type { PartitionFetch } from '../../replication/partition-fetch.ts';
 
 export const NO_SESSION = 0;
 
+/** With its position, its last result and its listener. */
+const PARTITION_BYTES = 900;
+
+/** The memory that a reader needs for each partition of the topic. */
+export function partitionBytesOf({ topic }: TopicKey): number {
+  return PARTITION_BYTES + 2 * topic.length;
+}
+
+export function requestedBytesOf(topics: readonly RequestedTopic[]): number {
+  let bytes = 0;
+  for (const topic of topics) bytes += Math.max(1, topic.partitions.length) * partitionBytesOf(topic);
+  return bytes;
+}
+
 /** Decides what the response to the current request of `partitions` contains. Call `finish` or `abandon` once. */
 export interface FetchContext {
   readonly partitions: FetchedPartitions;

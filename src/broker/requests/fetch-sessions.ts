@@ -3,20 +3,29 @@
  * changed partitions, and responses contain only partitions that have changed for the client. If the cache is full, clients
  * get no session and continue with full fetches.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import { Deadlines } from '../../base/deadlines.ts';
 import type { Random } from '../../base/random.ts';
+import { noStateLimit, type StateLimit } from '../../base/state-limits.ts';
 import type { Offset } from '../../base/units.ts';
 import { WakeUp } from '../../base/wake-up.ts';
 import type { FetchRequest } from '../../protocol/apis/fetch.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import {
+  type Cancellation,
   type FetchDependencies,
   type FetchedPartition,
   FetchedPartitions,
 } from '../../replication/fetch-partitions.ts';
 import type { ReadResult } from '../../replication/partition-fetch.ts';
-import { type FetchContext, NO_SESSION, PartitionsByTopic, partitionFetchOf } from './fetch-context.ts';
+import {
+  type FetchContext,
+  NO_SESSION,
+  PartitionsByTopic,
+  partitionBytesOf,
+  partitionFetchOf,
+} from './fetch-context.ts';
 import { type FetchingConnection, SessionlessFetches } from './sessionless-fetches.ts';
 
 export type SessionRequest = Pick<FetchRequest, 'sessionId' | 'sessionEpoch' | 'topics' | 'forgottenTopicsData'>;
@@ -26,7 +35,10 @@ export interface FetchingClient {
   readonly usesTopicIds: boolean;
   /** The session of a follower may replace the session of a consumer. */
   readonly isFollower: boolean;
+  /** False for a client that only claims to be a follower. */
+  readonly mayReplicate?: boolean;
   readonly connection: FetchingConnection;
+  readonly cancellation?: Cancellation;
 }
 
 /** Opens a session. */
@@ -34,26 +46,30 @@ const INITIAL_EPOCH = 0;
 /** Closes the session, if there is one, and fetches without a session. */
 const FINAL_EPOCH = -1;
 const MAX_EPOCH = 2 ** 31 - 1;
-/** A session can be evicted once it was unused for this time. A follower can evict a consumer's session earlier. */
+/** A session can be evicted once it was unused for this time, or its client has disconnected. */
 const MIN_EVICTION_MS = 120_000;
 const MAX_PARTITIONS_PER_SESSION = 100_000;
+/** A session also keeps the objects of its last connection. */
+const SESSION_BYTES = 10_000;
 
 export class FetchSessions {
   readonly sessionless: SessionlessFetches;
   readonly #limits: { readonly maxSessions: number };
   readonly #dependencies: FetchDependencies;
+  readonly #memory: StateLimit;
   readonly #random: Random;
   /** The least recently used session comes first. */
   readonly #sessions = new Map<number, Session>();
 
   constructor(
-    limits: { readonly maxSessions: number },
+    limits: { readonly maxSessions: number; readonly memory?: StateLimit },
     { clock, random }: { readonly clock: Clock; readonly random: Random },
   ) {
     this.#limits = limits;
     this.#dependencies = { wakeUp: WakeUp.of(clock), deadlines: new Deadlines(clock) };
     this.#random = random;
-    this.sessionless = new SessionlessFetches(this.#dependencies);
+    this.#memory = limits.memory ?? noStateLimit(clock);
+    this.sessionless = new SessionlessFetches(this.#dependencies, this.#memory);
   }
 
   get size(): number {
@@ -74,8 +90,9 @@ export class FetchSessions {
     if (session.epoch !== request.sessionEpoch) return ErrorCode.INVALID_FETCH_SESSION_EPOCH;
     if (session.usesTopicIds !== client.usesTopicIds) return ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR;
     session.update(request);
+    session.cancellation = client.cancellation;
     const { size } = session.partitions;
-    if (size === 0 || size > MAX_PARTITIONS_PER_SESSION) {
+    if (size === 0 || !this.#makeRoom(session)) {
       this.#close(session.id);
       return size === 0 ? this.sessionless.begin([], client.connection) : ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
     }
@@ -87,7 +104,7 @@ export class FetchSessions {
 
   /** Gives the session an id, if the limits allow it. */
   readonly #open = (session: Session): void => {
-    if (session.partitions.size > MAX_PARTITIONS_PER_SESSION || !this.#tryEvict(session)) return;
+    if (!this.#makeRoom(session)) return;
     do session.id = 1 + this.#random.below(2 ** 31 - 1);
     while (this.#sessions.has(session.id));
     this.#noteUse(session);
@@ -99,23 +116,39 @@ export class FetchSessions {
   }
 
   #close(id: number): void {
-    this.#sessions.get(id)?.partitions.close();
+    const session = this.#sessions.get(id);
+    if (session === undefined) return;
     this.#sessions.delete(id);
+    this.#memory.release(session.countedBytes);
+    // A request that went on waiting would keep the memory.
+    session.partitions.completeNow();
+    session.partitions.close();
   }
 
-  /** Removes an old session if there are `maxSessions`. Returns false if none may be removed. */
-  #tryEvict({ isFollower }: Session): boolean {
-    if (this.#sessions.size < this.#limits.maxSessions) return true;
-    for (const session of this.#sessions.values()) {
-      const isIdle = this.#dependencies.wakeUp.monotonicMs() - session.lastUsedMs >= MIN_EVICTION_MS;
-      if (isIdle || (isFollower && !session.isFollower)) {
-        this.#close(session.id);
-        return true;
+  /** Counts a session that is new or has changed, and evicts others for it. Returns false if it does not fit. */
+  #makeRoom(session: Session): boolean {
+    const growth = session.bytes - session.countedBytes;
+    if (growth > 0 && !this.#evictFor(session, growth)) return false;
+    this.#memory.take(growth);
+    session.countedBytes = session.bytes;
+    return true;
+  }
+
+  #evictFor(session: Session, growth: number): boolean {
+    if (session.partitions.size > MAX_PARTITIONS_PER_SESSION) return false;
+    const hasMemory = () => this.#memory.hasRoom(growth, session.isFollower ? 'high' : 'low');
+    const fits = () => hasMemory() && (session.id !== NO_SESSION || this.#sessions.size < this.#limits.maxSessions);
+    if (!hasMemory()) this.#memory.reportShortage();
+    const idleSinceMs = this.#dependencies.wakeUp.monotonicMs() - MIN_EVICTION_MS;
+    const evict = (mayEvict: (other: Session) => boolean): void => {
+      for (const other of this.#sessions.values()) {
+        if (fits()) return;
+        if (other !== session && mayEvict(other)) this.#close(other.id);
       }
-      // All later sessions were used more recently.
-      if (!isFollower) return false;
-    }
-    return false;
+    };
+    evict((other) => other.lastUsedMs <= idleSinceMs || other.cancellation?.cancelled === true);
+    if (session.isFollower) evict((other) => !other.isFollower);
+    return fits();
   }
 }
 
@@ -124,6 +157,11 @@ class Session implements FetchContext {
   id = NO_SESSION;
   epoch = 1;
   lastUsedMs = 0;
+  bytes = SESSION_BYTES;
+  /** What the limit knows of `bytes`. */
+  countedBytes = 0;
+  /** Of the connection that has last used the session. */
+  cancellation: Cancellation | undefined;
   readonly usesTopicIds: boolean;
   readonly isFollower: boolean;
   readonly partitions: FetchedPartitions;
@@ -132,7 +170,8 @@ class Session implements FetchContext {
 
   constructor(client: FetchingClient, open: (session: Session) => void, dependencies: FetchDependencies) {
     this.usesTopicIds = client.usesTopicIds;
-    this.isFollower = client.isFollower;
+    this.isFollower = client.isFollower && client.mayReplicate !== false;
+    this.cancellation = client.cancellation;
     this.#open = open;
     this.partitions = new FetchedPartitions(dependencies);
   }
@@ -147,6 +186,7 @@ class Session implements FetchContext {
         const known = this.#byTopic.of(topic)?.get(index);
         if (known === undefined) continue;
         partitions.remove(known);
+        this.bytes -= partitionBytesOf(topic);
         this.#byTopic.delete(known);
       }
     }
@@ -156,6 +196,7 @@ class Session implements FetchContext {
         const known = this.#byTopic.of(topic)?.get(fetch.partition);
         if (known === undefined) {
           this.#byTopic.add(partitions.add(fetch));
+          this.bytes += partitionBytesOf(topic);
           continue;
         }
         // A client may ignore the previous response if it has sent another offset before, or is in a new leader epoch.

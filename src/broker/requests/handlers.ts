@@ -1,6 +1,7 @@
 /** All request handlers. ApiVersions lists those that its listener serves. */
 
 import type { ApiVersionsResponse } from '../../protocol/apis/api-versions.ts';
+import { withAdmission } from '../admission/admission.ts';
 import type { BrokerServices } from '../services.ts';
 import type { Handler } from './handler.ts';
 import { handleCreateAcls, handleDeleteAcls, handleDescribeAcls } from './handlers/acls.ts';
@@ -207,7 +208,7 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
 ];
 
 export function createHandlers(services: BrokerServices): Handler[] {
-  const handlers = HANDLER_FACTORIES.map((create) => create(services));
+  const handlers = HANDLER_FACTORIES.map((create) => withAdmission(services, create(services)));
   const supportedApis = (listener: string, peer: PeerKind): ApiVersionsResponse['apiKeys'] => {
     const hasRaft = services.quorum.peers !== undefined;
     const roles = services.rolesOf(listener);

@@ -3,6 +3,7 @@
  * of its last one, and only the partitions with news are read. librdkafka begins each request with another partition, which is
  * why fields are compared and not bytes. The response lists every partition: the Java consumer rejects it otherwise.
  */
+import type { StateLimit } from '../../base/state-limits.ts';
 import type { Connection } from '../../network/connection.ts';
 import { sessionKey } from '../../network/session-slots.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -18,11 +19,10 @@ import {
   PartitionsByTopic,
   partitionFetchOf,
   type RequestedTopic,
+  requestedBytesOf,
 } from './fetch-context.ts';
 
 const MAX_PARTITIONS_PER_CONNECTION = 10_000;
-/** For all connections. A remembered partition takes about 600 bytes. */
-const MAX_PARTITIONS = 100_000;
 
 export type FetchingConnection = Pick<Connection, 'state' | 'onClose'>;
 
@@ -30,6 +30,7 @@ export type FetchingConnection = Pick<Connection, 'state' | 'onClose'>;
 interface Memory {
   fetch: SessionlessFetch | undefined;
   partitionCount: number;
+  bytes: number;
   isClosed: boolean;
 }
 
@@ -37,9 +38,11 @@ const MEMORY = sessionKey<Memory>('last fetch');
 
 export class SessionlessFetches {
   readonly #dependencies: FetchDependencies;
+  readonly #limit: StateLimit;
   #partitionCount = 0;
 
-  constructor(dependencies: FetchDependencies) {
+  constructor(dependencies: FetchDependencies, limit: StateLimit) {
+    this.#limit = limit;
     this.#dependencies = dependencies;
   }
 
@@ -60,19 +63,21 @@ export class SessionlessFetches {
     if (memory.isClosed || memory.fetch?.partitions.hasRequest === true) return undefined;
     let count = 0;
     for (const { partitions } of topics) count += partitions.length;
-    const total = this.#partitionCount - memory.partitionCount + count;
-    if (count > MAX_PARTITIONS_PER_CONNECTION || total > MAX_PARTITIONS) {
+    const growth = requestedBytesOf(topics) - memory.bytes;
+    if (count > MAX_PARTITIONS_PER_CONNECTION || (growth > 0 && !this.#limit.hasRoom(growth, 'low'))) {
       this.#forget(memory);
       return undefined;
     }
-    this.#partitionCount = total;
+    this.#limit.take(growth);
+    memory.bytes += growth;
+    this.#partitionCount += count - memory.partitionCount;
     memory.partitionCount = count;
     memory.fetch ??= new SessionlessFetch(this.#dependencies, { isKept: true });
     return memory.fetch;
   }
 
   #createMemory(connection: FetchingConnection): Memory {
-    const memory: Memory = { fetch: undefined, partitionCount: 0, isClosed: false };
+    const memory: Memory = { fetch: undefined, partitionCount: 0, bytes: 0, isClosed: false };
     connection.state.set(MEMORY, memory);
     connection.onClose(() => {
       memory.isClosed = true;
@@ -86,6 +91,8 @@ export class SessionlessFetches {
     memory.fetch = undefined;
     this.#partitionCount -= memory.partitionCount;
     memory.partitionCount = 0;
+    this.#limit.release(memory.bytes);
+    memory.bytes = 0;
   }
 }
 

@@ -2,8 +2,10 @@
  * Share sessions (KIP-932): the partitions that a member fetches from this broker, and a counter that ShareFetch and
  * ShareAcknowledge both advance. A session ends with the connection that opened it, but any connection can use it.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import { Deadlines } from '../../base/deadlines.ts';
+import { noStateLimit, type StateLimit } from '../../base/state-limits.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { Connection } from '../../network/connection.ts';
 import { sessionKey } from '../../network/session-slots.ts';
@@ -15,7 +17,9 @@ import type { SharePartition } from '../../replication/share/share-partition.ts'
 export const OPENING_EPOCH = 0;
 export const CLOSING_EPOCH = -1;
 const MAX_SESSION_PARTITIONS = 10_000;
-/** In all sessions together. They need not exist, and each takes about 200 bytes. */
+const SESSION_BYTES = 1000;
+const PARTITION_BYTES = 250;
+/** In all sessions together. They need not exist. */
 const MAX_PARTITIONS = 500_000;
 const MAX_EPOCH = 2 ** 31 - 1;
 
@@ -49,6 +53,7 @@ export function partitionKey(topicId: Uuid, partition: number): string {
   return `${topicId}:${partition}`;
 }
 
+const NO_ROOM = shareError(ErrorCode.SHARE_SESSION_LIMIT_REACHED, 'The broker has no memory for more share sessions.');
 const SESSIONS = sessionKey<Set<ShareSession>>('share sessions');
 
 export class ShareSessions {
@@ -56,9 +61,15 @@ export class ShareSessions {
   readonly deadlines: Deadlines;
   readonly #maxSessions: () => number;
   readonly #sessions = new Map<string, ShareSession>();
+  readonly #memory: StateLimit;
   #partitionCount = 0;
 
-  constructor({ maxSessions, clock }: { readonly maxSessions: () => number; readonly clock: Clock }) {
+  constructor({
+    maxSessions,
+    clock,
+    memory,
+  }: { readonly maxSessions: () => number; readonly clock: Clock; readonly memory?: StateLimit }) {
+    this.#memory = memory ?? noStateLimit(clock);
     this.#maxSessions = maxSessions;
     this.deadlines = new Deadlines(clock);
   }
@@ -75,6 +86,8 @@ export class ShareSessions {
       const message = `The broker has ${this.#sessions.size} share sessions. Raise group.share.max.share.sessions.`;
       return shareError(ErrorCode.SHARE_SESSION_LIMIT_REACHED, message);
     }
+    if (previous !== undefined) this.#memory.take(sessionBytesOf(key));
+    else if (!this.#memory.tryTake(sessionBytesOf(key), 'low')) return NO_ROOM;
     if (previous !== undefined) this.#remove(previous);
     const known = connection.state.get(SESSIONS);
     const siblings = known ?? new Set();
@@ -113,13 +126,16 @@ export class ShareSessions {
       const message = `The share sessions of a broker have at most ${MAX_PARTITIONS} partitions in all.`;
       return shareError(ErrorCode.SHARE_SESSION_LIMIT_REACHED, message);
     }
+    if (!this.#memory.tryTake(PARTITION_BYTES, 'high')) return NO_ROOM;
     this.#partitionCount++;
     partitions.set(key, { topicId, partition, shared: undefined, mustReport: true });
     return undefined;
   }
 
   forget({ partitions }: ShareSession, topicId: Uuid, partition: number): void {
-    if (partitions.delete(partitionKey(topicId, partition))) this.#partitionCount--;
+    if (!partitions.delete(partitionKey(topicId, partition))) return;
+    this.#partitionCount--;
+    this.#memory.release(PARTITION_BYTES);
   }
 
   /** Releases what the member holds in the partitions of the session. */
@@ -129,11 +145,18 @@ export class ShareSessions {
   }
 
   #remove(session: ShareSession): void {
-    this.#sessions.delete(keyOf(session.groupId, session.memberId));
+    const key = keyOf(session.groupId, session.memberId);
+    this.#sessions.delete(key);
+    this.#memory.release(sessionBytesOf(key) + session.partitions.size * PARTITION_BYTES);
     this.#partitionCount -= session.partitions.size;
     session.siblings.delete(session);
     for (const fetch of session.fetches) fetch.cancel();
   }
+}
+
+/** The ids are in the session and in its key. */
+function sessionBytesOf(key: string): number {
+  return SESSION_BYTES + 4 * key.length;
 }
 
 function keyOf(groupId: string, memberId: string): string {

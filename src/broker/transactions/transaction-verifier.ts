@@ -8,6 +8,7 @@
  */
 
 import type { Clock } from '../../base/clock.ts';
+import type { StateLimit } from '../../base/state-limits.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { sleep } from '../../base/waiting.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -21,6 +22,7 @@ import { addPartitionsToTxn } from '../../protocol/apis/add-partitions-to-txn.ts
 import { type ErrorCode as Code, ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import type { ServedPartition, Verified } from '../../replication/served-partition.ts';
 import { type AppendRefused, refuseAppend } from '../../storage/log/prepare-append.ts';
+import { producerRefusal } from '../admission/producer-refusal.ts';
 
 /** What the client supports, which depends on the version of its request. */
 export interface ClientProtocol {
@@ -33,6 +35,7 @@ export interface ClientProtocol {
 export interface TransactionalWrite extends ProducerEpoch {
   readonly target: ServedPartition;
   readonly baseSequence: number;
+  readonly records?: Buffer;
 }
 
 /** The option `verification` of an append, or the reason why the producer may not write. */
@@ -42,6 +45,7 @@ export interface TransactionVerifierDependencies {
   readonly clock: Clock;
   readonly config: () => BrokerConfig;
   readonly image: () => MetadataImage;
+  readonly producerMemory: StateLimit;
   readonly coordinator: TransactionCoordinator;
   readonly brokers: Nodes<BrokerId>;
 }
@@ -77,8 +81,10 @@ export class TransactionVerifier {
     if (!addsPartitions && !isEnabled) {
       return writes.map(() => undefined);
     }
-    const verifications: Verification[] = writes.map(({ target, producerId, producerEpoch, baseSequence }) =>
-      target.beginVerification({ producerId, producerEpoch, baseSequence, supportsEpochBump: addsPartitions }),
+    const verifications: Verification[] = writes.map(
+      ({ target, producerId, producerEpoch, baseSequence, records }) =>
+        producerRefusal(this.#dependencies.producerMemory, target, producerId, records) ??
+        target.beginVerification({ producerId, producerEpoch, baseSequence, supportsEpochBump: addsPartitions }),
     );
     const isNew = (_: unknown, index: number): boolean => {
       const verification = verifications[index];

@@ -1,5 +1,7 @@
 /** The share partitions of this broker. Each is loaded by its first fetch, and unloaded when it has been idle for a while. */
+
 import type { Timer } from '../../base/clock.ts';
+import { noStateLimit, type StateLimit } from '../../base/state-limits.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Replicas } from '../replicas.ts';
@@ -9,21 +11,30 @@ import { SharePartition, type SharePartitionDependencies } from './share-partiti
 
 export interface SharePartitionsDependencies extends SharePartitionDependencies {
   readonly replicas: Pick<Replicas, 'findById'>;
+  readonly memory?: StateLimit;
 }
 
-const MAX_SHARE_PARTITIONS = 100_000;
+/** With a few ranges of records in flight. */
+const SHARE_PARTITION_BYTES = 5000;
 const IDLE_MS = 5 * 60_000;
 
 export class SharePartitions {
   readonly settingsOf: SharePartitionDependencies['settingsOf'];
   readonly #dependencies: SharePartitionsDependencies;
   readonly #loaded = new Map<string, SharePartition>();
+  readonly #memory: StateLimit;
   #idleTimer: Timer | undefined;
   #isClosed = false;
 
   constructor(dependencies: SharePartitionsDependencies) {
     this.#dependencies = dependencies;
     this.settingsOf = dependencies.settingsOf;
+    this.#memory = dependencies.memory ?? noStateLimit(dependencies.clock);
+    this.#memory.recountWith(() => this.#sizes());
+  }
+
+  *#sizes(): Generator<number> {
+    for (const name of this.#loaded.keys()) yield bytesOf(name);
   }
 
   /** Returns an error unless this broker leads the partition. */
@@ -35,11 +46,8 @@ export class SharePartitions {
     const source = replicas.findById(topicId, partition);
     if (typeof source === 'number') return shareError(source);
     if (!source.isLeader || this.#isClosed) return shareError(ErrorCode.NOT_LEADER_OR_FOLLOWER);
-    if (known === undefined && this.#loaded.size >= MAX_SHARE_PARTITIONS) {
-      return shareError(
-        ErrorCode.UNKNOWN_SERVER_ERROR,
-        `The broker already has ${MAX_SHARE_PARTITIONS} share partitions.`,
-      );
+    if (known === undefined && !this.#memory.tryTake(bytesOf(name), 'high')) {
+      return shareError(ErrorCode.UNKNOWN_SERVER_ERROR, 'The broker has no memory for more share partitions.');
     }
     const opened = new SharePartition({ groupId, topicId, partition }, source, this.#dependencies);
     this.#loaded.set(name, opened);
@@ -77,6 +85,10 @@ export class SharePartitions {
       each.wasUsed = false;
     }
   }
+}
+
+function bytesOf(name: string): number {
+  return SHARE_PARTITION_BYTES + 4 * name.length;
 }
 
 function nameOf(groupId: string, topicId: Uuid, partition: number): string {

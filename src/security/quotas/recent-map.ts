@@ -1,12 +1,20 @@
+import { createHash } from 'node:crypto';
+import { heapLimitBytes } from '../../base/process-memory.ts';
 import type { QuotaWindows } from './quota-windows.ts';
 
 /** As in Kafka, what a client has used is forgotten after an hour without requests. */
 const MIN_IDLE_MS = 3_600_000;
 const MAX_METERS = 20_000;
+/** For each kind of quota. */
+const HEAP_SHARE = 0.01;
+const METER_BYTES = 1024;
+/** A client id can have 32 KiB. */
+const MAX_KEY_LENGTH = 200;
 
 /** Remembers what each client has used, at least as long as that can affect its throttle time. */
 export function recentMeters<Meter>({ count, sizeMs }: QuotaWindows, create: () => Meter): RecentMap<Meter> {
-  return new RecentMap({ idleMs: Math.max(MIN_IDLE_MS, count * sizeMs), maxSize: MAX_METERS }, create);
+  const maxSize = Math.min(MAX_METERS, Math.floor((heapLimitBytes() * HEAP_SHARE) / METER_BYTES / 2));
+  return new RecentMap({ idleMs: Math.max(MIN_IDLE_MS, count * sizeMs), maxSize }, create);
 }
 
 /**
@@ -27,7 +35,8 @@ export class RecentMap<Value> {
     this.#create = create;
   }
 
-  get(key: string, nowMs: number): Value {
+  get(name: string, nowMs: number): Value {
+    const key = name.length <= MAX_KEY_LENGTH ? name : createHash('sha256').update(name).digest('base64');
     if (nowMs - this.#sinceMs >= this.#limits.idleMs || this.#recent.size >= this.#limits.maxSize) {
       this.#older = this.#recent;
       this.#recent = new Map();

@@ -1,6 +1,7 @@
 /** Fetch (1), versions 4-18: sessions (KIP-227), topic ids from 13, isolation, byte limits and waiting. */
 
 import { partsLength } from '../../../base/file-region.ts';
+import { heapBytesOf } from '../../../base/heap-bytes.ts';
 import type { Connection } from '../../../network/connection.ts';
 import type { ReplySlot } from '../../../network/reply-queue.ts';
 import { type FetchRequest, type FetchResponse, fetch } from '../../../protocol/apis/fetch.ts';
@@ -15,10 +16,11 @@ import type { ServedPartition } from '../../../replication/served-partition.ts';
 import { type Access, FULL_ACCESS } from '../../../security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
+import { WAITING_REQUEST_BYTES } from '../../admission/waiting-memory.ts';
 import type { RequestUsage } from '../../quotas/client-quotas.ts';
 import type { BrokerServices } from '../../services.ts';
 import { cancellationOf } from '../cancellation.ts';
-import { type FetchContext, keyOf } from '../fetch-context.ts';
+import { type FetchContext, keyOf, requestedBytesOf } from '../fetch-context.ts';
 import type { FetchingClient } from '../fetch-sessions.ts';
 import {
   CLOSE,
@@ -42,6 +44,10 @@ interface Responder {
 }
 
 const READ_COMMITTED = 1;
+/** The wait of a larger request has low priority. */
+const SMALL_WAIT_BYTES = 32 * 1024;
+/** Between the empty responses to a consumer whose requests have no room to wait. */
+const POLL_MS = 100;
 const NO_RECORDS = Buffer.alloc(0);
 const NO_ENDPOINTS: FetchResponse['nodeEndpoints'] = [];
 /** A struct whose fields have their defaults. */
@@ -113,18 +119,20 @@ class SlotResponder implements Responder, RequestHeader {
 
 /** One request for the records of partitions, from its start to its response. */
 class PartitionsFetch implements ReadRequest, FetchingClient {
-  readonly params: FetchParams;
+  params: FetchParams;
   readonly cancellation: Cancellation;
   readonly access: Access;
   readonly connection: Connection;
   readonly usesTopicIds: boolean;
   readonly isFollower: boolean;
-  readonly #mayReplicate: boolean;
+  readonly mayReplicate: boolean;
   readonly #services: BrokerServices;
   readonly #version: number;
   readonly #usage: RequestUsage | undefined;
   readonly #responder: Responder;
   #context!: FetchContext;
+  #waitingBytes = 0;
+  #pollMs = 0;
 
   constructor(services: BrokerServices, request: FetchRequest, version: number, sender: Sender, responder: Responder) {
     this.params = paramsOf(request, version, sender, services);
@@ -133,7 +141,7 @@ class PartitionsFetch implements ReadRequest, FetchingClient {
     this.connection = sender.connection;
     this.usesTopicIds = version >= fetch.since.topicIds;
     this.isFollower = this.params.follower !== undefined;
-    this.#mayReplicate =
+    this.mayReplicate =
       this.isFollower && this.access.allows(Operation.clusterAction, ResourceType.cluster, CLUSTER_NAME);
     this.#services = services;
     this.#version = version;
@@ -142,14 +150,30 @@ class PartitionsFetch implements ReadRequest, FetchingClient {
   }
 
   start(request: FetchRequest): void {
-    if (this.#mayReplicate) this.#usage?.exempt();
+    if (this.mayReplicate) this.#usage?.exempt();
     const context = this.#services.fetchSessions.begin(request, this);
     if (typeof context === 'number') {
       this.#responder.respond({ errorCode: context, sessionId: 0, responses: [] });
       return;
     }
     this.#context = context;
+    if (this.params.maxWaitMs > 0 && !this.mayReplicate) this.#beginWait(request);
     context.partitions.read(this);
+  }
+
+  #beginWait({ topics, forgottenTopicsData }: FetchRequest): void {
+    const bytes = WAITING_REQUEST_BYTES + requestedBytesOf(topics) + heapBytesOf(forgottenTopicsData);
+    if (this.#services.stateLimits.waitingRequests.tryTake(bytes, bytes > SMALL_WAIT_BYTES ? 'low' : 'high')) {
+      this.#waitingBytes = bytes;
+      return;
+    }
+    this.#pollMs = Math.min(POLL_MS, this.params.maxWaitMs);
+    this.params = { ...this.params, maxWaitMs: 0 };
+  }
+
+  #endWait(): void {
+    this.#services.stateLimits.waitingRequests.release(this.#waitingBytes);
+    this.#waitingBytes = 0;
   }
 
   /** Finds only partitions that the client may fetch. */
@@ -159,12 +183,13 @@ class PartitionsFetch implements ReadRequest, FetchingClient {
     if (this.access === FULL_ACCESS) return found;
     const name = this.usesTopicIds ? topics.topicName(topicId) : topic;
     const mayFetch = this.isFollower
-      ? this.#mayReplicate
+      ? this.mayReplicate
       : name === undefined || this.access.allows(Operation.read, ResourceType.topic, name);
     return mayFetch ? found : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
   }
 
   complete(): void {
+    this.#endWait();
     const context = this.#context;
     if (this.cancellation.cancelled) {
       context.abandon();
@@ -172,6 +197,8 @@ class PartitionsFetch implements ReadRequest, FetchingClient {
       return;
     }
     const included = context.included();
+    if (this.#pollMs > 0 && included.every(({ result }) => result!.records === undefined))
+      this.connection.throttle(this.#pollMs);
     const response = this.#responseOf(included);
     const throttleTimeMs = this.isFollower ? 0 : this.#countForQuota(response);
     if (throttleTimeMs > 0) {
@@ -184,6 +211,7 @@ class PartitionsFetch implements ReadRequest, FetchingClient {
   }
 
   fail(error: unknown): void {
+    this.#endWait();
     this.#context.abandon();
     this.#responder.fail(error);
   }

@@ -6,6 +6,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { Access } from '../../../security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
+import { admitsInit } from '../../admission/producer-memory.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { errorForVersion } from '../producer-errors.ts';
@@ -21,6 +22,8 @@ export const handleInitProducerId = (services: BrokerServices) =>
       }
       const denied = deniedErrorOf(transactionalId, access);
       if (denied !== undefined) return { errorCode: denied, producerEpoch: -1 };
+      if (!admitsInit(services, request))
+        return { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, producerEpoch: -1 };
       if (transactionalId !== null) {
         const expected = producerId === -1 ? undefined : { producerId, producerEpoch };
         const result = await services.transactions.initProducer(transactionalId, { timeoutMs, expected });

@@ -1,20 +1,28 @@
 /** OffsetCommit (8), versions 2-10. Topics are identified by name, and from version 10 on by id. */
 
+import { heapBytesOf } from '../../../base/heap-bytes.ts';
 import { type OffsetCommitResponse, offsetCommit } from '../../../protocol/apis/offset-commit.ts';
 import { Operation } from '../../../security/operations.ts';
+import { beginWait, WAITING_REQUEST_BYTES } from '../../admission/waiting-memory.ts';
 import type { BrokerServices } from '../../services.ts';
 import { commitExistingTopics } from '../commit-existing-topics.ts';
 import { handler } from '../handler.ts';
 import { onGroup, onTopics } from '../rights.ts';
 
-export const handleOffsetCommit = ({ quorum, groups }: BrokerServices) =>
+export const handleOffsetCommit = ({ quorum, groups, stateLimits }: BrokerServices) =>
   handler(
     offsetCommit,
     [onGroup(Operation.read), onTopics(Operation.read, 'topics')],
-    (request, { header: { apiVersion } }): Promise<OffsetCommitResponse> => {
+    (request, { header: { apiVersion }, connection }): Promise<OffsetCommitResponse> => {
       const usesTopicIds = apiVersion >= offsetCommit.since.topicIds;
+      // The request, its records and its response.
+      const bytes = WAITING_REQUEST_BYTES + 3 * heapBytesOf(request);
+      const resume = beginWait(stateLimits.waitingRequests, connection, bytes);
       return commitExistingTopics(quorum.image(), { topics: request.topics, usesTopicIds }, (topics) =>
         groups.commitOffsets({ ...request, topics }, apiVersion),
-      );
+      ).finally(() => {
+        stateLimits.waitingRequests.release(bytes);
+        resume?.();
+      });
     },
   );

@@ -23,6 +23,8 @@ import { FULL_ACCESS } from '../../../security/access.ts';
 import { ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
 import type { AppendRefused } from '../../../storage/log/log.ts';
+import { producerRefusal } from '../../admission/producer-refusal.ts';
+import { beginWait, WAITING_REQUEST_BYTES } from '../../admission/waiting-memory.ts';
 import type { DemandedWrite } from '../../schemas/topic-schemas.ts';
 import type { BrokerServices } from '../../services.ts';
 import type { TransactionalWrite, Verification } from '../../transactions/transaction-verifier.ts';
@@ -57,6 +59,7 @@ type Verifications = ReadonlyMap<PartitionData, Verification>;
 const ADMIN_CLIENT_ID = '__admin_client';
 /** A smaller request never waits for room: its connection pauses afterwards, which limits the memory well enough. */
 const MIN_WAITING_BYTES = 16 * 1024;
+const WAITING_PARTITION_BYTES = 400;
 const NO_ERRORS = [] as const;
 const NO_LEADER = {};
 
@@ -66,7 +69,12 @@ export const handleProduce = (services: BrokerServices) => {
     const append = (verifications?: Verifications): ProduceOutcome | Promise<ProduceOutcome> => {
       const produced = new Produced(services, request, context.header, context.connection, verifications);
       const settled = produced.pending.settled(deadlines, request.timeoutMs);
-      return settled === undefined ? produced.response() : settled.then(() => produced.response());
+      if (settled === undefined) return produced.response();
+      produced.beginWait();
+      return settled.then(() => {
+        produced.endWait();
+        return produced.response();
+      });
     };
     if (isImmediate(services, request, context.connection, context.header)) return append();
     return appendInOrder<Verifications, ProduceOutcome>(context.connection.state, {
@@ -221,6 +229,7 @@ function verifyTransaction(
       writes.push({
         data,
         target,
+        records,
         producerId: batch.producerId(records, 0),
         producerEpoch: batch.producerEpoch(records, 0),
         baseSequence: batch.baseSequence(records, 0),
@@ -253,6 +262,8 @@ class Produced implements SettledListener {
   #expected: Reply | ReplyRange = 'none';
   #errors: InPlaceRequest['errors'];
   #hasErrors = false;
+  #waitingBytes = WAITING_REQUEST_BYTES;
+  #resume: (() => void) | undefined;
   readonly #responses: PendingTopicResponse[];
   readonly #services: BrokerServices;
   readonly #connection: Connection;
@@ -280,6 +291,7 @@ class Produced implements SettledListener {
       const topic = topicData[topicAt]!;
       const { partitionData, topicId } = topic;
       const partitionResponses: PartitionResponse[] = new Array(partitionData.length);
+      this.#waitingBytes += (1 + partitionData.length) * WAITING_PARTITION_BYTES + topic.name.length;
       this.#responses[topicAt] = { name: nameOf(services, topic, this.#version), topicId, partitionResponses };
       for (let at = 0; at < partitionData.length; at++) {
         const data = partitionData[at]!;
@@ -307,6 +319,15 @@ class Produced implements SettledListener {
       return refuse(response, appendFailure(ErrorCode.INVALID_RECORD));
     }
     if (verification !== undefined && 'errorCode' in verification) return refuse(response, verification);
+    if (verification === undefined && records.length >= batch.BATCH_HEADER_BYTES) {
+      const refusal = producerRefusal(
+        this.#services.stateLimits.producers,
+        found,
+        batch.producerId(records, 0),
+        records,
+      );
+      if (refusal !== undefined) return refuse(response, refusal);
+    }
     const outcome = found.append(records, { origin: 'client', produceVersion: this.#version, verification }, acks);
     if (!outcome.ok) {
       if (LOG_ERRORS.has(outcome.errorCode) && isSingleBatch(records)) response.logStartOffset = found.startOffset;
@@ -327,10 +348,23 @@ class Produced implements SettledListener {
     this.#errors = errors;
     this.#expected = this.#encode();
     if (this.pending.isSettled) this.#send(this.#expected);
-    else this.pending.whenSettled(this, deadlines, timeoutMs);
+    else {
+      this.beginWait();
+      this.pending.whenSettled(this, deadlines, timeoutMs);
+    }
+  }
+
+  beginWait(): void {
+    this.#resume = beginWait(this.#services.stateLimits.waitingRequests, this.#connection, this.#waitingBytes);
+  }
+
+  endWait(): void {
+    this.#services.stateLimits.waitingRequests.release(this.#waitingBytes);
+    this.#resume?.();
   }
 
   onSettled(): void {
+    this.endWait();
     this.#send(this.pending.hasFailed ? this.#encode() : this.#expected);
   }
 

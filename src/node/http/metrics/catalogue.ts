@@ -181,6 +181,17 @@ export const METRICS = {
     'Share of the time that the event loop is idle. One thread reads and handles requests.',
   ),
   connections: gauge('kafka_server_socket_server_metrics_connection_count', 'Open connections.', ['listener']),
+  stateBytes: gauge('sluice_client_state_bytes', 'Estimated heap of sessions, groups, producers and so on.', ['kind']),
+  stateLimit: gauge(
+    'sluice_client_state_limit_bytes',
+    'Its share of the heap. New entries are refused from three quarters.',
+    ['kind'],
+  ),
+  stateShortages: counter(
+    'sluice_client_state_shortages_total',
+    'Times that the share made the broker refuse, evict or pause.',
+    ['kind'],
+  ),
   failedLogins: counter(
     'kafka_server_socket_server_metrics_failed_authentication_total',
     'Failed SASL logins and TLS handshakes. Logins to the web console have the listener console.',

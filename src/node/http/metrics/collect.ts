@@ -88,6 +88,7 @@ class MetricsCollector {
       ...processFamilies(),
       ...this.#brokerFamilies(),
       ...this.#listenerFamilies(),
+      ...this.#stateFamilies(),
       ...this.#requestFamilies(),
       ...storage,
       ...clusterFamilies(this.#services),
@@ -149,6 +150,15 @@ class MetricsCollector {
       family(METRICS.connections, connections, ([listener, count]) => [[listener], count]),
       family(METRICS.failedLogins, listeners, (listener) => [[listener], failedLogins.get(listener) ?? 0]),
       family(METRICS.certificateExpiry, this.#status.certificateExpiries(), ([name, ms]) => [[name], ms / 1000]),
+    ];
+  }
+
+  #stateFamilies(): Family[] {
+    const limits = Object.entries(this.#services.stateLimits);
+    return [
+      family(METRICS.stateBytes, limits, ([kind, { usedBytes }]) => [[kind], usedBytes]),
+      family(METRICS.stateLimit, limits, ([kind, { limitBytes }]) => [[kind], limitBytes]),
+      family(METRICS.stateShortages, limits, ([kind, { shortages }]) => [[kind], shortages]),
     ];
   }
 

@@ -1,0 +1,24 @@
+const FIELD_BYTES = 16;
+const OBJECT_BYTES = 32;
+/** An empty Map, Set or Buffer. */
+const CONTAINER_BYTES = 192;
+const ENTRY_BYTES = 24;
+const MAX_DEPTH = 8;
+
+/** Estimates the memory of plain data, including the contents of buffers. It does not see private fields. */
+export function heapBytesOf(value: unknown, depth = 0): number {
+  if (typeof value === 'string') return OBJECT_BYTES + 2 * value.length;
+  if (typeof value !== 'object' || value === null || depth === MAX_DEPTH) return FIELD_BYTES;
+  if (ArrayBuffer.isView(value)) return CONTAINER_BYTES + value.byteLength;
+  if (value instanceof Set || value instanceof Map) {
+    const keyBytes = value instanceof Map ? sumOf(value.keys(), depth) : 0;
+    return CONTAINER_BYTES + value.size * ENTRY_BYTES + keyBytes + sumOf(value.values(), depth);
+  }
+  return OBJECT_BYTES + sumOf(Array.isArray(value) ? value : Object.values(value), depth);
+}
+
+function sumOf(values: Iterable<unknown>, depth: number): number {
+  let bytes = 0;
+  for (const value of values) bytes += heapBytesOf(value, depth + 1);
+  return bytes;
+}

@@ -1,0 +1,131 @@
+/**
+ * Limits the heap that clients can fill with sessions, waiting requests, groups and so on. Each kind of state has its own share
+ * of the heap limit, so that a flood of one kind leaves room for the others. Sizes are estimates that err on the high side.
+ */
+import type { Clock } from './clock.ts';
+import { suppressRepeats } from './limited-logger.ts';
+import { type Logger, silentLogger } from './logger.ts';
+
+/** docs/limits.md has the same table. */
+export const HEAP_PERCENT = {
+  fetchSessions: 10,
+  waitingRequests: 8,
+  shareSessions: 2,
+  sharePartitions: 4,
+  groups: 14,
+  transactionalIds: 4,
+  producers: 10,
+  clientMetrics: 2,
+} as const;
+
+export type StateLimits = Readonly<Record<keyof typeof HEAP_PERCENT, StateLimit>>;
+
+/** The last quarter of a limit is for what has high priority, such as followers and groups that exist already. */
+export type Priority = 'low' | 'high';
+
+const LOW_PRIORITY_SHARE = 0.75;
+const RECOUNT_MS = 1000;
+/** A recount takes at most a twentieth of the time. */
+const RECOUNT_PAUSE_FACTOR = 20;
+/** A recount lets other work run after this much state, or after a thousand parts. */
+const SLICE_BYTES = 4 * 2 ** 20;
+const MIN_PART_BYTES = SLICE_BYTES / 1000;
+
+interface Dependencies {
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export function createStateLimits(heapBytes: number, { clock, logger }: Dependencies): StateLimits {
+  const limits = Object.entries(HEAP_PERCENT).map(([kind, percent]) => {
+    const dependencies = { clock, logger: suppressRepeats(logger.with({ kind }), clock) };
+    return [kind, new StateLimit(Math.floor((heapBytes * percent) / 100), dependencies)];
+  });
+  return Object.fromEntries(limits);
+}
+
+export function noStateLimit(clock: Clock): StateLimit {
+  return new StateLimit(Number.POSITIVE_INFINITY, { clock, logger: silentLogger });
+}
+
+/** Its owner either releases what it has taken, or lets it recount. */
+export class StateLimit {
+  readonly limitBytes: number;
+  /** How often something was refused, evicted or slowed down. */
+  shortages = 0;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  #usedBytes = 0;
+  #parts: (() => Iterator<number>) | undefined;
+  #nextRecountMs = Number.NEGATIVE_INFINITY;
+
+  constructor(limitBytes: number, { clock, logger }: Dependencies) {
+    this.limitBytes = limitBytes;
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  get usedBytes(): number {
+    if (this.#parts !== undefined && this.#clock.monotonicMs() >= this.#nextRecountMs) this.#recount(this.#parts());
+    return this.#usedBytes;
+  }
+
+  hasRoom(bytes: number, priority: Priority): boolean {
+    return this.usedBytes + bytes <= this.limitBytes * (priority === 'high' ? 1 : LOW_PRIORITY_SHARE);
+  }
+
+  /** Takes the bytes if there is room, and reports the shortage if not. */
+  tryTake(bytes: number, priority: Priority): boolean {
+    const hasRoom = this.hasRoom(bytes, priority);
+    if (hasRoom) this.take(bytes);
+    else this.reportShortage();
+    return hasRoom;
+  }
+
+  take(bytes: number): void {
+    this.#usedBytes += bytes;
+  }
+
+  release(bytes: number): void {
+    this.#usedBytes -= bytes;
+  }
+
+  reportShortage(): void {
+    this.shortages++;
+    this.#logger.warn('The state of clients has reached its share of the heap', {
+      limitBytes: this.limitBytes,
+      remedy: 'Find the clients that create it, or raise --max-old-space-size in NODE_OPTIONS.',
+    });
+  }
+
+  /**
+   * For state that also changes without requests: by loading, replication, truncation and expiry. `parts` yields the sizes of
+   * all of it. Their sum replaces what was taken before, so none of those paths has to keep the count right.
+   */
+  recountWith(parts: () => Iterator<number>): void {
+    this.#parts = parts;
+  }
+
+  #recount(parts: Iterator<number>): void {
+    const bytesBefore = this.#usedBytes;
+    let totalBytes = 0;
+    let workMs = 0;
+    const countSlice = (): void => {
+      const startMs = this.#clock.monotonicMs();
+      for (let sliceBytes = 0; sliceBytes < SLICE_BYTES; ) {
+        const { done, value } = parts.next();
+        if (done === true) {
+          this.#usedBytes += totalBytes - bytesBefore;
+          this.#nextRecountMs = startMs + Math.max(RECOUNT_MS, workMs * RECOUNT_PAUSE_FACTOR);
+          return;
+        }
+        totalBytes += value;
+        sliceBytes += Math.max(MIN_PART_BYTES, value);
+      }
+      workMs += this.#clock.monotonicMs() - startMs;
+      this.#clock.afterTurn(countSlice);
+    };
+    this.#nextRecountMs = Number.POSITIVE_INFINITY;
+    countSlice();
+  }
+}

@@ -1,0 +1,121 @@
+/** What a broker does when the state of clients reaches its share of the heap. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import type { StateLimits } from '../../src/base/state-limits.ts';
+import { until } from '../../src/base/until.test-support.ts';
+import type { BrokerServices } from '../../src/broker/services.ts';
+import { deleteGroups } from '../../src/protocol/apis/delete-groups.ts';
+import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { STATE_CONFIG, StateRequests } from '../harness/protocol/state-requests.ts';
+import { startTestBroker } from '../harness/sluice/test-broker.ts';
+
+const { NONE, COORDINATOR_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS } = ErrorCode;
+
+async function start(context: TestContext, kind: keyof StateLimits) {
+  let services!: BrokerServices;
+  const broker = await startTestBroker({
+    config: STATE_CONFIG,
+    onServices: (each) => {
+      services = each;
+    },
+  });
+  const all: StateRequests[] = [];
+  context.after(() => {
+    for (const { connection } of all) connection.close();
+    return broker.close();
+  });
+  const connect = () => all[all.push(new StateRequests(broker.connect())) - 1]!;
+  const client = connect();
+  await client.prepare(4);
+  const limit = services.stateLimits[kind];
+  const setLimit = (limitBytes: number) => void Object.assign(limit, { limitBytes });
+  return { broker, services, client, connect, limit, setLimit };
+}
+
+test('abandoned fetch sessions make room for consumers, and those of consumers for followers', async (context) => {
+  const { client, connect, setLimit, limit } = await start(context, 'fetchSessions');
+  setLimit(20_000);
+  const first = connect();
+  assert.notEqual((await first.fetch(4))['sessionId'], 0);
+  const refused = await client.fetch(4);
+  assert.deepEqual([refused['errorCode'], refused['sessionId']], [NONE, 0]);
+  first.connection.close();
+  await until(async () => (await client.fetch(4))['sessionId'] !== 0, 'the abandoned session is evicted');
+  const follower = connect();
+  const { sessionId } = await follower.fetch(4, { replicaId: 2 });
+  assert.notEqual(sessionId, 0);
+  assert.equal((await client.fetch(4))['sessionId'], 0);
+  const grown = await follower.fetch(100, { replicaId: 2, sessionId, sessionEpoch: 1 });
+  assert.deepEqual([grown['errorCode'], limit.usedBytes], [ErrorCode.FETCH_SESSION_ID_NOT_FOUND, 0]);
+});
+
+test('without room, a Fetch does not wait and pipelined writes still succeed', async (context) => {
+  const { client, connect, setLimit, limit } = await start(context, 'waitingRequests');
+  const waiting = connect().fetch(4, { maxWaitMs: 600_000 });
+  await until(() => limit.usedBytes > 0, 'the Fetch waits');
+  setLimit(1);
+  assert.equal((await connect().fetch(4, { maxWaitMs: 600_000 }))['errorCode'], NONE);
+  const writes = [client.produce(1, 0), client.produce(1, 1), client.commit('known', 1), client.commit('known', 1)];
+  assert.deepEqual(await Promise.all(writes), [NONE, NONE, NONE, NONE]);
+  await waiting;
+  assert.equal(limit.usedBytes, 0);
+});
+
+test('new groups are refused first, then new members and offsets, and never known ones', async (context) => {
+  const { client, setLimit, broker } = await start(context, 'groups');
+  assert.equal(await client.heartbeat('modern', 'first'), NONE);
+  setLimit(100_000);
+  const groupsNames: string[] = [];
+  while (groupsNames.length < 100 && (await client.commit(`g${groupsNames.length}`, 4)) === NONE)
+    groupsNames.push(`g${groupsNames.length}`);
+  assert.ok(groupsNames.length > 5 && groupsNames.length < 25, `${groupsNames.length} groups`);
+  assert.equal(await client.heartbeat('modern', 'second'), NONE);
+  assert.equal(await client.commit('known', 2), NONE);
+  setLimit(50_000);
+  const refused = [
+    await client.join('new'),
+    await client.heartbeat('modern', 'third'),
+    await client.commit('known', 3),
+  ];
+  assert.deepEqual(refused, Array(3).fill(COORDINATOR_NOT_AVAILABLE));
+  assert.deepEqual([await client.heartbeat('modern', 'first'), await client.commit('known', 2)], [NONE, NONE]);
+  assert.ok(broker.lines.some(({ level, fields }) => level === 'warn' && fields['kind'] === 'groups'));
+  await client.connection.request(deleteGroups, 2, { groupsNames });
+  await until(async () => (await client.commit('new', 1)) === NONE, 'the room of the deleted groups is free');
+});
+
+test('only new transactional ids are refused', async (context) => {
+  const { client, setLimit } = await start(context, 'transactionalIds');
+  setLimit(1000);
+  assert.deepEqual([await client.init('new'), await client.init('known')], [COORDINATOR_LOAD_IN_PROGRESS, NONE]);
+});
+
+test('only new producers are refused, and their batches keep their order', async (context) => {
+  const { client, setLimit } = await start(context, 'producers');
+  setLimit(800);
+  assert.equal(await client.produce(1, 0), NONE);
+  assert.equal(await client.init(null), COORDINATOR_LOAD_IN_PROGRESS);
+  assert.equal(await client.produce(2, 0), ErrorCode.NOT_ENOUGH_REPLICAS);
+  assert.equal(await client.produce(1, 1), NONE);
+  setLimit(10_000);
+  assert.equal(await client.produce(2, 1), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
+  assert.equal(await client.produce(2, 0), NONE);
+});
+
+test('share sessions are refused, and free their room with their connection', async (context) => {
+  const { client, setLimit, limit } = await start(context, 'shareSessions');
+  setLimit(5000);
+  const errors = [await client.shareFetch('a', 10), await client.shareFetch('b', 1), await client.shareFetch('a', 10)];
+  assert.deepEqual(errors, [NONE, ErrorCode.SHARE_SESSION_LIMIT_REACHED, NONE]);
+  client.connection.close();
+  await until(() => limit.usedBytes === 0, 'the session ends');
+});
+
+test('the metrics of old clients make room for new ones', async (context) => {
+  const { client, setLimit, limit, services } = await start(context, 'clientMetrics');
+  setLimit(5000);
+  for (let count = 0; count < 20; count++) assert.equal(await client.subscribe(), NONE);
+  assert.equal(services.clientMetrics.clients().length, 5);
+  client.connection.close();
+  await until(() => limit.usedBytes === 0, 'the clients are forgotten');
+});
