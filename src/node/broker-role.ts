@@ -9,6 +9,7 @@ import { IsolationMonitor } from '../broker/membership/isolation-monitor.ts';
 import { type OpenListeners, openListeners } from '../broker/open-listeners.ts';
 import { endpointsOf } from '../broker/served-endpoints.ts';
 import type { BrokerServices } from '../broker/services.ts';
+import { cordonedDirectories } from '../config/cordoned-directories.ts';
 import {
   advertisedListeners,
   brokerListeners,
@@ -106,6 +107,13 @@ export class BrokerRole {
         maxDuplicateWaitMs: config.get('initial.broker.registration.timeout.ms'),
         maxHandOverMs,
         offlineLogDirs: () => logs.directories().flatMap(({ id, online }) => (id === undefined || online ? [] : [id])),
+        cordonedLogDirs: () => {
+          const paths = cordonedDirectories(this.#node.config());
+          if (paths.length === 0) return [];
+          return logs
+            .directories()
+            .flatMap(({ id, path, online }) => (id !== undefined && online && paths.includes(path) ? [id] : []));
+        },
       },
       {
         clock,

@@ -63,7 +63,8 @@ export class ReleasedCommands {
       return;
     }
     const running = this.#sluice.begin(args);
-    const [output] = (await once(createInterface(running.stdout), 'line')) as [string];
+    const { value: output } = await createInterface(running.stdout)[Symbol.asyncIterator]().next();
+    if (output === undefined) assert.fail(`sluice ${line}: ${(await running.ended).stderr}`);
     if (args.includes('--json')) checkShape(JSON.parse(output), this.#shapeOf(command, args).shape, '$');
     running.signal('SIGINT');
     assert.equal((await running.ended).code, 0);

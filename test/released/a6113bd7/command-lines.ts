@@ -14,7 +14,7 @@ export interface CommandContext {
 /** Files in the working directory. */
 export const FILES: Readonly<Record<string, string>> = {
   'client.properties': 'security.protocol=PLAINTEXT\n',
-  'server.properties': 'sluice.http.listener=none\n',
+  'server.properties': 'sluice.console.path=/console\n',
   'cart.avsc': '{"type":"record","name":"Cart","fields":[{"name":"order","type":"Order"}]}',
   'order.proto': 'syntax = "proto3"; message Order { int32 id = 1; string note = 2; }',
   'orders.txt': '{"id":1}|{"id":2}\n',
@@ -85,11 +85,11 @@ const NODE = '--container --config server.properties --data-dir node --set num.p
 /** For the only controller of a cluster, whose listeners are in the environment, as in a container. */
 export const NODE_LINES = [
   `config explain ${NODE}`,
-  `start ${NODE} --detach --schema-registry`,
+  `start ${NODE} --detach --timeout 60s --schema-registry`,
   'wait --container',
   'topics create orders',
   'produce orders orders.txt',
-  `stop ${NODE}`,
+  `stop ${NODE} --timeout 60s`,
 ];
 
 /** After the log of `orders` has become a stray, and the directory was copied to `copy`. */
