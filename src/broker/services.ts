@@ -83,7 +83,8 @@ export interface BrokerServices {
   readonly tier: Tier | undefined;
   readonly logs: LogManager;
   /** Handlers find partitions behind their interface. The rest is for metrics and checkpoints. */
-  readonly replicas: ServedPartitions & Pick<Replicas, 'count' | 'highWatermarkOf' | 'partitions' | 'statistics'>;
+  readonly replicas: ServedPartitions &
+    Pick<Replicas, 'busyFollowers' | 'count' | 'highWatermarkOf' | 'partitions' | 'statistics'>;
   readonly stateLimits: StateLimits;
   readonly fetchSessions: FetchSessions;
   readonly shareSessions: ShareSessions;

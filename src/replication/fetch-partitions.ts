@@ -10,6 +10,7 @@ import type { Offset } from '../base/units.ts';
 import type { WakeUp } from '../base/wake-up.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { type FetchParams, failedRead, type PartitionFetch, type ReadResult } from './partition-fetch.ts';
+import { MAX_QUIET_BYTES, MAX_QUIET_PARTITION_BYTES } from './send-window.ts';
 import type { ReadableListener, ServedPartition } from './served-partition.ts';
 
 /** Informs a waiting request that its connection closes. */
@@ -25,6 +26,8 @@ export interface Cancellation {
 export interface ReadRequest {
   readonly params: FetchParams;
   readonly cancellation: Cancellation;
+  /** For a follower: its `SendWindow`. Only quiet partitions get records beyond it. */
+  readonly windowBytes?: number;
   /** While this is the same object, `findPartition` allows the same partitions. */
   readonly access: object;
   /** Returns the hosted partition, or the error to respond with. */
@@ -269,7 +272,7 @@ export class FetchedPartitions implements Expiring {
         this.#attemptAfter(loading, request);
         return;
       }
-      const isEnough = this.#readActive(request.params);
+      const isEnough = this.#readActive(request);
       const { cancelled, stopping } = request.cancellation;
       if (!isEnough && !cancelled && !stopping && (this.#mayWait || this.#waitsForStore())) {
         this.#releaseResults();
@@ -313,14 +316,20 @@ export class FetchedPartitions implements Expiring {
     return pending;
   }
 
-  /** Returns whether the results are enough for a response. */
-  #readActive(params: FetchParams): boolean {
+  /**
+   * Returns whether the results are enough for a response. As in Kafka's DelayedFetch, `minBytes` counts what is available,
+   * because a read ends with a batch or a segment, and waiting would not make it longer.
+   */
+  #readActive({ params, windowBytes = Infinity }: ReadRequest): boolean {
+    const busyMaxBytes = Math.min(params.maxBytes, windowBytes);
     const active = this.#active;
     const isRetry = this.#isRetry;
     this.#isRetry = true;
     this.#missingBytes = params.minBytes;
     sortByRank(active);
     let bytes = 0;
+    let availableBytes = 0;
+    let quietBytes = 0;
     let copiedBytes = 0;
     let isUrgent = false;
     let remoteWaitMs = 0;
@@ -329,10 +338,20 @@ export class FetchedPartitions implements Expiring {
       if (partition.isIdle) continue;
       const { fetch } = partition;
       const source = partition.source!;
-      const maxBytes = Math.max(0, Math.min(fetch.maxBytes, params.maxBytes - bytes));
+      const maxBytes = Math.max(0, Math.min(fetch.maxBytes, busyMaxBytes - bytes));
       const limits = { maxBytes, minOneBatch: bytes === 0, isRetry, allowsCopy: copiedBytes < MAX_COPIED_BYTES };
-      const result = typeof source === 'number' ? failedRead(source) : source.read(fetch, params, limits);
+      let result = typeof source === 'number' ? failedRead(source) : source.read(fetch, params, limits);
+      if (quietBytes < MAX_QUIET_BYTES && isQuietAndCut(result, Math.min(fetch.maxBytes, params.maxBytes - bytes))) {
+        release(result);
+        quietBytes += result.availableBytes!;
+        result = (source as ServedPartition).read(fetch, params, {
+          ...limits,
+          maxBytes: result.availableBytes!,
+          isRetry: true,
+        });
+      }
       const { records } = result;
+      availableBytes += countForMinBytes(fetch, result);
       partition.result = result;
       if (result.remoteWaitMs !== undefined) {
         remoteWaitMs = result.remoteWaitMs;
@@ -346,7 +365,7 @@ export class FetchedPartitions implements Expiring {
         if (!isFileRegion(records)) copiedBytes += records.length;
       }
     }
-    this.#missingBytes -= bytes;
+    this.#missingBytes -= availableBytes;
     this.#remoteWaitMs = bytes === 0 ? remoteWaitMs : 0;
     if (this.#remoteWaitMs > 0) {
       // Even with `minBytes` 0, an empty response would look like the end of the partition.
@@ -355,7 +374,7 @@ export class FetchedPartitions implements Expiring {
     }
     // The request's own wait has passed, so any records end it.
     if (this.#hasWaitedForStore && bytes > 0) return true;
-    return isUrgent || bytes >= params.minBytes;
+    return isUrgent || availableBytes >= params.minBytes;
   }
 
   #releaseResults(): void {
@@ -428,6 +447,15 @@ function sortByRank(partitions: FetchedPartition[]): void {
     partitions.sort((one, other) => one.rank - other.rank);
     return;
   }
+}
+
+/** Whether the window has held back records of a quiet partition, although the request has room for all of them. */
+function isQuietAndCut({ records, availableBytes = 0 }: ReadResult, roomBytes: number): boolean {
+  return availableBytes > (records?.length ?? 0) && availableBytes <= Math.min(roomBytes, MAX_QUIET_PARTITION_BYTES);
+}
+
+function countForMinBytes({ maxBytes }: PartitionFetch, { records, availableBytes = 0 }: ReadResult): number {
+  return availableBytes === Infinity ? Infinity : Math.max(records?.length ?? 0, Math.min(availableBytes, maxBytes));
 }
 
 function needsImmediateResponse({ errorCode, divergingEpoch, preferredReadReplica }: ReadResult): boolean {

@@ -8,8 +8,12 @@ export interface FollowerPosition {
   readonly logStartOffset: Offset;
 }
 
-/** The slowest link that `isSilent` allows for. A slower follower may look as if it had stopped fetching. */
-const MIN_BYTES_PER_MS = 1000;
+/** The assumed speed of a transfer whose progress the leader cannot see. */
+export const MIN_BYTES_PER_MS = 1000;
+/** Progress that takes longer shows a backlog. An idle follower reports every half second. */
+const BACKLOG_MS = 1250;
+/** A healthy follower repeats a position too, if it adds a partition while a response is on its way. */
+const MAX_REPEATED_FETCHES = 3;
 const UNKNOWN: Offset = -1;
 const NEVER = Number.NEGATIVE_INFINITY;
 
@@ -27,6 +31,8 @@ export class FollowerProgress {
   #lastProgressMs = NEVER;
   /** Bytes in the last response. The follower needs time to receive them. */
   #sentBytes = 0;
+  /** How often it has asked again for records that it was sent. */
+  #repeatedFetches = 0;
   /** The end of the leader's log at the last fetch. */
   #leaderEndOffset: Offset = UNKNOWN;
 
@@ -45,6 +51,7 @@ export class FollowerProgress {
     this.#lastCaughtUpMs = epoch.inSync ? nowMs : NEVER;
     this.#lastProgressMs = nowMs;
     this.#sentBytes = 0;
+    this.#repeatedFetches = 0;
     this.#lastFetchMs = epoch.inSync && !epoch.isNewLeader ? nowMs : NEVER;
     this.#leaderEndOffset = epoch.isNewLeader ? UNKNOWN : epoch.leaderEndOffset;
     if (!epoch.isNewLeader) return;
@@ -58,12 +65,15 @@ export class FollowerProgress {
    * fetch, it was caught up at that time. So a follower that is always one fetch behind a steady stream stays in sync.
    *
    * A follower that fetches the same records again could not write them, for example because its disk is full. This does not
-   * count as progress.
+   * count as progress. Returns whether the fetch shows that the follower is busy.
    */
-  recordFetch(position: FollowerPosition, brokerEpoch: number, leaderEndOffset: Offset, nowMs: number): void {
+  recordFetch(position: FollowerPosition, brokerEpoch: number, leaderEndOffset: Offset, nowMs: number): boolean {
     const { offset, logStartOffset } = position;
     this.endStream?.();
     const isStuck = this.#sentBytes > 0 && offset === this.endOffset;
+    const isBusy = offset > this.endOffset && nowMs - this.#lastProgressMs > BACKLOG_MS;
+    if (offset !== this.endOffset) this.#repeatedFetches = 0;
+    else if (isStuck) this.#repeatedFetches++;
     if (offset >= leaderEndOffset) this.#lastCaughtUpMs = nowMs;
     else if (offset >= this.#leaderEndOffset) this.#lastCaughtUpMs = Math.max(this.#lastCaughtUpMs, this.#lastFetchMs);
     this.endOffset = offset;
@@ -73,20 +83,26 @@ export class FollowerProgress {
     this.#lastFetchMs = nowMs;
     if (!isStuck) this.#lastProgressMs = nowMs;
     this.#sentBytes = 0;
+    return isBusy;
   }
 
   /**
    * A stream has several pushes in flight, so the follower may never reach the end that the leader's log had at the previous
-   * acknowledgement. The end to reach therefore stays until the follower is there.
+   * acknowledgement. The end to reach therefore stays until the follower is there. Returns whether the follower is busy.
    */
-  recordAcknowledgement(endOffset: Offset, startOffset: Offset, leaderEndOffset: Offset, nowMs: number): void {
-    if (endOffset > this.endOffset) this.#lastProgressMs = nowMs;
+  recordAcknowledgement(endOffset: Offset, startOffset: Offset, leaderEndOffset: Offset, nowMs: number): boolean {
+    const isBusy = endOffset > this.endOffset && this.lagMs(nowMs) > BACKLOG_MS;
+    if (endOffset > this.endOffset) {
+      this.#lastProgressMs = nowMs;
+      this.#repeatedFetches = 0;
+    }
     this.endOffset = endOffset;
     this.startOffset = startOffset;
-    if (endOffset < this.#leaderEndOffset) return;
+    if (endOffset < this.#leaderEndOffset) return isBusy;
     this.#lastCaughtUpMs = endOffset >= leaderEndOffset ? nowMs : Math.max(this.#lastCaughtUpMs, this.#lastFetchMs);
     this.#leaderEndOffset = leaderEndOffset;
     this.#lastFetchMs = nowMs;
+    return isBusy;
   }
 
   /** The heartbeat of a stream counts as a fetch for the partitions that have nothing to replicate. */
@@ -99,8 +115,9 @@ export class FollowerProgress {
     this.#sentBytes = bytes;
   }
 
-  /** Whether no fetch has made progress for too long. A healthy follower always has a fetch in flight. */
-  isSilent(nowMs: number, silenceMaxMs: number): boolean {
+  /** Whether the partition has made no progress for too long, although the follower was not busy with other records. */
+  isSilent(nowMs: number, silenceMaxMs: number, lastBusyMs = NEVER): boolean {
+    if (nowMs - lastBusyMs <= silenceMaxMs && this.#repeatedFetches <= MAX_REPEATED_FETCHES) return false;
     return nowMs - this.#lastProgressMs > silenceMaxMs + this.#sentBytes / MIN_BYTES_PER_MS;
   }
 

@@ -3,6 +3,7 @@ import { beforeEach, describe, it } from 'node:test';
 import { silentLogger } from '../base/logger.ts';
 import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
+import { BusyFollowers } from './busy-followers.ts';
 import type { IsrOutcome, IsrProposal } from './isr-proposals.ts';
 import { Leadership } from './leadership.ts';
 import type { PartitionState } from './partition-state.ts';
@@ -33,6 +34,7 @@ function lead(state: Partial<PartitionState> = {}, start = 0): Leadership {
       clock,
       logger: silentLogger,
       lagTimeMaxMs: () => LAG_MS,
+      busyFollowers: new BusyFollowers(),
       silenceMaxMs: () => silenceMaxMs,
       proposals: { submit: (proposal) => void proposals.push(proposal) },
       brokers: {

@@ -9,6 +9,7 @@ import type { Logger } from '../base/logger.ts';
 import type { BrokerId, Offset } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { ErrorCode, errorName } from '../protocol/error-codes.ts';
+import type { BusyFollowers } from './busy-followers.ts';
 import { type FollowerPosition, FollowerProgress } from './follower-progress.ts';
 import { InSyncReplicas, type PendingChange } from './in-sync-replicas.ts';
 import { type IsrOutcome, type IsrProposals, isCertainlyNotApplied } from './isr-proposals.ts';
@@ -33,6 +34,7 @@ export interface LeaderEnvironment {
   readonly lagTimeMaxMs: () => number;
   /** How long an in-sync follower that is behind the leader may go without a fetch; infinity for no limit. */
   readonly silenceMaxMs: () => number;
+  readonly busyFollowers: BusyFollowers;
   /** Called when the controller has committed a change that this leader proposed. */
   readonly onIsrChange?: (kind: PendingChange['kind']) => void;
 }
@@ -136,7 +138,9 @@ export class Leadership {
     { endOffset, highWatermark }: LogOffsets,
   ): boolean {
     if (this.hasRegisteredAgain(follower.brokerId, brokerEpoch)) return false;
-    follower.recordFetch(position, brokerEpoch, endOffset, this.#environment.clock.monotonicMs());
+    const { clock, busyFollowers } = this.#environment;
+    const nowMs = clock.monotonicMs();
+    if (follower.recordFetch(position, brokerEpoch, endOffset, nowMs)) busyFollowers.record(follower.brokerId, nowMs);
     if (this.#canJoinIsr(follower, highWatermark)) {
       assert(this.#state.replicas.includes(follower.brokerId), 'only a replica joins the ISR');
       this.#propose({ kind: 'expand', members: [...this.#inSync.committed, follower.brokerId] });
@@ -194,19 +198,25 @@ export class Leadership {
 
   /**
    * Proposes an ISR without followers that lag. A follower that is silent while producers wait for it is removed sooner, but
-   * not if this broker was stalled: then it could not receive the fetches.
+   * not if this broker was stalled: then it could not receive the fetches. It also stays if fewer than min.insync.replicas
+   * would remain, because its removal would commit nothing.
    */
-  maybeShrinkIsr({ endOffset, highWatermark }: LogOffsets, { wasStalled = false } = {}): void {
+  maybeShrinkIsr({ endOffset, highWatermark }: LogOffsets, { wasStalled = false, minInSyncReplicas = 1 } = {}): void {
     if (this.#inSync.pending !== undefined) return;
     const nowMs = this.#environment.clock.monotonicMs();
     const lagTimeMaxMs = this.#environment.lagTimeMaxMs();
     const silenceMaxMs = wasStalled ? Number.POSITIVE_INFINITY : this.#environment.silenceMaxMs();
-    const lagging = this.#inSync.committed.filter((id) => {
+    const { committed } = this.#inSync;
+    let lagging = committed.filter((id) => {
       if (id === this.#partition.brokerId) return false;
       const follower = this.follower(id);
       if (follower === undefined || !follower.isCaughtUp(endOffset, nowMs, lagTimeMaxMs)) return true;
-      return follower.endOffset < endOffset && follower.isSilent(nowMs, silenceMaxMs);
+      if (follower.endOffset >= endOffset) return false;
+      return follower.isSilent(nowMs, silenceMaxMs, this.#environment.busyFollowers.lastBusyMs(id));
     });
+    if (committed.length - lagging.length < this.effectiveMinIsr(minInSyncReplicas)) {
+      lagging = lagging.filter((id) => this.follower(id)?.isCaughtUp(endOffset, nowMs, lagTimeMaxMs) !== true);
+    }
     if (lagging.length === 0) return;
     const ends = lagging.map((id) => this.follower(id)?.endOffset ?? -1);
     this.#log('Followers lag and leave the in-sync replicas', { lagging, ends, endOffset, highWatermark });

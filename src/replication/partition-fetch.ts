@@ -66,6 +66,8 @@ export interface ReadResult {
   readonly lastStableOffset: Offset;
   readonly logStartOffset: Offset;
   readonly records: ReplyPart | undefined;
+  /** What the reader could get without byte limits; infinity if it reads an older segment. */
+  readonly availableBytes?: number;
   /** The transactions whose records a `read_committed` reader must skip; null for other readers. */
   readonly abortedTransactions: readonly AbortedTransaction[] | null;
   /** Where the reader's log diverges from this one, if `lastFetchedEpoch` shows that it does. */

@@ -11,6 +11,7 @@ import type { Appended } from '../storage/log/log.ts';
 import { defaultLogConfig } from '../storage/log/log-config.ts';
 import { createLog } from '../storage/log/open-log.ts';
 import { Acknowledgements } from './acknowledgements.ts';
+import { BusyFollowers } from './busy-followers.ts';
 import { releaseAll } from './fetch-partitions.ts';
 import { ListOffsetsTimestamp } from './offset-lookup.ts';
 import { Partition } from './partition.ts';
@@ -38,6 +39,7 @@ function leaderOfTwo(): Partition {
       clock,
       logger: silentLogger,
       lagTimeMaxMs: () => 1000,
+      busyFollowers: new BusyFollowers(),
       silenceMaxMs: () => 1000,
       proposals: { submit: () => undefined },
       brokers: { ownEpoch: () => 10, epochOf: () => 20, isActive: () => true },

@@ -415,9 +415,12 @@ export class Partition implements ServedPartition {
     if (committed <= highWatermark) return;
     assert(committed <= endOffset, 'the high watermark is within the log');
     this.#committedTo = committed;
+    const { lastStableOffset } = this.log;
     this.log.updateHighWatermark(committed);
     if (this.#commitWaits !== undefined) this.#commitWaits.reached(committed, this.#checkMinIsr(leadership));
-    const bytes = committed === endOffset ? this.#uncommittedBytes : UNKNOWN_BYTES;
+    // The end of a transaction also makes earlier records readable.
+    const endsTransaction = lastStableOffset < highWatermark && this.log.lastStableOffset > lastStableOffset;
+    const bytes = committed === endOffset && !endsTransaction ? this.#uncommittedBytes : UNKNOWN_BYTES;
     if (committed === endOffset) this.#uncommittedBytes = 0;
     notify(this.#consumerFetches, bytes);
   }
@@ -430,7 +433,7 @@ export class Partition implements ServedPartition {
     const leadership = this.#leadership;
     if (leadership === undefined || leadership.followers.length === 0 || this.log.failure !== undefined) return;
     if (this.log.isStalled) this.#handOver();
-    leadership.maybeShrinkIsr(this.log, { wasStalled });
+    leadership.maybeShrinkIsr(this.log, { wasStalled, minInSyncReplicas: this.#minInSyncReplicas });
     this.#advanceHighWatermark();
     this.#deletionWaits?.reached(this.lowWatermark, ErrorCode.NONE);
   }
@@ -524,7 +527,7 @@ export class Partition implements ServedPartition {
     const outcome = this.readRecords(fetch.offset, { maxBytes, minOneBatch, upTo, collectAborted, allowsCopy });
     if (!outcome.ok && outcome.isPending !== true) return failedRead(outcome.errorCode);
     const result = outcome.ok
-      ? this.#readResult(outcome.copy ?? outcome.region, outcome.aborted ?? null)
+      ? this.#readResult(outcome.copy ?? outcome.region, outcome.aborted ?? null, outcome.availableBytes)
       : this.#readResult(undefined, collectAborted ? [] : null);
     if (this.remote === undefined || !this.#isRemote(fetch.offset)) return result;
     return { ...result, remoteWaitMs: this.remote.fetchWaitMs };
@@ -547,14 +550,16 @@ export class Partition implements ServedPartition {
       return failedRead(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     }
     const records = outcome.copy ?? region;
-    if (records === undefined) return this.#emptyRead();
+    if (outcome.availableBytes === undefined) return this.#emptyRead();
     if (this.#isThrottled(follower.brokerId)) {
       region?.release();
       return this.#emptyRead();
     }
-    this.throttle.leader?.record(records.length);
-    this.#leadership?.follower(follower.brokerId)?.recordSent(records.length);
-    return this.#readResult(records, null);
+    if (records !== undefined) {
+      this.throttle.leader?.record(records.length);
+      this.#leadership?.follower(follower.brokerId)?.recordSent(records.length);
+    }
+    return this.#readResult(records, null, outcome.availableBytes);
   }
 
   /** A follower that fetches from an offset has all records below it. */
@@ -571,7 +576,8 @@ export class Partition implements ServedPartition {
 
   /** A replication stream reports that a follower has all records below `endOffset`. */
   recordAcknowledgement(follower: FollowerProgress, endOffset: Offset, startOffset: Offset, nowMs: number): void {
-    follower.recordAcknowledgement(endOffset, startOffset, this.log.endOffset, nowMs);
+    const isBusy = follower.recordAcknowledgement(endOffset, startOffset, this.log.endOffset, nowMs);
+    if (isBusy) this.#environment.busyFollowers.record(follower.brokerId, nowMs);
     this.#advanceHighWatermark();
     this.#deletionWaits?.reached(this.lowWatermark, ErrorCode.NONE);
   }
@@ -586,13 +592,18 @@ export class Partition implements ServedPartition {
     return this.#readResult(undefined, null);
   }
 
-  #readResult(records: ReadResult['records'], abortedTransactions: ReadResult['abortedTransactions']): ReadResult {
+  #readResult(
+    records: ReadResult['records'],
+    abortedTransactions: ReadResult['abortedTransactions'],
+    availableBytes = 0,
+  ): ReadResult {
     return {
       errorCode: ErrorCode.NONE,
       highWatermark: this.highWatermark,
       lastStableOffset: this.lastStableOffset,
       logStartOffset: this.log.startOffset,
       records,
+      availableBytes,
       abortedTransactions,
       divergingEpoch: undefined,
       preferredReadReplica: -1,

@@ -7,6 +7,7 @@ import { ErrorCode } from '../protocol/error-codes.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { Log } from '../storage/log/log.ts';
 import type { LogConfig } from '../storage/log/log-config.ts';
+import type { BusyFollowers } from './busy-followers.ts';
 import type { LeaderEnvironment } from './leadership.ts';
 import { Partition } from './partition.ts';
 import type { PartitionState } from './partition-state.ts';
@@ -93,6 +94,7 @@ const MAX_LOGGED_NAMES = 20;
 /** The partitions that the controller has assigned to this broker. */
 export class Replicas implements ServedPartitions {
   readonly statistics: ReplicaStatistics;
+  readonly busyFollowers: BusyFollowers;
   /** Tiered storage, if the broker has it. */
   observer: ReplicaObserver | undefined;
   readonly #brokerId: BrokerId;
@@ -122,6 +124,7 @@ export class Replicas implements ServedPartitions {
     this.#logger = dependencies.logger;
     this.#clock = dependencies.clock;
     this.#environment = dependencies.environment;
+    this.busyFollowers = this.#environment.busyFollowers;
     this.#fetchers = dependencies.fetchers;
     this.#balancerThrottle = dependencies.balancerThrottle;
     this.#throttle = dependencies.throttle;

@@ -8,6 +8,7 @@ import type { NodeConnection } from '../network/nodes/node-connection.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import { applyDelta, applyImage } from './apply-metadata.ts';
 import { balancerThrottle } from './balancer-throttle.ts';
+import { BusyFollowers } from './busy-followers.ts';
 import { DelayedDelivery } from './delay/delayed-delivery.ts';
 import type { FetcherSettings } from './fetcher/fetcher-dependencies.ts';
 import { FetcherPool } from './fetcher/fetcher-pool.ts';
@@ -51,6 +52,7 @@ export class Replication {
   readonly #messages: PartitionLogMessages;
   readonly #proposals: IsrProposalQueue;
   readonly #statistics = new ReplicaStatistics();
+  readonly #busyFollowers = new BusyFollowers();
   readonly #fetchers: FetcherPool;
   #fetchersPerLeader: number;
   #checkTimer: Timer | undefined;
@@ -101,6 +103,7 @@ export class Replication {
       clock,
       logger: this.#messages.logger,
       proposals: this.#proposals,
+      busyFollowers: this.#busyFollowers,
       onIsrChange: (kind) => {
         if (kind === 'shrink') this.#statistics.isrShrinks++;
         else this.#statistics.isrExpands++;
@@ -144,6 +147,7 @@ export class Replication {
     const dueMs = clock.monotonicMs() + delayMs;
     this.#checkTimer = clock.after(delayMs, () => {
       const wasStalled = clock.monotonicMs() - dueMs >= STALL_MS;
+      this.#busyFollowers.check(clock.monotonicMs(), config().get('sluice.replica.silence.max.ms'));
       for (const partition of this.replicas.partitions()) {
         partition.checkFollowers({ wasStalled });
         this.delayedDelivery.check(partition);

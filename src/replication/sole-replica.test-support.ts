@@ -1,5 +1,6 @@
 import { systemClock } from '../base/clock.ts';
 import { silentLogger } from '../base/logger.ts';
+import { BusyFollowers } from './busy-followers.ts';
 import type { LeaderEnvironment } from './leadership.ts';
 
 /** Stub dependencies for the leader of a partition without followers, whose ISR never changes. */
@@ -9,5 +10,6 @@ export const SOLE_REPLICA: LeaderEnvironment = {
   brokers: { ownEpoch: () => -1, epochOf: () => undefined, isActive: () => false },
   proposals: { submit: () => undefined },
   lagTimeMaxMs: () => 30_000,
+  busyFollowers: new BusyFollowers(),
   silenceMaxMs: () => Number.POSITIVE_INFINITY,
 };

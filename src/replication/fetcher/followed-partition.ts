@@ -36,11 +36,13 @@ export class FollowedPartition {
   isStreamed = false;
   /** The earliest time to move to the stream. */
   streamAtMs = Number.NEGATIVE_INFINITY;
+  readonly #brokerId: BrokerId;
   #backoffMs = MIN_BACKOFF_MS;
   #fullSinceMs: number | undefined;
   #lastLogged: { readonly reason: string; readonly atMs: number } | undefined;
 
-  constructor(partition: Partition) {
+  constructor(partition: Partition, brokerId: BrokerId) {
+    this.#brokerId = brokerId;
     this.partition = partition;
     this.leaderEpoch = partition.state.leaderEpoch;
   }
@@ -73,19 +75,22 @@ export class FollowedPartition {
     return nowMs >= this.retryAtMs && !this.isThrottled;
   }
 
-  /** Only followers that lag are throttled. Throttling one that has caught up would make it drop out of the ISR. */
+  /** Only followers that lag are throttled. Throttling one that is in sync or has caught up would keep it out of the ISR. */
   get isThrottled(): boolean {
-    return !this.isCaughtUp && this.partition.throttle.follower?.isExceeded() === true;
+    const { throttle, state } = this.partition;
+    return (
+      !this.isCaughtUp && throttle.follower?.isExceeded() === true && !state.inSyncReplicas.includes(this.#brokerId)
+    );
   }
 
   /**
    * Whether the replica should not fetch because it cannot write: it would join the ISR before the next records arrive, and
    * delay them. With a full disk that lasts only a while, because fetches also bring the deletions that free space.
    */
-  shouldPause(brokerId: BrokerId, nowMs: number): boolean {
+  shouldPause(nowMs: number): boolean {
     const { log } = this.partition;
     if (log.isStalled || log.isBacklogFull) return true;
-    if (!log.isDiskFull || this.partition.state.inSyncReplicas.includes(brokerId)) return false;
+    if (!log.isDiskFull || this.partition.state.inSyncReplicas.includes(this.#brokerId)) return false;
     this.#fullSinceMs ??= nowMs;
     return nowMs - this.#fullSinceMs < FULL_DISK_PAUSE_MS;
   }

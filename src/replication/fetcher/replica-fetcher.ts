@@ -97,7 +97,7 @@ export class ReplicaFetcher {
     const known = this.#partitions.get(partition);
     if (known !== undefined && known.leaderEpoch === partition.state.leaderEpoch) return;
     if (known !== undefined) this.remove(partition);
-    const followed = new FollowedPartition(partition);
+    const followed = new FollowedPartition(partition, this.#dependencies.brokerId);
     this.#partitions.set(partition, followed);
     this.#changed.add(followed);
     this.#sleeper.wake();
@@ -252,7 +252,7 @@ export class ReplicaFetcher {
       const write =
         isUsable && !followed.isWriting && !followed.isStreamed ? followed.partition.log.pendingWrite() : undefined;
       if (write !== undefined) void this.#pauseFor(followed, write);
-      if (isUsable && !followed.isStreamed && followed.shouldPause(this.#dependencies.brokerId, nowMs)) {
+      if (isUsable && !followed.isStreamed && followed.shouldPause(nowMs)) {
         followed.backOff(nowMs, this.#dependencies.settings().backoffMs);
       }
       (isUsable && followed.isReady(nowMs) ? wanted : unwanted).push(followed);
@@ -420,6 +420,8 @@ export class ReplicaFetcher {
         return undefined;
       }
       durable = outcome.durable;
+      // Without a session, the leader reads in the order of the request, and the first partitions could fill every response.
+      if (!this.#session.isOpen && this.#partitions.delete(partition)) this.#partitions.set(partition, followed);
     }
     partition.followLeaderOffsets(highWatermark, logStartOffset);
     followed.isCaughtUp = partition.log.nextOffset >= highWatermark;

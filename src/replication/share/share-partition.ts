@@ -151,7 +151,7 @@ export class SharePartition {
     const read = this.source.readRecords(offset, { maxBytes, minOneBatch: true, upTo });
     if (read.ok) read.region?.release();
     else if (read.isPending === true) return 0;
-    return read.ok && read.reachesEnd ? read.bytes : maxBytes;
+    return read.ok ? Math.min(read.availableBytes ?? maxBytes, maxBytes) : maxBytes;
   }
 
   acknowledge(memberId: string, batches: readonly AcknowledgementBatch[]): AcknowledgeOutcome {

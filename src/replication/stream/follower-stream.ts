@@ -15,6 +15,7 @@ import {
   FrameParser,
   heartbeatFrame,
   MAX_SLOT,
+  receivingFrame,
   removeFrame,
   type Slot,
 } from './frames.ts';
@@ -55,6 +56,8 @@ const MAX_QUEUED_BYTES = 16 * 2 ** 20;
 const CHECKS_PER_SILENCE = 2;
 /** Records that wait for one disk fill the window of the stream, which the partitions of other disks need too. */
 const MAX_DISK_WAIT_MS = 250;
+/** While one push takes longer to arrive, the follower tells the leader at this interval that it is receiving. */
+const RECEIVING_REPORT_MS = 250;
 
 export class FollowerStream implements FrameListener, UpgradeReceiver {
   readonly #dependencies: FollowerStreamDependencies;
@@ -70,6 +73,8 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
   #frames: Buffer[] = [];
   #isSendScheduled = false;
   #silentChecks = 0;
+  /** Undefined between pushes. */
+  #reportAtMs: number | undefined;
   #isClosed = false;
 
   constructor(dependencies: FollowerStreamDependencies) {
@@ -127,6 +132,17 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
   onData(chunk: Buffer): void {
     this.#silentChecks = 0;
     this.#parser.push(chunk);
+    if (this.#parser.hasPartialFrame) this.#reportReceiving();
+    else this.#reportAtMs = undefined;
+  }
+
+  #reportReceiving(): void {
+    const nowMs = this.#wakeUp.monotonicMs();
+    if (this.#reportAtMs !== undefined) {
+      if (nowMs < this.#reportAtMs) return;
+      this.#sendFrame(receivingFrame());
+    }
+    this.#reportAtMs = nowMs + RECEIVING_REPORT_MS;
   }
 
   onClose(failure?: Error): void {
@@ -137,6 +153,7 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
   }
 
   onPush(slot: Slot, offset: Offset, highWatermark: Offset, startOffset: Offset, records: Buffer | undefined): void {
+    this.#reportAtMs = undefined;
     const received = this.#slots.get(slot);
     if (received === undefined) return;
     if (!isUsual(received) || (records !== undefined && !this.#append(received, offset, records))) {

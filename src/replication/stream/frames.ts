@@ -22,6 +22,7 @@ export interface AddedPartition {
 /** A side receives only the frames for which it has a method. */
 export interface FrameListener {
   onHeartbeat(): void;
+  onReceiving?(): void;
   onRemove(slot: Slot): void;
   onAdd?(slot: Slot, added: AddedPartition): void;
   /** `bytes` counts all records that the follower has received in this slot, up to `endOffset`. */
@@ -31,6 +32,8 @@ export interface FrameListener {
 }
 
 const Type = { heartbeat: 0, remove: 1, add: 2, acknowledgement: 3, push: 4 } as const;
+/** In the slot of a heartbeat. */
+const RECEIVING = 1;
 
 /** Sizes do not include the prefix. All frames begin with their type and a slot. */
 const HEADER_BYTES = 5;
@@ -45,6 +48,9 @@ const EAGER_PUSH_BYTES = 16 * 2 ** 20;
 export const MAX_SLOT: Slot = 2 ** 31 - 1;
 
 export const heartbeatFrame = (): Buffer => beginFrame(Type.heartbeat, 0, HEADER_BYTES, 0);
+
+/** A push is arriving slowly. Leaders that do not know this frame take it for a heartbeat. */
+export const receivingFrame = (): Buffer => beginFrame(Type.heartbeat, RECEIVING, HEADER_BYTES, 0);
 
 export const removeFrame = (slot: Slot): Buffer => beginFrame(Type.remove, slot, HEADER_BYTES, 0);
 
@@ -109,6 +115,10 @@ export class FrameParser {
     return this.#pieces.readInto();
   }
 
+  get hasPartialFrame(): boolean {
+    return this.#pieces.heldBytes > 0;
+  }
+
   /** Throws FrameRejected. */
   push(chunk: Buffer): void {
     const pieces = this.#pieces;
@@ -149,8 +159,10 @@ export class FrameParser {
     } else if (type === Type.add && size === ADD_BYTES && listener.onAdd !== undefined) {
       listener.onAdd(slot, readAdded(bytes, at));
     } else if (type === Type.remove && size === HEADER_BYTES) listener.onRemove(slot);
-    else if (type === Type.heartbeat && size === HEADER_BYTES) listener.onHeartbeat();
-    else throw new FrameRejected(`unexpected frame of type ${type} with ${size} bytes in a replication stream`);
+    else if (type === Type.heartbeat && size === HEADER_BYTES) {
+      if (slot === RECEIVING && listener.onReceiving !== undefined) listener.onReceiving();
+      else listener.onHeartbeat();
+    } else throw new FrameRejected(`unexpected frame of type ${type} with ${size} bytes in a replication stream`);
   }
 }
 

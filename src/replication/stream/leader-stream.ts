@@ -10,10 +10,12 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { UpgradedConnection, UpgradeReceiver } from '../../network/upgrade.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Log } from '../../storage/log/log.ts';
+import type { BusyFollowers } from '../busy-followers.ts';
 import type { FollowerProgress } from '../follower-progress.ts';
 import { Partition } from '../partition.ts';
 import type { FetchingFollower } from '../partition-fetch.ts';
 import { replicaSelectorOf } from '../replica-selector.ts';
+import { MAX_QUIET_BYTES, MAX_QUIET_PARTITION_BYTES, SendWindow } from '../send-window.ts';
 import type { ServedPartitions } from '../served-partition.ts';
 import {
   type AddedPartition,
@@ -35,7 +37,7 @@ export interface StreamLimits {
 export interface LeaderStreamDependencies {
   readonly clock: Clock;
   readonly config: () => BrokerConfig;
-  readonly replicas: ServedPartitions;
+  readonly replicas: ServedPartitions & { readonly busyFollowers: BusyFollowers };
   /** Whether the follower may still replicate. The stream asks at every heartbeat. */
   readonly isAllowed: () => boolean;
   readonly upgrade: (receiver: UpgradeReceiver) => UpgradedConnection<ReplyPart>;
@@ -52,6 +54,10 @@ interface PushedPartition {
   nextOffset: Offset;
   sentBytes: number;
   acknowledgedBytes: number;
+  /** The size of the records from `nextOffset` on; infinity if it is unknown. */
+  unsentBytes: number;
+  /** Its part of the stream's `#quietBytes`. */
+  quietBytes: number;
   sentHighWatermark: Offset;
   sentStartOffset: Offset;
   /** It had to wait with records, which may have left the page cache since. */
@@ -70,7 +76,8 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
   readonly #follower: FetchingFollower;
   readonly #dependencies: LeaderStreamDependencies;
   readonly #wakeUp: WakeUp;
-  readonly #windowBytes: number;
+  readonly #window = new SendWindow();
+  readonly #maxWindowBytes: number;
   readonly #partitionWindowBytes: number;
   readonly #parser = new FrameParser(this);
   readonly #slots = new Map<Slot, PushedPartition>();
@@ -78,11 +85,13 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
   readonly #timer: Timer;
   /** Partitions with news for the next send. */
   #queue: PushedPartition[] = [];
-  /** Partitions that wait for room in the window of the stream. */
+  /** Partitions that wait for room in the window of the stream, in the order of their turns. */
   readonly #waiting = new Set<PushedPartition>();
   #parts: ReplyPart[] = [];
   #isSendScheduled = false;
   #unacknowledgedBytes = 0;
+  /** The unacknowledged bytes that quiet partitions have sent beside the window. */
+  #quietBytes = 0;
   #hasReaders = false;
   /** The follower sends first. Until then, it may not have received the response that opens the stream. */
   #hasHeard = false;
@@ -96,8 +105,8 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     this.#follower = follower;
     this.#dependencies = dependencies;
     this.#wakeUp = WakeUp.of(clock);
-    this.#windowBytes = clamp(limits.maxBytes, 1, MAX_WINDOW_BYTES);
-    this.#partitionWindowBytes = clamp(limits.partitionMaxBytes, 1, this.#windowBytes);
+    this.#maxWindowBytes = clamp(limits.maxBytes, 1, MAX_WINDOW_BYTES);
+    this.#partitionWindowBytes = clamp(limits.partitionMaxBytes, 1, this.#maxWindowBytes);
     this.#lastHeardMs = clock.monotonicMs();
     this.#readConfig();
     this.#timer = clock.every(clamp(limits.maxWaitMs, MIN_HEARTBEAT_MS, MAX_HEARTBEAT_MS), () => this.#beat());
@@ -131,12 +140,14 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
       leaderEpoch: added.currentLeaderEpoch,
       progress,
       stopListening: [
-        partition.onReadable(() => this.#pushSoon(pushed), { uncommitted: true }),
+        partition.onReadable((bytes) => this.#onAppend(pushed, bytes), { uncommitted: true }),
         partition.onReadable(() => (this.#hasReaders ? this.#pushSoon(pushed) : this.#enqueue(pushed))),
       ],
       nextOffset: added.offset,
       sentBytes: 0,
       acknowledgedBytes: 0,
+      unsentBytes: added.offset === partition.log.endOffset ? 0 : Infinity,
+      quietBytes: 0,
       sentHighWatermark: UNKNOWN,
       sentStartOffset: UNKNOWN,
       isBehind: true,
@@ -181,11 +192,17 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
       this.#remove(pushed);
       return;
     }
+    const nowMs = this.#wakeUp.monotonicMs();
+    this.#window.recordDelivery(bytes - pushed.acknowledgedBytes, nowMs);
     this.#release(pushed, bytes);
     if (pushed.nextOffset === UNKNOWN && bytes === pushed.sentBytes) pushed.nextOffset = endOffset;
     progress.recordSent(pushed.sentBytes - bytes);
     if (pushed.isBehind) this.#pushSoon(pushed);
-    partition.recordAcknowledgement(progress, endOffset, startOffset, this.#wakeUp.monotonicMs());
+    partition.recordAcknowledgement(progress, endOffset, startOffset, nowMs);
+  }
+
+  onReceiving(): void {
+    this.#dependencies.replicas.busyFollowers.record(this.#follower.brokerId, this.#wakeUp.monotonicMs());
   }
 
   /** Counts once for each heartbeat of the leader, because it takes time for every partition. */
@@ -240,6 +257,11 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     this.#queue.push(pushed);
   }
 
+  #onAppend(pushed: PushedPartition, bytes: number): void {
+    pushed.unsentBytes += bytes;
+    this.#pushSoon(pushed);
+  }
+
   #pushSoon(pushed: PushedPartition): void {
     this.#enqueue(pushed);
     this.#scheduleSend();
@@ -262,12 +284,14 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
   };
 
   #send(): void {
+    const windowBytes = Math.min(this.#maxWindowBytes, this.#window.bytes(this.#wakeUp.monotonicMs()));
+    if (this.#waiting.size > 0) this.#pushWaiting(windowBytes);
     const queue = this.#queue;
     this.#queue = [];
     for (let index = 0; index < queue.length; index++) {
       const pushed = queue[index]!;
       pushed.isQueued = false;
-      if (this.#slots.get(pushed.slot) === pushed && !this.#push(pushed)) this.#remove(pushed);
+      if (this.#slots.get(pushed.slot) === pushed && !this.#push(pushed, windowBytes)) this.#remove(pushed);
     }
     const parts = this.#parts;
     if (parts.length === 0) return;
@@ -276,13 +300,25 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     if (this.#connection.queuedBytes - this.#unacknowledgedBytes > MAX_QUEUED_BYTES) this.#connection.close();
   }
 
+  #pushWaiting(windowBytes: number): void {
+    for (const pushed of this.#waiting) {
+      if (this.#isFull(windowBytes)) return;
+      this.#waiting.delete(pushed);
+      if (!this.#push(pushed, windowBytes)) this.#remove(pushed);
+    }
+  }
+
+  #isFull(windowBytes: number): boolean {
+    return this.#unacknowledgedBytes - this.#quietBytes >= windowBytes;
+  }
+
   /** Returns false if the partition must leave the stream. */
-  #push(pushed: PushedPartition): boolean {
+  #push(pushed: PushedPartition, windowBytes: number): boolean {
     if (!this.#isUsual(pushed)) return false;
     const { log, nextOffset: offset } = pushed;
     let records: ReplyPart | undefined;
-    if (offset !== log.endOffset && this.#hasRoom(pushed)) {
-      records = this.#read(pushed);
+    if (offset !== log.endOffset && this.#hasRoom(pushed, windowBytes)) {
+      records = this.#read(pushed, windowBytes);
       if (records === undefined) return false;
     } else {
       pushed.isBehind = offset !== log.endOffset;
@@ -296,26 +332,33 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     return true;
   }
 
-  #hasRoom(pushed: PushedPartition): boolean {
+  #hasRoom(pushed: PushedPartition, windowBytes: number): boolean {
     const isFull = pushed.sentBytes - pushed.acknowledgedBytes >= this.#partitionWindowBytes;
     if (isFull || pushed.nextOffset === UNKNOWN) return false;
-    if (this.#unacknowledgedBytes < this.#windowBytes) return true;
+    if (!this.#isFull(windowBytes)) return true;
+    const backlogBytes = pushed.sentBytes - pushed.acknowledgedBytes + pushed.unsentBytes;
+    if (backlogBytes <= MAX_QUIET_PARTITION_BYTES && this.#quietBytes < MAX_QUIET_BYTES) return true;
     this.#waiting.add(pushed);
     return false;
   }
 
   /** Returns undefined if the log has a problem, or if the read would wait for the disk. */
-  #read(pushed: PushedPartition): ReplyPart | undefined {
+  #read(pushed: PushedPartition, windowBytes: number): ReplyPart | undefined {
     const { partition, log, nextOffset } = pushed;
     if (pushed.isBehind && log.warm(nextOffset) !== undefined) return undefined;
     const upTo = log.endOffset;
-    const maxBytes = this.#partitionWindowBytes;
+    const maxBytes = Math.min(this.#partitionWindowBytes, windowBytes);
     const read = log.read(nextOffset, { maxBytes, minOneBatch: true, upTo, collectAborted: false, allowsCopy: true });
     if (!read.ok || read.bytes === 0) return undefined;
     pushed.nextOffset = read.reachesEnd ? upTo : UNKNOWN;
     pushed.isBehind = !read.reachesEnd;
     // Only the oldest push delays the next acknowledgement. Later ones must not give a hung follower more time.
     if (pushed.sentBytes === pushed.acknowledgedBytes) pushed.progress.recordSent(read.bytes);
+    if (this.#isFull(windowBytes)) {
+      pushed.quietBytes += read.bytes;
+      this.#quietBytes += read.bytes;
+    }
+    pushed.unsentBytes = read.reachesEnd ? 0 : Infinity;
     pushed.sentBytes += read.bytes;
     this.#unacknowledgedBytes += read.bytes;
     partition.throttle.leader?.record(read.bytes);
@@ -326,9 +369,10 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
   #release(pushed: PushedPartition, acknowledgedBytes: number): void {
     this.#unacknowledgedBytes -= acknowledgedBytes - pushed.acknowledgedBytes;
     pushed.acknowledgedBytes = acknowledgedBytes;
-    if (this.#waiting.size === 0) return;
-    for (const waiting of this.#waiting) this.#pushSoon(waiting);
-    this.#waiting.clear();
+    const quietBytes = Math.min(pushed.quietBytes, pushed.sentBytes - acknowledgedBytes);
+    this.#quietBytes -= pushed.quietBytes - quietBytes;
+    pushed.quietBytes = quietBytes;
+    if (this.#waiting.size > 0) this.#scheduleSend();
   }
 
   /** Tells the follower to fetch the partition. */

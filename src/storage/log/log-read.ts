@@ -32,6 +32,11 @@ export interface Read {
   /** In place of `region`, if the batches were in memory. It stays valid. Other readers may share it, so do not change it. */
   readonly copy: Buffer | undefined;
   readonly bytes: number;
+  /**
+   * The size of all batches from the first one to `upTo`, whatever `maxBytes` is. Infinity if `upTo` is in a later segment.
+   * Undefined if the local log has no such batch.
+   */
+  readonly availableBytes?: number;
   /** Base offset of the first batch, which may be below the requested offset. */
   readonly startOffset: Offset;
   /** There is a batch, but it is larger than `maxBytes`. */
@@ -135,7 +140,8 @@ function readSegments(log: LogState, offset: Offset, limit: Offset, options: Rea
     const available = endPosition(log, index, limit) - position;
     if (available <= 0) break;
     const length = readLength(segment, { position, firstBytes: bytes, available }, options);
-    if (length === 0) return emptyRead(baseOffset, options, true);
+    const availableBytes = segment !== active && limit >= all[index + 1]!.baseOffset ? Infinity : available;
+    if (length === 0) return { ...emptyRead(baseOffset, options, true), availableBytes };
     const aborted =
       options.collectAborted === true
         ? segments.abortedTransactionsOfRead(offset, { index, position: position + length, limit })
@@ -146,7 +152,17 @@ function readSegments(log: LogState, offset: Offset, limit: Offset, options: Rea
         ? new SegmentRegion(segment.file, position, length, recentWrites.isRecent(segment, position))
         : undefined;
     const reachesEnd = segment === active && length === available;
-    return { ok: true, region, copy, bytes: length, startOffset: baseOffset, tooLarge: false, reachesEnd, aborted };
+    return {
+      ok: true,
+      region,
+      copy,
+      bytes: length,
+      availableBytes,
+      startOffset: baseOffset,
+      tooLarge: false,
+      reachesEnd,
+      aborted,
+    };
   }
   return emptyRead(offset, options);
 }

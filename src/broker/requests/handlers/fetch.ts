@@ -9,6 +9,7 @@ import { decoderFor } from '../../../protocol/codec.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { encodeResponseFrame } from '../../../protocol/frames.ts';
 import type { Reader } from '../../../protocol/reader.ts';
+import type { FetchConnection } from '../../../replication/busy-followers.ts';
 import type { Cancellation, FetchedPartition, ReadRequest } from '../../../replication/fetch-partitions.ts';
 import type { FetchParams, PartitionFetch, ReadResult } from '../../../replication/partition-fetch.ts';
 import { replicaSelectorOf, selectReplicaInRack } from '../../../replication/replica-selector.ts';
@@ -126,6 +127,7 @@ class PartitionsFetch implements ReadRequest, FetchingClient {
   readonly usesTopicIds: boolean;
   readonly isFollower: boolean;
   readonly mayReplicate: boolean;
+  windowBytes = Infinity;
   readonly #services: BrokerServices;
   readonly #version: number;
   readonly #usage: RequestUsage | undefined;
@@ -133,6 +135,7 @@ class PartitionsFetch implements ReadRequest, FetchingClient {
   #context!: FetchContext;
   #waitingBytes = 0;
   #pollMs = 0;
+  #followerConnection: FetchConnection | undefined;
 
   constructor(services: BrokerServices, request: FetchRequest, version: number, sender: Sender, responder: Responder) {
     this.params = paramsOf(request, version, sender, services);
@@ -158,6 +161,11 @@ class PartitionsFetch implements ReadRequest, FetchingClient {
     }
     this.#context = context;
     if (this.params.maxWaitMs > 0 && !this.mayReplicate) this.#beginWait(request);
+    if (this.mayReplicate) {
+      const { replicas, clock } = this.#services;
+      this.#followerConnection = replicas.busyFollowers.watch(this.params.follower!.brokerId, this.connection);
+      this.windowBytes = this.#followerConnection.recordRequest(request.maxWaitMs, clock.monotonicMs());
+    }
     context.partitions.read(this);
   }
 
@@ -199,6 +207,7 @@ class PartitionsFetch implements ReadRequest, FetchingClient {
     const included = context.included();
     if (this.#pollMs > 0 && included.every(({ result }) => result!.records === undefined))
       this.connection.throttle(this.#pollMs);
+    this.#followerConnection?.recordResponse(recordBytesOf(included), this.#services.clock.monotonicMs());
     const response = this.#responseOf(included);
     const throttleTimeMs = this.isFollower ? 0 : this.#countForQuota(response);
     if (throttleTimeMs > 0) {
@@ -300,6 +309,12 @@ function replicaSelectorFor(
   };
   const racks = { brokerId: services.brokerId, rackOf };
   return (leadership, offset) => selectReplicaInRack(leadership, { offset, rack: rackId }, racks, services);
+}
+
+function recordBytesOf(included: readonly FetchedPartition[]): number {
+  let bytes = 0;
+  for (const { result } of included) bytes += result!.records?.length ?? 0;
+  return bytes;
 }
 
 function countBytesSent(included: readonly FetchedPartition[], { replicas }: BrokerServices): void {
