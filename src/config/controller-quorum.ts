@@ -132,7 +132,7 @@ function withListener(config: BrokerConfig, choice: ControllerChoice & { readonl
 }
 
 function hasControllerListener(config: BrokerConfig): boolean {
-  const names = config.get('controller.listener.names').map((name) => name.toUpperCase());
+  const names = config.get('controller.listener.names');
   const listeners = config.get('listeners').map((entry) => entry.split('://')[0]!.trim().toUpperCase());
   return names.some((name) => listeners.includes(name));
 }

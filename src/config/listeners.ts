@@ -216,7 +216,7 @@ function isProtocol(text: string): text is SecurityProtocol {
 }
 
 function controllerNames(config: BrokerConfig): ReadonlySet<string> {
-  return new Set(config.get('controller.listener.names').map((name) => name.toUpperCase()));
+  return new Set(config.get('controller.listener.names'));
 }
 
 function parseEndpoints(config: BrokerConfig, option: string, entries: readonly string[]): ListenersResult {

@@ -16,6 +16,7 @@ test('directories are absolute paths, wherever they are set', () => {
   assert.deepEqual(cordonedDirectories(config.withDynamic(live('cordoned.log.dirs', '/mnt/b/'))), ['/mnt/b']);
   assert.deepEqual(cordonedDirectories(config.withDynamic(live('cordoned.log.dirs', ' *'))), config.get('log.dirs'));
   assert.deepEqual(loadBrokerConfig({ environment: { KAFKA_LOG_DIR: 'data/' } }).get('log.dirs'), [resolve('data')]);
+  assert.equal(load('metadata.log.dir=./meta/').get('metadata.log.dir'), resolve('meta'));
   assert.throws(() => load('log.dirs=/a', 'cordoned.log.dirs=*,/a'), /either \* or paths/);
 });
 

@@ -120,7 +120,7 @@ export class LiveConfig {
   /** Other nodes probably connect as this one does now. */
   async #problemForPeers(after: BrokerConfig): Promise<string | undefined> {
     const before = this.#current;
-    const controllerListeners = before.get('controller.listener.names').map((name) => name.toUpperCase());
+    const controllerListeners = before.get('controller.listener.names');
     for (const endpoint of endpointsOf(parseListeners(after))) {
       const { listener, protocol } = endpoint;
       const isForControllers = controllerListeners.includes(listener);

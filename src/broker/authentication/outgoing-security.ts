@@ -62,7 +62,7 @@ export function scramLoginAt(
 }
 
 function mechanismOption(config: BrokerConfig, listener: string) {
-  const isController = config.get('controller.listener.names').some((name) => name.toUpperCase() === listener);
+  const isController = config.get('controller.listener.names').includes(listener);
   return isController ? 'sasl.mechanism.controller.protocol' : 'sasl.mechanism.inter.broker.protocol';
 }
 

@@ -45,7 +45,7 @@ export function createClusterNodes(nodeId: BrokerId, dependencies: ClusterNodesD
     client,
     brokers: client.by((brokerId: BrokerId) => addressOf(image(), brokerId, listener)),
     brokerAddresses: client.atListener(listener),
-    controllers: client.atListener(config().get('controller.listener.names')[0]?.toUpperCase() ?? listener),
+    controllers: client.atListener(config().get('controller.listener.names')[0] ?? listener),
   };
 }
 

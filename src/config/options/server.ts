@@ -1,6 +1,7 @@
 /** Options of the node itself: its id and roles, authorization, the metadata log and limits. */
+
 import { ignored, ignoredYet } from '../effect.ts';
-import { bool, className, INT_MAX, int, list, long, password, string } from '../option.ts';
+import { absolutePath, bool, className, INT_MAX, int, list, long, password, string } from '../option.ts';
 import { JAVA_METRICS, JAVA_POLICY, JAVA_THREADS } from './reasons.ts';
 
 export const serverOptions = {
@@ -121,7 +122,10 @@ export const serverOptions = {
     'Polling interval of kafka.metrics.reporters.',
   ),
 
-  'metadata.log.dir': string({ default: null }, 'Directory of the metadata log. If unset, the first of log.dirs.'),
+  'metadata.log.dir': string(
+    { default: null, normalize: absolutePath },
+    'Directory of the metadata log. If unset, the first of log.dirs.',
+  ),
   'metadata.log.segment.bytes': int(
     { default: 1073741824, min: 8388608 },
     'Maximum size of a segment of the metadata log.',
@@ -193,7 +197,7 @@ export const serverOptions = {
     'Options whose stored dynamic values this node ignores, for example because one of them locks everybody out.',
   ),
   'sluice.unmounted.dirs.accept': list(
-    { default: '', mayBeEmpty: true },
+    { default: '', mayBeEmpty: true, normalize: absolutePath },
     'Directories that the node uses although their disk seems not to be mounted. Set it for one start, after a disk was removed for good.',
   ),
   'sluice.older.metadata.accept': bool(
@@ -211,7 +215,7 @@ export const serverOptions = {
   ),
 
   'controller.listener.names': list(
-    { default: '', mayBeEmpty: true },
+    { default: '', mayBeEmpty: true, normalize: (name) => name.toUpperCase() },
     'Listeners of the controller. Brokers connect to them; clients do not see them.',
   ),
   'controller.quorum.voters': list(

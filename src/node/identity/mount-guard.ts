@@ -3,7 +3,6 @@
  * in its volume as before, and without a disk it is deeper. The former depth must be stored outside the disk: on the machine,
  * because a single node has no other place, and in the broker's registration, because a container has no other place.
  */
-import { resolve } from 'node:path';
 import { makeDurableDirectory } from '../../base/durable-directory.ts';
 import { messageOf, systemErrorCode } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/file-system.ts';
@@ -40,7 +39,7 @@ export class MountGuard {
 
   constructor(config: BrokerConfig, { fileSystem, stateDirectory }: MountGuardDependencies) {
     this.#config = config;
-    this.#accepted = config.get('sluice.unmounted.dirs.accept').map((path) => resolve(path));
+    this.#accepted = config.get('sluice.unmounted.dirs.accept');
     this.#fileSystem = fileSystem;
     this.#notes = stateDirectory === undefined ? undefined : `${stateDirectory}/volumes`;
   }
@@ -71,7 +70,7 @@ export class MountGuard {
       if (id === undefined) return featureOf(path, last) ?? [];
       const depth = this.#guardedDepth(path);
       if (depth === undefined) return [];
-      return { name: FEATURE_PREFIX + resolve(path), minSupportedVersion: 0, maxSupportedVersion: depth + 1 };
+      return { name: FEATURE_PREFIX + path, minSupportedVersion: 0, maxSupportedVersion: depth + 1 };
     });
   }
 
@@ -93,7 +92,7 @@ export class MountGuard {
   }
 
   #refuse(path: string, evidence: string): void {
-    if (!this.#accepted.includes(resolve(path))) throw notMounted(path, evidence);
+    if (!this.#accepted.includes(path)) throw notMounted(path, evidence);
   }
 
   #isDeeper(path: string, formerDepth: number): boolean {
@@ -117,12 +116,12 @@ export class MountGuard {
   }
 
   #noteFile(path: string): string {
-    return `${this.#notes}/${encodeURIComponent(resolve(path)).slice(-MAX_FILE_NAME_LENGTH)}`;
+    return `${this.#notes}/${encodeURIComponent(path).slice(-MAX_FILE_NAME_LENGTH)}`;
   }
 }
 
 function featureOf(path: string, registration: Registration | undefined): BrokerImage['features'][number] | undefined {
-  return registration?.features.find(({ name }) => name === FEATURE_PREFIX + resolve(path));
+  return registration?.features.find(({ name }) => name === FEATURE_PREFIX + path);
 }
 
 /** Later steps of the start report a directory that cannot be read. */

@@ -1,5 +1,4 @@
 /** The directories of a node: reads what they say about it, locks them, and writes the identity of the node to them. */
-import { resolve } from 'node:path';
 import { makeDurableDirectory } from '../../base/durable-directory.ts';
 import { SluiceError, systemErrorCode } from '../../base/errors.ts';
 import type { DirectoryLock, FileSystem } from '../../base/file-system.ts';
@@ -18,11 +17,9 @@ import { INCARNATIONS_FILE } from '../../storage/recovery/incarnations.ts';
 import type { DirectoryState } from './identity.ts';
 import { unreadableMetadata } from './refusals.ts';
 
-/** The directory that contains `__cluster_metadata-0`. If it is a log directory, the path is that of `log.dirs`. */
+/** The directory that contains `__cluster_metadata-0`. */
 export function metadataDirectory(config: BrokerConfig): string {
-  const paths = logDirectories(config);
-  const configured = config.get('metadata.log.dir');
-  return configured === null ? paths[0]! : (paths.find((path) => resolve(path) === resolve(configured)) ?? configured);
+  return config.get('metadata.log.dir') ?? logDirectories(config)[0]!;
 }
 
 /** The log directories and the directory of the metadata log. */

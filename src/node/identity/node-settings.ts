@@ -73,7 +73,7 @@ interface NamedControllers {
 
 function settingsOf(config: BrokerConfig, { voters: named, servers, isController }: NamedControllers): QuorumSettings {
   const nodeId = nodeIdOf(config);
-  const listener = config.get('controller.listener.names')[0]?.toUpperCase() ?? DEFAULT_LISTENER;
+  const listener = config.get('controller.listener.names')[0] ?? DEFAULT_LISTENER;
   const voters = named
     .map(({ id, host, port }) => voterAt(id, [{ name: listener, host, port }]))
     .sort((left, right) => left.id - right.id);

@@ -29,7 +29,7 @@ export function openListener({ host = DEFAULT_HOST, port = DEFAULT_PORT }: Liste
  */
 export function listenersForAdvertised(config: BrokerConfig, { host, port }: ListenerFlags): string | undefined {
   if (port !== undefined || config.sourceOf('listeners') !== 'default') return undefined;
-  const known = ['PLAINTEXT', ...config.get('controller.listener.names')].map((name) => `${name.toUpperCase()}://`);
+  const known = ['PLAINTEXT', ...config.get('controller.listener.names')].map((name) => `${name}://`);
   const advertised = config.get('advertised.listeners') ?? [];
   if (advertised.every((entry) => known.some((start) => entry.toUpperCase().startsWith(start)))) return undefined;
   return listenersAt(advertised.join(','), host ?? DEFAULT_HOST);
