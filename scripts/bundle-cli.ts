@@ -48,6 +48,7 @@ await writeEntry('main', join(source, 'cli', 'launcher.js'));
 await writeEntry('program', join(source, 'cli', 'main.js'), [withBroker]);
 // Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts and base/worker-write-thread.ts.
 await writeEntry('write-worker', join(source, 'base', 'write-worker.js'));
+await writeEntry('file-worker', join(source, 'base', 'file-threads', 'file-worker.js'));
 await writeEntry('cleaning-worker', join(source, 'storage', 'cleaner', 'cleaning-worker.js'));
 await writeEntry('transfer-worker', join(source, 'storage', 'remote', 'transfer-worker.js'));
 await writeEntry('schema-worker', join(source, 'registry', 'checker', 'schema-worker.js'));

@@ -83,9 +83,9 @@ class DiskFile implements FileHandle {
   readonly path: string;
   readonly fd: number;
 
-  constructor(path: string, flags: string | number) {
+  constructor(path: string, fd: number) {
     this.path = path;
-    this.fd = openSync(path, flags, typeof flags === 'number' ? newFileMode(path) : undefined);
+    this.fd = fd;
   }
 
   size(): number {
@@ -131,6 +131,15 @@ class DiskFile implements FileHandle {
   close(): void {
     closeSync(this.fd);
   }
+}
+
+function openFile(path: string, flags: string | number): FileHandle {
+  return new DiskFile(path, openSync(path, flags, typeof flags === 'number' ? newFileMode(path) : undefined));
+}
+
+/** A file that another thread has opened. */
+export function fileOfDescriptor(path: string, fd: number): FileHandle {
+  return new DiskFile(path, fd);
 }
 
 /** Writes all buffers at `position`. The first call almost always writes everything; the loop handles short writes. */
@@ -320,9 +329,9 @@ function usableBytes(path: string): number {
 export const disk: FileSystem = {
   // Read, write and create without truncating: no string flag means that. Trying 'r+' first would throw for each new file.
   // With O_CREAT, even opening an existing file waits for a frozen file system.
-  open: (path) => new DiskFile(path, existsSync(path) ? 'r+' : constants.O_RDWR | constants.O_CREAT),
-  openExisting: (path) => new DiskFile(path, 'r+'),
-  openReadOnly: (path) => new DiskFile(path, 'r'),
+  open: (path) => openFile(path, existsSync(path) ? 'r+' : constants.O_RDWR | constants.O_CREAT),
+  openExisting: (path) => openFile(path, 'r+'),
+  openReadOnly: (path) => openFile(path, 'r'),
   exists: (path) => existsSync(path),
   sizeOf: (path) => statSync(path, { throwIfNoEntry: false })?.size,
   modifiedMs: (path) => statSync(path).mtimeMs,

@@ -98,4 +98,10 @@ export interface FileSystem {
   usableBytes(path: string): number;
   /** Locks a directory; throws a SluiceError DIRECTORY_LOCKED if another process or this one has locked it already. */
   lock(directory: string): DirectoryLock;
+  /**
+   * In a log directory whose disk is slow, a synchronous change may still be pending when its call returns. Later calls for
+   * that directory do not notice. Ask before another disk, thread or node relies on the changes to `path`: this blocks for up
+   * to `waitMs`, and returns undefined if they are done. Otherwise ask again when the result resolves. Throws if they failed.
+   */
+  pendingChanges?(path: string, waitMs?: number): Promise<void> | undefined;
 }

@@ -70,7 +70,6 @@ class SimulatedWriteThread implements WriteThread {
   }
 
   #perform(job: FileJob): void {
-    if (job.kind === 'sync') job.file.syncNow();
     if (job.kind !== 'write') return;
     const isFull = this.#parts.behavior.isFull?.() === true;
     job.file.writeSync([isFull ? job.bytes.subarray(0, job.bytes.length >> 1) : job.bytes], job.position);

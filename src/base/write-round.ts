@@ -1,5 +1,5 @@
 /** One round of a write thread in shared memory. The event loop fills it and reads the results; the thread does the jobs. */
-import { fdatasyncSync, ftruncateSync, utimesSync, writeSync } from 'node:fs';
+import { ftruncateSync, utimesSync, writeSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { getSystemErrorName } from 'node:util';
 import { type FileJob, type JobResult, MAX_ROUND_JOBS } from './write-thread.ts';
@@ -7,7 +7,7 @@ import { type FileJob, type JobResult, MAX_ROUND_JOBS } from './write-thread.ts'
 /** The jobs that were submitted and finished since the start, and whether a message has new memory for the bytes. */
 export const Counter = { submitted: 0, finished: 1, hasNewMemory: 2 } as const;
 const COUNTER_BYTES = 16;
-const Kind = { write: 0, append: 1, sync: 2, probe: 3 } as const;
+const Kind = { write: 0, append: 1, probe: 2 } as const;
 const Field = { kind: 0, fd: 1, at: 2, length: 3, position: 4, errno: 5, isTorn: 6, durationMs: 7 } as const;
 const FIELDS = 8;
 const EIO = -5;
@@ -69,7 +69,6 @@ export class WriteRound {
     const kind = fields[row + Field.kind];
     const fd = fields[row + Field.fd]!;
     if (kind === Kind.probe) probe(this.#directory);
-    else if (kind === Kind.sync) fdatasyncSync(fd);
     else {
       const at = fields[row + Field.at]!;
       const length = fields[row + Field.length]!;

@@ -10,7 +10,6 @@ export type FileJob =
       readonly position: number;
       readonly isAppend: boolean;
     }
-  | { readonly kind: 'sync'; readonly file: FileHandle }
   /** Waits until the directory's file system accepts a change. */
   | { readonly kind: 'probe' };
 

@@ -11,6 +11,7 @@ import { replicaConfigOf } from '../replication/replica-config.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { LogManager, type LogManagerDependencies } from '../storage/directories/log-manager.ts';
 import type { Log } from '../storage/log/log.ts';
+import { metadataDirectory } from './identity/node-directories.ts';
 import { isStrayLog } from './identity/older-metadata.ts';
 
 /** The parts of a broker that start after its log manager. */
@@ -30,6 +31,7 @@ export function createLogManager(context: LogManagerContext, dependencies: LogMa
   const logs: LogManager = new LogManager(
     {
       ...logManagerOptions(config(), brokerId),
+      metadataDirectory: metadataDirectory(config()),
       get producerIdExpirationMs() {
         return config().get('producer.id.expiration.ms');
       },

@@ -1,6 +1,5 @@
 /** Builds tiered storage, and refuses a start without it if the broker has tiered partitions. */
 import { availableCores } from '../base/cores.ts';
-import { disk } from '../base/disk.ts';
 import { SluiceError } from '../base/errors.ts';
 import { tierLocation } from '../config/tiered-storage.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
@@ -29,7 +28,7 @@ export function createTier(context: NodeContext, { image, replicas, createCatalo
     context.openObjectStore?.(location) ?? openObjectStore(location.url, { ...location, clock, random, hasObjects });
   const openStore = (url: string) =>
     context.openObjectStore?.({ ...location, url }) ?? openObjectStore(url, { ...location, clock, random });
-  const isReal = context.openObjectStore === undefined && fileSystem === disk;
+  const isReal = context.openObjectStore === undefined && context.hasRealDisk;
   const createThreads = () =>
     isReal ? new TransferThreads(location, { cores: availableCores(), hasObjects, clock, logger }) : undefined;
   const catalog = createCatalog();

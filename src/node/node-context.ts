@@ -30,6 +30,8 @@ export interface NodeContext {
   readonly auditLog: AuditLog;
   readonly random: Random;
   readonly fileSystem: FileSystem;
+  /** Other threads see the same files. */
+  readonly hasRealDisk: boolean;
   readonly transport: Transport;
   /** Replaces the store that the options name. */
   readonly openObjectStore: ((location: TierLocation) => ObjectStore) | undefined;

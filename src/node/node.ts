@@ -4,6 +4,8 @@ import { type Clock, systemClock } from '../base/clock.ts';
 import { disk } from '../base/disk.ts';
 import { messageOf, SluiceError } from '../base/errors.ts';
 import type { FileSystem } from '../base/file-system.ts';
+import type { FileThreads } from '../base/file-threads/file-call.ts';
+import { workerFileThreads } from '../base/file-threads/worker-file-threads.ts';
 import { limitLines } from '../base/limited-logger.ts';
 import type { Logger } from '../base/logger.ts';
 import { type Random, systemRandom } from '../base/random.ts';
@@ -47,6 +49,8 @@ export interface NodeDependencies {
   readonly fileSystem?: FileSystem;
   /** For the files of `fileSystem`. Default: worker threads with the default file system, otherwise none. */
   readonly startWriteThread?: StartWriteThread | undefined;
+  /** The same. */
+  readonly fileThreads?: FileThreads | undefined;
   /** See `MountGuardDependencies`. */
   readonly stateDirectory?: string | undefined;
   readonly transport?: Transport;
@@ -86,6 +90,7 @@ export async function startNode(
     random: systemRandom,
     fileSystem: disk,
     startWriteThread: dependencies.fileSystem === undefined ? startWriteThread : undefined,
+    fileThreads: dependencies.fileSystem === undefined ? workerFileThreads : undefined,
     transport: nodeTransport,
     onServices: () => undefined,
     onFailure: () => undefined,
@@ -111,7 +116,7 @@ export async function startNode(
   }
 }
 
-type Optional = 'http' | 'startWriteThread' | 'openObjectStore' | 'stateDirectory';
+type Optional = 'http' | 'startWriteThread' | 'fileThreads' | 'openObjectStore' | 'stateDirectory';
 type Dependencies = Required<Omit<NodeDependencies, Optional>> & Pick<NodeDependencies, Optional>;
 
 class Node implements RunningNode {
@@ -158,7 +163,8 @@ class Node implements RunningNode {
         clock,
       }),
       random,
-      fileSystem,
+      fileSystem: logs.fileSystem,
+      hasRealDisk: fileSystem === disk,
       transport,
       openObjectStore: dependencies.openObjectStore,
       lifecycle: new Lifecycle(),

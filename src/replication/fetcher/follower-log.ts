@@ -24,6 +24,7 @@ export function appendFetched(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoc
  * Otherwise a consumer could read the deleted records.
  */
 function appendAcrossStart(log: Log, fetched: Buffer, leaderEpoch: LeaderEpoch): AppendOutcome {
+  requireIdle(log);
   const { startOffset, endOffset, highWatermark } = log;
   log.truncateFullyAndStartAt(batch.baseOffset(fetched, 0));
   const outcome = log.appendAsFollower(fetched, { leaderEpoch }, 'now');
@@ -44,10 +45,16 @@ function startsBeforeEmptyLog(log: Log, fetched: Buffer): boolean {
  * have that epoch, the next fetch shows whether it still diverges. Returns the new end offset.
  */
 export function truncateDiverged(log: Log, leader: EpochEnd): Offset {
+  requireIdle(log);
   const own = leader.epoch < 0 ? UNKNOWN : log.endOffsetForEpoch(leader.epoch);
   const end = own.epoch < 0 ? leader.endOffset : Math.min(leader.endOffset, own.endOffset);
   log.truncateTo(Math.min(end, log.endOffset));
   return log.endOffset;
+}
+
+/** A truncation would block the event loop until the disk has written. The fetcher tries again. */
+function requireIdle(log: Log): void {
+  if (log.isWriting) throw new Error('the disk is still writing to the log');
 }
 
 const UNKNOWN: EpochEnd = { epoch: -1, endOffset: -1 };
@@ -57,6 +64,7 @@ const UNKNOWN: EpochEnd = { epoch: -1, endOffset: -1 };
  * have deleted records that this follower has not fetched.
  */
 export function resetToLeader(log: Log, leader: { readonly startOffset: Offset; readonly endOffset: Offset }): void {
+  requireIdle(log);
   if (leader.endOffset < log.endOffset) log.truncateTo(leader.endOffset);
   else if (leader.startOffset > log.endOffset) log.truncateFullyAndStartAt(leader.startOffset);
 }

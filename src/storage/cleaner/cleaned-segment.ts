@@ -2,8 +2,6 @@
  * The segment that replaces a group of neighbouring segments. Its files are written as `.cleaned`, made durable,
  * renamed to `.swap`, and then take the place of the old ones. After a crash or power loss at any point, the next start
  * finds either all old segments or the new one (interrupted-swap.ts).
- *
- * If the directory has a writer thread, that thread writes, and files are created and renamed only after it has responded.
  */
 import type { Offset, Timestamp } from '../../base/units.ts';
 import type { JobResult } from '../../base/write-thread.ts';
@@ -37,7 +35,7 @@ export class CleanedSegment {
   /** The new segment while it is in the log, but its files are still named `.swap`. */
   #swapping: Segment | undefined;
 
-  /** Creates the files. Call `untilDiskResponds` first. Throws the system's error. */
+  /** Creates the files. Throws the system's error. */
   constructor(log: LogState, replaced: readonly Segment[]) {
     this.#log = log;
     this.#replaced = replaced;
@@ -70,7 +68,6 @@ export class CleanedSegment {
     this.#unsyncedBytes += batches.length;
     if (this.#unsyncedBytes < SYNC_INTERVAL_BYTES) return;
     this.#unsyncedBytes = 0;
-    await untilDiskResponds(this.#log);
     await this.#writeIndexes();
     await this.#sync(segment.file);
   }
@@ -83,6 +80,7 @@ export class CleanedSegment {
     const file = segment.borrow();
     let outcome: JobResult | undefined;
     await writer.perform({
+      cost: bytes.length,
       begin: () => ({ kind: 'write', file, bytes, position: segment.size, isAppend: false }),
       finish: (result) => {
         outcome = result;
@@ -119,7 +117,6 @@ export class CleanedSegment {
   async finish(modifiedMs: Timestamp): Promise<void> {
     const segment = this.#segment;
     segment.indexLargestTimestamp();
-    await untilDiskResponds(this.#log);
     await this.#writeIndexes();
     segment.seal();
     await this.#sync(segment.file);
@@ -127,7 +124,7 @@ export class CleanedSegment {
     await this.#sync(segment.timeIndex.file.slot);
     if (segment.transactionIndex.count > 0) await segment.transactionIndex.sync();
     segment.retire();
-    await untilDiskResponds(this.#log);
+    if (!this.#log.health.isUsable) throw this.#log.health.unusableError();
     this.#log.fileSystem.setModifiedMs(segment.file.path, modifiedMs);
   }
 
@@ -145,8 +142,7 @@ export class CleanedSegment {
   }
 
   /**
-   * Once this resolves, recovery after a crash uses the new segment instead of the old ones, unless it `isReverted`. Call
-   * `untilDiskResponds` first.
+   * Once this resolves, recovery after a crash uses the new segment instead of the old ones, unless it `isReverted`.
    */
   async commit(): Promise<void> {
     this.#log.compaction.settleSwap = () => this.#revert();
@@ -169,7 +165,7 @@ export class CleanedSegment {
 
   /**
    * Puts the segment in the place of the old ones. That part is synchronous, so that no read sees segments of both. Call after
-   * `commit` and `untilDiskResponds`. After an error the log must fail, because its files and its memory may disagree.
+   * `commit`. After an error the log must fail, because its files and its memory may disagree.
    */
   async swapIn(): Promise<void> {
     const log = this.#log;
@@ -181,7 +177,7 @@ export class CleanedSegment {
     log.segments.replace(this.#replaced, this.#swapping);
     log.compaction.settleSwap = () => this.#completeNow();
     await log.fileSystem.syncDirectoryAsync(log.partitionDirectory.path);
-    await untilDiskResponds(log);
+    if (!log.health.isUsable) throw log.health.unusableError();
     this.#complete();
   }
 
@@ -226,7 +222,6 @@ export class CleanedSegment {
   async discard(): Promise<void> {
     const { baseOffset } = this.#segment;
     if (!this.#segment.file.isRetired) this.#segment.retire();
-    await this.#log.writer?.probe();
     // The disk may hang. The next start removes the files, or completes the swap.
     if (this.#log.health.failure !== undefined) return;
     this.#revert();
@@ -246,10 +241,4 @@ export class CleanedSegment {
   #path(kind: string, suffix: string, baseOffset: number): string {
     return `${this.#log.partitionDirectory.path}/${offsetFileName(baseOffset, kind)}${suffix}`;
   }
-}
-
-/** Call before file work on the event loop. Rejects if the log is no longer usable then. */
-export async function untilDiskResponds({ writer, health }: LogState): Promise<void> {
-  await writer?.probe();
-  if (!health.isUsable) throw health.unusableError();
 }

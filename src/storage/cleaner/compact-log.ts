@@ -11,7 +11,7 @@ import type { LogState } from '../log/log-state.ts';
 import { NO_OFFSET } from '../producers/producer-entry.ts';
 import type { Segment } from '../segment/segment.ts';
 import { type ChunkBuffers, ChunkReader } from './chunk-reader.ts';
-import { CleanedSegment, untilDiskResponds } from './cleaned-segment.ts';
+import { CleanedSegment } from './cleaned-segment.ts';
 import type { Chunk, CleaningEngine, PassSummary } from './cleaning-engine.ts';
 import type { RetainedProducer } from './cleaning-pass.ts';
 import type { DirtyRange } from './dirty-range.ts';
@@ -119,7 +119,6 @@ class CompactionRun {
     const { upTo } = this.#range;
     // The log reports a failed flush itself.
     if (log.offsets.recoveryPoint < upTo) await log.durability.flush().catch(() => Promise.reject(new Stopped()));
-    await untilDiskResponds(log);
     this.#checkStopped();
     await log.gaps.allowBelow(upTo);
   }
@@ -195,7 +194,6 @@ class CompactionRun {
     const { engine, buffers, throttle } = this.#tools;
     this.#checkStopped();
     await engine.beginGroup(retainedProducers(log));
-    await untilDiskResponds(log);
     this.#checkStopped();
     const modifiedMs = log.fileSystem.modifiedMs(group.at(-1)!.file.path);
     const cleaned = new CleanedSegment(log, group);
@@ -214,10 +212,8 @@ class CompactionRun {
       }
       await cleaned.finish(modifiedMs);
       await cleaned.removeLeftovers();
-      await untilDiskResponds(log);
       this.#checkStopped();
       await cleaned.commit();
-      await untilDiskResponds(log);
       this.#checkStopped();
       if (cleaned.isReverted) throw new Stopped();
       assert(

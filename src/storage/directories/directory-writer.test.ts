@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../base/clock.ts';
 import { disk } from '../../base/disk.ts';
+import { simulatedFileThreads } from '../../base/file-threads/simulated-file-threads.test-support.ts';
+import { workerFileThreads } from '../../base/file-threads/worker-file-threads.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { seededRandom } from '../../base/random.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
@@ -10,6 +12,7 @@ import { simulatedWriteThreads } from '../../base/simulated-write-thread.test-su
 import { startWriteThread } from '../../base/worker-write-thread.ts';
 import type { StartWriteThread, WriteThread } from '../../base/write-thread.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
+import { buildBatch } from '../../records/builder.ts';
 import { ControlType } from '../../records/control.ts';
 import { append as appendEntries, compactOnce, mark, readEntries } from '../cleaner/compaction.test-support.ts';
 import { defaultCleanerSettings } from '../cleaner/log-cleaner.ts';
@@ -34,7 +37,9 @@ async function setUp(directories: readonly string[], config: LogConfig = default
   const simulated = new SimulatedDisk({ random });
   const fileSystem = simulated.boot();
   const jobMs = new Map<string, number>();
-  const threads = simulatedWriteThreads(clock, { durationMs: (directory) => jobMs.get(directory) ?? 1 });
+  const durationMs = (path: string): number => jobMs.get(path.slice(0, 2)) ?? 1;
+  const threads = simulatedWriteThreads(clock, { durationMs });
+  const fileThreads = simulatedFileThreads({ clock, fileSystem }, durationMs);
   const started: WriteThread[] = [];
   const startThread: StartWriteThread = (directory, onProgress) => {
     started.push(threads(directory, onProgress));
@@ -42,7 +47,7 @@ async function setUp(directories: readonly string[], config: LogConfig = default
   };
   const manager = new LogManager(
     { directories, nodeId: 1, configOf: () => config },
-    { fileSystem, clock, logger: silentLogger, random, startWriteThread: startThread },
+    { fileSystem, clock, logger: silentLogger, random, startWriteThread: startThread, fileThreads },
   );
   const pass = async (ms: number): Promise<void> => {
     for (let step = 0; step < 100; step++) {
@@ -111,7 +116,7 @@ function recordBlockingCalls(simulated: SimulatedDisk): string[] {
     const stack = new Error().stack!;
     Error.stackTraceLimit = stackTraceLimit;
     const isBlocking = /\.(writeSync|syncNow|syncDirectory) /.test(stack);
-    if (isBlocking && !/#perform|#replaceInSteps/.test(stack)) calls.push(`${operation} ${path}`);
+    if (isBlocking && !/#perform|performInThread/.test(stack)) calls.push(`${operation} ${path}`);
     return undefined;
   };
   return calls;
@@ -154,7 +159,102 @@ test('compaction leaves a disk alone that begins to hang at any of its steps, an
   }
 });
 
-test('retention prepares the roll of an expired active segment in the thread', async () => {
+/** Each kind of change to the logs in /a. Returns the records that remain. */
+async function changeEverything(manager: LogManager, clock: SimulatedClock): Promise<string[][]> {
+  const create = (topic: string, config: LogConfig): Log => {
+    manager.move({ topic, partition: 0 }, '/a');
+    return manager.getOrCreate({ topic, partition: 0 }, TOPIC_ID, {
+      ...config,
+      segmentBytes: 200,
+      fileDeleteDelayMs: 0,
+    });
+  };
+  const fill = async (log: Log): Promise<void> => {
+    for (let index = 0; index < 5; index++) {
+      const batch = buildBatch({
+        records: [{ key: Buffer.from(`k${index % 2}`), value: Buffer.from(`${index}`), timestamp: clock.wallMs() }],
+      });
+      assert.ok(log.appendAsLeader(batch, { leaderEpoch: 0, origin: 'client' }, 'wake-up').ok);
+    }
+    await log.flush();
+  };
+  create('plain', defaultLogConfig);
+  manager.delete({ topic: 'plain', partition: 0 });
+  const [plain, compacted] = [create('plain', defaultLogConfig), create('compacted', COMPACTED)];
+  await Promise.all([fill(plain), fill(compacted)]);
+  plain.truncateTo(3);
+  await fill(plain);
+  plain.advanceStartOffset(4);
+  plain.applyRetention(clock.wallMs());
+  await plain.persistStartOffset();
+  await compactOnce(compacted, clock);
+  for (const path of ['/b', '/a']) {
+    manager.move(compacted, path);
+    while (manager.directoryOf(compacted) !== path) await new Promise<void>((resolve) => clock.after(100, resolve));
+  }
+  await fill(manager.get(compacted)!);
+  return [plain, compacted].map((log) => readEntries(manager.get(log)!));
+}
+
+test('whenever a disk freezes, the event loop does not write to it, the other disk goes on, and nothing is lost', async () => {
+  const FREEZE_MS = 7000;
+  // SLUICE_FREEZE_STEP=1 freezes at every call.
+  const step = Number(process.env['SLUICE_FREEZE_STEP'] ?? 23);
+  let expected: string[][] | undefined;
+  for (let freezeAt = -1, calls = 0; freezeAt < calls; freezeAt += step) {
+    const { manager, logs, jobMs, pass, clock, simulated, fileSystem } = await setUp(['/a', '/b']);
+    let thawMs = 0;
+    calls = 0;
+    jobMs.get = (directory) => {
+      if (directory === '/a' && calls++ === freezeAt) thawMs = clock.monotonicMs() + FREEZE_MS;
+      return directory === '/a' ? Math.max(0, thawMs - clock.monotonicMs()) : 0;
+    };
+    const blocking: string[] = [];
+    simulated.fault = (operation, path) => {
+      const writes = operation !== 'read' && operation !== 'list';
+      if (writes && !isInThread()) blocking.push(`${operation} ${path}`);
+      return undefined;
+    };
+    let records: string[][] | undefined;
+    const work = changeEverything(manager, clock).then((remaining) => {
+      records = remaining;
+    });
+    for (let seconds = 0; records === undefined || clock.monotonicMs() < thawMs; seconds += 2) {
+      assert.ok(seconds < 30, `call ${freezeAt}: the work ends`);
+      append(logs[1]);
+      void logs[1].flush();
+      await pass(2000);
+      assert.equal(logs[1].recoveryPoint, logs[1].nextOffset, `call ${freezeAt}`);
+    }
+    await work;
+    expected ??= records;
+    assert.deepEqual([blocking, records, manager.onlineDirectories], [[], expected, ['/a', '/b']], `call ${freezeAt}`);
+    jobMs.get = () => 0;
+    await Promise.all([manager.close(), pass(100)]);
+    simulated.fault = undefined;
+    const restarted = new LogManager(
+      {
+        directories: ['/a', '/b'],
+        nodeId: 1,
+        configOf: (topic) => (topic === 'compacted' ? COMPACTED : defaultLogConfig),
+      },
+      { fileSystem, clock, logger: silentLogger, random: seededRandom(2) },
+    );
+    await Promise.all([restarted.open(), pass(0)]);
+    const stored = ['plain', 'compacted'].map((topic) => readEntries(restarted.get({ topic, partition: 0 })!));
+    assert.deepEqual(stored, expected, `call ${freezeAt}`);
+  }
+});
+
+function isInThread(): boolean {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 14;
+  const stack = new Error().stack!;
+  Error.stackTraceLimit = stackTraceLimit;
+  return /#perform|performInThread|removeTree/.test(stack);
+}
+
+test('retention rolls an expired active segment in a thread', async () => {
   const { logs, pass, simulated } = await setUp(['/a', '/b'], { ...defaultLogConfig, retentionMs: 0 });
   const [log] = logs;
   log.appendAsLeader(buildRecords({ values: ['old'], timestamp: 1 }), { leaderEpoch: 0, origin: 'client' });
@@ -265,7 +365,6 @@ test('a stalled directory pauses no producer, and refuses records when its queue
 
 test('a saturated disk pauses its producers, never the event loop, and a quiet log overtakes them', async (context) => {
   const { manager, log: quiet, jobMs, pass, started } = await slowSingleDirectory();
-  jobMs.set('/a', 100);
   append(quiet);
   await pass(200);
   const wait = context.mock.method(started[0]!, 'wait');
@@ -274,6 +373,7 @@ test('a saturated disk pauses its producers, never the event loop, and a quiet l
   const busy = Array.from({ length: 40 }, (_, partition) =>
     manager.getOrCreate({ topic: 'busy', partition }, TOPIC_ID, defaultLogConfig),
   );
+  jobMs.set('/a', 100);
   const producers = busy.map(async (log) => {
     for (let count = 0; count < 2; count++) {
       if (!log.pressure.hasRoom) await log.pressure.untilRoom(value.length);
@@ -334,7 +434,14 @@ test('a worker thread writes records, indexes and snapshots that the next start 
     const open = async (): Promise<[LogManager, Log]> => {
       const manager = new LogManager(
         { directories: [path], nodeId: 1, configOf: () => config, writerThread: 'always' },
-        { fileSystem: disk, clock: systemClock, logger: silentLogger, random: seededRandom(1), startWriteThread },
+        {
+          fileSystem: disk,
+          clock: systemClock,
+          logger: silentLogger,
+          random: seededRandom(1),
+          startWriteThread,
+          fileThreads: workerFileThreads,
+        },
       );
       await manager.open();
       return [manager, manager.getOrCreate({ topic: 't', partition: 0 }, TOPIC_ID, config)];

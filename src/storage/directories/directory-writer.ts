@@ -12,6 +12,8 @@ import {
   type StartWriteThread,
   type WriteThread,
 } from '../../base/write-thread.ts';
+import { DirectoryFile } from '../files/directory-file.ts';
+import type { DirectoryFiles } from '../files/directory-files.ts';
 import { MAX_QUEUED_BYTES, WriteBacklog } from './write-backlog.ts';
 
 /** sluice.log.writer.thread. With `auto`, one of several directories always has a thread, and a single one while it is slow. */
@@ -20,7 +22,7 @@ export type WriterThreadMode = 'auto' | 'always' | 'never';
 export interface QueuedJob {
   /** In bytes. A job overtakes those that cost more, but not for ever. Default: 0. */
   readonly cost?: number | undefined;
-  /** Called when the job's round begins. Undefined if it is no longer needed. It must not change any log. */
+  /** Called when a round may take the job. Undefined if it is no longer needed. It must not change any log. */
   begin(): FileJob | undefined;
   /** Called once, with undefined if the job did not run. If the disk hangs, that may be after the directory has failed. */
   finish(result: JobResult | undefined): void;
@@ -31,6 +33,8 @@ export interface DirectoryWriterOptions {
   readonly mode: WriterThreadMode;
   /** The broker has no other log directory. */
   readonly isAlone: boolean;
+  /** A job waits for the pending changes to its file. */
+  readonly files?: DirectoryFiles | undefined;
   readonly onHang: (error: Error) => void;
 }
 
@@ -58,6 +62,8 @@ const STALLED_CHECKS = 3;
 export const HANG_MS = 30_000;
 const CLOSING_HANG_MS = 5000;
 
+const PROBE: QueuedJob = { begin: () => ({ kind: 'probe' }), finish: () => undefined };
+
 export class DirectoryWriter {
   readonly backlog = new WriteBacklog();
   readonly #options: DirectoryWriterOptions;
@@ -77,6 +83,9 @@ export class DirectoryWriter {
   #isTaskWaiting = false;
   #timer: Timer | undefined;
   #silentChecks = 0;
+  /** The count of ended changes at the last check, and for how many checks a change has been pending since. */
+  #endedChanges = 0;
+  #stuckChecks = 0;
   #hangMs = HANG_MS;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
   #slowWrites = 0;
@@ -103,7 +112,7 @@ export class DirectoryWriter {
   }
 
   get isBusy(): boolean {
-    return this.#round.length > 0 || this.#queue.length > 0;
+    return this.#round.length > 0 || this.#queue.length > 0 || this.#options.files?.isBehind === true;
   }
 
   /** Whether other work on this disk should use the thread, or wait for it. */
@@ -114,11 +123,6 @@ export class DirectoryWriter {
   /** Whether the thread has made no progress for some seconds. */
   get isStalled(): boolean {
     return this.#silentChecks >= STALLED_CHECKS;
-  }
-
-  /** Whether other work on this disk would probably keep the event loop waiting. */
-  get isSlow(): boolean {
-    return this.#silentChecks > 1 || this.#clock.monotonicMs() < this.#slowUntilMs;
   }
 
   get isFull(): boolean {
@@ -157,11 +161,11 @@ export class DirectoryWriter {
   submit(job: QueuedJob): void {
     this.#queue.push({ queued: job, dueAt: this.#servedCost + (job.cost ?? 0) });
     this.watch();
-    this.#schedule();
   }
 
-  /** Checks the disk and the backlog every second, until there is no work. */
+  /** Begins the jobs that can run. Checks the disk and the backlog every second, until there is no work. */
   watch(): void {
+    this.#schedule();
     if (this.#isStopped) return;
     this.#timer ??= this.#clock.every(CHECK_MS, () => this.#check(), { keepsProcessAlive: false });
   }
@@ -183,25 +187,33 @@ export class DirectoryWriter {
     const skipped: QueuedJob[] = [];
     let bytes = 0;
     const { roundBytes } = this.backlog;
-    for (const { queued } of this.#queue.sort((a, b) => a.dueAt - b.dueAt)) {
-      if (jobs.length === MAX_ROUND_JOBS || bytes >= roundBytes) break;
-      this.#servedCost += (queued.cost ?? 0) / this.#queue.length;
-      const job = this.#isStopped ? undefined : queued.begin();
-      if (job === undefined) {
-        skipped.push(queued);
-        continue;
+    const { length } = this.#queue.sort((a, b) => a.dueAt - b.dueAt);
+    this.#queue = this.#queue.filter(({ queued }) => {
+      if (jobs.length === MAX_ROUND_JOBS || bytes >= roundBytes) return true;
+      const job = this.#isStopped ? undefined : this.#forThread(queued.begin());
+      if (job === 'held back') return true;
+      this.#servedCost += (queued.cost ?? 0) / length;
+      if (job === undefined) skipped.push(queued);
+      else {
+        const jobBytes = job.kind === 'write' ? job.bytes.length : 0;
+        this.#round.push({ queued, bytes: jobBytes });
+        jobs.push(job);
+        bytes += jobBytes;
       }
-      const jobBytes = job.kind === 'write' ? job.bytes.length : 0;
-      this.#round.push({ queued, bytes: jobBytes });
-      jobs.push(job);
-      bytes += jobBytes;
-    }
-    this.#queue = this.#queue.slice(jobs.length + skipped.length);
+      return false;
+    });
     if (jobs.length > 0) {
       this.#thread ??= this.#start!(this.#options.path, () => this.#collect());
       this.#thread.run(jobs);
     }
     for (const queued of skipped) queued.finish(undefined);
+  }
+
+  #forThread(job: FileJob | undefined): FileJob | 'held back' | undefined {
+    if (job?.kind !== 'write' || !(job.file instanceof DirectoryFile)) return job;
+    const { changes } = this.#options.files!;
+    if (changes.failure !== undefined) return undefined;
+    return changes.holdsBack(job.file.known.path) ? 'held back' : { ...job, file: job.file.direct! };
   }
 
   /** Returns false if no job has finished. `finish` may call this again. */
@@ -234,48 +246,69 @@ export class DirectoryWriter {
   }
 
   #check(): void {
-    if (this.#collect()) return;
+    const hasChanged = this.#checkChanges();
+    if (this.#collect() || this.#isStopped) return;
     if (this.isBusy) {
-      this.#noteSilence();
+      if (hasChanged && this.#round.length === 0) this.#silentChecks = 0;
+      else this.#noteSilence();
       return;
     }
     this.#silentChecks = 0;
-    if (this.#isAdaptive && !this.isSlow) {
+    if (this.#options.files?.background.isBusy === true) {
+      // A sync may take minutes on a disk that works. A probe shows whether it does.
+      this.submit(PROBE);
+      return;
+    }
+    if (this.#isAdaptive && this.#isActive && this.#clock.monotonicMs() >= this.#slowUntilMs) {
       this.#isActive = false;
       this.#slowWrites = 0;
       this.#logger.info('The disk is fast again');
-    } else if (this.#isAdaptive) return;
+    } else if (this.#isAdaptive && this.#isActive) return;
     this.#timer?.cancel();
     this.#timer = undefined;
   }
 
-  /** Returns true if the directory has failed now. */
+  /** Returns whether changes have ended. One that hangs fails the directory even while records of other logs are written. */
+  #checkChanges(): boolean {
+    const { files } = this.#options;
+    if (files === undefined) return false;
+    const hasChanged = files.changes.endedCount > this.#endedChanges;
+    this.#endedChanges = files.changes.endedCount;
+    this.#stuckChecks = files.isBehind && !hasChanged ? this.#stuckChecks + 1 : 0;
+    this.#failAfter(this.#stuckChecks);
+    return hasChanged;
+  }
+
   #noteSilence(): boolean {
-    if (++this.#silentChecks * CHECK_MS <= this.#hangMs) return false;
+    return this.#failAfter(++this.#silentChecks);
+  }
+
+  /** Returns true if the directory has failed now. */
+  #failAfter(checks: number): boolean {
+    if (checks * CHECK_MS <= this.#hangMs) return false;
     const message = `the disk has not finished a write within ${this.#hangMs / 1000} s`;
     this.#options.onHang(Object.assign(new Error(`ETIMEDOUT: ${message}`), { code: 'ETIMEDOUT' }));
     return true;
   }
 
-  /** Blocks the event loop until a job has finished, or for `timeoutMs`. */
-  #waitForJob(timeoutMs: number): boolean {
+  /** Blocks the event loop until a job has finished, or for `timeoutMs`. Returns false in the second case. */
+  tryWaitForJob(timeoutMs: number): boolean {
+    const { length } = this.#queue;
     this.#beginRound();
-    if (this.#round.length === 0) return true;
+    if (this.#round.length === 0) {
+      const changes = this.#options.files?.changes;
+      if (changes === undefined || length === 0 || this.#queue.length < length) return true;
+      const { endedCount } = changes;
+      changes.wait(timeoutMs, { isRepeated: true });
+      return changes.endedCount > endedCount;
+    }
     this.#thread!.wait(this.#finishedCount, timeoutMs);
     return this.#collect();
   }
 
   /** Blocks the event loop until a job has finished, or the directory has failed because it hangs. */
   waitForJob(): void {
-    while (!this.#waitForJob(CHECK_MS)) if (this.#noteSilence()) return;
-  }
-
-  /**
-   * Resolves when the disk accepts changes, or the directory has failed. File work
-   * that begins then will hardly meet a hanging disk. Undefined if the logs write on the event loop.
-   */
-  probe(): Promise<void> | undefined {
-    return this.isUsed ? this.perform({ begin: () => ({ kind: 'probe' }), finish: () => undefined }) : undefined;
+    while (!this.tryWaitForJob(CHECK_MS)) if (this.#noteSilence()) return;
   }
 
   /** Resolves when `job` has finished, or the directory has failed. In that case the job may still be running. */
@@ -298,9 +331,8 @@ export class DirectoryWriter {
 
   /** Resolves when all jobs are done or the directory has failed. */
   async drain(): Promise<void> {
-    if (this.#thread === undefined && !this.isBusy) return;
-    do await this.probe();
-    while (this.isBusy && !this.#isStopped);
+    const { files } = this.#options;
+    while (this.isBusy && !this.#isStopped) await (files?.changes.after(files.path) ?? this.perform(PROBE));
   }
 
   /** Begins no more jobs. */

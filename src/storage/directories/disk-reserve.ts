@@ -7,7 +7,9 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, systemErrorCode } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/file-system.ts';
+import { type PathCall, performCall } from '../../base/file-threads/file-call.ts';
 import type { Logger } from '../../base/logger.ts';
+import type { DirectoryFiles } from '../files/directory-files.ts';
 import type { DirectoryWriter } from './directory-writer.ts';
 
 export const RESERVE_FILE = '.sluice-reserve';
@@ -20,7 +22,6 @@ const RESERVE_BYTES = 2 ** 20;
 const MARGIN_BYTES = 2 ** 20;
 /** Of the free space, so much is left to indexes, the file system itself and other programs until the next `check`. */
 const UNCERTAIN_BYTES = 8 * 2 ** 20;
-const CHUNK_BYTES = 64 * 1024;
 /** How often a refused append tries to create the reserve if the system reports no free space. */
 const RETRY_INTERVAL_MS = 100;
 
@@ -45,6 +46,7 @@ interface DiskReserveDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly writer?: Pick<DirectoryWriter, 'afterRound'>;
+  readonly files?: DirectoryFiles | undefined;
 }
 
 export class DiskReserve implements DiskSpace {
@@ -54,12 +56,16 @@ export class DiskReserve implements DiskSpace {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #writer: DiskReserveDependencies['writer'];
+  readonly #files: DirectoryFiles | undefined;
+  /** A thread tries to create the reserve. */
+  #isReserving = false;
   #isFull = false;
   /** The reserve file exists with its full size. */
   #isReserved = false;
   /** Bytes that the logs have taken, and how many they can have taken before the disk may be full. */
   #takenBytes = 0;
   #certainBytes = 0;
+  #usableWhenFull = 0;
   #triedMs = Number.NEGATIVE_INFINITY;
 
   constructor(directory: string, dependencies: DiskReserveDependencies) {
@@ -69,11 +75,12 @@ export class DiskReserve implements DiskSpace {
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
     this.#writer = dependencies.writer;
+    this.#files = dependencies.files;
   }
 
   /** Call at a start, before the first write. Does not create a missing reserve: `check` does that later. */
   begin(): void {
-    if (this.#fileSystem.exists(this.#path) && !this.#reserve()) this.noteFull();
+    if (this.#fileSystem.exists(this.#path)) this.#reserve(this.#noteIfFull);
     this.#certainBytes = this.#usableBytes() - UNCERTAIN_BYTES;
   }
 
@@ -81,14 +88,14 @@ export class DiskReserve implements DiskSpace {
   async check(): Promise<void> {
     if (this.#isFull || !this.#isReserved) {
       this.isAvailable();
-      if (!this.#isFull && !this.#isReserved) this.#reserve();
+      if (!this.#isFull && !this.#isReserved) this.#reserve(() => undefined);
       return;
     }
     const takenBytes = this.#takenBytes;
     const { usableBytes } = await this.#fileSystem.volume(this.#directory);
     this.#certainBytes = takenBytes + usableBytes - UNCERTAIN_BYTES;
     // The reported number can be too low for this process. Only a write shows whether the disk is full.
-    if (usableBytes < MARGIN_BYTES && !this.#reserve()) this.noteFull();
+    if (usableBytes < MARGIN_BYTES) this.#reserve(this.#noteIfFull);
   }
 
   get isFull(): boolean {
@@ -100,11 +107,22 @@ export class DiskReserve implements DiskSpace {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#triedMs < RETRY_INTERVAL_MS && this.#usableBytes() < RESERVE_BYTES + MARGIN_BYTES) return false;
     this.#triedMs = nowMs;
-    if (!this.#reserve()) return false;
+    // With that much new space, records need not wait for the result of a thread. The next check creates the reserve.
+    const isFreed = this.#files?.usesThreads === true && this.#usableBytes() > this.#usableWhenFull + UNCERTAIN_BYTES;
+    if (isFreed) this.#noteIfFree(true);
+    else this.#reserve(this.#noteIfFree);
+    return !this.#isFull;
+  }
+
+  readonly #noteIfFree = (hasSpace: boolean): void => {
+    if (!hasSpace || !this.#isFull) return;
     this.#isFull = false;
     this.#logger.info('The disk has free space again; accepting records');
-    return true;
-  }
+  };
+
+  readonly #noteIfFull = (hasSpace: boolean): void => {
+    if (!hasSpace) this.noteFull();
+  };
 
   take(bytes: number): boolean {
     this.#takenBytes += bytes;
@@ -115,6 +133,7 @@ export class DiskReserve implements DiskSpace {
     this.#certainBytes = 0;
     if (this.#isFull) return;
     this.#isFull = true;
+    this.#usableWhenFull = this.#usableBytes();
     this.#isReserved = false;
     this.#triedMs = this.#clock.monotonicMs();
     // Records that the writer thread already has would take the released space.
@@ -130,27 +149,31 @@ export class DiskReserve implements DiskSpace {
   };
 
   /** Creates the reserve if there is space for it and the margin. Otherwise leaves the file as it was. */
-  #reserve(): boolean {
-    const wasReserved = this.#isReserved || this.#fileSystem.exists(this.#path);
-    try {
-      const file = this.#fileSystem.open(this.#path);
-      try {
-        const from = Math.min(file.size(), RESERVE_BYTES);
-        for (let at = from; at < RESERVE_BYTES + MARGIN_BYTES; at += CHUNK_BYTES) file.writeSync([randomChunk()], at);
-        file.truncateSync(RESERVE_BYTES);
-      } catch (error) {
-        if (wasReserved) file.truncateSync(RESERVE_BYTES);
-        throw error;
-      } finally {
-        file.close();
-      }
-      this.#isReserved = true;
-      return true;
-    } catch (error) {
-      if (!wasReserved) this.#remove();
-      if (!isFullDisk(error)) this.#logger.debug('Cannot create the disk reserve', { error: messageOf(error) });
-      return !isFullDisk(error);
+  #reserve(done: (hasSpace: boolean) => void): void {
+    if (this.#isReserving) return;
+    this.#isReserving = true;
+    const wasFull = this.#isFull;
+    this.#call({ kind: 'fill', path: this.#path, keptBytes: RESERVE_BYTES, spareBytes: MARGIN_BYTES }, (error) => {
+      this.#isReserving = false;
+      if (error === undefined) this.#isReserved = wasFull || !this.#isFull;
+      else if (!isFullDisk(error)) this.#logger.debug('Cannot create the disk reserve', { error: messageOf(error) });
+      done(!isFullDisk(error));
+    });
+  }
+
+  /** Bypasses the pending changes of the directory, because they may wait for the space of the reserve. */
+  #call(call: PathCall, done: (error?: unknown) => void): void {
+    if (this.#files?.usesThreads === true) {
+      this.#files.background.run('space', undefined, () => call).then(() => done(), done);
+      return;
     }
+    let failure: unknown;
+    try {
+      performCall(call, this.#fileSystem);
+    } catch (error) {
+      failure = error;
+    }
+    done(failure);
   }
 
   #usableBytes(): number {
@@ -163,27 +186,8 @@ export class DiskReserve implements DiskSpace {
   }
 
   #remove(): void {
-    try {
-      this.#fileSystem.remove(this.#path);
-    } catch (error) {
-      this.#logger.debug('Cannot remove the disk reserve', { error: messageOf(error) });
-    }
+    this.#call({ kind: 'remove', path: this.#path }, (error) => {
+      if (error !== undefined) this.#logger.debug('Cannot remove the disk reserve', { error: messageOf(error) });
+    });
   }
-}
-
-let chunk: Buffer | undefined;
-
-/** Random bytes, because some file systems compress or deduplicate others. */
-function randomChunk(): Buffer {
-  chunk ??= Buffer.alloc(CHUNK_BYTES);
-  const words = new Uint32Array(chunk.buffer, chunk.byteOffset, CHUNK_BYTES / 4);
-  let word = words.at(-1)! || 1;
-  for (let index = 0; index < words.length; index++) {
-    // Marsaglia's xorshift.
-    word ^= word << 13;
-    word ^= word >>> 17;
-    word ^= word << 5;
-    words[index] = word;
-  }
-  return chunk;
 }

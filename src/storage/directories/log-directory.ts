@@ -7,9 +7,12 @@ import type { Clock } from '../../base/clock.ts';
 import { makeDurableDirectory } from '../../base/durable-directory.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { DirectoryLock, FileSystem, Volume } from '../../base/file-system.ts';
+import type { FileThreads } from '../../base/file-threads/file-call.ts';
 import type { Logger } from '../../base/logger.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import { DirectoryFiles } from '../files/directory-files.ts';
+import { routeFiles } from '../files/route-files.ts';
 import { Log } from '../log/log.ts';
 import { parsePartitionDirectory } from '../log/log-files.ts';
 import { makeDurable } from '../log/open-log.ts';
@@ -79,6 +82,8 @@ export class LogDirectory {
   readonly #running = new Map<string, Promise<boolean>>();
   readonly reserve: DiskReserve;
   readonly writer: DirectoryWriter;
+  /** Undefined if there are no file threads. */
+  readonly files: DirectoryFiles | undefined;
   #lock: DirectoryLock | undefined;
   #volume: Volume | undefined;
 
@@ -91,20 +96,41 @@ export class LogDirectory {
       readonly isAlone: boolean;
       readonly onFailure: (directory: LogDirectory, error: Error) => void;
     },
-    dependencies: DirectoryWriterDependencies & { readonly fileSystem: FileSystem },
+    dependencies: DirectoryWriterDependencies & {
+      readonly fileSystem: FileSystem;
+      readonly fileThreads?: FileThreads | undefined;
+    },
   ) {
     this.path = options.path;
     this.#minLogsInBulk = options.minLogsInBulk ?? MIN_LOGS_IN_BULK;
     this.#onFailure = options.onFailure;
-    this.#fileSystem = dependencies.fileSystem;
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger.with({ directory: options.path });
     const { path, writerThread: mode, isAlone } = options;
+    const { fileThreads } = dependencies;
+    const files =
+      fileThreads &&
+      new DirectoryFiles(
+        {
+          path,
+          // A start serves nobody yet, and is faster without threads.
+          wantsThreads: () => this.loaded && this.writer.isActive,
+          isDiskFull: () => this.reserve.isFull,
+          onActivity: () => this.writer.watch(),
+          onTransientError: (error) => {
+            if (isFullDisk(error)) this.reserve.noteFull();
+          },
+          onFailure: (error) => this.#giveUp(error),
+        },
+        { ...dependencies, fileThreads },
+      );
+    this.files = files;
+    this.#fileSystem = routeFiles(files === undefined ? [] : [files], dependencies.fileSystem);
     this.writer = new DirectoryWriter(
-      { path, mode, isAlone, onHang: (error) => this.fail(error, 'write to the disk') },
+      { path, mode, isAlone, files, onHang: (error) => this.#giveUp(error) },
       { ...dependencies, logger: this.#logger },
     );
-    this.reserve = new DiskReserve(path, { ...dependencies, logger: this.#logger, writer: this.writer });
+    this.reserve = new DiskReserve(path, { ...dependencies, logger: this.#logger, writer: this.writer, files });
   }
 
   get online(): boolean {
@@ -263,15 +289,8 @@ export class LogDirectory {
 
   async #write(file: string, offsetOf: (log: Log) => Offset | undefined): Promise<boolean> {
     if (!this.online) return false;
-    let content = this.#encode(offsetOf);
+    const content = this.#encode(offsetOf);
     if (this.#written.get(file)?.equals(content)) return true;
-    // A hanging disk would keep threads of the pool, which all directories share.
-    const probe = this.writer.probe();
-    if (probe !== undefined) {
-      await probe;
-      if (!this.online) return false;
-      content = this.#encode(offsetOf);
-    }
     this.#written.delete(file);
     try {
       await this.#fileSystem.replaceFileAsync(`${this.path}/${file}`, content);
@@ -337,6 +356,12 @@ export class LogDirectory {
     this.#onFailure(this, error);
   }
 
+  /** After other failures, the metadata log in the same directory may still work. */
+  #giveUp(error: Error): void {
+    this.files?.stop(error);
+    this.fail(error, 'write to the disk');
+  }
+
   /** Records a clean shutdown for the next start. Call after all logs are closed and the checkpoints are written. */
   markClean(brokerEpoch: number): void {
     try {
@@ -366,10 +391,11 @@ export class LogDirectory {
     this.#volume = undefined;
     this.writer.stop();
     // A write that hangs can still arrive, so nobody else may use the directory until then.
-    this.writer.afterRound(() => {
+    const unlock = (): void => {
       this.#lock?.release();
       this.#lock = undefined;
-    });
+    };
+    this.writer.afterRound(() => (this.files === undefined ? unlock() : this.files.changes.afterLast(unlock)));
   }
 }
 

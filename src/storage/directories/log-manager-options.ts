@@ -1,6 +1,7 @@
 /** Options and dependencies of `LogManager`. */
 import type { Clock } from '../../base/clock.ts';
 import type { FileSystem } from '../../base/file-system.ts';
+import type { FileThreads } from '../../base/file-threads/file-call.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
 import type { BrokerId, Offset, TopicPartition } from '../../base/units.ts';
@@ -17,6 +18,8 @@ import type { TaskTimes } from './log-tasks.ts';
 export interface LogManagerOptions extends TaskTimes {
   /** Paths of the log directories (`log.dirs`). */
   readonly directories: readonly string[];
+  /** It gets threads too if it is none of `directories`. */
+  readonly metadataDirectory?: string;
   readonly nodeId: BrokerId;
   /** Default: the id in the directories, or a new one. */
   readonly clusterId?: string;
@@ -74,6 +77,8 @@ export interface LogManagerDependencies {
   readonly random: Random;
   /** Without it, all logs write on the event loop. */
   readonly startWriteThread?: StartWriteThread | undefined;
+  /** For all other calls to a directory that has a writer thread. Without them, the event loop and Node's pool make those. */
+  readonly fileThreads?: FileThreads | undefined;
 }
 
 /** One log directory, for DescribeLogDirs and metrics. */

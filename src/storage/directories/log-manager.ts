@@ -14,6 +14,8 @@ import { newUuid, type Uuid } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { InlineEngine } from '../cleaner/cleaning-engine.ts';
 import { defaultCleanerSettings, LogCleaner } from '../cleaner/log-cleaner.ts';
+import { DirectoryFiles } from '../files/directory-files.ts';
+import { routeFiles } from '../files/route-files.ts';
 import { Log } from '../log/log.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import { renamedDirectoryName } from '../log/log-files.ts';
@@ -26,6 +28,7 @@ import { IndexMemory } from '../segment/index-memory.ts';
 import { OpenFiles } from '../segment/open-files.ts';
 import { TailMemory } from '../segment/tail-memory.ts';
 import { DelayedRemovals } from './delayed-removals.ts';
+import { HANG_MS } from './directory-writer.ts';
 import { inParallel } from './in-parallel.ts';
 import { type DirectoryContent, emptiest, LogDirectory } from './log-directory.ts';
 import { duplicatePartition, noLogDirectory, storageFailed } from './log-directory-errors.ts';
@@ -66,6 +69,7 @@ export class LogManager {
   readonly #unidentified = new Set<string>();
   #clusterId: string | undefined;
   #stopTasks: (() => void) | undefined;
+  #metadata: DirectoryFiles | undefined;
   #isLoadCancelled = false;
   #cleaner: LogCleaner | undefined;
   readonly #removals: DelayedRemovals;
@@ -76,15 +80,9 @@ export class LogManager {
   constructor(options: LogManagerOptions, dependencies: LogManagerDependencies) {
     assert(options.directories.length > 0, 'a broker has a log directory');
     this.#options = options;
-    this.#fileSystem = dependencies.fileSystem;
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
     this.#random = dependencies.random;
-    this.#files = new OpenFiles(
-      { limit: options.maxOpenFiles ?? openFileLimit(dependencies.fileSystem) },
-      dependencies,
-    );
-    this.#removals = new DelayedRemovals(dependencies);
     this.#indexes = new IndexMemory({ limitBytes: options.maxIndexBytes ?? MAX_INDEX_BYTES });
     this.#directories = options.directories.map(
       (path) =>
@@ -102,6 +100,14 @@ export class LogManager {
           dependencies,
         ),
     );
+    const files = [...this.#directories.map((each) => each.files), this.#metadataFiles(dependencies)];
+    this.#fileSystem = routeFiles(
+      files.filter((each) => each !== undefined),
+      dependencies.fileSystem,
+    );
+    const routed = { ...dependencies, fileSystem: this.#fileSystem };
+    this.#files = new OpenFiles({ limit: options.maxOpenFiles ?? openFileLimit(dependencies.fileSystem) }, routed);
+    this.#removals = new DelayedRemovals(routed);
     this.#moves = new LogMoves(
       {
         host: {
@@ -112,8 +118,28 @@ export class LogManager {
         },
         bytesPerSecond: options.moveBytesPerSecond ?? (() => undefined),
       },
-      dependencies,
+      routed,
     );
+  }
+
+  /** If a change fails there, the next append or flush tells the quorum. */
+  #metadataFiles({ fileThreads, fileSystem, clock }: LogManagerDependencies): DirectoryFiles | undefined {
+    const { metadataDirectory: path, directories, writerThread } = this.#options;
+    if (path === undefined || directories.includes(path) || fileThreads === undefined || writerThread === 'never')
+      return undefined;
+    const ignore = (): void => undefined;
+    const listener = { onActivity: ignore, onTransientError: ignore, onFailure: ignore };
+    const wantsThreads = (): boolean => this.#stopTasks !== undefined;
+    this.#metadata = new DirectoryFiles(
+      { path, wantsThreads, isDiskFull: () => false, ...listener },
+      { fileThreads, fileSystem, clock },
+    );
+    return this.#metadata;
+  }
+
+  /** For everything that uses files in the log directories or the metadata directory. */
+  get fileSystem(): FileSystem {
+    return this.#fileSystem;
   }
 
   get onlineDirectories(): string[] {
@@ -139,7 +165,10 @@ export class LogManager {
    */
   beginIncarnation(incarnationId: Uuid, last: LastRegistration | undefined): number {
     const dependencies = { fileSystem: this.#fileSystem, logger: this.#logger, newId: () => newUuid(this.#random) };
-    return beginIncarnation({ incarnationId, last }, this.#directories, dependencies);
+    const epoch = beginIncarnation({ incarnationId, last }, this.#directories, dependencies);
+    // The controller must not hear of an id that a crash could take back.
+    for (const { files } of this.#directories) files?.changes.wait(HANG_MS);
+    return epoch;
   }
 
   /** The newest registration that a directory knows of, or -1. Call after `load`. */
@@ -252,7 +281,6 @@ export class LogManager {
         settings: cleaner ?? (() => defaultCleanerSettings),
         busyShare: this.#options.busyShare,
         engine: cleaningEngine ?? (() => new InlineEngine(dependencies)),
-        // Compaction writes on the event loop.
         logs: () => [...this.all()].filter((log) => !log.isStalled),
         onCleaned: async (log) => {
           await this.#logs.get(partitionName(log.topic, log.partition))?.directory.checkpointCleaned();
@@ -471,7 +499,6 @@ export class LogManager {
     if (isNew && substitutes.length > 0 && this.#options.awaitsDirectory?.() === true) {
       for (const { path } of substitutes) cordoned.add(path);
     }
-    // A log is created on the event loop, which a hanging disk would block.
     const responding = this.#directories.filter(({ writer }) => !writer.isStalled);
     // If all directories are cordoned, a partition that was assigned to this broker still needs one.
     const best =
@@ -618,6 +645,7 @@ export class LogManager {
     await this.#moves.stop();
     this.#removals.stop();
     await Promise.all(this.#directories.map((directory) => this.#closeDirectory(directory, brokerEpoch)));
+    await this.#metadata?.changes.after(this.#metadata.path);
     this.#logs.clear();
   }
 
@@ -647,6 +675,7 @@ export class LogManager {
     // A broker that stops before it registers has changed nothing since its last clean shutdown.
     const epoch = brokerEpoch === NO_BROKER_EPOCH ? directory.previousBrokerEpoch : brokerEpoch;
     if (clean && directory.online) directory.markClean(epoch);
+    await directory.writer.drain();
     directory.release();
   }
 }

@@ -17,6 +17,9 @@ const FLUSH_INTERVAL_BYTES = 64 * 2 ** 20;
 /** How much may be copied and how much synced synchronously at the end. */
 const MAX_SYNC_COPY_BYTES = 2 * 2 ** 20;
 const MAX_SYNC_FLUSH_BYTES = 8 * 2 ** 20;
+/** How long the last step blocks for each disk. It doubles after each miss, so that a move to a slow disk ends too. */
+const FIRST_WAIT_MS = 50;
+const MAX_WAIT_MS = 800;
 
 export interface LogMoveParts {
   readonly current: Log;
@@ -73,26 +76,34 @@ export class LogMove {
   }
 
   /**
-   * Copies until nothing is left, and then calls `onCaughtUp` synchronously. Resolves with false if it was cancelled.
-   * Rejects if one of the logs fails.
+   * Copies until nothing is left, and then calls `onCaughtUp` synchronously, and again later if that returns false.
+   * Resolves with false if it was cancelled. Rejects if one of the logs fails.
    */
-  async run(onCaughtUp: () => void): Promise<boolean> {
+  async run(onCaughtUp: (waitMs: number) => unknown): Promise<boolean> {
+    let waitMs = FIRST_WAIT_MS;
     while (!this.#cancelled) {
       // Under load there is always another batch. A slice that is less than half full is close enough to the end.
       while (!this.#cancelled && (await this.#copySlice()) >= SLICE_BYTES / 2);
       if (this.#cancelled) return false;
-      // The last step blocks the event loop, so it must not begin on a disk that hangs.
-      for (const log of [this.current, this.future]) await Log.partsOf(log).writer?.probe();
+      await Promise.race([this.#untilWritten(), this.#cancellation]);
       // A roll or flush.messages may have begun a flush, which would fail if the copy's directory were renamed meanwhile.
       await Log.partsOf(this.future).durability.pendingFlushes();
       if (this.#cancelled) return false;
       if (this.#unflushedBytes > MAX_SYNC_FLUSH_BYTES) await this.#flush();
-      else if (this.#copyRest()) {
-        onCaughtUp();
-        return true;
-      }
+      else if (this.#copyRest(waitMs) && onCaughtUp(waitMs) !== false) return true;
+      else waitMs = Math.min(2 * waitMs, MAX_WAIT_MS);
     }
     return false;
+  }
+
+  /** The last step is not repeated while a disk hangs. */
+  async #untilWritten(): Promise<void> {
+    for (const log of [this.current, this.future]) {
+      const { writer, fileSystem } = Log.partsOf(log);
+      await log.pendingWrite();
+      await fileSystem.pendingChanges?.(log.directory);
+      if (writer?.isBusy === true) await writer.perform({ begin: () => undefined, finish: () => undefined });
+    }
   }
 
   async #flush(): Promise<void> {
@@ -115,8 +126,7 @@ export class LogMove {
     } finally {
       region.release();
     }
-    const { writer } = Log.partsOf(this.future);
-    while (writer?.isFull === true && writer.isUsed && !this.#cancelled) await writer.probe();
+    await this.future.pressure.untilRoom(bytes.length);
     if (this.#cancelled) return 0;
     // If the log was truncated during the read, these bytes may be no longer in it.
     const written = this.#restartIfNeeded() ? undefined : this.#append(bytes, 'soon');
@@ -128,10 +138,10 @@ export class LogMove {
     return bytes.length;
   }
 
-  /** Copies the rest synchronously. Returns false if that is too much. */
-  #copyRest(): boolean {
+  /** Copies the rest synchronously. Returns false if that is too much, or a disk takes longer than `waitMs`. */
+  #copyRest(waitMs: number): boolean {
     let left = MAX_SYNC_COPY_BYTES;
-    this.current.writeNow();
+    if (![this.future, this.current].every((log) => Log.partsOf(log).writes.tryWriteNow(waitMs))) return false;
     while (!this.#restartIfNeeded() && this.lag > 0) {
       const region = this.#next();
       if (region === undefined) {

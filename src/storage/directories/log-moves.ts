@@ -47,6 +47,8 @@ export interface MovingLog {
 const ID_BYTES = 16;
 const WAITS_PER_SECOND = 10;
 
+const RENAME_WAIT_MS = 250;
+
 export class LogMoves {
   readonly #host: MoveHost;
   readonly #bytesPerSecond: () => number | undefined;
@@ -103,7 +105,7 @@ export class LogMoves {
     this.#logger.info('Moving a log to another directory', { log: log.directory, to: destination.path });
     const entry = { move, id, source, destination };
     const done = move
-      .run(() => this.#switch(name, entry))
+      .run((waitMs) => this.#switch(name, entry, waitMs))
       .then(
         () => undefined,
         (error: unknown) => (move.isCancelled ? undefined : this.#failed(name, entry, error)),
@@ -122,17 +124,24 @@ export class LogMoves {
     }
   }
 
-  /** Puts the copy in the log's place. Synchronous, directly after the copy has caught up. */
-  #switch(name: string, { move, id, source, destination }: Omit<Entry, 'done'>): void {
+  /** Puts the copy in the log's place. Synchronous, directly after the copy has caught up. False if it is not durable in time. */
+  #switch(name: string, { move, id, source, destination }: Omit<Entry, 'done'>, waitMs: number): boolean {
     const { current, future } = move;
-    future.takeOver(current);
+    future.setConfig(current.config);
+    future.advanceStartOffset(current.startOffset);
     const live = `${destination.path}/${name}`;
     const old = `${source.path}/${renamedDirectoryName(current, { kind: 'deleted', id })}`;
     const [currentPath, futurePath] = [current.directory, future.directory];
     this.#host.writeCheckpoints(future, destination);
+    const isPending = (path: string): boolean => this.#fileSystem.pendingChanges?.(path, waitMs) !== undefined;
+    if (isPending(futurePath) || isPending(currentPath)) return false;
+    future.takeOver(current);
     this.#fileSystem.rename(currentPath, old);
     try {
       this.#fileSystem.syncDirectory(source.path);
+      // Until the old log has lost its name, a crash leaves two logs. They must have the same records.
+      const renamed = this.#fileSystem.pendingChanges?.(old, RENAME_WAIT_MS);
+      if (renamed !== undefined) void Log.partsOf(future).writes.holdUntil(renamed);
       this.#fileSystem.rename(futurePath, live);
     } catch (error) {
       this.#fileSystem.rename(old, currentPath);
@@ -150,6 +159,7 @@ export class LogMoves {
     }
     current.supersede();
     this.#host.removeLater(old, current.config.fileDeleteDelayMs);
+    return true;
   }
 
   #failed(name: string, { move, destination }: Omit<Entry, 'done'>, error: unknown): void {

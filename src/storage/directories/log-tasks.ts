@@ -44,8 +44,6 @@ const DEFAULTS: TaskPeriods = {
 const FIRST_RETENTION_MS = 30_000;
 /** Number of logs to visit before other work gets the event loop. */
 const LOGS_PER_TURN = 256;
-/** One pass for each job that prepares a roll (three writes and two syncs of indexes, the snapshot), and one for the roll. */
-const MAX_RETENTION_PASSES = 7;
 
 export interface TaskTargets {
   readonly directories: readonly LogDirectory[];
@@ -70,23 +68,9 @@ export function startLogTasks(
       if (++visited % LOGS_PER_TURN === 0) await new Promise<void>((resolve) => clock.afterTurn(resolve));
     }
   };
-  const applyRetention = async (directory: LogDirectory): Promise<void> => {
-    let logs = [...directory.logs.values()];
-    for (let pass = 0; pass < MAX_RETENTION_PASSES && logs.length > 0; pass++) {
-      const probe = directory.writer.probe();
-      if (probe !== undefined) await probe;
-      const rolling: Log[] = [];
-      await eachLog(logs, (log) => {
-        const { writes } = Log.partsOf(log);
-        const hadJob = writes.hasJob;
-        log.applyRetention(retentionClock.now());
-        if (writes.hasJob && !hadJob) rolling.push(log);
-      });
-      logs = rolling;
-    }
-  };
   const tasks: Readonly<Record<keyof TaskPeriods, (directory: LogDirectory) => Promise<unknown>>> = {
-    retentionCheckMs: applyRetention,
+    retentionCheckMs: (directory) =>
+      eachLog(directory.logs.values(), (log) => log.applyRetention(retentionClock.now())),
     flushCheckMs: (directory) => eachLog(directory.logs.values(), (log) => flushIfDue(log, clock.monotonicMs())),
     recoveryPointCheckpointMs: (directory) => directory.checkpointRecoveryPoints(),
     startOffsetCheckpointMs: (directory) => directory.checkpointStartOffsets(),

@@ -26,7 +26,7 @@ import { type LogConfig, maxSegmentMs } from './log-config.ts';
 import { type AppendRefused, refuseAppend } from './prepare-append.ts';
 import type { SegmentGaps } from './segment-gaps.ts';
 import { StagedBatches } from './staged-batches.ts';
-import { indexJob, rollJob, type UpkeepParts } from './upkeep-jobs.ts';
+import { indexJob, type UpkeepParts } from './upkeep-jobs.ts';
 
 /** The log is consistent when it calls these, and they may append. */
 export interface WriteListener {
@@ -75,6 +75,7 @@ const MIN_UNCOPIED_BYTES = 12 * 1024;
 const MAX_STAGED_BYTES = 256 * 1024;
 /** Followers and coordinators get this much more of a saturated disk than producers, so that replicas keep up with leaders. */
 const REPLICATION_WEIGHT = 4;
+const MAX_HELD_BYTES = 8 * 2 ** 20;
 
 export class LogWrites implements WritePressure {
   listener: WriteListener | undefined;
@@ -90,8 +91,7 @@ export class LogWrites implements WritePressure {
   #isTaskWaiting = false;
   /** The writer thread has a job of this log. Nothing else may write to its files or truncate them. */
   #hasJob = false;
-  /** The disk has answered since the last write, so a roll will hardly meet a hang. */
-  #isProbed = false;
+  #isHeld = false;
   #hasUpkeepFailed = false;
   #waits: WriteWait[] = [];
   /** What the listener has not heard yet. */
@@ -159,7 +159,7 @@ export class LogWrites implements WritePressure {
     const mayWait = (diskSpace?.take(bytes.length) ?? true) && time === 'wake-up';
     let refused: AppendRefused | undefined;
     if (time !== 'now' && this.#usesThread) {
-      if (writer!.isFull && writer!.isStalled) {
+      if ((writer!.isFull && writer!.isStalled) || (this.#isHeld && this.#staged.length > MAX_HELD_BYTES)) {
         return refuseAppend(ErrorCode.REQUEST_TIMED_OUT, 'too many records wait for the disk');
       }
       this.#weight = time === 'soon' ? REPLICATION_WEIGHT : 1;
@@ -210,6 +210,26 @@ export class LogWrites implements WritePressure {
     if (this.#usesThread) this.#submitNext();
     else this.#writeStaged();
     this.report();
+  }
+
+  /** The writer thread gets no records until `end` resolves. */
+  async holdUntil(end: Promise<void>): Promise<void> {
+    this.#isHeld = true;
+    await end;
+    this.#isHeld = false;
+    this.start();
+  }
+
+  /** Like `writeNow`, but gives up after `timeoutMs` and returns false. */
+  tryWriteNow(timeoutMs: number): boolean {
+    const { clock, writer, health } = this.#log;
+    const endMs = clock.monotonicMs() + timeoutMs;
+    this.start();
+    while (this.#hasJob && health.isUsable) {
+      const leftMs = endMs - clock.monotonicMs();
+      if (leftMs <= 0 || !writer!.tryWaitForJob(leftMs)) return false;
+    }
+    return !this.isPending;
   }
 
   /** Nothing is staged afterwards. Blocks the event loop, even if the directory has a writer thread. */
@@ -286,7 +306,7 @@ export class LogWrites implements WritePressure {
 
   /** Gives the writer thread the next job of this log, if there is one. */
   #submitNext(): void {
-    if (this.#hasJob) return;
+    if (this.#hasJob || this.#isHeld) return;
     try {
       const job = this.#log.health.isUsable ? this.#nextJob() : undefined;
       if (job === undefined) this.drop();
@@ -303,22 +323,7 @@ export class LogWrites implements WritePressure {
     if (upkeep !== undefined || !this.isPending) return upkeep;
     if (this.#isDiskFull) throw fullDisk();
     const staged = this.#staged.view();
-    const length = this.#fittingBytes(staged);
-    if (length > 0) return this.#appendJob(length);
-    if (!this.#isProbed) {
-      this.#isProbed = true;
-      return { begin: () => ({ kind: 'probe' }), finish: () => undefined };
-    }
-    const beforeRoll = this.#hasUpkeepFailed ? undefined : rollJob(this.#log, this.#baseFor(staged));
-    return beforeRoll ?? this.#appendJob(this.#rollFor(staged));
-  }
-
-  /** Gives the writer thread one job that a roll at the log's end would do. False if there is none. Throws the system's error. */
-  prepareRoll(): boolean {
-    assert(!this.#hasJob, 'a log has one job at a time');
-    const job = this.#usesThread && !this.#hasUpkeepFailed ? rollJob(this.#log, this.#log.offsets.end) : undefined;
-    if (job !== undefined) this.#submit(job);
-    return job !== undefined;
+    return this.#appendJob(this.#fittingBytes(staged) || this.#rollFor(staged));
   }
 
   #submit(job: QueuedJob): void {
@@ -353,7 +358,6 @@ export class LogWrites implements WritePressure {
         if (isRefused) this.#failed(fullDisk());
         // Only now, because a sync that began earlier may have missed the write.
         segment.dirty = true;
-        this.#isProbed = false;
         if (this.#hasAppended(result)) {
           this.#hasUpkeepFailed = false;
           segment.holdIndexEntries(true);
@@ -435,7 +439,6 @@ export class LogWrites implements WritePressure {
     for (let at = 0; at < staged.length; at += batch.batchBytes(staged, at)) missedBatches.add(staged, at);
     verifications.resumeFrom(offsets.end);
     this.#unstage(staged.length);
-    this.#isProbed = false;
     this.producers.clear();
     this.#hasDropped = true;
     const { latest } = epochs;

@@ -583,10 +583,7 @@ export class Log {
     this.#parts.producers.replicatedUpTo(offsets.start);
   }
 
-  /**
-   * Deletes segments by the topic's retention; returns how many. If a writer thread has to prepare the roll of an expired active
-   * segment, this gives it the next job, and a later call deletes the segment.
-   */
+  /** Deletes segments by the topic's retention; returns how many. */
   applyRetention(nowMs: Timestamp): number {
     if (!this.#parts.health.isUsable || this.#parts.compaction.isRunning) return 0;
     let deleted = 0;
@@ -594,8 +591,7 @@ export class Log {
       for (const rule of retentionRules(this.#parts)) {
         // The active segment stays while the writer thread uses it.
         const deletable = this.#parts.segments.all.length - (this.#parts.writes.hasJob ? 1 : 0);
-        let count = Math.min(countExpired(this.#parts, rule, nowMs), deletable);
-        if (count === this.#parts.segments.all.length && this.#parts.writes.prepareRoll()) count--;
+        const count = Math.min(countExpired(this.#parts, rule, nowMs), deletable);
         if (count > 0) this.#deleteOldest(count, rule);
         deleted += count;
       }
@@ -611,7 +607,7 @@ export class Log {
   #rollIfLocallyExpired(nowMs: Timestamp): void {
     const { segments, writes } = this.#parts;
     if (writes.hasJob || locallyExpiredTo(this.#parts, nowMs) <= segments.active.baseOffset) return;
-    if (!writes.prepareRoll()) writes.roll(this.endOffset);
+    writes.roll(this.endOffset);
   }
 
   /** The local segments, oldest first. The last one is active. */
@@ -657,7 +653,7 @@ export class Log {
     else if (this.config.tier === undefined) this.#advanceStart(segments.firstOffset);
     this.#parts.logger.info('Deleting segments', { reason, count, upTo: this.localStartOffset });
     segments.delete(deleted);
-    // An append may have come between the snapshot of a prepared roll and the roll.
+    // A snapshot of a clean stop lies between the base offsets of two segments.
     this.#parts.snapshots.removeWhere((offset) => offset < segments.firstOffset);
   }
 

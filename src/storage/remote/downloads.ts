@@ -313,7 +313,14 @@ export class Downloads {
     const { object, baseOffset, lastOffset, sizeBytes } = segment;
     if (object !== undefined && downloadThreads?.takes(range.length)) {
       // The file is created here, so that a late thread cannot write to one of the next cache in this directory.
-      const { path } = slot.use();
+      const file = slot.use();
+      const { path } = file;
+      // Without a descriptor, its creation is pending.
+      if (file.fd < 0)
+        await slot
+          .borrow()
+          .sync()
+          .finally(() => slot.giveBack());
       const { onFailure, ...source } = object;
       const download = { ...source, segment: { baseOffset, lastOffset, sizeBytes }, range, path };
       return downloadThreads.download(download, signal).catch(onFailure);

@@ -85,7 +85,8 @@ export class BrokerConsole implements NodeConsole {
     const publish = (encode: (() => Buffer) | undefined): void => {
       this.#encodeSample = encode;
     };
-    const dependencies = { ...systemDependencies, fileSystem: disk, logger: this.#logger };
+    const fileSystem = this.#status.services?.logs.fileSystem ?? disk;
+    const dependencies = { ...systemDependencies, fileSystem, logger: this.#logger };
     this.#history ??= import('../../../console/history/cluster-history.ts')
       .then(({ brokerHistory }) => brokerHistory(this.#status, publish, dependencies))
       .catch((error: unknown) => {

@@ -45,6 +45,9 @@ import type { Election, RaftEvent } from './raft-state.ts';
 import { JOINING_FILE, RESTORING_FILE, setMarker } from './stored-log.ts';
 import { decodeVoters, type VoterSet } from './voters.ts';
 
+/** How long the event loop waits for the disk when it stores a vote. */
+const ELECTION_WAIT_MS = 500;
+
 export interface RaftLogOptions {
   /** The directory of the log, see `metadataLogDirectory`. */
   readonly directory: string;
@@ -74,6 +77,8 @@ export class RaftLog implements RaftStorage {
   readonly #options: RaftLogOptions;
   readonly #dependencies: RaftLogDependencies;
   #history: QuorumHistory;
+  /** An election that was not yet durable when `storeElection` gave up. */
+  #lateElection: string | undefined;
   #parts: Buffer[] = [];
 
   /** Call `open` instead. */
@@ -199,7 +204,25 @@ export class RaftLog implements RaftStorage {
     return latestKraftVersion(this.#history) > 0 ? undefined : latestVoters(this.#history).map(({ id }) => id);
   }
 
-  storeElection({ epoch, vote, leader }: Election): void {
+  /** Throws if the disk takes too long. The node then acts as before, and finds the election stored when it tries again. */
+  storeElection(election: Election): void {
+    const content = JSON.stringify([election.epoch, election.vote, election.leader?.id, this.#votersToStore()]);
+    if (content !== this.#lateElection) {
+      this.#requireWritten();
+      this.#lateElection = undefined;
+      this.#writeElection(election);
+      this.#lateElection = content;
+    }
+    this.#requireWritten();
+    this.#lateElection = undefined;
+  }
+
+  #requireWritten(): void {
+    if (this.#dependencies.fileSystem.pendingChanges?.(this.#options.directory, ELECTION_WAIT_MS) === undefined) return;
+    throw new Error(`the disk has not finished a write within ${ELECTION_WAIT_MS} ms`);
+  }
+
+  #writeElection({ epoch, vote, leader }: Election): void {
     writeQuorumState(
       this.#options.directory,
       {

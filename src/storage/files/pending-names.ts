@@ -1,0 +1,37 @@
+/** What a path will name after the pending changes, found by undoing them from the last to the first. */
+import { basename, dirname } from 'node:path';
+import type { Change } from './change-queue.ts';
+
+/**
+ * What a pending change creates, or where the disk has it now: nowhere if it is absent, and at one of two paths during a
+ * rename. Try those in their order.
+ */
+export type Location = 'new file' | 'new directory' | readonly string[];
+
+export function isWithin(path: string, directory: string): boolean {
+  return path.startsWith(directory) && (path.length === directory.length || '/\\'.includes(path[directory.length]!));
+}
+
+/** Adds the names in the directory `target` that the changes touch to `touched`. */
+export function locate(target: string, pending: readonly Change[], touched?: Set<string>): Location {
+  let path = target;
+  for (let index = pending.length - 1; index >= 0; index--) {
+    const { call } = pending[index]!;
+    if (!('path' in call)) continue;
+    if (touched !== undefined) {
+      for (const each of call.kind === 'rename' ? [call.path, call.to] : [call.path]) {
+        if (dirname(each) === path) touched.add(basename(each));
+      }
+    }
+    if (call.kind === 'rename' && isWithin(path, call.to)) {
+      const before = call.path + path.slice(call.to.length);
+      if (index === 0) return [before, path];
+      path = before;
+    } else if (isWithin(path, call.path)) {
+      if (call.kind === 'rename' || call.kind === 'remove') return [];
+      if (call.kind === 'makeDirectory') return path === call.path ? 'new directory' : [];
+      if (call.kind === 'create' || call.kind === 'replace') return path === call.path ? 'new file' : [];
+    }
+  }
+  return [path];
+}
