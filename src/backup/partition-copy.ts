@@ -53,6 +53,8 @@ export class PartitionCopy {
   #pending: Buffer[] = [];
   #pendingFile: Omit<RecordFile, 'sha256'> | undefined;
   #isComplete = false;
+  /** Offsets without records were fetched, whatever the topic's policy is now. */
+  #hasSeenCompaction = false;
   /** Of the latest fetch. */
   #highWatermark: Offset = 0;
 
@@ -92,14 +94,22 @@ export class PartitionCopy {
   /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic is deleted meanwhile. */
   async run(signal: AbortSignal, onFetched: FetchListener): Promise<void> {
     await this.#copy(signal, onFetched);
-    if (this.#job.cluster.dependencies.clock.wallMs() >= (this.#plan.earlierUsableUntil ?? Infinity)) {
+    if (this.#mayLackTombstones()) {
       this.#dropPending();
       this.#files = [];
       await this.#copy(signal, onFetched);
     }
-    if (this.#plan.isCompacted) await this.#catchUp(signal, onFetched);
+    if (this.#plan.isCompacted || this.#hasSeenCompaction) await this.#catchUp(signal, onFetched);
     await this.#writeFile();
     this.#isComplete = true;
+  }
+
+  /** Whether compaction may have removed tombstones or markers for the records of the earlier backup. */
+  #mayLackTombstones(): boolean {
+    const { earlier, earlierUsableUntil = Infinity } = this.#plan;
+    if (earlierUsableUntil < Infinity) return this.#job.cluster.dependencies.clock.wallMs() >= earlierUsableUntil;
+    // The topic was compacted only between the two backups, with an unknown delete.retention.ms.
+    return this.#hasSeenCompaction && earlier !== undefined && earlier.files.length > 0;
   }
 
   /**
@@ -193,6 +203,7 @@ export class PartitionCopy {
         throw this.#failure(`the batch at offset ${this.#position} is damaged`);
       const baseOffset = batch.baseOffset(records, at);
       if (baseOffset < (this.#last?.endOffset ?? 0)) return false;
+      this.#hasSeenCompaction ||= batch.showsCompaction(records, at, this.#position);
       const before = this.#pendingFile;
       this.#pendingFile = {
         baseOffset: before?.baseOffset ?? baseOffset,

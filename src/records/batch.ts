@@ -86,3 +86,8 @@ export function setOffsetAndEpoch(bytes: Buffer, at: number, offset: Offset, epo
   writeInt64(bytes, offset, at);
   writeInt32(bytes, epoch, at + LOG_OVERHEAD);
 }
+
+/** Whether an offset from `previousEnd` to the end of the batch has no record. */
+export function showsCompaction(bytes: Buffer, at: number, previousEnd: Offset): boolean {
+  return lastOffset(bytes, at) - previousEnd >= recordCount(bytes, at);
+}

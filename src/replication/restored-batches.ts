@@ -19,7 +19,7 @@ const MAX_OFFSETS = 2 ** 31 - 1;
 export interface RestoreTarget {
   readonly nextOffset: Offset;
   readonly leaderEpoch: LeaderEpoch;
-  /** In a log that is not compacted, recovery takes a gap for lost records and truncates there. */
+  /** In a log that is not compacted, a replica of an earlier version takes a gap for lost records after a crash. */
   readonly allowsGaps: boolean;
 }
 

@@ -308,6 +308,26 @@ test('a backup notices a new topic of the same name, deleted and lost records, a
   assert.equal(copiedBytes, bytes);
 });
 
+test('a key stays deleted if its topic was compacted only between two backups', async (context) => {
+  const source = await start(context, { config: { 'log.cleaner.backoff.ms': '10' } });
+  const [target, directory] = [await start(context), temporary()];
+  const configs = { 'segment.ms': '1', 'delete.retention.ms': '0', 'min.cleanable.dirty.ratio': '0' };
+  await makeTopic(source.connection, topic, { configs });
+  const producer = source.client.producer();
+  const setPolicy = (policy: string) =>
+    source.admin.alterConfigs([{ type: 'topic', name: topic, set: { 'cleanup.policy': policy } }]);
+  await producer.send({ topic, key: 'deleted', value: 'a' });
+  await source.backup('create', directory);
+  await setPolicy('compact');
+  await producer.send({ topic, key: 'deleted', value: null });
+  while ((await source.read(topic)).includes('deleted')) await producer.send({ topic, key: 'other', value: 'b' });
+  await setPolicy('delete');
+  await source.backup('create', directory);
+  await target.backup('restore', directory);
+  const restored = await target.read(topic);
+  assert.ok(restored.includes('other') && !restored.includes('deleted'), restored);
+});
+
 test('damage and mistakes are named before anything changes', async (context) => {
   const [source, target, directory] = [await start(context), await start(context), temporary()];
   await makeTopic(source.connection, topic, { configs: { 'retention.ms': '3600000' } });

@@ -30,7 +30,9 @@ const PRODUCERS = 3;
 const ACTIONS = {
   append: (context) => append(context, { idempotent: false }),
   produce: (context) => append(context, { idempotent: true }),
-  follow,
+  follow: (context) => follow(context, { maxGap: 0 }),
+  followCompacted: (context) => follow(context, { maxGap: 3 }),
+  changePolicy,
   roll: ({ world, partition }) => world.logOf(partition).roll(),
   flush,
   beginFlush: ({ world, partition }) => {
@@ -102,6 +104,8 @@ const WEIGHTS: Readonly<Record<StepKind, number>> = {
   kill: 1,
   losePower: 2,
   restart: 0.7,
+  followCompacted: 4,
+  changePolicy: 1,
 };
 
 const TOTAL_WEIGHT = Object.values(WEIGHTS).reduce((sum, weight) => sum + weight, 0);
@@ -138,7 +142,7 @@ function append({ world, partition, random }: StepContext, { idempotent }: { ide
   const count = 1 + random.below(3);
   const producer = idempotent ? nextSequence(partition, count, random) : undefined;
   const records = Array.from({ length: producer?.count ?? count }, (_, index) => ({
-    key: null,
+    key: Buffer.alloc(0),
     value: Buffer.alloc(random.below(200), `${model.end + index} `),
     timestamp: world.clock.wallMs(),
   }));
@@ -243,7 +247,7 @@ function nextSequence(
 }
 
 /** Appends batches as a follower gets them from its leader. Their leader epochs can be old. */
-function follow({ world, partition, random }: StepContext): void {
+function follow({ world, partition, random }: StepContext, { maxGap }: { maxGap: number }): void {
   const { model } = partition;
   const parts: Buffer[] = [];
   let base = model.end;
@@ -252,6 +256,7 @@ function follow({ world, partition, random }: StepContext): void {
   const oldest = model.batches.at(-1)?.epoch ?? 0;
   let epoch = oldest + random.below(model.epoch - oldest + 1);
   for (let count = 1 + random.below(3); count > 0; count--) {
+    if (maxGap > 0) base += random.below(maxGap + 1);
     if (random.below(3) === 0) epoch = Math.min(model.epoch, epoch + 1);
     const records = Array.from({ length: 1 + random.below(3) }, (_, index) => ({
       key: null,
@@ -271,6 +276,15 @@ function follow({ world, partition, random }: StepContext): void {
     assert.equal(outcome.errorCode, ErrorCode.KAFKA_STORAGE_ERROR, outcome.message);
     model.rejected(parts.map(modelBatchOf));
   }
+}
+
+async function changePolicy(context: StepContext): Promise<void> {
+  const { world, partition } = context;
+  const { gaps, offsets, segments } = Log.partsOf(world.logOf(partition));
+  // Until its first roll under compaction, a log cannot be told from one of Kafka, whose gaps are accepted.
+  if (!gaps.isRecorded && offsets.recoveryPoint < segments.active.baseOffset) return flush(context);
+  partition.config = { ...partition.config, compactPolicy: !partition.config.compactPolicy };
+  world.logOf(partition).setConfig(partition.config);
 }
 
 async function flush({ world, partition }: StepContext): Promise<void> {
@@ -331,7 +345,11 @@ function truncate(context: StepContext): void {
   const log = world.logOf(partition);
   const { model } = partition;
   const recent = Math.min(12, model.end - model.start + 1);
-  const offset = random.below(20) === 0 ? random.below(model.end + 1) : model.end - random.below(recent);
+  let offset = random.below(20) === 0 ? random.below(model.end + 1) : model.end - random.below(recent);
+  // No file shows an end inside a gap, so the model avoids one.
+  const index = model.indexOf(offset);
+  const previousEnd = index > 0 ? model.batches[index - 1]!.last + 1 : Log.partsOf(log).segments.firstOffset;
+  if ((model.batches[index]?.base ?? 0) > previousEnd) offset = Math.min(offset, previousEnd);
   const isFullTruncation = offset < Log.partsOf(log).segments.firstOffset;
   truncateLogAndModel(
     context,

@@ -10,6 +10,7 @@ import { type CrashMode, SimulatedDisk } from '../../src/base/simulated-disk.tes
 import { simulatedWriteThreads } from '../../src/base/simulated-write-thread.test-support.ts';
 import * as batch from '../../src/records/batch.ts';
 import { crc32c } from '../../src/records/crc32c.ts';
+import { defaultCleanerSettings } from '../../src/storage/cleaner/log-cleaner.ts';
 import { LogManager } from '../../src/storage/directories/log-manager.ts';
 import { Log } from '../../src/storage/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../src/storage/log/log-config.ts';
@@ -35,7 +36,7 @@ export interface WorldPartition {
   readonly topic: string;
   readonly partition: number;
   readonly topicId: string;
-  readonly config: LogConfig;
+  config: LogConfig;
   model: PartitionModel;
 }
 
@@ -85,6 +86,8 @@ export class LogWorld {
         minSnapshotBytes: this.#starts % 3 === 0 ? undefined : 64,
         maxIndexBytes: 512,
         writerThread: this.#starts % 4 < 2 ? 'always' : 'never',
+        // The model knows every batch. compaction-model.test.ts covers the cleaner.
+        cleaner: () => ({ ...defaultCleanerSettings, enabled: false }),
         flushCheckMs: 1000,
         retentionCheckMs: NEVER_MS,
         firstRetentionMs: NEVER_MS,

@@ -6,7 +6,7 @@
  *
  * - While a process runs, and after a clean stop or SIGKILL, the log has exactly the appended batches, byte for byte.
  * - After a power loss, the log has everything that a completed flush covered. After that come complete batches in
- *   order, from the state of the log at one moment since the flush: never a gap, a mix of two states or a part of a
+ *   order, from the state of the log at one moment since the flush: never a missing batch, a mix of two states or a part of a
  *   batch.
  * - The log start offset never falls below a durable value (a flush after a deletion, a completed DeleteRecords, a
  *   clean stop), and never exceeds the requested one.
@@ -99,7 +99,10 @@ export class PartitionModel {
 
   /** A full disk rejected these batches. The log removed what was written of them, but a power loss can restore it. */
   rejected(batches: readonly ModelBatch[]): void {
-    if (batches[0]?.base !== this.end) return;
+    const { producerId } = batches[0]!;
+    // If the log has forgotten the producer, it now waits for the retry of this batch.
+    if (this.producers.get(producerId)?.mayBeForgotten === true) this.#unknownProducers.add(producerId);
+    if (batches[0]!.base < this.end) return;
     const end = batches.at(-1)!.last + 1;
     this.#versions.push({ batches: [...this.batches, ...batches], end, maxStart: this.#maxStart });
     this.#generation++;

@@ -80,12 +80,15 @@ class Life {
     this.#log.applyRetention(this.clock.wall);
   }
 
+  /** Sometimes the topic has cleanup.policy=delete at the start, and the cleaner's checkpoint is lost. */
   async reopen(options: { readonly cleanShutdown: boolean; readonly recoveryPoint?: number }): Promise<void> {
-    const identity = { directory: DIRECTORY, topic: 't', partition: 0, config: this.config };
+    const config = { ...this.config, compactPolicy: this.random.below(2) === 0 };
+    const identity = { directory: DIRECTORY, topic: 't', partition: 0, config };
     const { startOffset } = this.#log;
     const { compaction } = Log.partsOf(this.#log);
-    const { cleanedTo } = compaction;
+    const cleanedTo = this.random.below(3) === 0 ? undefined : compaction.cleanedTo;
     this.#log = await openLog({ ...identity, ...options, startOffset, cleanedTo }, this.#dependencies());
+    this.#log.setConfig(this.config);
   }
 }
 

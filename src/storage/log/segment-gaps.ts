@@ -60,7 +60,7 @@ export class SegmentGaps {
 
   /** Call for each batch, with the end offset before it. */
   noteBatch(bytes: Buffer, at: number, previousEnd: Offset): void {
-    this.#hasCompactedBatches ||= batch.lastOffset(bytes, at) - previousEnd >= batch.recordCount(bytes, at);
+    this.#hasCompactedBatches ||= batch.showsCompaction(bytes, at, previousEnd);
   }
 
   /** Recovery has accepted all present segments. */

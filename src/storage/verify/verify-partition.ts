@@ -19,6 +19,7 @@ import {
   TRANSACTION_INDEX_SUFFIX,
 } from '../log/log-files.ts';
 import { readPartitionMetadata } from '../log/partition-metadata.ts';
+import { storedGapLimits } from '../log/segment-gaps.ts';
 import { NO_OFFSET, type ProducerEntry } from '../producers/producer-entry.ts';
 import { decodeSnapshot } from '../producers/producer-snapshot.ts';
 import { ProducerStates } from '../producers/producer-state.ts';
@@ -30,6 +31,7 @@ export interface PartitionContext {
   /** The last broker shut down cleanly. */
   readonly cleanShutdown: boolean;
   readonly recoveryPoint: Offset;
+  readonly cleanedTo?: Offset | undefined;
   readonly onBytes: (bytes: number) => void;
 }
 
@@ -39,6 +41,13 @@ export interface VerifiedLog {
   readonly endOffset: Offset;
   readonly segments: number;
   readonly batches: number;
+}
+
+/** Offsets between two segments. */
+interface Gap {
+  readonly from: Offset;
+  readonly to: Offset;
+  readonly checkedAtStart: boolean;
 }
 
 const INDEX_SUFFIXES = [OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX];
@@ -59,6 +68,7 @@ export async function verifyPartition(
     next: first,
     epoch: -1,
     hasGaps: first > 0,
+    showsCompaction: false,
     producers: new ProducerStates(),
     epochStarts: [],
     batches: 0,
@@ -71,19 +81,34 @@ export async function verifyPartition(
     if (log.batches === 0) log.producers.reset(offset, entries);
     else compareProducers(path, entries, { log, first }, findings);
   };
+  const gaps: Gap[] = [];
   for (const [index, baseOffset] of bases.entries()) {
     const nextBase = bases[index + 1];
     checkSnapshot(baseOffset);
     const checkedAtStart = !context.cleanShutdown && (nextBase === undefined || nextBase > context.recoveryPoint);
     const { onBytes } = context;
     await verifySegment({ directory, baseOffset, nextBase, checkedAtStart, onBytes }, log, findings, fileSystem);
+    const from = Math.max(log.next, baseOffset);
+    if (nextBase !== undefined && from < nextBase) gaps.push({ from, to: nextBase, checkedAtStart });
   }
+  const recorded = storedGapLimits(names).at(-1);
+  const mayBeCompacted = log.showsCompaction || context.cleanedTo !== undefined;
+  const knownTo = Math.max(recorded ?? (mayBeCompacted ? Number.POSITIVE_INFINITY : 0), context.cleanedTo ?? 0);
+  for (const gap of gaps) if (gap.to > knownTo) reportGap(directory, gap, findings);
   checkSnapshot(log.next);
   for (const offset of snapshots)
     reportStraySnapshot(`${directory}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`, findings);
   checkEpochs(directory, log, findings, fileSystem);
   findings.flush();
   return { firstOffset: first, endOffset: log.next, segments: bases.length, batches: log.batches };
+}
+
+function reportGap(path: string, { from, to, checkedAtStart }: Gap, findings: Findings): void {
+  const problem = `the offsets ${from} to ${to - 1} are missing between two segments, and no compaction explains that`;
+  const recovery = checkedAtStart
+    ? `the next start may truncate the log to offset ${from} and set the later segments aside`
+    : 'consumers skip them; restore them from another replica';
+  findings.add({ severity: 'warning', path, offset: from, problem, recovery });
 }
 
 function offsetsIn(names: readonly string[], suffix: string): Offset[] {

@@ -19,6 +19,8 @@ export interface LogProgress {
   epoch: LeaderEpoch;
   /** Offsets are missing between batches, or before the first. */
   hasGaps: boolean;
+  /** Offsets are missing inside a segment. */
+  showsCompaction: boolean;
   readonly producers: ProducerStates;
   readonly epochStarts: { readonly epoch: LeaderEpoch; readonly offset: Offset }[];
   batches: number;
@@ -57,6 +59,7 @@ export async function verifySegment(
     await indexes.begin();
     while (await nextBatchAsync(cursor, file)) {
       checkBatch(cursor, { ...context, path, size }, log, findings);
+      log.showsCompaction ||= batch.showsCompaction(cursor.bytes, cursor.at, Math.max(log.next, baseOffset));
       await followBatch(cursor, log, indexes);
       context.onBytes(cursor.size);
     }
@@ -80,7 +83,7 @@ function recoveryOf(
 ): string {
   if (checkedAtStart) {
     const later = nextBase === undefined ? '' : ' and all later segments';
-    return `the next start truncates the log to offset ${next}; ${bytes} bytes${later} are lost`;
+    return `the next start truncates the log to offset ${next}; ${bytes} bytes${later} are lost to it, and their valid batches are set aside`;
   }
   const restore = 'restore it from another replica';
   if (nextBase === undefined) return `the next start may truncate the log to offset ${next}; ${restore}`;

@@ -100,6 +100,16 @@ test('a valid directory has no findings, and its segments and batches are counte
   });
 });
 
+test('a gap between segments is reported, unless the log has recorded it', async () => {
+  await withDirectory(async (directory, partition) => {
+    const gaps = async () => (await verify(directory)).findings.filter(({ problem }) => /between two/.test(problem));
+    rmSync(filesOf(partition, '.log')[1]!);
+    assert.equal((await gaps()).length, 1);
+    writeFileSync(`${partition}/sluice-gaps-below-1000`, '');
+    assert.deepEqual(await gaps(), []);
+  });
+});
+
 interface Damage {
   readonly what: string;
   readonly make: (partition: string, directory: string) => void;

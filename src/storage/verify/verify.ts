@@ -75,9 +75,14 @@ export async function verifyDirectory(
       listeners.onProgress?.({ partition: name, doneBytes, totalBytes });
     };
     const recoveryPoint = checkpoints.get(RECOVERY_POINT_FILE)?.get(name) ?? 0;
+    const cleanedTo = checkpoints.get(CLEANER_FILE)?.get(name);
     logs.set(
       name,
-      await verifyPartition({ directory: path, cleanShutdown, recoveryPoint, onBytes }, findings, fileSystem),
+      await verifyPartition(
+        { directory: path, cleanShutdown, recoveryPoint, cleanedTo, onBytes },
+        findings,
+        fileSystem,
+      ),
     );
     if (name.startsWith(METADATA_TOPIC)) verifyMetadataSnapshots(path, findings, fileSystem);
   }
