@@ -40,6 +40,8 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'SluiceQueryResponse: unknown to Kafka': 'only for the request above',
   'SluiceDescribeQueuesRequest: unknown to Kafka': 'only for brokers that announce it',
   'SluiceDescribeQueuesResponse: unknown to Kafka': 'only for the request above',
+  'SluiceDescribeCompactionRequest: unknown to Kafka': 'only for brokers that announce it',
+  'SluiceDescribeCompactionResponse: unknown to Kafka': 'only for the request above',
   'SluiceMoveRequest: unknown to Kafka': 'only for controllers that announce it',
   'SluiceMoveResponse: unknown to Kafka': 'only for the request above',
   'SluiceRestoreRecordsRequest: unknown to Kafka': 'only for brokers that announce it',

@@ -1,5 +1,6 @@
 /** Builds the log manager. It asks the metadata which logs belong to this broker, and how they are configured. */
 
+import { disk } from '../base/disk.ts';
 import type { BrokerId, TopicPartition } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { cleanerSettings, logManagerOptions } from '../broker/log-options.ts';
@@ -11,6 +12,7 @@ import { replicaConfigOf } from '../replication/replica-config.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { LogManager, type LogManagerDependencies } from '../storage/directories/log-manager.ts';
 import type { Log } from '../storage/log/log.ts';
+import type { LogConfig } from '../storage/log/log-config.ts';
 import { metadataDirectory } from './identity/node-directories.ts';
 import { isStrayLog } from './identity/older-metadata.ts';
 
@@ -40,7 +42,9 @@ export function createLogManager(context: LogManagerContext, dependencies: LogMa
         if (!awaits.has(image())) awaits.set(image(), awaitsDirectory(brokerId, image()));
         return awaits.get(image())!;
       },
-      configOf: (topic) => replicaConfigOf(topic, resolveTopicConfig(config(), topicConfigsOf(image(), topic))).log,
+      // A worker thread would not follow a simulated clock.
+      ...(dependencies.fileSystem !== disk && { cleaningEngine: undefined }),
+      configOf: (topic) => configAtLoad(topic, config(), image()),
       isStray: (log) => isStrayLog(log, brokerId, image()),
       assignedDirectory: (partition) => assignedDirectory(partition, brokerId, image()),
       onMoved,
@@ -63,6 +67,25 @@ function awaitsDirectory(brokerId: BrokerId, image: MetadataImage): boolean {
   return [...image.topics.byId.values()].some(({ partitions }) =>
     partitions.some((each) => each.leader < 0 && !isOnlineDirectory(image, brokerId, directoryOf(each, brokerId))),
   );
+}
+
+const UNTOUCHED_TIER = {
+  localRetentionMs: -1,
+  localRetentionBytes: -1,
+  copyLagMs: 0,
+  copyLagBytes: -1,
+  isCopyDisabled: true,
+};
+
+/**
+ * Until the broker is registered, its metadata can be older than its logs. The defaults must not delete or compact the records of
+ * a topic that it lacks, nor move the start past tiered records. The log gets its real config with its partition.
+ */
+export function configAtLoad(topic: string, config: BrokerConfig, image: MetadataImage): LogConfig {
+  const { log } = replicaConfigOf(topic, resolveTopicConfig(config, topicConfigsOf(image, topic)));
+  if (image.topics.byName.has(topic)) return log;
+  const tier = config.get('sluice.remote.storage.url') ? UNTOUCHED_TIER : undefined;
+  return { ...log, deletePolicy: false, compactPolicy: false, tier };
 }
 
 function assignedDirectory(

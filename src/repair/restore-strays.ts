@@ -151,14 +151,19 @@ function forgetPartitions(directory: string, names: ReadonlySet<string>, fileSys
   takeCleanShutdown(directory, fileSystem);
   for (const file of CHECKPOINT_FILES) {
     const path = `${directory}/${file}`;
-    try {
-      const entries = readOffsets(path, fileSystem);
-      const kept = entries.filter(({ topic, partition }) => !names.has(partitionName(topic, partition)));
-      if (kept.length < entries.length) fileSystem.replaceFile(path, encodeOffsets(kept));
-    } catch (error) {
-      // The start ignores such a file.
-      if (!(error instanceof SluiceError) || error.code !== 'CORRUPT_CHECKPOINT') throw error;
-    }
+    const entries = readCheckpoint(path, fileSystem);
+    const kept = entries.filter(({ topic, partition }) => !names.has(partitionName(topic, partition)));
+    if (kept.length < entries.length) fileSystem.replaceFile(path, encodeOffsets(kept));
+  }
+}
+
+/** Ignores a corrupt file, as the start does. */
+function readCheckpoint(path: string, fileSystem: FileSystem): ReturnType<typeof readOffsets> {
+  try {
+    return readOffsets(path, fileSystem);
+  } catch (error) {
+    if (!(error instanceof SluiceError) || error.code !== 'CORRUPT_CHECKPOINT') throw error;
+    return [];
   }
 }
 
@@ -176,8 +181,17 @@ async function restore(
     source = copy;
   }
   for (const log of displaced) setAside(log, dependencies);
-  fileSystem.rename(source, `${directory}/${partitionName(target.topic, target.partition)}`);
+  const path = `${directory}/${partitionName(target.topic, target.partition)}`;
+  const [start] = readCheckpoint(`${source}/${START_OFFSET_FILE}`, fileSystem);
+  if (start !== undefined) {
+    // Otherwise deleted records would come back, and tiered ones would not.
+    const checkpoint = `${directory}/${START_OFFSET_FILE}`;
+    const entries = [...readCheckpoint(checkpoint, fileSystem), { ...target, offset: start.offset }];
+    fileSystem.replaceFile(checkpoint, encodeOffsets(entries));
+  }
+  fileSystem.rename(source, path);
   fileSystem.syncDirectory(directory);
+  if (start !== undefined) fileSystem.remove(`${path}/${START_OFFSET_FILE}`);
 }
 
 function isUnfinishedCopy({ name }: StoredLog): boolean {

@@ -15,6 +15,7 @@ import { FetcherPool } from './fetcher/fetcher-pool.ts';
 import { type AlterPartition, IsrProposalQueue } from './isr-proposals.ts';
 import type { LeaderEnvironment } from './leadership.ts';
 import { combinePartitionMessages, type PartitionLogMessages } from './partition-log-messages.ts';
+import { askOtherReplicas } from './replica-compaction.ts';
 import { Replicas, type TopicLookup } from './replicas.ts';
 import { ReplicaStatistics } from './statistics.ts';
 import { ReplicationThrottle } from './throttle.ts';
@@ -95,6 +96,7 @@ export class Replication {
         },
       },
     );
+    logs.askOtherReplicas = (log) => askOtherReplicas(log, { ...dependencies, brokerId, replicas: this.replicas });
   }
 
   #leaderEnvironment(): LeaderEnvironment {

@@ -1,7 +1,7 @@
 /** Follows "Stray logs" in docs/operations.md on directories that release 78167f8 has damaged. */
 
 import assert from 'node:assert/strict';
-import { readdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { eventually } from '../../src/base/until.test-support.ts';
 import { commandsIn, NodeProcesses } from '../harness/sluice/node-processes.ts';
@@ -137,4 +137,27 @@ test('logs with other replicas are copied, and serve their records again', async
   }
   await nodes.start(1, 2);
   await eventually(async () => assert.deepEqual(await recordsOf(nodes), ['kept']), { timeoutMs: 200 });
+});
+
+test('records that were deleted stay deleted when their log returns', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  const metadata = nodes.path(1, 'data', '__cluster_metadata-0');
+  const sluice = nodes.command(1);
+  nodes.configure(1);
+  await nodes.start(1);
+  await nodes.stop(1);
+  cpSync(metadata, nodes.path(1, 'older'), { recursive: true });
+  await nodes.start(1);
+  await sluice.output(['topics', 'create', 'orders', '--partitions', '1']);
+  await sluice.output(['produce', 'orders'], { input: 'deleted\nkept\n' });
+  await sluice.output(['topics', 'delete-records', 'orders', '--before', '1']);
+  await nodes.stop(1);
+  rmSync(metadata, { recursive: true });
+  renameSync(nodes.path(1, 'older'), metadata);
+  nodes.configure(1, { 'sluice.older.metadata.accept': 'true' });
+  await nodes.start(1);
+  await nodes.stop(1);
+  assert.match(await nodes.follow(1, REBUILD), /^rename +orders /m);
+  await nodes.start(1);
+  assert.deepEqual(await recordsOf(nodes), ['kept']);
 });

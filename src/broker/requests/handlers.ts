@@ -86,6 +86,7 @@ import {
   handleReadShareGroupStateSummary,
   handleWriteShareGroupState,
 } from './handlers/share-group-state.ts';
+import { handleSluiceDescribeCompaction } from './handlers/sluice-describe-compaction.ts';
 import { handleSluiceDescribeQueues } from './handlers/sluice-describe-queues.ts';
 import { handleSluiceMove } from './handlers/sluice-move.ts';
 import { handleSluiceQuery } from './handlers/sluice-query.ts';
@@ -205,6 +206,7 @@ const HANDLER_FACTORIES: readonly ((services: BrokerServices) => Handler)[] = [
   handleSluiceImportUsers,
   handleSluiceReadSchemas,
   handleSluiceWriteSchemas,
+  handleSluiceDescribeCompaction,
 ];
 
 export function createHandlers(services: BrokerServices): Handler[] {

@@ -1,3 +1,4 @@
+import { sluiceDescribeCompaction } from '../../protocol/apis/sluice-describe-compaction.ts';
 import { sluiceDescribeQueues } from '../../protocol/apis/sluice-describe-queues.ts';
 import { sluiceExportUsers } from '../../protocol/apis/sluice-export-users.ts';
 import { sluiceImportUsers } from '../../protocol/apis/sluice-import-users.ts';
@@ -117,6 +118,7 @@ const OWN_APIS = [
   sluiceDescribeQueues,
   sluiceReadSchemas,
   sluiceWriteSchemas,
+  sluiceDescribeCompaction,
 ];
 
 export function apiName(key: number): string {

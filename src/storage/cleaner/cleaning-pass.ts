@@ -15,6 +15,7 @@ import { BatchRewriter, KeptRecords } from './batch-rewriter.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
 import type { HashSecret } from './key-hash.ts';
 import { KeyMap } from './key-map.ts';
+import type { RemovalLimit } from './removal-limits.ts';
 
 export interface PassOptions {
   /** Size of the key map in entries. */
@@ -27,6 +28,8 @@ export interface PassOptions {
   readonly upTo: Offset;
   readonly nowMs: Timestamp;
   readonly deleteRetentionMs: number;
+  /** Undefined if time alone decides about tombstones and markers. */
+  readonly removal?: RemovalLimit | undefined;
   /** Aborted transactions with offsets from `from` to `upTo`. */
   readonly aborted: readonly AbortedTransaction[];
 }
@@ -44,6 +47,9 @@ export interface PassCounts {
   recordsKept: number;
   /** Records without a key. They are dropped. */
   recordsWithoutKey: number;
+  /** Batches whose expired tombstones or marker stay for other replicas, and how long ago the first of them expired. */
+  heldBatches: number;
+  heldMs: number;
 }
 
 /** Returns whether it is time to let other work run. */
@@ -55,7 +61,7 @@ const LARGE_BATCH_BYTES = 16 * 1024;
 const NO_OFFSET: Offset = -1;
 
 export class CleaningPass {
-  readonly counts: PassCounts = { recordsRead: 0, recordsKept: 0, recordsWithoutKey: 0 };
+  readonly counts: PassCounts = { recordsRead: 0, recordsKept: 0, recordsWithoutKey: 0, heldBatches: 0, heldMs: 0 };
   /** The key map has every key up to this offset. */
   latest: Offset = NO_OFFSET;
   /** The key map has no space for more keys. */
@@ -157,13 +163,29 @@ export class CleaningPass {
     const transactions = this.#transactions;
     // A marker without data, or aborted data. A marker stays until its delete horizon, so that consumers can see it.
     const isObsolete = control ? transactions.addMarker(bytes, at) : transactions.addData(bytes, at);
-    const isDropped = control ? isObsolete && horizon !== undefined && horizon <= this.#options.nowMs : isObsolete;
+    const isDropped = control ? isObsolete && this.#isRemovable(bytes, at, horizon) : isObsolete;
+    if (control && isObsolete && !isDropped) this.#countIfHeld(horizon);
     const before = out.length;
     if (!isDropped) {
       if (control) this.#keepMarker(bytes, at, { setHorizon: isObsolete && horizon === undefined }, out);
       else this.#filterData(bytes, at, horizon, out);
     }
     if (out.length === before && this.#mustStay(bytes, at, control)) this.#rewriter.writeEmpty(bytes, at, out);
+  }
+
+  /** Whether the marker or the tombstones of a batch have expired, and no replica needs them. */
+  #isRemovable(bytes: Buffer, at: number, horizon: Timestamp | undefined): boolean {
+    const { nowMs, removal, deleteRetentionMs } = this.#options;
+    if (horizon === undefined || nowMs < horizon) return false;
+    if (removal === undefined) return true;
+    if (batch.lastOffset(bytes, at) >= removal.below) return false;
+    return !batch.isControl(batch.attributes(bytes, at)) || horizon - deleteRetentionMs <= removal.markedUntilMs;
+  }
+
+  #countIfHeld(horizon: Timestamp | undefined): void {
+    if (horizon === undefined || this.#options.nowMs < horizon) return;
+    this.counts.heldBatches++;
+    this.counts.heldMs = Math.max(this.counts.heldMs, this.#options.nowMs - horizon);
   }
 
   /** Whether a batch stays even without records: the last one of a producer, or the last one of the compacted range. */
@@ -195,7 +217,7 @@ export class CleaningPass {
   #filterData(bytes: Buffer, at: number, horizon: Timestamp | undefined, out: BatchOutput): void {
     const kept = this.#kept;
     kept.count = 0;
-    const keepTombstones = horizon === undefined || this.#options.nowMs < horizon;
+    const keepTombstones = !this.#isRemovable(bytes, at, horizon);
     const record = openRecords(bytes, at);
     let read = 0;
     let hasTombstones = false;
@@ -208,6 +230,7 @@ export class CleaningPass {
     this.counts.recordsRead += read;
     this.counts.recordsKept += kept.count;
     if (kept.count === 0) return;
+    if (hasTombstones) this.#countIfHeld(horizon);
     const setHorizon = hasTombstones && horizon === undefined;
     if (kept.count === read && !setHorizon) {
       copyBatch(bytes, at, out);

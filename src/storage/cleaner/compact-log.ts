@@ -16,6 +16,7 @@ import type { Chunk, CleaningEngine, PassSummary } from './cleaning-engine.ts';
 import type { RetainedProducer } from './cleaning-pass.ts';
 import type { DirtyRange } from './dirty-range.ts';
 import { SECRET_WORDS } from './key-hash.ts';
+import type { RemovalLimit } from './removal-limits.ts';
 import { groupSegments } from './segment-groups.ts';
 
 export interface CompactionTools {
@@ -29,6 +30,7 @@ export interface CompactionTools {
   /** Called after `bytes` were read or written. Resolves when compaction may continue; undefined if it may now. */
   readonly throttle: (bytes: number) => Promise<void> | undefined;
   readonly isStopped: () => boolean;
+  readonly removal?: RemovalLimit;
 }
 
 export interface Compaction extends PassSummary {
@@ -138,6 +140,7 @@ class CompactionRun {
       upTo,
       nowMs: this.#nowMs,
       deleteRetentionMs: log.config.deleteRetentionMs,
+      removal: this.#tools.removal,
       aborted: log.segments.abortedTransactions(from, upTo),
     });
     const dirty = log.segments.between(from, upTo);

@@ -50,7 +50,7 @@ async function dirtyRange(log: LogState, nowMs: Timestamp): Promise<DirtyRange |
   return { from, upTo, ratio: dirtyBytes / (cleanBytes + dirtyBytes), overdue: isOverdue(log, from, nowMs) };
 }
 
-function firstDirtyOffset({ compaction, offsets }: LogState): Offset {
+export function firstDirtyOffset({ compaction, offsets }: LogState): Offset {
   const { cleanedTo } = compaction;
   // The checkpoint is useless if the log was truncated since.
   return cleanedTo === undefined || cleanedTo > offsets.end

@@ -13,6 +13,7 @@ import { type Compaction, type CompactionTools, compact } from './compact-log.ts
 import { type DirtyRange, findDirtyRange } from './dirty-range.ts';
 import { KEY_ENTRY_BYTES } from './key-map.ts';
 import { Pacing } from './pacing.ts';
+import { RemovalLimits, type ReplicaProgress } from './removal-limits.ts';
 import { Throttle } from './throttle.ts';
 import { ENGINE_ENDED } from './worker-engine.ts';
 
@@ -41,6 +42,8 @@ export interface LogCleanerOptions {
   readonly engine: () => CleaningEngine;
   /** Share of its time that the broker is busy, 0 to 1. If it is high, compaction slows down. Default 0. */
   readonly busyShare?: () => number;
+  /** How far the other copies of a log are compacted. Never rejects. Default: there are none. */
+  readonly otherReplicas?: (log: Log) => Promise<readonly ReplicaProgress[]>;
   /** The log was compacted, so its checkpoint must be written. */
   readonly onCleaned: (log: Log) => Promise<void>;
 }
@@ -58,6 +61,8 @@ const MIN_CHUNK_BYTES = 64 * 1024;
 /** Four words of hash per key must fit into one typed array. */
 const MAX_SLOTS = 2 ** 30;
 const MEBIBYTE = 2 ** 20;
+/** Replicas compact at different times, so a shorter delay is normal. */
+const MAX_QUIET_HOLD_MS = 3_600_000;
 
 export class LogCleaner {
   /** Since the start. */
@@ -70,12 +75,14 @@ export class LogCleaner {
   readonly #throttle: Throttle;
   readonly #pacing: Pacing;
   readonly #uncleanable = new WeakSet<Log>();
+  readonly #removalLimits = new WeakMap<Log, RemovalLimits>();
+  readonly #heldMs = new WeakMap<Log, number>();
   #engine: CleaningEngine | undefined;
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
   #stopped = false;
   #lastRunMs: number;
-  /** Ends the wait of a throttled compaction. */
+  /** Ends a compaction's wait for the throttle or for other replicas. */
   #wake: () => void = () => undefined;
 
   constructor(
@@ -98,6 +105,11 @@ export class LogCleaner {
 
   hasGivenUp(log: Log): boolean {
     return this.#uncleanable.has(log);
+  }
+
+  /** How long after their expiry the last compaction has kept tombstones or markers for other replicas. */
+  heldMs(log: Log): number {
+    return log.config.compactPolicy ? (this.#heldMs.get(log) ?? 0) : 0;
   }
 
   /** Checks for dirty logs periodically. */
@@ -131,7 +143,7 @@ export class LogCleaner {
       const settings = this.#options.settings();
       const candidate = settings.enabled ? await this.#dirtiest() : undefined;
       if (candidate === undefined || this.#stopped) break;
-      if (!(await this.#clean(candidate, settings))) break;
+      if (!(await this.#clean(candidate.log, settings))) break;
       compactions++;
     }
     // The next compaction may be hours away, so release the thread and its memory.
@@ -164,14 +176,25 @@ export class LogCleaner {
   }
 
   /** Returns false if the log is still dirty, so that the cleaner waits before it tries again. */
-  async #clean({ log, range }: Candidate, settings: CleanerSettings): Promise<boolean> {
+  async #clean(log: Log, settings: CleanerSettings): Promise<boolean> {
+    const others = await this.#unlessClosed(this.#options.otherReplicas?.(log) ?? Promise.resolve([]));
+    // The log may have changed while the replicas were asked.
+    const range = await this.#rangeOf(log, this.#clock.wallMs());
+    if (others === undefined || range === undefined || this.#stopped) return false;
+    const limits = this.#removalLimits.get(log) ?? new RemovalLimits();
+    this.#removalLimits.set(log, limits);
+    const slowest = Math.min(...others.map(({ cleanedTo }) => cleanedTo));
+    const removal = limits.next({ own: range.from, slowest }, this.#clock.wallMs());
     this.#engine ??= this.#options.engine();
     const startedMs = this.#clock.monotonicMs();
     try {
-      const compaction = await compact(Log.partsOf(log), range, this.#toolsFor(log, this.#engine, settings));
+      const tools = { ...this.#toolsFor(log, this.#engine, settings), removal };
+      const compaction = await compact(Log.partsOf(log), range, tools);
       if (compaction === undefined) return false;
       this.compactions++;
       this.#report(log, range, compaction, this.#clock.monotonicMs() - startedMs);
+      const behind = others.filter(({ cleanedTo }) => cleanedTo < range.from);
+      this.#reportHeld(log, compaction, behind);
       await this.#options.onCleaned(log);
       return true;
     } catch (error) {
@@ -203,9 +226,12 @@ export class LogCleaner {
     const rate = this.#throttle.spend(bytes, this.#options.settings().maxBytesPerSecond);
     const pause = this.#pacing.pause();
     if (rate === undefined && pause === undefined) return undefined;
-    const wait = Promise.all([rate, pause]).then(() => undefined);
-    const woken = new Promise<void>((resolve) => {
-      this.#wake = resolve;
+    return this.#unlessClosed(Promise.all([rate, pause]).then(() => undefined));
+  }
+
+  #unlessClosed<Result>(wait: Promise<Result>): Promise<Result | undefined> {
+    const woken = new Promise<undefined>((resolve) => {
+      this.#wake = () => resolve(undefined);
     });
     return Promise.race([wait, woken]);
   }
@@ -219,6 +245,17 @@ export class LogCleaner {
       partition,
       error: messageOf(error),
     });
+  }
+
+  #reportHeld(log: Log, { heldBatches, heldMs }: Compaction, behind: readonly ReplicaProgress[]): void {
+    this.#heldMs.set(log, behind.length === 0 ? 0 : heldMs);
+    if (heldBatches === 0 || behind.length === 0) return;
+    const message = 'Keeping expired tombstones and transaction markers for other replicas';
+    const { topic, partition } = log;
+    const fields = { topic, partition, heldBatches, heldMs, reason: behind.map(({ reason }) => reason).join('; ') };
+    const remedy = 'Let that replica catch up and compact, or reassign it to another broker.';
+    if (heldMs <= MAX_QUIET_HOLD_MS) this.#logger.info(message, fields);
+    else this.#logger.warn(message, { ...fields, remedy });
   }
 
   #report(log: Log, range: DirtyRange, compaction: Compaction, tookMs: number): void {

@@ -237,6 +237,16 @@ export class LogDirectory {
     return this.#checkpoint(START_OFFSET_FILE, startOffsetToWrite);
   }
 
+  /** A log that is set aside leaves the checkpoints, so it gets one of its own. Throws the system's error. */
+  storeStartOffsetIn(log: Log): void {
+    const { topic, partition, startOffset: offset } = log;
+    if (offset === Log.partsOf(log).segments.firstOffset) return;
+    this.#fileSystem.replaceFile(
+      `${log.directory}/${START_OFFSET_FILE}`,
+      encodeOffsets([{ topic, partition, offset }]),
+    );
+  }
+
   /** Call after `log` was added or removed. */
   updateCheckpointsOf(log: Log): void {
     void this.checkpointRecoveryPoints();

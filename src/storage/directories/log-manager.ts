@@ -13,7 +13,9 @@ import { type Offset, partitionName, type TopicPartition } from '../../base/unit
 import { newUuid, type Uuid } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { InlineEngine } from '../cleaner/cleaning-engine.ts';
+import { firstDirtyOffset } from '../cleaner/dirty-range.ts';
 import { defaultCleanerSettings, LogCleaner } from '../cleaner/log-cleaner.ts';
+import type { ReplicaProgress } from '../cleaner/removal-limits.ts';
 import { DirectoryFiles } from '../files/directory-files.ts';
 import { routeFiles } from '../files/route-files.ts';
 import { Log } from '../log/log.ts';
@@ -53,6 +55,8 @@ const METADATA_TOPIC = '__cluster_metadata';
 const ID_BYTES = 16;
 
 export class LogManager {
+  /** How far a partition is compacted on other brokers. Replication sets it. Never rejects. */
+  askOtherReplicas: (partition: TopicPartition) => Promise<readonly ReplicaProgress[]> = async () => [];
   readonly #options: LogManagerOptions;
   readonly #fileSystem: FileSystem;
   readonly #clock: Clock;
@@ -282,6 +286,10 @@ export class LogManager {
         busyShare: this.#options.busyShare,
         engine: cleaningEngine ?? (() => new InlineEngine(dependencies)),
         logs: () => [...this.all()].filter((log) => !log.isStalled),
+        otherReplicas: async (log) => [
+          ...(await this.askOtherReplicas(log)),
+          { cleanedTo: this.cleanedTo(log), reason: 'the log is moving to another directory' },
+        ],
         onCleaned: async (log) => {
           await this.#logs.get(partitionName(log.topic, log.partition))?.directory.checkpointCleaned();
         },
@@ -532,8 +540,9 @@ export class LogManager {
     try {
       // An operator looks for the records of a stray log in its `.log` files.
       if (kind === 'stray') Log.partsOf(log).compaction.settleSwap?.();
+      if (kind === 'stray') directory.storeStartOffsetIn(log);
     } catch (error) {
-      directory.noteError(error, `end the compaction of ${name}`);
+      directory.noteError(error, `prepare ${name} to be set aside`);
     }
     Log.partsOf(log).partitionDirectory.path = path;
     log.abandon();
@@ -624,8 +633,18 @@ export class LogManager {
     }));
   }
 
+  /** Everything below is compacted in a partition's log, and in the copy that a move is making of it. */
+  cleanedTo(partition: TopicPartition): Offset {
+    const log = this.get(partition);
+    if (log === undefined) return 0;
+    const future = this.#moves.futureOf(partitionName(log.topic, log.partition)) ?? log;
+    return Math.min(firstDirtyOffset(Log.partsOf(log)), firstDirtyOffset(Log.partsOf(future)));
+  }
+
   /** Undefined until the logs are loaded. */
-  get cleaner(): Readonly<Pick<LogCleaner, 'compactions' | 'failures' | 'msSinceLastRun' | 'hasGivenUp'>> | undefined {
+  get cleaner():
+    | Readonly<Pick<LogCleaner, 'compactions' | 'failures' | 'msSinceLastRun' | 'hasGivenUp' | 'heldMs'>>
+    | undefined {
     return this.#cleaner;
   }
 

@@ -83,6 +83,11 @@ export class LogMoves {
       .map(({ move }) => ({ log: move.future, lag: move.lag }));
   }
 
+  /** The copy that is being made of a partition's log, or undefined. */
+  futureOf(name: string): Log | undefined {
+    return this.#entries.get(name)?.move.future;
+  }
+
   /** The directory that a partition's log is being moved to, or undefined. */
   destinationOf(name: string): LogDirectory | undefined {
     return this.#entries.get(name)?.destination;

@@ -109,6 +109,11 @@ export const METRICS = {
     'kafka_log_logcleanermanager_time_since_last_run_ms',
     'Milliseconds since the cleaner last looked for a log to compact.',
   ),
+  removalDelay: gauge(
+    'sluice_log_cleaner_removal_delay_seconds',
+    'The longest time past `delete.retention.ms` for which the last compaction of a log kept tombstones or markers for other replicas.',
+    DIRECTORY,
+  ),
   compactions: counter('sluice_log_cleaner_compactions_total', 'Compactions that were completed.'),
   failedCompactions: counter('sluice_log_cleaner_failures_total', 'Compactions that failed.'),
 

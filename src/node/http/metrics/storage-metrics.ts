@@ -2,6 +2,7 @@
 import type { BrokerServices } from '../../../broker/services.ts';
 import { type Family, family, type Metric, single } from '../../../http/metrics/exposition.ts';
 import type { LogDirectoryState } from '../../../storage/directories/log-manager.ts';
+import type { Log } from '../../../storage/log/log.ts';
 import { METRICS } from './catalogue.ts';
 import { Lookups } from './lookups.ts';
 
@@ -27,6 +28,7 @@ export class StorageMetrics {
     const volumes = [...this.#volumes];
     const { cleaner } = logs;
     const uncleanable = (directory: LogDirectoryState) => directory.logs.filter((log) => cleaner?.hasGivenUp(log));
+    const longestHeldMs = (longest: number, log: Log): number => Math.max(longest, cleaner?.heldMs(log) ?? 0);
     return [
       single(METRICS.offlineDirectories, directories.filter(({ online }) => !online).length),
       ofDirectory(METRICS.directoryOffline, ({ online }) => !online),
@@ -36,6 +38,7 @@ export class StorageMetrics {
       family(METRICS.diskSize, volumes, ([path, { totalBytes }]) => [[path], totalBytes]),
       ofDirectory(METRICS.uncleanablePartitions, (directory) => uncleanable(directory).length),
       ofDirectory(METRICS.uncleanableBytes, (each) => uncleanable(each).reduce((sum, { size }) => sum + size, 0)),
+      ofDirectory(METRICS.removalDelay, (each) => each.logs.reduce(longestHeldMs, 0) / 1000),
       single(METRICS.cleanerIdleMs, cleaner?.msSinceLastRun ?? 0),
       single(METRICS.compactions, cleaner?.compactions ?? 0),
       single(METRICS.failedCompactions, cleaner?.failures ?? 0),
