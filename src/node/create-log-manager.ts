@@ -5,6 +5,7 @@ import type { BrokerId, TopicPartition } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { cleanerSettings, logManagerOptions } from '../broker/log-options.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { cordonedDirectories } from '../config/cordoned-directories.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
 import { directoryOf, isOnlineDirectory } from '../controller/log-directories.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
@@ -37,7 +38,7 @@ export function createLogManager(context: LogManagerContext, dependencies: LogMa
       get producerIdExpirationMs() {
         return config().get('producer.id.expiration.ms');
       },
-      cordonedDirectories: () => config().get('cordoned.log.dirs'),
+      cordonedDirectories: () => cordonedDirectories(config()),
       awaitsDirectory: () => {
         if (!awaits.has(image())) awaits.set(image(), awaitsDirectory(brokerId, image()));
         return awaits.get(image())!;

@@ -7,7 +7,7 @@ import type { FileSystem } from '../base/file-system.ts';
 import type { FileThreads } from '../base/file-threads/file-call.ts';
 import { workerFileThreads } from '../base/file-threads/worker-file-threads.ts';
 import { limitLines } from '../base/limited-logger.ts';
-import type { Logger } from '../base/logger.ts';
+import { type Logger, loggingAs } from '../base/logger.ts';
 import { type Random, systemRandom } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
 import { startWriteThread } from '../base/worker-write-thread.ts';
@@ -148,7 +148,7 @@ class Node implements RunningNode {
         onMoved: (log) => this.#broker?.logMoved(log),
         onDirectoryFailure: () => this.#directoryFailed(),
       },
-      dependencies,
+      loggingAs('org.apache.kafka.storage', dependencies),
     );
     this.#context = {
       nodeId,
@@ -229,11 +229,11 @@ class Node implements RunningNode {
     lifecycle.onStop(() => logs.close({ brokerEpoch: node.brokerEpoch() }));
     await http?.start();
     lifecycle.check();
-    const quorum = await createQuorum(node);
+    const quorum = await createQuorum(loggingAs('org.apache.kafka.raft', node));
     lifecycle.check();
     // The controller starts its tasks before `join` resolves.
     quorum.quorum.onRoleChange(() => this.#configure(quorum.quorum));
-    const controller = new ControllerRole(node, quorum);
+    const controller = new ControllerRole(loggingAs('org.apache.kafka.controller', node), quorum);
     const created = createServices(node, quorum, { role: controller, interceptor: this.#dependencies.interceptor });
     this.#controller = controller;
     this.#services = created.services;
