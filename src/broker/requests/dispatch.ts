@@ -166,9 +166,10 @@ class Dispatch {
     return this.#admits(request) ? this.#begin(request) : 'close';
   }
 
-  #admits({ handler, body, connection }: DecodedRequest): boolean {
+  #admits({ handler, body, connection, usage }: DecodedRequest): boolean {
     if (connection.admitAs === undefined || !connection.authenticated) return true;
     const role = peerRoleOf(handler, body, this.#options.accessControl?.accessOf(connection) ?? FULL_ACCESS);
+    if (role === 'node') usage?.exempt();
     return role === 'unknown' || connection.admitAs(role);
   }
 
@@ -178,7 +179,7 @@ class Dispatch {
     const { api } = request.handler;
     if (usage !== undefined) {
       // As in Kafka, the time of requests without a response does not count.
-      if (connection.peerRole === 'node' || expectsNoResponse(request)) usage.exempt();
+      if (expectsNoResponse(request)) usage.exempt();
       if (api.key === produce.key) throttleOnArrival(connection, usage, usage.countProduced(frame.length));
     }
     const intercepted = interceptor?.intercept(api.name);
