@@ -1,9 +1,19 @@
 import { SluiceError } from '../base/errors.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { newTopic, withInternalSettings } from '../controller/internal-topics.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
+import { type NewTopic, newTopic, withInternalSettings } from '../controller/internal-topics.ts';
+import { OFFSETS_TOPIC, SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC } from '../controller/topic-names.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { CreateTopics } from './membership/controller-requests.ts';
+
+/** Without `_schemas`, which is an ordinary topic for a controller that has no registry. */
+const REPLICATION_FACTOR_OPTIONS: ReadonlyMap<string, string> = new Map([
+  [OFFSETS_TOPIC, 'offsets.topic.replication.factor'],
+  [TRANSACTION_STATE_TOPIC, 'transaction.state.log.replication.factor'],
+  [SHARE_GROUP_STATE_TOPIC, 'share.coordinator.state.topic.replication.factor'],
+  [REMOTE_LOG_METADATA_TOPIC, 'rlmm.config.remote.log.metadata.topic.replication.factor'],
+]);
 
 /** Creates the topics in which coordinators store their state, when a client first looks for a coordinator. */
 export class InternalTopics {
@@ -34,10 +44,20 @@ export class InternalTopics {
   }
 }
 
-/** A controller of Apache Kafka would give an internal topic the defaults of other topics, such as a single replica. */
-export function namingInternalSettings(
-  createTopics: CreateTopics,
-  { image, config }: { readonly image: () => MetadataImage; readonly config: () => BrokerConfig },
-): CreateTopics {
-  return (topics) => createTopics(topics.map((topic) => withInternalSettings(topic, image(), config())));
+/**
+ * Names the settings of an internal topic, because a controller of Apache Kafka would give it the defaults of other topics, such
+ * as a single replica. A controller of Sluice chooses the replication factor if this broker's configuration has none.
+ */
+export function withBrokerSettings(
+  topic: NewTopic,
+  {
+    image,
+    config,
+    isSluiceController,
+  }: { readonly image: MetadataImage; readonly config: BrokerConfig; readonly isSluiceController: boolean },
+): NewTopic {
+  const named = withInternalSettings(topic, image, config);
+  const option = REPLICATION_FACTOR_OPTIONS.get(topic.name);
+  const isLeftToController = isSluiceController && option !== undefined && !config.hasOwnValue(option);
+  return isLeftToController ? { ...named, replicationFactor: topic.replicationFactor } : named;
 }

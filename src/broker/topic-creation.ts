@@ -1,6 +1,6 @@
 import { SluiceError } from '../base/errors.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { newTopic } from '../controller/internal-topics.ts';
+import { internalTopicSettings, type NewTopic, newTopic } from '../controller/internal-topics.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { CreateTopics } from './membership/controller-requests.ts';
 
@@ -42,7 +42,7 @@ export class TopicCreation {
   }
 
   async #attempt(names: readonly string[]): Promise<ErrorCodes> {
-    const topics = names.map(newTopic);
+    const topics = names.map((name) => topicOnFirstUse(name, this.#config()));
     try {
       const response = await this.#createTopics(topics);
       return new Map(response.topics.map(({ name, errorCode }) => [name, clientErrorOf(errorCode ?? ErrorCode.NONE)]));
@@ -51,6 +51,18 @@ export class TopicCreation {
       return new Map(names.map((name) => [name, ErrorCode.LEADER_NOT_AVAILABLE]));
     }
   }
+}
+
+/** As in Kafka, the counts that this broker's configuration sets take precedence over the controller's. */
+function topicOnFirstUse(name: string, config: BrokerConfig): NewTopic {
+  if (internalTopicSettings(name, config) !== undefined) return newTopic(name);
+  const own = (option: 'num.partitions' | 'default.replication.factor'): number =>
+    config.hasOwnValue(option) ? config.get(option) : -1;
+  return {
+    ...newTopic(name),
+    numPartitions: own('num.partitions'),
+    replicationFactor: own('default.replication.factor'),
+  };
 }
 
 /** Without a controller, the client should retry: it may be able to create the topic later. */

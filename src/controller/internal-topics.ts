@@ -37,7 +37,7 @@ import {
   schemasTopicSettings,
 } from './topic-names.ts';
 
-type NewTopic = CreateTopicsRequest['topics'][number];
+export type NewTopic = CreateTopicsRequest['topics'][number];
 
 /** Undefined if the topic is not internal, not that of tiered storage, and not that of a schema registry that is turned on. */
 export function internalTopicSettings(name: string, config: BrokerConfig): InternalTopicSettings | undefined {

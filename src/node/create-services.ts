@@ -13,7 +13,7 @@ import { AddressTickets } from '../broker/authentication/address-tickets.ts';
 import { SaslAuthenticator } from '../broker/authentication/sasl-authenticator.ts';
 import { ClientMetrics } from '../broker/client-metrics/client-metrics.ts';
 import { BrokerDeadLetters } from '../broker/dead-letters/broker-dead-letters.ts';
-import { InternalTopics, namingInternalSettings } from '../broker/internal-topics.ts';
+import { InternalTopics, withBrokerSettings } from '../broker/internal-topics.ts';
 import { ControllerGateway } from '../broker/membership/controller-gateway.ts';
 import { allocateProducerIdsThrough, createTopicsThrough } from '../broker/membership/controller-requests.ts';
 import { ProducerIds } from '../broker/membership/producer-ids.ts';
@@ -79,7 +79,9 @@ export function createServices(
   const image = () => quorum.image();
   const internal = new InternalRequests();
   const gateway = createGateway(context, nodeQuorum, internal);
-  const createTopics = namingInternalSettings(createTopicsThrough(gateway), { image, config });
+  const createTopics = createTopicsThrough(gateway, (topic, isSluiceController) =>
+    withBrokerSettings(topic, { image: image(), config: config(), isSluiceController }),
+  );
   const topics: TopicLookup = {
     hasPartition: (topic, partition) => quorum.image().topics.byName.get(topic)?.partitions[partition] !== undefined,
     topicName: (id) => quorum.image().topics.byId.get(id)?.name,

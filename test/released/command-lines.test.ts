@@ -18,16 +18,15 @@ const brokers: TestBroker[] = [];
 before(async () => {
   home = makeTemporaryDirectory('sluice-released');
   for (const [name, content] of Object.entries(FILES)) writeFileSync(join(home, name), content);
-  // As in Kafka, the broker that a client asks first creates the offsets topic with its own options.
-  const offsetsTopic = { 'offsets.topic.num.partitions': '1', 'offsets.topic.replication.factor': '1' };
   const config = {
-    ...offsetsTopic,
     'log.dirs': logDirectories().join(),
+    'offsets.topic.num.partitions': '1',
+    'offsets.topic.replication.factor': '1',
     'group.initial.rebalance.delay.ms': '0',
   };
   brokers.push(await startTestBroker({ dataDirectory: home, config }));
   const voters = `1@127.0.0.1:${brokers[0]!.port}`;
-  const follower = { ...offsetsTopic, 'node.id': '2', 'process.roles': 'broker', 'controller.quorum.voters': voters };
+  const follower = { 'node.id': '2', 'process.roles': 'broker', 'controller.quorum.voters': voters };
   brokers.push(await startTestBroker({ dataDirectory: join(home, 'second'), config: follower }));
   address = `127.0.0.1:${brokers[0]!.port}`;
   const sluice = new SluiceCommand({ cwd: home, configHome: join(home, 'config') });

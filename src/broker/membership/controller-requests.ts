@@ -1,12 +1,14 @@
 /** Requests that this broker itself sends to the controller. */
 import { SluiceError } from '../../base/errors.ts';
 import type { BrokerReference } from '../../controller/controller.ts';
+import type { NewTopic } from '../../controller/internal-topics.ts';
 import { allocateProducerIds } from '../../protocol/apis/allocate-producer-ids.ts';
 import {
   type CreateTopicsRequest,
   type CreateTopicsResponse,
   createTopics,
 } from '../../protocol/apis/create-topics.ts';
+import { sluiceMove } from '../../protocol/apis/sluice-move.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import type { ControllerGateway } from './controller-gateway.ts';
 import type { ProducerIdBlock } from './producer-ids.ts';
@@ -16,9 +18,20 @@ export type CreateTopics = (topics: CreateTopicsRequest['topics']) => Promise<Cr
 
 const CREATE_TOPICS_TIMEOUT_MS = 30_000;
 
-export function createTopicsThrough(gateway: ControllerGateway): CreateTopics {
+/** `complete` is called for each topic when the connection is open, because only then the kind of controller is known. */
+export function createTopicsThrough(
+  gateway: ControllerGateway,
+  complete: (topic: NewTopic, isSluiceController: boolean) => NewTopic = (topic) => topic,
+): CreateTopics {
   return (topics) =>
-    gateway.request(createTopics, { topics, timeoutMs: CREATE_TOPICS_TIMEOUT_MS, validateOnly: false });
+    gateway.request(createTopics, () => {
+      const isSluice = gateway.isActiveController || gateway.controllerVersions()?.(sluiceMove) !== undefined;
+      return {
+        topics: topics.map((topic) => complete(topic, isSluice)),
+        timeoutMs: CREATE_TOPICS_TIMEOUT_MS,
+        validateOnly: false,
+      };
+    });
 }
 
 /** Rejects with a SluiceError if the controller did not allocate a block. */
