@@ -2,6 +2,7 @@
  * The follower's end of a replication stream: appends what the leader pushes, and acknowledges it. It never truncates and
  * never retries. After anything unusual, it returns the partition to the fetcher.
  */
+import { dirname } from 'node:path';
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { Offset } from '../../base/units.ts';
 import { WakeUp } from '../../base/wake-up.ts';
@@ -11,11 +12,11 @@ import type { FollowedPartition } from '../fetcher/followed-partition.ts';
 import {
   acknowledgementFrame,
   addFrame,
+  busyFrame,
   type FrameListener,
   FrameParser,
   heartbeatFrame,
   MAX_SLOT,
-  receivingFrame,
   removeFrame,
   type Slot,
 } from './frames.ts';
@@ -32,6 +33,12 @@ export interface FollowerStreamDependencies {
   readonly onClose: (failure: Error | undefined) => void;
 }
 
+/** A log directory with partitions in the stream. */
+interface Disk {
+  /** When a heartbeat first found a write or flush pending, if none has ended since. */
+  stuckSinceMs: number | undefined;
+}
+
 interface ReceivedPartition {
   readonly slot: Slot;
   readonly followed: FollowedPartition;
@@ -44,9 +51,7 @@ interface ReceivedPartition {
   safeBytes: number;
   sentStartOffset: Offset;
   flushes: number;
-  /** `safeOffset` at the last heartbeat that found a write or flush pending, and when one first found it so. */
-  stuckOffset: Offset;
-  stuckSinceMs: number;
+  readonly disk: Disk;
   isQueued: boolean;
   hasLeft: boolean;
 }
@@ -56,6 +61,8 @@ const MAX_QUEUED_BYTES = 16 * 2 ** 20;
 const CHECKS_PER_SILENCE = 2;
 /** Records that wait for one disk fill the window of the stream, which the partitions of other disks need too. */
 const MAX_DISK_WAIT_MS = 250;
+/** If such a disk was only slow, the follower reports for this time that it is busy: its fetcher must connect and log in first. */
+const RETURN_TO_FETCH_MS = 3000;
 /** While one push takes longer to arrive, the follower tells the leader at this interval that it is receiving. */
 const RECEIVING_REPORT_MS = 250;
 
@@ -67,6 +74,8 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
   readonly #partitions = new Map<FollowedPartition, ReceivedPartition>();
   readonly #connection: UpgradedConnection<Buffer>;
   readonly #timer: Timer;
+  readonly #disks = new Map<string, Disk>();
+  #busyToMs = Number.NEGATIVE_INFINITY;
   #nextSlot: Slot = 0;
   /** Partitions to acknowledge with the next send. */
   #queue: ReceivedPartition[] = [];
@@ -93,6 +102,8 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
     const { topicId, partition, log } = followed.partition;
     const { offset, startOffset, lastFetchedEpoch } = followed.position;
     const slot = this.#nextSlot++;
+    const directory = dirname(log.directory);
+    if (!this.#disks.has(directory)) this.#disks.set(directory, { stuckSinceMs: undefined });
     const received: ReceivedPartition = {
       slot,
       followed,
@@ -103,8 +114,7 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
       safeBytes: 0,
       sentStartOffset: startOffset,
       flushes: 0,
-      stuckOffset: -1,
-      stuckSinceMs: 0,
+      disk: this.#disks.get(directory)!,
       isQueued: false,
       hasLeft: false,
     };
@@ -140,7 +150,7 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
     const nowMs = this.#wakeUp.monotonicMs();
     if (this.#reportAtMs !== undefined) {
       if (nowMs < this.#reportAtMs) return;
-      this.#sendFrame(receivingFrame());
+      this.#sendFrame(busyFrame());
     }
     this.#reportAtMs = nowMs + RECEIVING_REPORT_MS;
   }
@@ -182,6 +192,8 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
     const { endOffset, bytes } = received;
     const settle = (isDurable: boolean): void => {
       received.flushes--;
+      received.disk.stuckSinceMs = undefined;
+      if (received.hasLeft && isDurable) this.#busyToMs = this.#wakeUp.monotonicMs() + RETURN_TO_FETCH_MS;
       if (received.hasLeft) this.#returnIfFlushed(received);
       else if (!isDurable) this.#remove(received);
       // Later appends that need no flush of their own have waited for this one.
@@ -217,17 +229,15 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
       if (!isUsual(received) || this.#isStuck(received)) this.#remove(received);
       else if (received.log.startOffset !== received.sentStartOffset) this.#acknowledge(received);
     }
+    if (this.#wakeUp.monotonicMs() < this.#busyToMs) this.#sendFrame(busyFrame());
     this.#sendFrame(heartbeatFrame());
   }
 
-  #isStuck(received: ReceivedPartition): boolean {
-    if (received.flushes === 0) return false;
+  #isStuck({ flushes, disk }: ReceivedPartition): boolean {
+    if (flushes === 0 || this.#disks.size === 1) return false;
     const nowMs = this.#wakeUp.monotonicMs();
-    if (received.stuckOffset !== received.safeOffset) {
-      received.stuckOffset = received.safeOffset;
-      received.stuckSinceMs = nowMs;
-    }
-    return nowMs - received.stuckSinceMs >= MAX_DISK_WAIT_MS;
+    disk.stuckSinceMs ??= nowMs;
+    return nowMs - disk.stuckSinceMs >= MAX_DISK_WAIT_MS;
   }
 
   get isFull(): boolean {

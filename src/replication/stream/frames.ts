@@ -22,7 +22,7 @@ export interface AddedPartition {
 /** A side receives only the frames for which it has a method. */
 export interface FrameListener {
   onHeartbeat(): void;
-  onReceiving?(): void;
+  onBusy?(): void;
   onRemove(slot: Slot): void;
   onAdd?(slot: Slot, added: AddedPartition): void;
   /** `bytes` counts all records that the follower has received in this slot, up to `endOffset`. */
@@ -33,7 +33,7 @@ export interface FrameListener {
 
 const Type = { heartbeat: 0, remove: 1, add: 2, acknowledgement: 3, push: 4 } as const;
 /** In the slot of a heartbeat. */
-const RECEIVING = 1;
+const BUSY = 1;
 
 /** Sizes do not include the prefix. All frames begin with their type and a slot. */
 const HEADER_BYTES = 5;
@@ -49,8 +49,8 @@ export const MAX_SLOT: Slot = 2 ** 31 - 1;
 
 export const heartbeatFrame = (): Buffer => beginFrame(Type.heartbeat, 0, HEADER_BYTES, 0);
 
-/** A push is arriving slowly. Leaders that do not know this frame take it for a heartbeat. */
-export const receivingFrame = (): Buffer => beginFrame(Type.heartbeat, RECEIVING, HEADER_BYTES, 0);
+/** The follower is busy with a slow push. Leaders that do not know this frame take it for a heartbeat. */
+export const busyFrame = (): Buffer => beginFrame(Type.heartbeat, BUSY, HEADER_BYTES, 0);
 
 export const removeFrame = (slot: Slot): Buffer => beginFrame(Type.remove, slot, HEADER_BYTES, 0);
 
@@ -160,7 +160,7 @@ export class FrameParser {
       listener.onAdd(slot, readAdded(bytes, at));
     } else if (type === Type.remove && size === HEADER_BYTES) listener.onRemove(slot);
     else if (type === Type.heartbeat && size === HEADER_BYTES) {
-      if (slot === RECEIVING && listener.onReceiving !== undefined) listener.onReceiving();
+      if (slot === BUSY && listener.onBusy !== undefined) listener.onBusy();
       else listener.onHeartbeat();
     } else throw new FrameRejected(`unexpected frame of type ${type} with ${size} bytes in a replication stream`);
   }

@@ -201,7 +201,7 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     partition.recordAcknowledgement(progress, endOffset, startOffset, nowMs);
   }
 
-  onReceiving(): void {
+  onBusy(): void {
     this.#dependencies.replicas.busyFollowers.record(this.#follower.brokerId, this.#wakeUp.monotonicMs());
   }
 
