@@ -29,6 +29,7 @@ import type { DemandedWrite } from '../../schemas/topic-schemas.ts';
 import type { BrokerServices } from '../../services.ts';
 import type { TransactionalWrite, Verification } from '../../transactions/transaction-verifier.ts';
 import { appendInOrder, hasWaitingAppend } from '../append-order.ts';
+import { EarlyBatches } from '../early-batches.ts';
 import {
   CLOSE,
   handler,
@@ -65,9 +66,10 @@ const NO_LEADER = {};
 
 export const handleProduce = (services: BrokerServices) => {
   const deadlines = new Deadlines(services.clock);
+  const early = new EarlyBatches(services.clock);
   const handle = (request: ProduceRequest, context: RequestContext): ProduceOutcome | Promise<ProduceOutcome> => {
     const append = (verifications?: Verifications): ProduceOutcome | Promise<ProduceOutcome> => {
-      const produced = new Produced(services, request, context.header, context.connection, verifications);
+      const produced = new Produced(services, early, request, context.header, context.connection, verifications);
       const settled = produced.pending.settled(deadlines, request.timeoutMs);
       if (settled === undefined) return produced.response();
       produced.beginWait();
@@ -90,7 +92,7 @@ export const handleProduce = (services: BrokerServices) => {
     // A request that may have to wait needs its records until then.
     if (!isImmediate(services, request, header.connection, header) || !mayWriteAll(services, request, header)) return;
     const slot = header.accept();
-    const produced = new Produced(services, request, header, header.connection, undefined);
+    const produced = new Produced(services, early, request, header, header.connection, undefined);
     produced.answer(slot, deadlines, request.timeoutMs, header.errors);
   };
   const rights = [
@@ -273,6 +275,7 @@ class Produced implements SettledListener {
 
   constructor(
     services: BrokerServices,
+    early: EarlyBatches,
     request: ProduceRequest,
     header: RequestHeader,
     connection: Connection,
@@ -290,13 +293,22 @@ class Produced implements SettledListener {
     for (let topicAt = 0; topicAt < topicData.length; topicAt++) {
       const topic = topicData[topicAt]!;
       const { partitionData, topicId } = topic;
+      const topicKey = this.#version < produce.since.topicIds ? topic.name : topicId;
       const partitionResponses: PartitionResponse[] = new Array(partitionData.length);
       this.#waitingBytes += (1 + partitionData.length) * WAITING_PARTITION_BYTES + topic.name.length;
       this.#responses[topicAt] = { name: nameOf(services, topic, this.#version), topicId, partitionResponses };
       for (let at = 0; at < partitionData.length; at++) {
         const data = partitionData[at]!;
-        const found = requestError ?? findPartition(services, topic, data.index, this.#version);
-        partitionResponses[at] = this.#appendTo(found, data, header, verifications?.get(data));
+        let found = requestError ?? findPartition(services, topic, data.index, this.#version);
+        if (typeof found !== 'number' && early.wouldOvertake(topicKey, found, data.records)) {
+          found = ErrorCode.NOT_LEADER_OR_FOLLOWER;
+        }
+        const response = this.#appendTo(found, data, header, verifications?.get(data));
+        partitionResponses[at] = response;
+        if (response.errorCode === ErrorCode.NONE) continue;
+        // Whatever keeps the partition from being found, such as a log that cannot be created yet, can end at any moment.
+        const errorCode = typeof found === 'number' ? ErrorCode.NOT_LEADER_OR_FOLLOWER : response.errorCode;
+        early.recordRefusal(topicKey, data.index, data.records, errorCode);
       }
     }
   }

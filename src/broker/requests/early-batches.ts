@@ -1,0 +1,79 @@
+/**
+ * Batches that arrived before this broker knew that it leads their partition. A log lets an unknown producer begin with any
+ * sequence number, so it would accept the next batch in flight, and refuse the retry of the first for ever (KAFKA-15591).
+ * Therefore the later batches are refused like the first, until that one is back.
+ *
+ * Kafka's fix demands sequence 0 in an empty log instead. That protects only the first of several producers, and refuses those
+ * that continue in a recreated topic.
+ */
+import type { Clock } from '../../base/clock.ts';
+import type { ProducerId } from '../../base/units.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import * as batch from '../../records/batch.ts';
+
+interface EarlyBatch {
+  readonly epoch: number;
+  readonly sequence: number;
+  readonly atMs: number;
+}
+
+/** The errors that the next metadata can end. */
+const EARLY_ERRORS: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+]);
+/** Beyond this, the oldest batch is forgotten. */
+const MAX_BATCHES = 10_000;
+/** The producer may have given the batch up. Its requests that were in flight have timed out by then. */
+const MAX_AGE_MS = 30_000;
+const MAX_TOPIC_LENGTH = 249;
+
+/** `topic` is the name or the id, whichever the request has. */
+export class EarlyBatches {
+  readonly #clock: Clock;
+  readonly #batches = new Map<string, EarlyBatch>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  recordRefusal(topic: string, partition: number, records: Buffer | null, errorCode: number): void {
+    if (!EARLY_ERRORS.has(errorCode) || !hasProducer(records) || topic.length > MAX_TOPIC_LENGTH) return;
+    const key = keyOf(topic, partition, records);
+    if (this.#follows(key, records)) return;
+    const [epoch, sequence] = [batch.producerEpoch(records, 0), batch.baseSequence(records, 0)];
+    this.#batches.set(key, { epoch, sequence, atMs: this.#clock.monotonicMs() });
+    if (this.#batches.size > MAX_BATCHES) this.#batches.delete(this.#batches.keys().next().value!);
+  }
+
+  /** A log that knows the producer checks the order itself. */
+  wouldOvertake(
+    topic: string,
+    target: { readonly partition: number; wouldAddProducer(producerId: ProducerId): boolean },
+    records: Buffer | null,
+  ): boolean {
+    if (this.#batches.size === 0 || !hasProducer(records)) return false;
+    if (!target.wouldAddProducer(batch.producerId(records, 0))) return false;
+    return this.#follows(keyOf(topic, target.partition, records), records);
+  }
+
+  /** Forgets the early batch unless `records` must wait for it. */
+  #follows(key: string, records: Buffer): boolean {
+    const early = this.#batches.get(key);
+    if (early === undefined) return false;
+    const isLater = early.epoch === batch.producerEpoch(records, 0) && early.sequence < batch.baseSequence(records, 0);
+    if (isLater && this.#clock.monotonicMs() - early.atMs < MAX_AGE_MS) return true;
+    this.#batches.delete(key);
+    return false;
+  }
+}
+
+function hasProducer(records: Buffer | null): records is Buffer {
+  if (records === null || records.length < batch.BATCH_HEADER_BYTES) return false;
+  return batch.producerId(records, 0) !== batch.NO_PRODUCER_ID && batch.baseSequence(records, 0) >= 0;
+}
+
+function keyOf(topic: string, partition: number, records: Buffer): string {
+  return `${batch.producerId(records, 0)} ${partition} ${topic}`;
+}

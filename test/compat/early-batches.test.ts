@@ -1,0 +1,49 @@
+/** The first batch of a producer reaches a broker that does not lead the partition yet, and the next ones a broker that does. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { disk } from '../../src/base/disk.ts';
+import { silentLogger } from '../../src/base/logger.ts';
+import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { EarlyBatches } from '../../src/broker/requests/early-batches.ts';
+import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import { startNode } from '../../src/node/node.ts';
+import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { Partition } from '../../src/replication/partition.ts';
+import { refuseAppend } from '../../src/storage/log/prepare-append.ts';
+import { runAll } from '../harness/clients/client.ts';
+import { findClient } from '../harness/clients/clients.ts';
+import { requireToolchain } from '../harness/system/toolchain.ts';
+
+const topic = 'orders';
+const records = Array.from({ length: 60 }, () => ({
+  partition: 0,
+  key: null,
+  value: Buffer.alloc(15_000),
+  headers: [],
+}));
+
+for (const name of ['java', 'confluent-kafka', 'franz-go', 'kafkajs', 'sluice'] as const) {
+  test(`${name} writes each record once and in order`, async (context) => {
+    const factory = requireToolchain(context, await findClient(name));
+    if (factory === undefined) return;
+    const directory = makeTemporaryDirectory('sluice-early');
+    const overrides = { 'log.dirs': directory, listeners: 'PLAINTEXT://127.0.0.1:0' };
+    const node = await startNode({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger });
+    context.after(() => node.close().then(() => disk.removeTree(directory)));
+    const appends = context.mock.method(Partition.prototype, 'append').mock;
+    appends.mockImplementationOnce(() => refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'not yet'));
+    const checks = context.mock.method(EarlyBatches.prototype, 'wouldOvertake').mock;
+    const settings = name === 'java' || name === 'confluent-kafka' ? { 'batch.size': '16384' } : undefined;
+    const [, { written }, end] = await runAll(factory(`127.0.0.1:${node.advertised[0]!.port}`, settings), [
+      { op: 'createTopics', topics: [{ name: topic, partitions: 1 }] },
+      { op: 'produce', topic, records, codec: 'none', acks: -1, idempotent: true },
+      { op: 'listOffsets', topic, partition: 0, at: 'latest' },
+    ]);
+    context.diagnostic(`${checks.calls.filter(({ result }) => result).length} batches were held back`);
+    assert.deepEqual(
+      written,
+      records.map((_, offset) => [0, offset]),
+    );
+    assert.equal(end.offset, records.length);
+  });
+}
