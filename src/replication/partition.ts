@@ -104,6 +104,7 @@ export class Partition implements ServedPartition {
   #startWhenWritten: Offset = 0;
   readonly #writeListener: WriteListener = {
     onWritten: (bytes) => this.#onWritten(bytes),
+    onFlushed: () => this.#advanceHighWatermark(),
     onDropped: () => this.#onDropped(),
   };
 
@@ -403,17 +404,18 @@ export class Partition implements ServedPartition {
 
   /**
    * The high watermark never decreases, and does not advance while fewer than min.insync.replicas are in sync
-   * (KIP-966).
+   * (KIP-966). With flush.messages it also waits for the leader's flush, which runs while the followers copy the records.
    */
   #advanceHighWatermark(): void {
     const leadership = this.#leadership;
     if (leadership === undefined) return;
     if (leadership.inSync.committed.length < leadership.effectiveMinIsr(this.#minInSyncReplicas)) return;
     const { endOffset, highWatermark } = this.log;
-    const committed = leadership.committedEndOffset(endOffset);
+    const replicated = leadership.committedEndOffset(endOffset);
+    const committed = Math.min(replicated, this.log.committableOffset);
     assert(highWatermark >= this.#committedTo, 'the high watermark of a leader never decreases');
     if (committed <= highWatermark) return;
-    assert(committed <= endOffset, 'the high watermark is within the log');
+    assert(replicated <= endOffset, 'the high watermark is within the log');
     this.#committedTo = committed;
     const { lastStableOffset } = this.log;
     this.log.updateHighWatermark(committed);

@@ -465,7 +465,55 @@ describe('a consumer', () => {
   });
 });
 
+describe('with flush.messages', () => {
+  for (const brokers of [1, 3]) {
+    it(`readers see a record only after the leader has flushed it (${brokers} replicas)`, async () => {
+      const cluster = await TestCluster.create({ brokers, configs: { 'flush.messages': 1 }, holdsDisks: true });
+      const leader = cluster.partition(1);
+      cluster.heldDisks.add(1);
+      const produced = cluster.produce(1, ['a'], { acks: 1 });
+      const fetched = cluster.fetch(1, { offset: 0, maxWaitMs: 10_000 });
+      await cluster.run(600);
+      assert.deepEqual([cluster.log(brokers).endOffset, leader.highWatermark, leader.lastStableOffset], [1, 0, 0]);
+      cluster.heldDisks.clear();
+      assert.equal((await cluster.finish(fetched, 50)).highWatermark, 1);
+      assert.equal((await cluster.finish(produced)).errorCode, ErrorCode.NONE);
+    });
+  }
+
+  it('a record that takes the offset of a dropped one is flushed too', async () => {
+    const cluster = await TestCluster.create({ brokers: 1, configs: { 'flush.messages': 1 } });
+    const disk = cluster.disks.get(1)!;
+    disk.fault = (operation) => (operation === 'write' ? { code: 'ENOMEM' } : undefined);
+    assert.equal((await cluster.finish(cluster.produce(1, ['a', 'b']))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+    disk.fault = undefined;
+    assert.equal((await cluster.finish(cluster.produce(1, ['c']), 50)).errorCode, ErrorCode.NONE);
+    assert.equal(cluster.log(1).recoveryPoint, 1);
+  });
+});
+
+describe('a silent follower', () => {
+  it('stays in sync if too few replicas would remain without it', async () => {
+    const overrides = { 'replica.lag.time.max.ms': '60000' };
+    const cluster = await TestCluster.create({ configs: { 'min.insync.replicas': 3 }, overrides });
+    cluster.cut(3, 1);
+    await cluster.finish(cluster.produce(1, ['a'], { acks: 1 }));
+    await cluster.run(4000, 50);
+    assert.equal(cluster.state().isr.length, 3);
+  });
+});
+
 describe('replication throttles', () => {
+  it('do not delay an in-sync follower after an election', async () => {
+    const configs = { 'follower.replication.throttled.replicas': '*' };
+    const cluster = await TestCluster.create({ configs, overrides: { 'follower.replication.throttled.rate': '10' } });
+    await cluster.finish(cluster.produce(1, ['x'.repeat(10_000)]));
+    cluster.kill(1);
+    cluster.controller.fence(1);
+    await cluster.run(100);
+    assert.equal((await cluster.finish(cluster.produce(2, ['a']), 500)).errorCode, ErrorCode.NONE);
+  });
+
   it('limit the rate of a replica that is not in sync, on the leader and on the follower', async () => {
     for (const side of ['leader', 'follower']) {
       const configs = { [`${side}.replication.throttled.replicas`]: '*' };

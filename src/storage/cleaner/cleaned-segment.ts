@@ -3,10 +3,12 @@
  * renamed to `.swap`, and then take the place of the old ones. After a crash or power loss at any point, the next start
  * finds either all old segments or the new one (interrupted-swap.ts).
  */
+
 import type { Offset, Timestamp } from '../../base/units.ts';
 import type { JobResult } from '../../base/write-thread.ts';
 import * as batch from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
+import { isOutOfDescriptors, retryForDescriptors } from '../log/descriptor-shortage.ts';
 import {
   CLEANED_SUFFIX,
   LOG_SUFFIX,
@@ -176,7 +178,8 @@ export class CleanedSegment {
     this.#swapping = this.#successor();
     log.segments.replace(this.#replaced, this.#swapping);
     log.compaction.settleSwap = () => this.#completeNow();
-    await log.fileSystem.syncDirectoryAsync(log.partitionDirectory.path);
+    const sync = (): Promise<void> => log.fileSystem.syncDirectoryAsync(log.partitionDirectory.path);
+    await retryForDescriptors(log.clock, sync, () => log.health.isUsable);
     if (!log.health.isUsable) throw log.health.unusableError();
     this.#complete();
   }
@@ -186,7 +189,7 @@ export class CleanedSegment {
       this.#log.fileSystem.syncDirectory(this.#log.partitionDirectory.path);
       this.#complete();
     } catch (error) {
-      this.#log.health.fail(error, 'replace segments with a compacted one');
+      if (!isOutOfDescriptors(error)) this.#log.health.fail(error, 'replace segments with a compacted one');
       throw error;
     }
   }

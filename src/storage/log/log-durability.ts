@@ -3,6 +3,7 @@
  * batches, leader epochs and producer snapshots below it are on disk. A failed sync fails the log: the kernel may have
  * dropped the pages, so a second sync would report success for lost bytes.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/file-system.ts';
@@ -10,6 +11,7 @@ import type { Logger } from '../../base/logger.ts';
 import type { Offset } from '../../base/units.ts';
 import type { ProducerStates } from '../producers/producer-state.ts';
 import type { SnapshotFiles } from '../producers/snapshot-files.ts';
+import { isOutOfDescriptors, retryForDescriptors } from './descriptor-shortage.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
 import type { LogCheckpoints } from './log-checkpoints.ts';
 import { isTransient, type LogHealth } from './log-health.ts';
@@ -28,14 +30,21 @@ export interface DurableParts {
   readonly snapshots: SnapshotFiles;
   readonly checkpoints: LogCheckpoints;
   readonly health: LogHealth;
-  readonly writes: { readonly isPending: boolean; readonly end: Offset; written(): Promise<void> };
+  readonly writes: {
+    readonly isPending: boolean;
+    readonly end: Offset;
+    readonly listener: { onFlushed?(): void } | undefined;
+    written(): Promise<void>;
+  };
 }
+
+const FLUSH_RETRY_MS = 1000;
 
 /** A small file that must be durable before the recovery point moves could not be written. No record is lost. */
 class NotWritten extends Error {}
 
 function throwNotWritten(error: unknown): never {
-  throw isTransient(error) ? new NotWritten(messageOf(error), { cause: error }) : error;
+  throw isTransient(error) && !isOutOfDescriptors(error) ? new NotWritten(messageOf(error), { cause: error }) : error;
 }
 
 export class LogDurability {
@@ -54,6 +63,7 @@ export class LogDurability {
   #isTruncationUnsynced = false;
   /** End of the log at the last flush that flush.messages required. */
   #requestedTo: Offset = 0;
+  #isRetryScheduled = false;
   #lastFlushMs: number;
   /** No append follows, so the indexes of the active segment become durable as well. */
   #isClosing = false;
@@ -126,8 +136,36 @@ export class LogDurability {
     const { recoveryPoint } = this.#parts.offsets;
     if (end - Math.max(recoveryPoint, this.#requestedTo) < flushMessages) return undefined;
     this.#requestedTo = end;
-    return this.flushAfterWrites();
+    return this.#flushRequested();
   }
+
+  /** The end of the log, without the records that wait for a flush that flush.messages requires. */
+  get committableOffset(): Offset {
+    const { recoveryPoint, end } = this.#parts.offsets;
+    return this.#requestedTo > recoveryPoint ? recoveryPoint : end;
+  }
+
+  #flushRequested(): Promise<void> {
+    const flushed = this.flushAfterWrites();
+    void flushed.then(this.#onFlushed, this.#onFlushFailed);
+    return flushed;
+  }
+
+  readonly #onFlushed = (): void => this.#parts.writes.listener?.onFlushed?.();
+
+  /** Consumers wait for the flush, and no further append may come to repeat it. */
+  readonly #onFlushFailed = (): void => {
+    const { writes, health } = this.#parts;
+    // If records were dropped, those that take their offsets need a flush of their own.
+    this.#requestedTo = Math.min(this.#requestedTo, writes.end);
+    if (this.#isRetryScheduled || !health.isUsable) return;
+    this.#isRetryScheduled = true;
+    const retry = (): void => {
+      this.#isRetryScheduled = false;
+      if (health.isUsable && !this.#isClosing) void this.#flushRequested();
+    };
+    this.#clock.after(FLUSH_RETRY_MS, retry, { keepsProcessAlive: false });
+  };
 
   /** For a duplicate batch: acknowledge it no earlier than the first append of the batch at `lastOffset`. */
   flushIfRequested(lastOffset: Offset): Promise<void> | undefined {
@@ -141,7 +179,11 @@ export class LogDurability {
     if (health.failure !== undefined) throw health.unusableError();
     const { end, truncations } = offsets;
     try {
-      await this.#syncFiles();
+      await retryForDescriptors(
+        this.#clock,
+        () => this.#syncFiles(),
+        (error) => this.#mayRetry(error),
+      );
     } catch (error) {
       if (health.isSuperseded) return;
       // The log was deleted or closed during the sync: not a disk error.
@@ -156,6 +198,12 @@ export class LogDurability {
     this.#isTruncationUnsynced = false;
     // A segment was closed during the sync. Callers wait for the recovery point, so sync that segment now.
     if (offsets.recoveryPoint < end && !health.isClosed) await this.#sync();
+  }
+
+  #mayRetry(error: unknown): boolean {
+    const { health } = this.#parts;
+    health.noteError(error, 'make the log durable');
+    return health.isUsable && !this.#isClosing;
   }
 
   /** The recovery point stays, and the next flush tries again. */
@@ -222,7 +270,7 @@ export class LogDurability {
       segments.active.file.use().syncNow();
       this.#fileSystem.syncDirectory(partitionDirectory.path);
     } catch (error) {
-      health.fail(error, 'make a truncation durable');
+      if (!isOutOfDescriptors(error)) health.fail(error, 'make a truncation durable');
       throw error;
     }
     try {

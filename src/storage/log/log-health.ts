@@ -3,12 +3,14 @@
  * the log refuses the request and stays in service. After any other error its files and its memory may disagree, so the
  * log serves nothing until the broker restarts and recovers it.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { type DiskSpace, isFullDisk } from '../directories/disk-reserve.ts';
 import { isSegmentMissing } from '../directories/log-directory-errors.ts';
 import type { DirectoryPath } from '../segment/open-files.ts';
+import { isOutOfDescriptors } from './descriptor-shortage.ts';
 
 /** A full disk refuses every append; one log line per minute is enough. */
 const WARNING_INTERVAL_MS = 60_000;
@@ -98,7 +100,9 @@ export class LogHealth {
     this.#logger.warn(`Cannot ${doing}`, {
       directory: this.#options.partitionDirectory.path,
       error: messageOf(error),
-      remedy: 'Free space on that disk, or move partitions to other disks. Writes then continue without a restart.',
+      remedy: isOutOfDescriptors(error)
+        ? 'Raise the limit of open files (ulimit -n), or lower max.connections. The work is repeated.'
+        : 'Free space on that disk, or move partitions to other disks. Writes then continue without a restart.',
     });
   }
 

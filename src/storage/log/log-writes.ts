@@ -32,6 +32,8 @@ import { indexJob, type UpkeepParts } from './upkeep-jobs.ts';
 export interface WriteListener {
   /** The end offset has advanced by records with so many bytes. */
   onWritten(bytes: number): void;
+  /** A flush that flush.messages required has ended. */
+  onFlushed?(): void;
   /** The staged batches are lost. Their offsets will belong to other records. */
   onDropped(): void;
 }

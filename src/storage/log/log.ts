@@ -20,6 +20,7 @@ import { rebuildProducers } from '../producers/producer-replay.ts';
 import type { ActiveProducer } from '../producers/producer-state.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';
 import type { VerificationGuard, VerificationRequest } from '../producers/transaction-verification.ts';
+import { requireDescriptors } from './descriptor-shortage.ts';
 import { keepRecords } from './keep-records.ts';
 import { ATTACHED_EPOCH, type EpochEnd } from './leader-epochs.ts';
 import type { LogConfig } from './log-config.ts';
@@ -186,6 +187,11 @@ export class Log {
   /** Writes the pending records before it returns, or drops them if that fails. */
   writeNow(): void {
     this.#parts.writes.writeNow();
+  }
+
+  /** The limit for a leader's high watermark: `endOffset`, unless records wait for a flush that flush.messages requires. */
+  get committableOffset(): Offset {
+    return this.#parts.durability.committableOffset;
   }
 
   /** Everything below is durable. */
@@ -481,6 +487,7 @@ export class Log {
   #truncateTo(offset: Offset): boolean {
     assert(offset >= 0, 'a log is not truncated to a negative offset');
     const { segments, offsets, producers } = this.#parts;
+    if (offset < offsets.end) requireDescriptors(this.#parts.fileSystem, segments.active.file.path);
     // A leader that appended nothing may have left an epoch at the log's end that the next leader does not know.
     this.#parts.epochs.truncateFromEnd(Math.min(offset, offsets.end));
     if (offset >= offsets.end) return false;
@@ -510,6 +517,7 @@ export class Log {
 
   #truncateFullyAndStartAt(offset: Offset, startOffset: Offset): void {
     const { segments, offsets, durability } = this.#parts;
+    requireDescriptors(this.#parts.fileSystem, segments.active.file.path);
     this.#parts.compaction.settleSwap?.();
     const old = segments.all;
     const reused = old.find((segment) => segment.baseOffset === offset);

@@ -1,9 +1,11 @@
 /** Opens and creates the logs of partitions. */
+
 import { SluiceError } from '../../base/errors.ts';
 import type { Offset } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { listLogFiles, recover } from '../recovery/recovery.ts';
 import { Log } from './log.ts';
+import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from './log-files.ts';
 import { type LogDependencies, type LogOptions, LogState } from './log-state.ts';
 import { readPartitionMetadata, writePartitionMetadata } from './partition-metadata.ts';
 
@@ -89,6 +91,8 @@ export function createLog(options: CreateLogOptions, dependencies: LogDependenci
     log.producers.reset(startOffset);
     return new Log(log);
   } catch (error) {
+    // Listing needs a descriptor. If there is none, these files would keep the next attempt from creating the log.
+    for (const name of [PARTITION_METADATA_FILE, LEADER_EPOCH_FILE]) fileSystem.remove(`${directory}/${name}`);
     for (const { name } of fileSystem.list(directory)) fileSystem.remove(`${directory}/${name}`);
     throw error;
   }

@@ -62,7 +62,12 @@ export class PartitionDirectory implements DirectoryPath {
   async syncMetadata(): Promise<void> {
     if (!this.#isMetadataDirty) return;
     this.#isMetadataDirty = false;
-    await syncPartitionMetadata(this.path, this.#fileSystem);
+    try {
+      await syncPartitionMetadata(this.path, this.#fileSystem);
+    } catch (error) {
+      this.#isMetadataDirty = true;
+      throw error;
+    }
   }
 
   /** Makes file names durable. */

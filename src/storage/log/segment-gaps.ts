@@ -6,9 +6,11 @@
  * `sluice-gaps-below-OFFSET` says so. The file travels with the partition's directory, and needs no space on a full disk.
  * A log that has never had to do with compaction has no such file.
  */
+
 import type { FileSystem } from '../../base/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
+import { isOutOfDescriptors } from './descriptor-shortage.ts';
 import type { LogConfig } from './log-config.ts';
 import type { DurableParts, LogDurability } from './log-durability.ts';
 
@@ -77,7 +79,7 @@ export class SegmentGaps {
     try {
       this.#log.durability.flushNow();
     } catch (error) {
-      this.#log.health.fail(error, 'make the log durable');
+      if (!isOutOfDescriptors(error)) this.#log.health.fail(error, 'make the log durable');
       throw error;
     }
     this.#storeNow(baseOffset);

@@ -122,8 +122,9 @@ export class SnapshotFiles {
   async sync(): Promise<boolean> {
     if (this.#unsynced.size === 0) return false;
     for (const offset of [...this.#unsynced]) {
-      if (!this.#unsynced.delete(offset)) continue;
+      if (!this.#unsynced.has(offset)) continue;
       const file = this.#fileSystem.open(this.#path(offset));
+      this.#unsynced.delete(offset);
       try {
         await file.sync();
       } finally {

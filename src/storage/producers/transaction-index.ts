@@ -172,9 +172,9 @@ export class TransactionIndex {
 
   /** Makes all entries durable. Rejects with the system's error. */
   async sync(): Promise<void> {
-    this.dirty = false;
     this.file.flush();
     const file = this.file.slot.borrow();
+    this.dirty = false;
     try {
       await file.sync();
     } finally {

@@ -271,8 +271,8 @@ export class EntryFile {
   /** Makes the file durable if it was changed. Rejects with the system's error. */
   async sync(): Promise<void> {
     if (!this.isDirty || this.slot.isRetired) return;
-    this.isDirty = false;
     const file = this.slot.borrow();
+    this.isDirty = false;
     try {
       await file.sync();
     } finally {

@@ -489,8 +489,8 @@ export class Segment {
   /** Makes the batches durable. Rejects with the system's error. */
   async sync(): Promise<void> {
     if (!this.dirty || this.file.isRetired) return;
-    this.dirty = false;
     const file = this.borrow();
+    this.dirty = false;
     try {
       await file.sync();
     } finally {

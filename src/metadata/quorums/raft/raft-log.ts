@@ -9,6 +9,7 @@ import { messageOf, SluiceError } from '../../../base/errors.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import { ControlType, readQuorumControl } from '../../../records/control.ts';
+import { isOutOfDescriptors } from '../../../storage/log/descriptor-shortage.ts';
 import type { Log, LogDependencies } from '../../../storage/log/log.ts';
 import { recordsOf } from '../../image-records.ts';
 import type { MetadataRecord } from '../../records.ts';
@@ -79,6 +80,8 @@ export class RaftLog implements RaftStorage {
   #history: QuorumHistory;
   /** An election that was not yet durable when `storeElection` gave up. */
   #lateElection: string | undefined;
+  /** The marker of `asksToVote` found no free descriptor, and is written with the next event. */
+  #isJoiningUnstored = false;
   #parts: Buffer[] = [];
 
   /** Call `open` instead. */
@@ -192,10 +195,12 @@ export class RaftLog implements RaftStorage {
     const { fileSystem, onFailure } = this.#dependencies;
     try {
       if (state.mayVote !== before.mayVote) setMarker(join(directory, RESTORING_FILE), !state.mayVote, fileSystem);
-      if (state.asksToVote !== before.asksToVote)
+      if (state.asksToVote !== before.asksToVote || this.#isJoiningUnstored)
         setMarker(join(directory, JOINING_FILE), state.asksToVote, fileSystem);
+      this.#isJoiningUnstored = false;
     } catch (error) {
-      onFailure(error as Error);
+      if (isOutOfDescriptors(error) && state.mayVote) this.#isJoiningUnstored = true;
+      else onFailure(error as Error);
     }
   }
 

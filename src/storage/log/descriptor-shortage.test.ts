@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { seededRandom } from '../../base/random.ts';
+import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
+import { buildBatch } from '../../records/builder.ts';
+import { InlineEngine } from '../cleaner/cleaning-engine.ts';
+import { readEntries } from '../cleaner/compaction.test-support.ts';
+import { defaultCleanerSettings, LogCleaner } from '../cleaner/log-cleaner.ts';
+import { FIRST_TIMESTAMP, ManualClock, newLog, testDependencies } from './log.test-support.ts';
+
+const NEEDS_DESCRIPTOR = /^(open|readFile|replaceFile|list|syncDirectory)/;
+
+/** Descriptors run out at the call with the number `firstFailure`, and are free again after the time has advanced. */
+function shortage(firstFailure: number) {
+  const clock = new ManualClock();
+  const state = { calls: 0, isShort: false };
+  const fileSystem = new Proxy(new SimulatedDisk({ random: seededRandom(1) }).boot(), {
+    get(target, name: string) {
+      const member = Reflect.get(target, name);
+      if (typeof member !== 'function') return member;
+      return (...parameters: unknown[]) => {
+        if (!NEEDS_DESCRIPTOR.test(name)) return member.apply(target, parameters);
+        if (state.calls++ === firstFailure) state.isShort = true;
+        if (!state.isShort) return member.apply(target, parameters);
+        const error = Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' });
+        if (name.endsWith('Async')) return Promise.reject(error);
+        throw error;
+      };
+    },
+  });
+  const finish = async <Value>(work: () => Value | Promise<Value>): Promise<Value> => {
+    let isDone = false;
+    const outcome = Promise.resolve().then(work);
+    void Promise.allSettled([outcome]).then(() => {
+      isDone = true;
+    });
+    while (!isDone) {
+      await new Promise(setImmediate);
+      state.isShort = false;
+      clock.advance(100);
+    }
+    return outcome;
+  };
+  const repeat = <Value>(work: () => Value | Promise<Value>): Promise<Value> => finish(work).catch(() => finish(work));
+  return { state, finish, repeat, dependencies: testDependencies({ clock, fileSystem }) };
+}
+
+function batchOf(value: string): Buffer {
+  return buildBatch({ records: [{ key: Buffer.from('k'), value: Buffer.from(value), timestamp: FIRST_TIMESTAMP }] });
+}
+
+test('a log is created, written, rolled, flushed and compacted wherever descriptors run out', async () => {
+  for (let firstFailure = 0, calls = 1; firstFailure < calls; firstFailure++) {
+    const { state, finish, repeat, dependencies } = shortage(firstFailure);
+    const log = await repeat(() => newLog('/t-0', { compactPolicy: true }, dependencies));
+    for (const value of ['a', 'b']) {
+      await repeat(() => assert.ok(log.appendAsLeader(batchOf(value), { leaderEpoch: 0, origin: 'client' }).ok));
+      await repeat(() => log.roll());
+      await finish(() => log.flush());
+    }
+    const engine = () => new InlineEngine(dependencies);
+    const settings = () => ({ ...defaultCleanerSettings, dedupeBufferBytes: 4096, ioBufferBytes: 4096 });
+    const cleaner = new LogCleaner(
+      { settings, logs: () => [log], engine, onCleaned: async () => undefined },
+      dependencies,
+    );
+    await repeat(async () => assert.equal(await cleaner.cleanAll(), 1, `call ${firstFailure}: ${log.failure?.stack}`));
+    assert.deepEqual(await repeat(() => readEntries(log)), ['1:k=b']);
+    assert.deepEqual([log.failure, log.recoveryPoint], [undefined, 2]);
+    calls = state.calls;
+  }
+});
+
+test('without descriptors, a truncation is refused before it changes anything', async () => {
+  const { state, finish, dependencies } = shortage(-1);
+  const log = newLog('/t-0', {}, dependencies);
+  for (const leaderEpoch of [0, 1]) {
+    assert.ok(log.appendAsLeader(batchOf('a'), { leaderEpoch, origin: 'client' }).ok);
+    log.roll();
+  }
+  state.isShort = true;
+  assert.throws(() => log.truncateTo(1), { code: 'EMFILE' });
+  assert.throws(() => log.truncateFullyAndStartAt(1), { code: 'EMFILE' });
+  assert.deepEqual([log.failure, log.endOffset, log.latestEpoch], [undefined, 2, 1]);
+  await finish(() => log.flush());
+  assert.ok(log.truncateTo(1));
+});
