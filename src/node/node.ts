@@ -4,7 +4,7 @@ import { type Clock, systemClock } from '../base/clock.ts';
 import { disk } from '../base/disk.ts';
 import { messageOf, SluiceError } from '../base/errors.ts';
 import type { FileSystem } from '../base/file-system.ts';
-import type { FileThreads } from '../base/file-threads/file-call.ts';
+import { enabledWhen, type FileThreads } from '../base/file-threads/file-call.ts';
 import { workerFileThreads } from '../base/file-threads/worker-file-threads.ts';
 import { limitLines } from '../base/limited-logger.ts';
 import { type Logger, loggingAs } from '../base/logger.ts';
@@ -129,6 +129,7 @@ class Node implements RunningNode {
   #services: BrokerServices | undefined;
   #controller: ControllerRole | undefined;
   #broker: BrokerRole | undefined;
+  #isReady = false;
   #closing: Promise<void> | undefined;
 
   constructor(staticConfig: BrokerConfig, dependencies: Dependencies) {
@@ -139,6 +140,8 @@ class Node implements RunningNode {
     this.brokerId = nodeId;
     this.#config = new LiveConfig(staticConfig, nodeId, dependencies);
     this.#dependencies = dependencies;
+    // The start would have to wait for the workers.
+    const fileThreads = dependencies.fileThreads && enabledWhen(dependencies.fileThreads, () => this.#isReady);
     const logs = createLogManager(
       {
         brokerId: nodeId,
@@ -148,7 +151,7 @@ class Node implements RunningNode {
         onMoved: (log) => this.#broker?.logMoved(log),
         onDirectoryFailure: () => this.#directoryFailed(),
       },
-      loggingAs('org.apache.kafka.storage', dependencies),
+      loggingAs('org.apache.kafka.storage', { ...dependencies, fileThreads }),
     );
     this.#context = {
       nodeId,
@@ -260,6 +263,7 @@ class Node implements RunningNode {
       logger.info('Controller started', { nodeId: this.brokerId, clusterId: this.clusterId });
     }
     node.mounts.remember(logger);
+    this.#isReady = true;
     http?.onReady(this);
   }
 

@@ -3,6 +3,7 @@
  * killed and suspended; the disk keeps its data.
  */
 import { SluiceError } from '../../src/base/errors.ts';
+import { simulatedFileThreads } from '../../src/base/file-threads/simulated-file-threads.test-support.ts';
 import type { Logger } from '../../src/base/logger.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
@@ -173,6 +174,7 @@ export class SimulatedHost {
         random: seededRandom(this.#options.seed + 7919 * this.startCount),
         fileSystem,
         startWriteThread: simulatedWriteThreads(process.clock, this.#writeThreadBehavior()),
+        fileThreads: simulatedFileThreads({ clock: process.clock, fileSystem }, this.#writeThreadBehavior().durationMs),
         transport:
           ensemble === undefined
             ? network.transportOf(process)

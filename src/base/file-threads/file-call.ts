@@ -40,6 +40,12 @@ export interface FileThreads {
   start(call: FileCall, onDone: (result: CallResult) => void): RunningCall;
   /** For calls that the event loop does not wait for. Rejects with the system's error. */
   run(call: FileCall): Promise<unknown>;
+  /** False while callers should make their calls themselves. */
+  isEnabled?(): boolean;
+}
+
+export function enabledWhen(threads: FileThreads, isEnabled: () => boolean): FileThreads {
+  return { start: (call, onDone) => threads.start(call, onDone), run: (call) => threads.run(call), isEnabled };
 }
 
 export function performCall(call: FileCall, fileSystem: FileSystem): unknown {

@@ -20,6 +20,8 @@ const MAX_SYNC_FLUSH_BYTES = 8 * 2 ** 20;
 /** How long the last step blocks for each disk. It doubles after each miss, so that a move to a slow disk ends too. */
 const FIRST_WAIT_MS = 50;
 const MAX_WAIT_MS = 800;
+/** Between further attempts, so that they take a small part of the event loop's time. */
+const RETRY_MS = 10_000;
 
 export interface LogMoveParts {
   readonly current: Log;
@@ -91,9 +93,22 @@ export class LogMove {
       if (this.#cancelled) return false;
       if (this.#unflushedBytes > MAX_SYNC_FLUSH_BYTES) await this.#flush();
       else if (this.#copyRest(waitMs) && onCaughtUp(waitMs) !== false) return true;
-      else waitMs = Math.min(2 * waitMs, MAX_WAIT_MS);
+      else if (waitMs < MAX_WAIT_MS) waitMs *= 2;
+      else if (this.#isDiskLate) await this.#pause();
     }
     return false;
+  }
+
+  get #isDiskLate(): boolean {
+    return [this.current, this.future].some(
+      (log) => log.isWriting || Log.partsOf(log).fileSystem.pendingChanges?.(log.directory) !== undefined,
+    );
+  }
+
+  #pause(): Promise<void> {
+    const { clock } = Log.partsOf(this.current);
+    const over = new Promise<void>((resolve) => clock.after(RETRY_MS, resolve, { keepsProcessAlive: false }));
+    return Promise.race([over, this.#cancellation]);
   }
 
   /** The last step is not repeated while a disk hangs. */

@@ -122,3 +122,17 @@ test('an error reaches a caller that waits; a pending change waits for space, or
   await assert.rejects(synced, { code: 'EIO' });
   assert.deepEqual([failures.length, fileSystem.exists('/d/complete')], [1, false]);
 });
+
+test('a late replacement does not reach a new directory with the same name', async () => {
+  const { clock, files } = simulate(() => 0);
+  files.makeDirectory('/d/log');
+  const late = files.replaceFileAsync('/d/log/epochs', Buffer.from('old'));
+  files.rename('/d/log', '/d/deleted');
+  files.makeDirectory('/d/log');
+  for (let turn = 0; turn < 10; turn++) {
+    await new Promise(setImmediate);
+    clock.advance(1);
+  }
+  await late;
+  assert.deepEqual(files.list('/d/log'), []);
+});

@@ -36,7 +36,7 @@ interface Replacements {
   /** They began without threads. Only the disk can keep them from overwriting newer content. */
   readonly isDirect: boolean;
   last: Promise<void>;
-  /** Counts the calls of `replaceFile` meanwhile. */
+  /** Counts the changes that have made them obsolete. */
   version: number;
 }
 
@@ -47,6 +47,7 @@ export class DirectoryFiles implements FileSystem, FileOwner {
   readonly known = new KnownFiles();
   readonly #options: DirectoryFilesOptions;
   readonly #disk: FileSystem;
+  readonly #threads: FileThreads;
   readonly #clock: Clock;
   readonly #replacements = new Map<string, Replacements>();
   /** Directories that are being removed. */
@@ -56,13 +57,18 @@ export class DirectoryFiles implements FileSystem, FileOwner {
     this.path = resolve(options.path);
     this.#options = options;
     this.#disk = dependencies.fileSystem;
+    this.#threads = dependencies.fileThreads;
     this.#clock = dependencies.clock;
     this.changes = new ChangeQueue(this.path, options, dependencies);
     this.background = new BackgroundCalls(this.changes, dependencies.fileThreads, options.onActivity);
   }
 
   get usesThreads(): boolean {
-    return this.#options.wantsThreads() || this.isBehind || this.changes.failure !== undefined;
+    return (
+      (this.#options.wantsThreads() && this.#threads.isEnabled?.() !== false) ||
+      this.isBehind ||
+      this.changes.failure !== undefined
+    );
   }
 
   get isBehind(): boolean {
@@ -272,6 +278,8 @@ export class DirectoryFiles implements FileSystem, FileOwner {
     if (this.usesThreads) this.#require(from);
     this.#changePath({ kind: 'rename', path: from, to });
     this.known.rename(from, to);
+    // A late replacement must not reach a new log with the name of a deleted one.
+    for (const [path, running] of this.#replacements) if (isWithin(path, from)) running.version++;
   }
 
   remove(path: string): void {
