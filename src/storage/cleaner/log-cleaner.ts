@@ -2,10 +2,12 @@
  * Compacts a broker's logs one at a time, the dirtiest first, until none is dirty enough. Then it waits for
  * log.cleaner.backoff.ms. It reports a log that cannot be compacted once and skips it until the next start.
  */
+
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
+import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 import { Log } from '../log/log.ts';
 import { ChunkBuffers } from './chunk-reader.ts';
 import type { CleaningEngine } from './cleaning-engine.ts';
@@ -170,7 +172,7 @@ export class LogCleaner {
     try {
       return await findDirtyRange(Log.partsOf(log), nowMs);
     } catch (error) {
-      this.#giveUpOn(log, error);
+      if (!isOutOfDescriptors(error)) this.#giveUpOn(log, error);
       return undefined;
     }
   }
