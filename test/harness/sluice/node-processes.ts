@@ -125,9 +125,9 @@ export class NodeProcesses {
   }
 }
 
-/** The blocks of shell commands in a section of docs/operations.md, without its subsections. */
-export function commandsIn(heading: string): string[] {
-  const page = readFileSync(join(projectRoot, 'docs', 'operations.md'), 'utf8');
+/** The blocks of shell commands in a section of a page in docs/, without its subsections. */
+export function commandsIn(heading: string, file = 'operations.md'): string[] {
+  const page = readFileSync(join(projectRoot, 'docs', file), 'utf8');
   const section = page.split(`# ${heading}\n`)[1]!.split(/\n##+ /)[0]!;
   return [...section.matchAll(/```sh\n(.*?)```/gs)].map((match) => match[1]!);
 }
