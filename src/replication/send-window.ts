@@ -1,6 +1,6 @@
 /** A follower that has been idle may get this much at once. */
 const MIN_WINDOW_BYTES = 256 * 1024;
-const PERIOD_MS = 500;
+const PERIOD_MS = 250;
 
 /** A partition with no more than this to replicate need not wait for its turn. */
 export const MAX_QUIET_PARTITION_BYTES = 64 * 1024;
@@ -8,7 +8,7 @@ export const MAX_QUIET_PARTITION_BYTES = 64 * 1024;
 export const MAX_QUIET_BYTES = 256 * 1024;
 
 /**
- * How many bytes a leader may have on their way to a follower: a little more than the follower has taken in half a second.
+ * How many bytes a leader may have on their way to a follower: a little more than the follower has taken in one period.
  * More would only queue before a slow link or disk, where the records of all other partitions wait behind them. As long as the
  * follower keeps up, the window doubles with each round trip.
  */

@@ -40,10 +40,12 @@ for (const name of ['java', 'confluent-kafka', 'franz-go', 'kafkajs', 'sluice'] 
       { op: 'listOffsets', topic, partition: 0, at: 'latest' },
     ]);
     context.diagnostic(`${checks.calls.filter(({ result }) => result).length} batches were held back`);
-    assert.deepEqual(
-      written,
-      records.map((_, offset) => [0, offset]),
-    );
+    // KafkaJS does not report the offsets of records.
+    if (name !== 'kafkajs')
+      assert.deepEqual(
+        written,
+        records.map((_, offset) => [0, offset]),
+      );
     assert.equal(end.offset, records.length);
   });
 }

@@ -9,6 +9,7 @@ import { WakeUp } from '../../base/wake-up.ts';
 import type { UpgradedConnection, UpgradeReceiver } from '../../network/upgrade.ts';
 import type { Log } from '../../storage/log/log.ts';
 import type { FollowedPartition } from '../fetcher/followed-partition.ts';
+import { MAX_QUIET_PARTITION_BYTES } from '../send-window.ts';
 import {
   acknowledgementFrame,
   addFrame,
@@ -61,6 +62,8 @@ const MAX_QUEUED_BYTES = 16 * 2 ** 20;
 const CHECKS_PER_SILENCE = 2;
 /** Records that wait for one disk fill the window of the stream, which the partitions of other disks need too. */
 const MAX_DISK_WAIT_MS = 250;
+/** A quiet partition takes little of the window, and would wait longer in Fetch. */
+const MAX_QUIET_DISK_WAIT_MS = 1250;
 /** If such a disk was only slow, the follower reports for this time that it is busy: its fetcher must connect and log in first. */
 const RETURN_TO_FETCH_MS = 3000;
 /** While one push takes longer to arrive, the follower tells the leader at this interval that it is receiving. */
@@ -233,11 +236,12 @@ export class FollowerStream implements FrameListener, UpgradeReceiver {
     this.#sendFrame(heartbeatFrame());
   }
 
-  #isStuck({ flushes, disk }: ReceivedPartition): boolean {
+  #isStuck({ flushes, disk, bytes, safeBytes }: ReceivedPartition): boolean {
     if (flushes === 0 || this.#disks.size === 1) return false;
     const nowMs = this.#wakeUp.monotonicMs();
     disk.stuckSinceMs ??= nowMs;
-    return nowMs - disk.stuckSinceMs >= MAX_DISK_WAIT_MS;
+    const isQuiet = bytes - safeBytes <= MAX_QUIET_PARTITION_BYTES;
+    return nowMs - disk.stuckSinceMs >= (isQuiet ? MAX_QUIET_DISK_WAIT_MS : MAX_DISK_WAIT_MS);
   }
 
   get isFull(): boolean {
