@@ -25,6 +25,8 @@ export function simulatedFileThreads(
     let result: CallResult | undefined;
     const perform = (): CallResult => (result ??= performInThread(call));
     const finish = (): void => {
+      // A suspended process still gets a timer that was due before a wait cancelled it.
+      if (leftMs === Number.POSITIVE_INFINITY) return;
       for (const timer of timers) timer.cancel();
       leftMs = Number.POSITIVE_INFINITY;
       onDone(perform());
