@@ -255,6 +255,14 @@ describe('while a commit is pending', () => {
     assert.deepEqual([await stable, await broker.offset()], [2, 2]);
   });
 
+  it('a stable fetch times out with NOT_COORDINATOR, which consumers of any age retry', async () => {
+    const broker = await withPendingCommits();
+    const request = { groupId: 'g', memberId: null, memberEpoch: -1, topics: null };
+    const fetching = broker.coordinator.fetchOffsets(request, { requireStable: true });
+    await broker.advance(6000);
+    assert.equal((await fetching).errorCode, ErrorCode.NOT_COORDINATOR);
+  });
+
   it('a new coordinator holds back only offsets that the previous one may have acknowledged', async () => {
     const broker = await withPendingCommits();
     broker.setReplicas('tooFew');

@@ -250,7 +250,12 @@ export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord>
   /** Topics must have their name, and their id if the request's version contains it. */
   fetchOffsets(request: FetchGroup, options: { readonly requireStable: boolean }): Promise<FetchedGroup> {
     const fetch = ({ context }: GroupShard) => fetchOffsets(context, request, options);
-    const failed = (errorCode: Code) => fetchErrorResponse(request, errorCode);
+    // Java consumers before 3.9 fail on COORDINATOR_NOT_AVAILABLE here, and retry after NOT_COORDINATOR.
+    const failed = (errorCode: Code) =>
+      fetchErrorResponse(
+        request,
+        errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.NOT_COORDINATOR : errorCode,
+      );
     const shard = this.shard(this.partitionFor(request.groupId));
     if (shard === undefined) return Promise.resolve(failed(ErrorCode.NOT_COORDINATOR));
     // With an offset from before an acknowledged commit, the group would repeat records.
