@@ -6,6 +6,7 @@
 import { layoutsUnderTest } from '../harness/cluster/drawn-cluster.ts';
 import { releasedCommitOf } from '../harness/cluster/layouts.ts';
 import { migrationsUnderTest } from '../harness/cluster/migrations.ts';
+import { findAivenPlugIn } from '../harness/kafka/aiven-plug-in.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
 import { findZooKeeper } from '../harness/kafka/zookeeper.ts';
 import { findS3Program, S3_SERVERS } from '../harness/object-store/s3-server.ts';
@@ -20,6 +21,7 @@ async function main(): Promise<number> {
     console.log(`${name}: ${reason ?? 'ready'}`);
   };
   report('ZooKeeper', (await findZooKeeper()).reason);
+  report("Aiven's plug-in", (await findAivenPlugIn()).reason);
   for (const { release } of migrationsUnderTest())
     report(`Apache Kafka ${release}`, (await kafkaClassPath(release)).reason);
   for (const origin of layoutsUnderTest({}).origin!) {

@@ -3,7 +3,7 @@
  * short or take long, and the wall clock is wrong. The faults are read from a file of 32-bit numbers in shared memory,
  * so they can change while the program runs:
  *
- *   0  disk faults: the bits WRITE_FAILS, SYNC_FAILS, SHORT_WRITES, SLOW and SATURATED
+ *   0  disk faults: the bits WRITE_FAILS, SYNC_FAILS, SHORT_WRITES, SLOW, SATURATED and HANGING
  *   1  how long a slow write or sync takes, in ms
  *   2  how far the wall clock is ahead, in seconds
  *   3  how many bytes a saturated disk writes in a second
@@ -25,7 +25,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { WRITE_FAILS = 1, SYNC_FAILS = 2, SHORT_WRITES = 4, SLOW = 8, SATURATED = 16 };
+enum { WRITE_FAILS = 1, SYNC_FAILS = 2, SHORT_WRITES = 4, SLOW = 8, SATURATED = 16, HANGING = 32 };
 enum { FIELDS = 4 };
 
 static const volatile int32_t no_faults[FIELDS];
@@ -85,6 +85,7 @@ static int32_t disk_faults_of(int file, size_t bytes) {
   if (strncmp(path, directory, strlen(directory)) != 0) return 0;
   if (faults & SLOW) usleep((useconds_t)fields[1] * 1000);
   if (faults & SATURATED) wait_for_turn(bytes);
+  while (fields[0] & HANGING) usleep(10000);
   return faults;
 }
 

@@ -10,7 +10,14 @@ import { runSuccessfully } from '../system/program.ts';
 import { commandExists } from '../system/toolchain.ts';
 
 /** The same values as in faulty-machine.c. */
-const DISK_FAULTS = { 'write fails': 1, 'sync fails': 2, 'short writes': 4, slow: 8, saturated: 16 } as const;
+const DISK_FAULTS = {
+  'write fails': 1,
+  'sync fails': 2,
+  'short writes': 4,
+  slow: 8,
+  saturated: 16,
+  hanging: 32,
+} as const;
 const FIELDS = 4;
 const NUMBER_BYTES = 4;
 const SOURCE = join(projectRoot, 'test', 'harness', 'cluster', 'faulty-machine.c');

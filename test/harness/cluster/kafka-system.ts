@@ -1,4 +1,4 @@
-/** Runs Apache Kafka. Each of `environments` is both broker and controller, unless `prepare` gets other roles. */
+/** Runs Apache Kafka. By default, each of `environments` is both broker and controller. */
 
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -36,8 +36,9 @@ export async function startKafkaSystem({
   const clusterId = randomClusterId();
   const testFlags = [...TEST_FLAGS, ...archiveFlags(classPath)];
   const brokerFlags = flags === 'benchmark' ? JVM_FLAGS.benchmark : testFlags;
-  const addresses = environments.map(({ host }) => `${host.address}:${CONTROLLER_PORT}`);
-  const voters = environments.map(({ id }, index) => `${id}@${addresses[index]}`);
+  const controllers = environments.slice(0, kafka.controllers);
+  const addresses = controllers.map(({ host }) => `${host.address}:${CONTROLLER_PORT}`);
+  const voters = controllers.map(({ id }, index) => `${id}@${addresses[index]}`);
   const initialControllers = voters.map((voter) => `${voter}:${newUuid(systemRandom)}`);
   const isDynamic = kafka.voters === 'dynamic';
   const quorum = isDynamic
@@ -53,16 +54,18 @@ export async function startKafkaSystem({
     }),
     prepare: async (environment, changes) => {
       const { address } = environment.host;
-      const listeners = `PLAINTEXT://${address}:${environment.port},CONTROLLER://${address}:${CONTROLLER_PORT}`;
+      const isOnlyBroker = environments.indexOf(environment) >= controllers.length;
+      const plain = `PLAINTEXT://${address}:${environment.port}`;
+      const listeners = isOnlyBroker ? plain : `${plain},CONTROLLER://${address}:${CONTROLLER_PORT}`;
       const properties = {
         ...COMMON_SETTINGS,
         'share.coordinator.state.topic.replication.factor': '3',
         'share.coordinator.state.topic.min.isr': '2',
-        'process.roles': 'broker,controller',
+        'process.roles': isOnlyBroker ? 'broker' : 'broker,controller',
         'node.id': String(environment.id),
         ...quorum,
         listeners,
-        'advertised.listeners': `PLAINTEXT://${address}:${environment.port}`,
+        'advertised.listeners': plain,
         'controller.listener.names': 'CONTROLLER',
         'inter.broker.listener.name': 'PLAINTEXT',
         ...security?.nodeProperties(environment, listeners, { usesControllerListener: true }),
@@ -72,7 +75,7 @@ export async function startKafkaSystem({
       };
       writeFileSync(configFile(environment), propertiesFile(properties));
       if (existsSync(join(environment.dataDirectory, 'meta.properties'))) return;
-      const formatFlags = formatFlagsOf(kafka, environments.includes(environment) ? initialControllers : []);
+      const formatFlags = formatFlagsOf(kafka, controllers.includes(environment) ? initialControllers : []);
       const format = ['format', '-t', clusterId, '-c', configFile(environment), ...formatFlags];
       await runSuccessfully('java', [...testFlags, LOGGING, '-cp', classPath, 'kafka.tools.StorageTool', ...format]);
     },

@@ -28,6 +28,8 @@ export interface KafkaOrigin {
   readonly release: string;
   /** Dynamic voters are in the metadata log (`kraft.version` 1), static ones in the configuration. */
   readonly voters: 'static' | 'dynamic';
+  /** How many of the first nodes are controllers. Default: all. */
+  readonly controllers?: number;
   /** As for `kafka-storage format --release-version`. Default: that of the release. */
   readonly metadataVersion?: string | undefined;
 }
