@@ -13,6 +13,7 @@ import { type Isolation, listOffsets } from '../client/list-offsets.ts';
 import type { TopicInfo } from '../client/metadata-cache.ts';
 import { isOutage, OUTAGE_REMEDY } from '../client/silent-brokers.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
+import { SCHEMAS_TOPIC } from '../config/topic-policy.ts';
 import { inChunks, inParallel, type Job, someOf } from './job.ts';
 import {
   backupId,
@@ -35,8 +36,6 @@ import {
 import { type CopyPlan, PartitionCopy } from './partition-copy.ts';
 import { describeAll, NO_SETTINGS, ownConfigs, saveGroups, saveSettings } from './save-settings.ts';
 import { verifyFiles } from './verify.ts';
-
-const SCHEMAS_TOPIC = '_schemas';
 
 export interface CreateOptions {
   /** Empty for the whole cluster. */

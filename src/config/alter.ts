@@ -15,8 +15,9 @@ import { validateGroupConfigs } from './group-config.ts';
 import { shownValue } from './hidden-values.ts';
 import { explainUnknownOption } from './hints.ts';
 import { type Option, parseValue, splitList } from './option.ts';
-import { LOCAL_TOPICS, validateTopicChange, validateTopicConfigs } from './topic-config.ts';
+import { validateTopicChange, validateTopicConfigs } from './topic-config.ts';
 import { findTopicOption } from './topic-options.ts';
+import { topicPolicy } from './topic-policy.ts';
 
 /** IncrementalAlterConfigs' configOperation. */
 export const ALTER_OPERATION = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
@@ -87,7 +88,7 @@ export function checkNewTopicConfigs(broker: BrokerConfig, given: readonly Confi
   const values = [...new Map(given.map((change) => [change.name, change])).values()];
   const absent = values.filter(({ value }) => value === null).map(({ name }) => name);
   if (absent.length > 0) return refused('INVALID_CONFIG', `no value for: ${absent.join(', ')}`);
-  if (LOCAL_TOPICS.includes(name) && values.some((change) => change.name === ATTACHMENT_CONFIG)) {
+  if (topicPolicy(name).isLocal && values.some((change) => change.name === ATTACHMENT_CONFIG)) {
     const why = `not allowed for ${name}, to which brokers write. Attach it under another name`;
     return refused('INVALID_CONFIG', `${ATTACHMENT_CONFIG}: ${why}`);
   }

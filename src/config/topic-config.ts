@@ -1,4 +1,5 @@
 /** The configuration of a topic. Its own values override those of the broker. */
+
 import { SluiceError } from '../base/errors.ts';
 import { ATTACHMENT_CONFIG, attachedTopicProblem } from './attachment.ts';
 import type { BrokerConfig } from './broker-config.ts';
@@ -14,6 +15,7 @@ import {
   topicOptions,
   topicSynonyms,
 } from './topic-options.ts';
+import { topicPolicy } from './topic-policy.ts';
 
 export interface TopicConfig {
   /** The effective value: from the topic, the broker, or the default. */
@@ -134,15 +136,6 @@ function tierLimitProblem(config: TopicConfig, unit: 'ms' | 'bytes'): string | u
   return `remote.copy.lag.${unit}=${lag}: allowed: at most ${localName}, which is ${local}`;
 }
 
-/** Brokers load these topics from their own disks. */
-export const LOCAL_TOPICS = [
-  '__consumer_offsets',
-  '__transaction_state',
-  '__share_group_state',
-  '__remote_log_metadata',
-  '_schemas',
-];
-
 /** Refuses the changes that lose records. */
 export function validateTopicChange(
   current: ReadonlyMap<string, string>,
@@ -152,7 +145,7 @@ export function validateTopicChange(
   const isOn = (values: ReadonlyMap<string, string>, name: TopicOptionName) =>
     canonicalText(topicOptions[name], values.get(name) ?? 'false') === 'true';
   const isTurnedOff = (name: TopicOptionName) => isOn(current, name) && !isOn(next, name);
-  if (isOn(next, 'remote.storage.enable') && LOCAL_TOPICS.includes(topic)) {
+  if (isOn(next, 'remote.storage.enable') && topicPolicy(topic).isLocal) {
     return `remote.storage.enable=true: not allowed for ${topic}, which brokers read from their own disks`;
   }
   if (isTurnedOff('remote.storage.enable') && !isOn(next, 'remote.log.delete.on.disable')) {

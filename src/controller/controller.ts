@@ -195,7 +195,7 @@ export class Controller {
   }
 
   async deleteTopics(request: DeleteTopicsRequest, quota?: PartitionQuota): Promise<DeleteTopicsResponse> {
-    const options = { enabled: this.#config().get('delete.topic.enable'), quota };
+    const options = { config: this.#config(), quota };
     const answer = await this.#respond<DeleteTopicsResponse>(
       (image) => deleteTopics(image, request, options),
       (error) => deleteTopicsErrorResponse(request, error),

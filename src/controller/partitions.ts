@@ -3,7 +3,7 @@
 import { pushAll } from '../base/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
 import { ATTACHMENT_CONFIG, READ_ONLY_REASON } from '../config/attachment.ts';
-import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
+import { topicPolicy } from '../config/topic-policy.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import type { CreatePartitionsRequest, CreatePartitionsResponse } from '../protocol/apis/create-partitions.ts';
@@ -14,7 +14,6 @@ import { isRegistryTopic } from './internal-topics.ts';
 import { checkAssignments, checkReplicaLimit, partitionRecords, placePartitions } from './new-partitions.ts';
 import { checkPartitionQuota } from './partition-quota.ts';
 import type { Decision } from './pending-image.ts';
-import { isInternalTopic } from './topic-names.ts';
 import type { TopicPolicies } from './topics.ts';
 
 type Increase = CreatePartitionsRequest['topics'][number];
@@ -72,12 +71,9 @@ function increase(
   if (topicConfigsOf(image, name).has(ATTACHMENT_CONFIG)) {
     return apiError(ErrorCode.INVALID_PARTITIONS, `The partitions of ${name} cannot change: ${READ_ONLY_REASON}.`);
   }
-  if (isInternalTopic(name)) {
-    const why = `The number of partitions of ${name} cannot change: it decides which partition has the state of a group.`;
-    return apiError(ErrorCode.INVALID_PARTITIONS, why);
-  }
-  if (name === REMOTE_LOG_METADATA_TOPIC) {
-    const why = `The number of partitions of ${name} cannot change: it decides which partition lists a remote segment.`;
+  const { partitionedState } = topicPolicy(name);
+  if (partitionedState !== undefined) {
+    const why = `The number of partitions of ${name} cannot change: it decides which partition has ${partitionedState}.`;
     return apiError(ErrorCode.INVALID_PARTITIONS, why);
   }
   if (isRegistryTopic(name, image, config)) {

@@ -2,15 +2,12 @@
 
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../config/share-state-topic.ts';
+import { OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTION_STATE_TOPIC } from '../config/topic-policy.ts';
 
 const MAX_NAME_LENGTH = 249;
 /** The name of the metadata log, which no topic may have. */
 export const METADATA_TOPIC_NAME = '__cluster_metadata';
-export const OFFSETS_TOPIC = '__consumer_offsets';
-export const TRANSACTION_STATE_TOPIC = '__transaction_state';
-export { SHARE_GROUP_STATE_TOPIC };
-/** The topic of the schema registry. It is not internal, because other registries and restores write to it as clients. */
-export const SCHEMAS_TOPIC = '_schemas';
+export { OFFSETS_TOPIC, SCHEMAS_TOPIC, SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC };
 
 export interface InternalTopicSettings {
   readonly partitions: number;

@@ -8,8 +8,7 @@ import { checkNewTopicConfigs } from '../config/alter.ts';
 import { ATTACHMENT_CONFIG, parseAttachment } from '../config/attachment.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { describeTopicConfigs } from '../config/describe.ts';
-import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
-import { type MetadataImage, RESOURCE_TYPE, type TopicImage, topicConfigsOf } from '../metadata/image.ts';
+import { type MetadataImage, RESOURCE_TYPE, type TopicImage } from '../metadata/image.ts';
 import { metricName } from '../metadata/metric-name.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import type { CreateTopicsRequest, CreateTopicsResponse } from '../protocol/apis/create-topics.ts';
@@ -17,6 +16,7 @@ import type { DeleteTopicsRequest, DeleteTopicsResponse } from '../protocol/apis
 import { ErrorCode, errorMessage } from '../protocol/error-codes.ts';
 import { type ApiError, apiError, isApiError } from './api-error.ts';
 import { withInternalSettings } from './internal-topics.ts';
+import { checkNotNeeded } from './needed-topics.ts';
 import {
   type Assignments,
   checkAssignments,
@@ -228,10 +228,10 @@ function useAssignments(image: MetadataImage, topic: NewTopic, config: BrokerCon
 export function deleteTopics(
   image: MetadataImage,
   request: DeleteTopicsRequest,
-  options: { readonly enabled: boolean; readonly quota?: PartitionQuota | undefined },
+  options: { readonly config: BrokerConfig; readonly quota?: PartitionQuota | undefined },
 ): Decision<DeleteTopicsResponse> {
   const requested = [...request.topics, ...request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }))];
-  if (!options.enabled) {
+  if (!options.config.get('delete.topic.enable')) {
     const error = apiError(ErrorCode.TOPIC_DELETION_DISABLED, errorMessage(ErrorCode.TOPIC_DELETION_DISABLED));
     return { records: [], result: deleteTopicsErrorResponse(request, error) };
   }
@@ -253,22 +253,12 @@ export function deleteTopics(
     } else found.add(outcome);
   }
   for (const { id: topicId, name, partitions } of found.keys()) {
-    const refusal = checkNotNeeded(image, name) ?? checkPartitionQuota(options.quota, partitions.length);
+    const refusal =
+      checkNotNeeded(image, name, options.config) ?? checkPartitionQuota(options.quota, partitions.length);
     if (refusal === undefined) records.push(newRecord('removeTopic', { topicId }));
     responses.push({ name, topicId, ...(refusal ?? { errorCode: ErrorCode.NONE, errorMessage: null }) });
   }
   return { records, result: { responses } };
-}
-
-/** Without the list of remote segments, tiered topics would lose their older records. */
-function checkNotNeeded(image: MetadataImage, name: string): ApiError | undefined {
-  if (name !== REMOTE_LOG_METADATA_TOPIC) return undefined;
-  const isTiered = (topic: string): boolean =>
-    topicConfigsOf(image, topic).get('remote.storage.enable')?.trim().toLowerCase() === 'true';
-  const tiered = [...image.topics.byName.values()].find((topic) => topic.name !== name && isTiered(topic.name));
-  if (tiered === undefined) return undefined;
-  const why = `${name} lists the remote segments of tiered topics such as ${tiered.name}. Delete those topics first.`;
-  return apiError(ErrorCode.POLICY_VIOLATION, why);
 }
 
 export function deleteTopicsErrorResponse(request: DeleteTopicsRequest, error: ApiError): DeleteTopicsResponse {

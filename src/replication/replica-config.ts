@@ -1,31 +1,23 @@
 /** Converts the configuration of a topic to the options of its replicas. */
 import { parseAttachment } from '../config/attachment.ts';
 import { MAX_RECORD_BYTES } from '../config/options/log.ts';
-import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../config/share-state-topic.ts';
 import type { TopicConfig } from '../config/topic-config.ts';
+import { type TopicPolicy, topicPolicy } from '../config/topic-policy.ts';
 import { CODECS } from '../records/compression/codecs.ts';
 import type { LogConfig, TierConfig } from '../storage/log/log-config.ts';
 import type { ReplicaConfig } from './replicas.ts';
 
-/**
- * Only the share coordinator knows which records of its topic are still needed. The broker's log.retention.bytes, or a
- * config that is meant to save space, would delete the state of queues.
- */
-const PRUNED_BY_COORDINATOR = {
-  retentionMs: -1,
-  retentionBytes: -1,
-  deletePolicy: true,
-  compactPolicy: false,
-  tier: undefined,
+const NO_RETENTION = { retentionMs: -1, retentionBytes: -1 };
+/** The broker's log.retention.bytes, or a config that is meant to save space, must not delete the cluster's own state. */
+const OVERRIDES: Readonly<Record<TopicPolicy['removal'], Partial<LogConfig>>> = {
+  configs: {},
+  compaction: NO_RETENTION,
+  owner: { ...NO_RETENTION, deletePolicy: true, compactPolicy: false, tier: undefined },
 };
-/** The same holds for the list of remote segments, which its leaders prune. */
-const PRUNED_TOPICS: ReadonlySet<string> = new Set([SHARE_GROUP_STATE_TOPIC, REMOTE_LOG_METADATA_TOPIC]);
 
 export function replicaConfigOf(topic: string, config: TopicConfig): ReplicaConfig {
-  const log = logConfigOf(config);
   return {
-    log: PRUNED_TOPICS.has(topic) ? { ...log, ...PRUNED_BY_COORDINATOR } : log,
+    log: Object.assign(logConfigOf(config), OVERRIDES[topicPolicy(topic).removal]),
     minInSyncReplicas: config.get('min.insync.replicas'),
     throttledLeaders: config.get('leader.replication.throttled.replicas'),
     throttledFollowers: config.get('follower.replication.throttled.replicas'),

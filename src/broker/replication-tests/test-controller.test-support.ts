@@ -43,7 +43,7 @@ export class TestController {
 
   deleteTopic(topicId: string): void {
     const request = { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: 0 };
-    this.#commit(deleteTopics(this.image, request, { enabled: true }));
+    this.#commit(deleteTopics(this.image, request, { config: this.#config }));
   }
 
   /** Registers a new incarnation of a broker, which is fenced. Returns its epoch. */
