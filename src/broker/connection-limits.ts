@@ -6,7 +6,7 @@ import type { Logger } from '../base/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { parseAddressLimits } from '../config/broker-rules.ts';
 import { brokerListeners, controllerListeners, interBrokerListener } from '../config/listeners.ts';
-import { ClientPlaces } from '../network/client-places.ts';
+import { ClientPlaces, type DescriptorLender } from '../network/client-places.ts';
 import type { ConnectionLimits } from '../network/connection-limits.ts';
 import type { ConnectionQuotaConfig } from '../network/connection-quotas.ts';
 import type { Quota } from '../security/quotas/quota-limits.ts';
@@ -22,14 +22,15 @@ const MIN_CLIENTS = 16;
 const HEAP_BYTES_PER_CLIENT = 32 * 1024;
 
 /** `descriptors` are those that the logs leave. */
-export function clientPlaces(limits: { readonly descriptors: number; readonly heapBytes: number }): ClientPlaces {
+export function clientPlaces(
+  limits: { readonly descriptors: number; readonly heapBytes: number },
+  lender?: DescriptorLender,
+): ClientPlaces {
   const { share, min, max } = RESERVED_DESCRIPTORS;
   const reserved = Math.min(max, Math.max(min, limits.descriptors * share));
-  const room = Math.min(limits.descriptors - reserved, limits.heapBytes / HEAP_BYTES_PER_CLIENT);
-  return new ClientPlaces({
-    maxClients: Math.max(MIN_CLIENTS, Math.floor(room)),
-    sparePlaces: Math.floor(reserved / 4),
-  });
+  const maxPlaces = Math.floor(limits.heapBytes / HEAP_BYTES_PER_CLIENT);
+  const ownPlaces = Math.max(MIN_CLIENTS, Math.min(Math.floor(limits.descriptors - reserved), maxPlaces));
+  return new ClientPlaces({ ownPlaces, maxPlaces, sparePlaces: Math.floor(reserved / 4) }, lender);
 }
 
 /** Rejects with SluiceError INVALID_CONFIG if a host name in `max.connections.per.ip.overrides` does not resolve. */

@@ -5,6 +5,7 @@ import type { Logger } from '../base/logger.ts';
 import { heapLimitBytes, processMemoryBytes } from '../base/process-memory.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { type Endpoint, usesSasl, usesTls } from '../config/listeners.ts';
+import type { DescriptorLender } from '../network/client-places.ts';
 import type { RequestHandler } from '../network/connection.ts';
 import { type ConnectionQuotaConfig, ConnectionQuotas } from '../network/connection-quotas.ts';
 import { type Listener, type ListenOptions, listen } from '../network/listener.ts';
@@ -47,6 +48,8 @@ export interface ListenersOptions {
   readonly handler: RequestHandler;
   /** The current quotas in the metadata. Default: none. */
   readonly clientQuotas?: () => Iterable<Quota>;
+  /** Clients may borrow the descriptors that the logs do not use. */
+  readonly logFiles?: DescriptorLender;
 }
 
 /**
@@ -76,7 +79,10 @@ export async function openListeners(
     quotas,
     budget: new MemoryBudget(budgetBytes(config)),
     nodeBudget: new MemoryBudget(NODE_BUDGET_BYTES),
-    places: clientPlaces({ descriptors: descriptorsBesideLogs(dependencies.fileSystem), heapBytes: heapLimitBytes() }),
+    places: clientPlaces(
+      { descriptors: descriptorsBesideLogs(dependencies.fileSystem), heapBytes: heapLimitBytes() },
+      options.logFiles,
+    ),
     onConnection,
   };
   const ports = new Map<string, number>();

@@ -4,29 +4,54 @@
  */
 
 export interface PlaceHolder {
+  readonly remoteAddress: string;
   destroy(): void;
 }
 
+/** Has descriptors that it can do without. */
+export interface DescriptorLender {
+  /** Returns false if it needs all that it has left. */
+  lend(): boolean;
+  takeBack(): void;
+}
+
+interface PlaceLimits {
+  readonly ownPlaces: number;
+  /** Including those with a borrowed descriptor. */
+  readonly maxPlaces: number;
+  readonly sparePlaces: number;
+}
+
 export class ClientPlaces {
-  readonly maxClients: number;
-  readonly #sparePlaces: number;
+  readonly #limits: PlaceLimits;
+  readonly #lender: DescriptorLender | undefined;
+  #borrowed = 0;
   readonly #clients = new Set<PlaceHolder>();
   /** The oldest comes first. */
   readonly #unknown = new Set<PlaceHolder>();
 
-  constructor(limits: { readonly maxClients: number; readonly sparePlaces: number }) {
-    this.maxClients = limits.maxClients;
-    this.#sparePlaces = limits.sparePlaces;
+  constructor(limits: PlaceLimits, lender?: DescriptorLender) {
+    this.#limits = limits;
+    this.#lender = lender;
   }
 
-  /** Counts a new connection. Without a free place, closes the one whose peer has been unknown for the longest time. */
-  enter(holder: PlaceHolder): void {
+  get maxClients(): number {
+    return this.#limits.ownPlaces + this.#borrowed;
+  }
+
+  get #taken(): number {
+    return this.#clients.size + this.#unknown.size;
+  }
+
+  /** Counts a new connection. Without a free place, closes the one whose peer has been unknown for the longest time, and returns it. */
+  enter(holder: PlaceHolder): PlaceHolder | undefined {
     this.#unknown.add(holder);
-    for (const oldest of this.#unknown) {
-      if (this.#clients.size + this.#unknown.size <= this.maxClients + this.#sparePlaces) return;
-      this.#unknown.delete(oldest);
-      oldest.destroy();
-    }
+    if (this.maxClients < Math.min(this.#taken, this.#limits.maxPlaces) && this.#lender?.lend()) this.#borrowed++;
+    if (this.#taken <= this.maxClients + this.#limits.sparePlaces) return undefined;
+    const oldest = this.#unknown.values().next().value!;
+    this.#unknown.delete(oldest);
+    oldest.destroy();
+    return oldest;
   }
 
   /** The peer is a client. Returns false if there are too many. */
@@ -40,5 +65,8 @@ export class ClientPlaces {
   leave(holder: PlaceHolder): void {
     this.#unknown.delete(holder);
     this.#clients.delete(holder);
+    if (this.#borrowed === 0 || this.#taken >= this.maxClients) return;
+    this.#borrowed--;
+    this.#lender?.takeBack();
   }
 }

@@ -6,7 +6,7 @@ import { formatEndpoint } from '../base/endpoint.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
 import { type Libc, libc as systemLibc } from '../base/libc.ts';
 import type { LogFields, Logger } from '../base/logger.ts';
-import type { ClientPlaces } from './client-places.ts';
+import type { ClientPlaces, PlaceHolder } from './client-places.ts';
 import { type Connection, type ConnectionDependencies, type RequestHandler, ServedConnection } from './connection.ts';
 import { type ConnectionLimits, DEFAULT_CONNECTION_LIMITS } from './connection-limits.ts';
 import { ConnectionQuotas, UNLIMITED_CONNECTIONS } from './connection-quotas.ts';
@@ -206,7 +206,7 @@ class SocketAcceptor implements Listener {
             this.#setSendBuffer(socket);
             const connection = new ServedConnection(socket, facts, this.#deps);
             this.#open.add(connection);
-            if (this.#admitsUnauthenticated(connection)) this.#places?.enter(connection);
+            if (this.#admitsUnauthenticated(connection)) this.#takePlace(connection);
             else connection.destroy();
             this.#options.onOpen?.(connection, socket.peerSubject);
             connection.onClose(() => this.#forget(connection));
@@ -256,7 +256,7 @@ class SocketAcceptor implements Listener {
   #beginHandshake(remoteAddress: string, destroy: () => void): (() => void) | undefined {
     const peer = { remoteAddress, authenticated: false, destroy };
     if (!this.#admitsUnauthenticated(peer)) return undefined;
-    this.#places?.enter(peer);
+    this.#takePlace(peer);
     return () => {
       this.#unauthenticated.forget(peer);
       this.#places?.leave(peer);
@@ -267,9 +267,18 @@ class SocketAcceptor implements Listener {
     const places = this.#places;
     if (role === 'node') places?.leave(connection);
     if (role === 'node' || places === undefined || places.admitClient(connection)) return true;
-    const reason = `the limits of open files and of the heap allow ${places.maxClients} connections of clients`;
-    this.#refusals.line({ listener: this.name, peer: connection.remoteAddress, reason });
+    this.#reportNoPlace(connection);
     return false;
+  }
+
+  #takePlace(holder: PlaceHolder): void {
+    const closed = this.#places?.enter(holder);
+    if (closed !== undefined) this.#reportNoPlace(closed);
+  }
+
+  #reportNoPlace({ remoteAddress }: PlaceHolder): void {
+    const reason = `the limits of open files and of the heap allow ${this.#places?.maxClients} connections of clients`;
+    this.#refusals.line({ listener: this.name, peer: remoteAddress, reason });
   }
 
   #admitsUnauthenticated(peer: Pick<Connection, 'remoteAddress' | 'authenticated'>): boolean {

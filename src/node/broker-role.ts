@@ -152,7 +152,7 @@ export class BrokerRole {
     this.#listenerQuotas = currentQuotas();
     const clientQuotas = () => currentQuotas().values();
     const options = { config: config(), endpoints, handler: this.#created.handleRequest, clientQuotas };
-    const listeners = await openListeners(options, this.#node);
+    const listeners = await openListeners({ ...options, logFiles: this.#node.logs.files }, this.#node);
     this.#listeners = listeners;
     lifecycle.onStop(() => this.#closeListeners(listeners));
     // This runs before the listeners close. Group members that wait for a rebalance would delay them.

@@ -438,6 +438,10 @@ export class LogManager {
     return this.#logs.get(partitionName(topic, partition))?.log;
   }
 
+  get files(): OpenFiles {
+    return this.#files;
+  }
+
   *all(): Iterable<Log> {
     for (const { log } of this.#logs.values()) yield log;
   }

@@ -15,14 +15,18 @@ export interface DirectoryPath {
 
 /** With a lower limit, opening a file could close another one that the same synchronous operation still uses. */
 const MIN_LIMIT = 16;
+/** The descriptors that stay with the logs, however many clients connect. */
+const NEVER_LENT = { share: 0.25, min: 128 };
 
 export class OpenFiles {
   readonly #fileSystem: FileSystem;
-  readonly #limit: number;
+  #limit: number;
+  readonly #neverLent: number;
   readonly #open = new Set<FileSlot>();
 
   constructor(options: { readonly limit: number }, dependencies: { readonly fileSystem: FileSystem }) {
     this.#limit = Math.max(MIN_LIMIT, options.limit);
+    this.#neverLent = Math.max(NEVER_LENT.min, this.#limit * NEVER_LENT.share);
     this.#fileSystem = dependencies.fileSystem;
   }
 
@@ -37,6 +41,17 @@ export class OpenFiles {
   /** Number of open files. */
   get count(): number {
     return this.#open.size;
+  }
+
+  /** Lowers the limit by one until `takeBack`, unless a file would have to close for that. */
+  lend(): boolean {
+    if (this.#limit <= Math.max(this.#neverLent, this.#open.size)) return false;
+    this.#limit--;
+    return true;
+  }
+
+  takeBack(): void {
+    this.#limit++;
   }
 
   /** For `FileSlot`. */
