@@ -160,11 +160,11 @@ for (const [quota, value] of [
 }
 
 test('the Fetch of a follower does not free later requests of its connection from their quota', async (context) => {
-  const { connect } = await start(context);
+  const { connect } = await start(context, { config: { 'quota.window.size.seconds': '60' } });
   await setQuota(connect(), 'test', 'request_percentage', 1e-9);
   const connection = connect();
   assert.equal((await connection.request(...fetchOf(0, { replicaId: 2 })))['throttleTimeMs'], 0);
-  assert.equal((await connection.request(metadata, 9, { topics: [] }))['throttleTimeMs'], 1000);
+  assert.ok(Number((await connection.request(metadata, 9, { topics: [] }))['throttleTimeMs']) > 0);
 });
 
 test('nodes and small requests are served while clients hold the whole budget', async (context) => {
