@@ -4,6 +4,7 @@ import { formatEndpoint } from '../../base/endpoint.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { newUuid, type Uuid } from '../../base/uuid.ts';
 import { firstCredentials } from '../../broker/authentication/first-users.ts';
+import { activationRecords } from '../../controller/activation.ts';
 import { metadataLogDirectory } from '../../metadata/quorums/metadata-log.ts';
 import { askNode } from '../../metadata/quorums/raft/ask-node.ts';
 import type { Peer } from '../../metadata/quorums/raft/messages.ts';
@@ -60,6 +61,7 @@ export function createRaftQuorum(
       nodeId,
       configuredVoters: settings.voters,
       bootstrapRecords: bootstrapRecords(config),
+      activationRecords: (image) => activationRecords(image, config),
       firstCredentials: () => firstCredentials(config, node.random),
       awaitsMetadata,
       brokerEpoch: node.brokerEpoch,

@@ -55,6 +55,8 @@ export interface RaftQuorumOptions {
   readonly configuredVoters: VoterSet;
   /** The first records of a new cluster, unless `kafka-storage format` has chosen others. */
   readonly bootstrapRecords: readonly MetadataRecord[];
+  /** What a controller adds to the first records. They are committed together, so that no node starts without them. */
+  readonly activationRecords?: (image: MetadataImage) => readonly MetadataRecord[];
   /** The users of a new cluster, besides those that `kafka-storage format` has added. Called at most once. */
   readonly firstCredentials?: () => readonly ScramCredential[];
   /** Whether the first metadata come from another quorum. Until `importMetadata`, no node is the active controller. */
@@ -397,7 +399,10 @@ export class RaftQuorum implements MetadataQuorum {
       const reason = 'the controller stopped before the end of the transaction';
       records.push(newRecord('abortTransaction', { reason }));
     }
-    if (!committed.image.features.has(METADATA_VERSION_FEATURE)) pushAll(records, this.#bootstrapRecords());
+    if (committed.image.features.has(METADATA_VERSION_FEATURE)) return records;
+    const bootstrap = this.#bootstrapRecords();
+    const activation = this.#options.activationRecords?.(applyRecords(emptyImage(''), bootstrap, 0, 0).image) ?? [];
+    pushAll(records, [...bootstrap, ...activation]);
     return records;
   }
 
