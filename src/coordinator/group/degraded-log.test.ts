@@ -275,3 +275,31 @@ describe('while a commit is pending', () => {
     assert.equal(await fetching, 2);
   });
 });
+
+for (const [kind, leaderEpoch, expected] of [
+  ['repaired topic gets', 4, 100],
+  ['new topic does not get', 0, -1],
+] as const) {
+  it(`a ${kind} the offsets without a topic id that were loaded while it was missing`, async () => {
+    const broker = await Broker.start();
+    await broker.commit(100, 'g', ZERO_UUID);
+    broker.image = applyRecords(broker.image, [DELETE], broker.image.offset + 1, 0).image;
+    await broker.reload();
+    const replicas = { replicas: [1], isr: [1], removingReplicas: [], addingReplicas: [], directories: [] };
+    const partition = newRecord('partition', {
+      topicId: NEW_ID,
+      partitionId: 0,
+      leader: 1,
+      leaderEpoch,
+      partitionEpoch: leaderEpoch,
+      ...replicas,
+    });
+    const { image, delta } = applyRecords(broker.image, [CREATE, partition], broker.image.offset + 2, 0);
+    broker.image = image;
+    broker.coordinator.onMetadataUpdate(delta, image);
+    await broker.advance(1000);
+    assert.equal(await broker.offset(), expected);
+    await broker.reload();
+    assert.equal(await broker.offset(), expected);
+  });
+}

@@ -44,10 +44,12 @@ export class CommittedOffsets {
   readonly #openTransactions = new PartitionMap<Set<ProducerId>>();
 
   readonly #latest: CommittedOffsets | undefined;
+  #ofCommittedState: CommittedOffsets | undefined;
 
   /** The committed state of a shard shares its values with the `latest` one, to save memory. */
   constructor(latest?: CommittedOffsets) {
     this.#latest = latest;
+    if (latest !== undefined) latest.#ofCommittedState = this;
   }
 
   /** Number of committed offsets, without those of open transactions. */
@@ -96,6 +98,18 @@ export class CommittedOffsets {
       this.#pending.get(id),
     );
     return [this.#offsets, ...pending].flatMap((offsets) => offsets?.get(group, topic, partition)?.topicId ?? []);
+  }
+
+  /** For records without a topic id, so nothing is written. The committed state of the shard changes too. */
+  replaceTopicId(topic: string, assumedId: Uuid, topicId: Uuid): void {
+    for (const offsets of [this.#offsets, ...this.#pending.values()]) {
+      for (const group of offsets.groups()) {
+        for (const [partition, committed] of offsets.topics(group)?.get(topic) ?? []) {
+          if (committed.topicId === assumedId) offsets.set(group, topic, partition, { ...committed, topicId });
+        }
+      }
+    }
+    this.#ofCommittedState?.replaceTopicId(topic, assumedId, topicId);
   }
 
   replay(key: OffsetKey, value: OffsetValue | null, position: RecordPosition): void {

@@ -45,7 +45,13 @@ export class DeletedTopicCleaner {
   }
 
   onMetadataUpdate({ createdTopics, deletedTopics }: MetadataDelta): void {
-    const topics = [...deletedTopics, ...createdTopics.filter(({ name }) => this.#missing.delete(name))];
+    const found = createdTopics.filter(({ name }) => this.#missing.delete(name));
+    for (const { name, id, partitions } of found) {
+      // A topic that appears with earlier leaders is not new: a repair has brought it back.
+      if (partitions.some(({ leaderEpoch }) => leaderEpoch > 0))
+        this.#context.offsets.replaceTopicId(name, ID_OF_NO_TOPIC, id);
+    }
+    const topics = [...deletedTopics, ...found];
     if (topics.length === 0) return;
     this.#forgetFinished();
     for (const { name } of topics) this.#names.add(name);
