@@ -73,3 +73,21 @@ test('the first start writes nothing to a mount point of /etc/fstab without its 
   mount('/');
   await run('mounted');
 });
+
+test('a broker refuses the old copy of its directory below a mount point of /etc/fstab', async (context) => {
+  const { inTable, tables, mount, run } = machine(context);
+  tables.set('/etc/fstab', `LABEL=data ${inTable} xfs nofail`);
+  mount('/');
+  await run('before');
+  mount();
+  await assert.rejects(run('refused'), { code: 'DISK_NOT_MOUNTED' });
+});
+
+test('a broker refuses a missing bind mount of a folder that is deep in its volume', async (context) => {
+  const { second, mount, run, empty } = machine(context);
+  mount('/folder'.repeat(second.split('/').length));
+  await run('before');
+  empty();
+  mount();
+  await assert.rejects(run('refused'), { code: 'DISK_NOT_MOUNTED' });
+});

@@ -48,10 +48,9 @@ export class MountGuard {
   checkMachine(): void {
     for (const path of nodeDirectories(this.#config)) {
       const id = this.#idOf(path);
-      const mountPoint = id === undefined ? missingMountPoint(path, this.#fileSystem) : undefined;
-      if (mountPoint !== undefined) this.#refuse(path, `/etc/fstab has a volume for ${mountPoint}`);
       const [depth, formerId] = this.#readNote(path)?.split(/\s/) ?? [];
-      if (id !== formerId && this.#isDeeper(path, Number(depth))) this.#refuse(path, HAD_A_VOLUME);
+      if (id === undefined) this.#checkFstab(path);
+      this.#checkDepth(path, Number(depth), { hasSameId: id === formerId });
     }
   }
 
@@ -59,8 +58,8 @@ export class MountGuard {
   checkRegistration(directories: LogDirectories, last: Registration | undefined): void {
     for (const { path, id } of directories) {
       const feature = featureOf(path, last);
-      if (feature === undefined || id === undefined || last?.logDirs.includes(id) === true) continue;
-      if (this.#isDeeper(path, feature.maxSupportedVersion - 1)) this.#refuse(path, HAD_A_VOLUME);
+      if (feature === undefined || id === undefined) continue;
+      this.#checkDepth(path, feature.maxSupportedVersion - 1, { hasSameId: last?.logDirs.includes(id) === true });
     }
   }
 
@@ -95,8 +94,19 @@ export class MountGuard {
     if (!this.#accepted.includes(path)) throw notMounted(path, evidence);
   }
 
-  #isDeeper(path: string, formerDepth: number): boolean {
-    return formerDepth >= 0 && (placeInVolume(path, this.#fileSystem)?.depth ?? 0) > formerDepth;
+  #checkFstab(path: string): void {
+    const mountPoint = missingMountPoint(path, this.#fileSystem);
+    if (mountPoint === undefined || UNGUARDED_MOUNT_POINTS.includes(mountPoint)) return;
+    this.#refuse(path, `/etc/fstab has a volume for ${mountPoint}`);
+  }
+
+  #checkDepth(path: string, formerDepth: number, { hasSameId }: { readonly hasSameId: boolean }): void {
+    const place = formerDepth >= 0 ? placeInVolume(path, this.#fileSystem) : undefined;
+    // In a bind mount or a subvolume, the directory can have been deeper than it is on the root disk.
+    if (place === undefined || (place.depth <= formerDepth && place.mountPoint !== '/')) return;
+    // With the same id it was moved here, or it is the old copy that stayed below the mount point when the data got its disk.
+    if (hasSameId) this.#checkFstab(path);
+    else this.#refuse(path, HAD_A_VOLUME);
   }
 
   #guardedDepth(path: string): number | undefined {
