@@ -6,6 +6,7 @@ import { makeTemporaryDirectory } from '../../../base/temporary-directory.ts';
 import { loadBrokerConfig } from '../../../config/load-broker-config.ts';
 import { brokerDirectory } from './broker-directory.ts';
 import { brokersOfHost } from './brokers-of-host.ts';
+import { checkVolumes } from './run-cluster.ts';
 
 test('each spelling of a directory gives the same one beside it, unless a release has stored data inside', (context) => {
   const data = join(makeTemporaryDirectory('broker-directory'), 'data');
@@ -27,4 +28,13 @@ test('no directory is placed beside a mount point', { skip: process.platform ===
     const config = loadBrokerConfig({ overrides: { [option]: '/dev/' } });
     assert.throws(() => brokersOfHost(config, 2), /a volume is mounted at \/dev/);
   }
+});
+
+test('a trial cluster starts beside the volume of the image, with a warning', {
+  skip: process.platform === 'win32',
+}, () => {
+  const warnings: string[] = [];
+  checkVolumes(['/dev'], 1, 2, { container: true }, (line) => warnings.push(line));
+  assert.match(warnings.join(), /mount a volume at \/dev-2/);
+  assert.throws(() => checkVolumes(['/dev'], 1, 2, {}), /a volume is mounted at/);
 });

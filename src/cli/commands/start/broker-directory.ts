@@ -19,8 +19,12 @@ export function brokerDirectory(first: string, brokerId: BrokerId): string {
 
 /** Refuses to create the directory of a broker outside the volume of the first one. */
 export function checkSameVolume(first: string, brokerId: BrokerId): void {
-  if (!isVolumeRoot(first) || disk.exists(brokerDirectory(first, brokerId))) return;
+  if (!wouldLeaveVolume(first, brokerId)) return;
   throw new SluiceError('INVALID_CONFIG', `--brokers: a volume is mounted at ${first}`, {
     remedy: `Use a directory in it, such as ${join(first, 'data')}, because the other brokers store their data beside it. Or provide ${brokerDirectory(first, brokerId)}.`,
   });
+}
+
+export function wouldLeaveVolume(first: string, brokerId: BrokerId): boolean {
+  return isVolumeRoot(first) && !disk.exists(brokerDirectory(first, brokerId));
 }

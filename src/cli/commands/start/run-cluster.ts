@@ -5,7 +5,7 @@
 import { systemClock } from '../../../base/clock.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { printMessage } from '../../output/output.ts';
-import { brokerDirectory, checkSameVolume } from './broker-directory.ts';
+import { brokerDirectory, checkSameVolume, wouldLeaveVolume } from './broker-directory.ts';
 import { type BrokerProcess, startBrokerProcess } from './broker-process.ts';
 import {
   controllerAddress,
@@ -34,10 +34,7 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
   const config = loadConfiguration({ ...options, set });
   const [dataDirectory = ''] = config.get('log.dirs') ?? config.get('log.dir');
   const metadataDirectory = config.get('metadata.log.dir');
-  for (let index = 1; index < count; index++) {
-    for (const directory of [dataDirectory, metadataDirectory ?? dataDirectory])
-      checkSameVolume(directory, config.get('node.id') + index);
-  }
+  checkVolumes([dataDirectory, metadataDirectory ?? dataDirectory], config.get('node.id'), count, options);
   const first = await runBroker({ ...options, set }, stopChildren);
   const controller = controllerAddress(config, first.broker.advertised);
   const distance = portDistance(config, count);
@@ -70,6 +67,26 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
   const warning = `Broker ${first.broker.brokerId} is the only controller: if it stops, the cluster stops.`;
   const readyLine = `${count} brokers are ready after ${readyMs} ms: clients connect to ${addresses}${registryNote(first)} (${data}). ${warning}`;
   return { ...first, addresses, readyLine, readyMs, dataDirectories };
+}
+
+/** The image always has a volume at its data directory, even if nobody has mounted one. So a container gets only a warning. */
+export function checkVolumes(
+  directories: readonly string[],
+  firstId: number,
+  count: number,
+  { container }: Pick<RunBrokerOptions, 'container'>,
+  warn: (message: string) => void = printMessage,
+): void {
+  for (const directory of new Set(directories)) {
+    for (let brokerId = firstId + 1; brokerId < firstId + count; brokerId++) {
+      if (container !== true) checkSameVolume(directory, brokerId);
+      else if (wouldLeaveVolume(directory, brokerId)) {
+        warn(
+          `warning: broker ${brokerId} stores its data outside the volume, and loses it with the container. To keep it, mount a volume at ${brokerDirectory(directory, brokerId)}.`,
+        );
+      }
+    }
+  }
 }
 
 /** Only for options that the user has not set, because these override the configuration file and the environment. */
