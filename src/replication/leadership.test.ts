@@ -5,7 +5,7 @@ import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { BusyFollowers } from './busy-followers.ts';
 import type { IsrOutcome, IsrProposal } from './isr-proposals.ts';
-import { Leadership } from './leadership.ts';
+import { type LeaderEnvironment, Leadership } from './leadership.ts';
 import type { PartitionState } from './partition-state.ts';
 
 const PARTITION = { topic: 't', partition: 0, topicId: 'qqqqqqqqqqqqqqqqqqqqqg', brokerId: 1 };
@@ -25,7 +25,11 @@ beforeEach(() => {
   brokers = new Map([1, 2, 3].map((id) => [id, { epoch: 10 * id, active: true }]));
 });
 
-function lead(state: Partial<PartitionState> = {}, start = 0): Leadership {
+function lead(
+  state: Partial<PartitionState> = {},
+  start = 0,
+  environment: Partial<LeaderEnvironment> = {},
+): Leadership {
   const all = { leader: 1, leaderEpoch: 5, partitionEpoch: 7, replicas: [1, 2, 3], inSyncReplicas: [1, 2, 3] };
   const leadership = new Leadership(
     PARTITION,
@@ -42,6 +46,7 @@ function lead(state: Partial<PartitionState> = {}, start = 0): Leadership {
         epochOf: (id) => brokers.get(id)?.epoch,
         isActive: (id) => brokers.get(id)?.active === true,
       },
+      ...environment,
     },
     () => committed++,
   );
@@ -338,5 +343,29 @@ describe('a response of the controller with an older partition epoch', () => {
     leadership.update(later);
     proposals[0]!.settle(answer({ partitionEpoch: 8 }));
     assert.deepEqual(leadership.state, later);
+  });
+});
+
+describe('a committed change of the ISR', () => {
+  for (const first of ['response', 'metadata']) {
+    it(`is counted once if the ${first} arrives first`, () => {
+      const changes: string[] = [];
+      const leadership = lead({}, 0, { onIsrChange: (kind) => changes.push(kind) });
+      clock.advance(LAG_MS + 1);
+      leadership.maybeShrinkIsr({ endOffset: 9, highWatermark: 0 });
+      const steps = [
+        () => proposals[0]!.settle(answer({ inSyncReplicas: [1] })),
+        () => leadership.update({ ...leadership.state, partitionEpoch: 8, inSyncReplicas: [1] }),
+      ];
+      for (const step of first === 'response' ? steps : steps.reverse()) step();
+      assert.deepEqual(changes, ['shrink']);
+    });
+  }
+
+  it('is not logged as rejected if it ends the leadership', () => {
+    const lines: string[] = [];
+    lead({}, 0, { logger: { ...silentLogger, info: (line) => lines.push(line) } }).leaveIsr(2);
+    proposals[0]!.settle({ errorCode: ErrorCode.NEW_LEADER_ELECTED });
+    assert.match(lines.at(-1)!, /elected another leader/);
   });
 });

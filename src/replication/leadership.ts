@@ -103,7 +103,10 @@ export class Leadership {
     const isLater = state.partitionEpoch > this.#state.partitionEpoch;
     if (state.replicas !== this.#state.replicas) this.#updateFollowers(state.replicas);
     this.#state = state;
-    if (isLater || this.#inSync.pending === undefined) this.#inSync.commit(state.inSyncReplicas);
+    const { pending } = this.#inSync;
+    // The metadata can arrive before the controller's response.
+    if (isLater && pending !== undefined && isResultOf(pending, state)) this.#report(pending);
+    if (isLater || pending === undefined) this.#inSync.commit(state.inSyncReplicas);
   }
 
   beginEpoch(leaderEndOffset: Offset, { isNewLeader }: { readonly isNewLeader: boolean }): void {
@@ -260,6 +263,10 @@ export class Leadership {
 
   #settle(change: PendingChange, outcome: IsrOutcome): void {
     if (this.#inSync.pending !== change) return;
+    if (outcome.errorCode === ErrorCode.NEW_LEADER_ELECTED) {
+      this.#log('The controller changed the in-sync replicas and elected another leader', { members: change.members });
+      return;
+    }
     if (outcome.errorCode !== ErrorCode.NONE) {
       // After other errors the change may have been committed. It stays pending until the metadata shows the outcome.
       if (isCertainlyNotApplied(outcome.errorCode)) this.#inSync.withdraw();
@@ -267,13 +274,15 @@ export class Leadership {
       this.#log('The controller rejected a change of the in-sync replicas', { members: change.members, error });
       return;
     }
-    this.#environment.onIsrChange?.(change.kind);
-    if (change.kind === 'expand')
-      this.#log('A follower joined the in-sync replicas', { follower: change.members.at(-1) });
     const { leaderEpoch, partitionEpoch, inSyncReplicas } = outcome;
     if (leaderEpoch !== this.#state.leaderEpoch || partitionEpoch < this.#state.partitionEpoch) return;
     this.update({ ...this.#state, partitionEpoch, inSyncReplicas });
     this.#onCommitted();
+  }
+
+  #report({ kind, members }: PendingChange): void {
+    this.#environment.onIsrChange?.(kind);
+    if (kind === 'expand') this.#log('A follower joined the in-sync replicas', { follower: members.at(-1) });
   }
 
   /** This broker no longer leads the partition, and pending changes are void. */
@@ -285,4 +294,11 @@ export class Leadership {
     const { topic, partition } = this.#partition;
     this.#environment.logger.info(message, { topic, partition, ...fields });
   }
+}
+
+/** Other members can differ, for example if the change has completed a reassignment. */
+function isResultOf({ kind, members }: PendingChange, { inSyncReplicas }: PartitionState): boolean {
+  return kind === 'expand'
+    ? inSyncReplicas.includes(members.at(-1)!)
+    : inSyncReplicas.every((id) => members.includes(id));
 }
