@@ -4,6 +4,20 @@
 export const LEVEL_NAMES = ['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL', 'OFF'] as const;
 export type LevelName = (typeof LEVEL_NAMES)[number];
 
+/**
+ * The Java classes that Kafka's manual and stock configuration name, and the logger that has their messages here. They must be
+ * listed, because `kafka-configs` refuses a name that the node does not describe.
+ */
+const CLASSES = {
+  'kafka.network.Processor': 'kafka',
+  'kafka.network.RequestChannel$': 'kafka.request.logger',
+  'kafka.server.KafkaApis': 'kafka',
+  'org.apache.kafka.raft.KafkaNetworkChannel': 'org.apache.kafka.raft',
+  'org.apache.kafka.storage.internals.log.Cleaner': 'org.apache.kafka.storage',
+  'org.apache.kafka.storage.internals.log.LogCleaner': 'org.apache.kafka.storage',
+  'org.apache.kafka.storage.internals.log.LogCleaner$CleanerThread': 'org.apache.kafka.storage',
+} as const;
+
 /** Each logger, and the one whose level applies if it has none. `kafka` has the messages that belong to no other logger. */
 const PARENTS = {
   root: undefined,
@@ -16,6 +30,7 @@ const PARENTS = {
   'org.apache.kafka.raft': 'org.apache.kafka',
   'org.apache.kafka.storage': 'org.apache.kafka',
   'state.change.logger': 'root',
+  ...CLASSES,
 } as const;
 
 export type LoggerName = keyof typeof PARENTS;
@@ -24,6 +39,8 @@ export const LOGGER_NAMES = Object.keys(PARENTS) as readonly LoggerName[];
 export class LogLevels {
   /** As in Kafka's stock configuration, a root at DEBUG does not log every request. */
   readonly #own = new Map<LoggerName, LevelName>([['kafka.request.logger', 'WARN']]);
+  /** The rank of the lowest level that each logger writes. Each request asks for one. */
+  readonly #thresholds = new Map<LoggerName, number>();
 
   constructor(root: LevelName) {
     this.#own.set('root', root);
@@ -34,15 +51,25 @@ export class LogLevels {
   }
 
   isEnabled(name: LoggerName, level: LevelName): boolean {
-    return LEVEL_NAMES.indexOf(level) >= LEVEL_NAMES.indexOf(this.levelOf(name));
+    return LEVEL_NAMES.indexOf(level) >= (this.#thresholds.get(name) ?? this.#findThreshold(name));
+  }
+
+  /** A class can make its logger write more, but not less, because that also has the messages of other classes. */
+  #findThreshold(name: LoggerName): number {
+    const classes = LOGGER_NAMES.filter((each) => each in CLASSES && PARENTS[each] === name);
+    const threshold = Math.min(...[name, ...classes].map((each) => LEVEL_NAMES.indexOf(this.levelOf(each))));
+    this.#thresholds.set(name, threshold);
+    return threshold;
   }
 
   set(name: LoggerName, level: LevelName): void {
     this.#own.set(name, level);
+    this.#thresholds.clear();
   }
 
   /** The logger has the level of its parent from now on. */
   unset(name: Exclude<LoggerName, 'root'>): void {
     this.#own.delete(name);
+    this.#thresholds.clear();
   }
 }
