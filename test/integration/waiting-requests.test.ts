@@ -17,6 +17,7 @@ import { metadata } from '../../src/protocol/apis/metadata.ts';
 import { produce } from '../../src/protocol/apis/produce.ts';
 import { saslAuthenticate } from '../../src/protocol/apis/sasl-authenticate.ts';
 import { saslHandshake } from '../../src/protocol/apis/sasl-handshake.ts';
+import { sluiceRestoreRecords } from '../../src/protocol/apis/sluice-restore-records.ts';
 import type { Api } from '../../src/protocol/schema.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import type { Partition } from '../../src/replication/partition.ts';
@@ -139,6 +140,20 @@ test('Produce requests that wait stay pipelined and hold no memory of the budget
   pauseFlushes();
   void pipeline(connect(), Array(10).fill(produceOf(-1, 300_000)));
   await until(() => endOffset() === 10, 'three times the budget is appended');
+});
+
+test('the partitions of a restore do not wait for each other', async (context) => {
+  const { connect, pauseFlushes, endOffset } = await start(context);
+  const configs = { ...FLUSHED.configs, 'sluice.restore.id': 'backup' };
+  const topicId = await makeTopic(connect(), topic, { partitions: 2, configs });
+  const records = buildBatch({ records: [{ key: null, value: null, timestamp: 1 }] });
+  const body = { topicId, restoreId: 'backup', timeoutMs: 300_000, previousEndOffset: 0, records };
+  pauseFlushes();
+  void pipeline(
+    connect(),
+    [1, 0].map((partition) => [sluiceRestoreRecords, 0, { ...body, partition }]),
+  );
+  await until(() => endOffset() === 1, 'the second request is appended');
 });
 
 for (const [quota, value] of [
