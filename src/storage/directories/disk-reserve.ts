@@ -107,10 +107,10 @@ export class DiskReserve implements DiskSpace {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#triedMs < RETRY_INTERVAL_MS && this.#usableBytes() < RESERVE_BYTES + MARGIN_BYTES) return false;
     this.#triedMs = nowMs;
-    // With that much new space, records need not wait for the result of a thread. The next check creates the reserve.
-    const isFreed = this.#files?.usesThreads === true && this.#usableBytes() > this.#usableWhenFull + UNCERTAIN_BYTES;
-    if (isFreed) this.#noteIfFree(true);
-    else this.#reserve(this.#noteIfFree);
+    const isFreed = this.#usableBytes() > this.#usableWhenFull + RESERVE_BYTES + MARGIN_BYTES;
+    this.#reserve(this.#noteIfFree);
+    // With that much new space, records need not wait for the thread that creates the reserve.
+    if (isFreed && this.#isReserving) this.#noteIfFree(true);
     return !this.#isFull;
   }
 
