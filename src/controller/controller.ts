@@ -8,13 +8,14 @@ import { SluiceError } from '../base/errors.ts';
 import { suppressRepeats } from '../base/limited-logger.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Random } from '../base/random.ts';
-import type { Offset } from '../base/units.ts';
+import type { BrokerId, Offset } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerReference, BrokerRegistration, LiveBroker } from '../metadata/broker-registration.ts';
-import type { MetadataImage } from '../metadata/image.ts';
+import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';
 import { supports } from '../metadata/metadata-version.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import { KRAFT_VERSION_FEATURE } from '../metadata/quorums/raft/leadership.ts';
+import { newRecord } from '../metadata/records.ts';
 import type { AllocateProducerIdsResponse } from '../protocol/apis/allocate-producer-ids.ts';
 import type { AlterClientQuotasRequest, AlterClientQuotasResponse } from '../protocol/apis/alter-client-quotas.ts';
 import type { AlterConfigsRequest, AlterConfigsResponse } from '../protocol/apis/alter-configs.ts';
@@ -439,6 +440,8 @@ export class Controller {
     const broker = { brokerId: request.brokerId, brokerEpoch: request.brokerEpoch };
     const config = this.#config();
     const wasServing = this.#quorum.image().brokers.get(broker.brokerId)?.fenced === false;
+    const refusal = request.wantShutDown ? await this.#confirmMajorityFor(broker.brokerId) : undefined;
+    if (refusal !== undefined) return { errorCode: refusal.errorCode, shouldShutDown: false };
     const outcome = await this.#respond<HeartbeatOutcome | ApiError>(
       (image) => this.#handleHeartbeat(image, broker, request, config),
       (error) => error,
@@ -457,6 +460,19 @@ export class Controller {
       isFenced: state === 'fenced' || state === 'stopped',
       shouldShutDown: state === 'stopped',
     };
+  }
+
+  /**
+   * A recovery from a lost majority keeps uncommitted records. Those of a controlled shutdown would have taken the surviving broker
+   * out of the ISR, so they follow only after an empty record has been committed.
+   */
+  async #confirmMajorityFor(brokerId: BrokerId): Promise<ApiError | undefined> {
+    const hasOtherVoters = (this.#quorum.peers?.()?.controllers.length ?? 0) > 1;
+    if (!hasOtherVoters || !isActiveBroker(this.#quorum.image(), brokerId)) return undefined;
+    return this.#respond<ApiError | undefined>(
+      () => ({ records: [newRecord('noOp', {})], result: undefined }),
+      (error) => error,
+    );
   }
 
   #handleHeartbeat(

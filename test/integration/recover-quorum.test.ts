@@ -137,3 +137,23 @@ test('the metadata of another cluster is refused', async (context) => {
   await assert.rejects(nodes.follow(1, RECOVER_FROM_COPY), /belongs to cluster/);
   await assert.rejects(nodes.follow(1, REJOIN), /is the only controller/);
 });
+
+test('the active controller survives, and is stopped before it notices that the others are lost', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  for (const id of VOTERS) nodes.configureMember(id, VOTERS);
+  await nodes.start(...VOTERS);
+  await createTopic(nodes, 1, 'orders', 3);
+  const survivor = (await untilVoters(nodes, 1, VOTERS)).voters!.find(({ state }) => state === 'leader')!.id;
+  const others = VOTERS.filter((id) => id !== survivor);
+  await eventually(async () => {
+    const described = await nodes.command(survivor).output(['topics', 'describe', 'orders', '--json']);
+    assert.match(described.replace(/\s/g, ''), /"inSync":\[\d,\d,\d\]/);
+  });
+  for (const id of others) nodes.signal(id, 'SIGSTOP');
+  await nodes.stop(survivor);
+  await nodes.kill(...others);
+  for (const id of others) rmSync(nodes.path(id, 'data'), { recursive: true });
+  await nodes.follow(survivor, RECOVER);
+  await nodes.start(...VOTERS);
+  await assertWorks(nodes, survivor, 'orders');
+});
