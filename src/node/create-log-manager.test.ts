@@ -28,3 +28,20 @@ test('a log whose topic the metadata lacks keeps its old records, and its start 
       await log.close();
     }
   }));
+
+test('a log keeps its start in the tier if the metadata predates its tiering, until it gets its real config', () =>
+  withDirectory(async (directory) => {
+    const written = newLog(directory);
+    written.truncateFullyAndStartAt(10, 3);
+    await written.close();
+    const empty = emptyImage('c');
+    const byName = new Map([['t', { id: written.topicId!, name: 't', partitions: [] }]]);
+    const image = { ...empty, topics: { ...empty.topics, byName } };
+    const broker = loadBrokerConfig({ overrides: { 'sluice.remote.storage.url': 'file:///bucket' } });
+    const config = configAtLoad('t', broker, image, true);
+    const log = await openLog({ directory, topic: 't', partition: 0, config, startOffset: 3 }, testDependencies());
+    assert.equal(log.startOffset, 3);
+    log.setConfig(configAtLoad('t', broker, image));
+    assert.equal(log.startOffset, 10);
+    await log.close();
+  }));

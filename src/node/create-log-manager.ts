@@ -45,7 +45,7 @@ export function createLogManager(context: LogManagerContext, dependencies: LogMa
       },
       // A worker thread would not follow a simulated clock.
       ...(dependencies.fileSystem !== disk && { cleaningEngine: undefined }),
-      configOf: (topic) => configAtLoad(topic, config(), image()),
+      configOf: (topic, hasStoredStart) => configAtLoad(topic, config(), image(), hasStoredStart),
       isStray: (log) => isStrayLog(log, brokerId, image()),
       assignedDirectory: (partition) => assignedDirectory(partition, brokerId, image()),
       onMoved,
@@ -82,10 +82,18 @@ const UNTOUCHED_TIER = {
  * Until the broker is registered, its metadata can be older than its logs. The defaults must not delete or compact the records of
  * a topic that it lacks, nor move the start past tiered records. The log gets its real config with its partition.
  */
-export function configAtLoad(topic: string, config: BrokerConfig, image: MetadataImage): LogConfig {
+export function configAtLoad(
+  topic: string,
+  config: BrokerConfig,
+  image: MetadataImage,
+  hasStoredStart = false,
+): LogConfig {
   const { log } = replicaConfigOf(topic, resolveTopicConfig(config, topicConfigsOf(image, topic)));
-  if (image.topics.byName.has(topic)) return log;
   const tier = config.get('sluice.remote.storage.url') ? UNTOUCHED_TIER : undefined;
+  // The metadata may also predate the tiering of a topic. The start of a tiered log is always in the checkpoint.
+  const mayHaveBecomeTiered =
+    hasStoredStart && tier !== undefined && log.tier === undefined && log.attachment === undefined;
+  if (image.topics.byName.has(topic)) return mayHaveBecomeTiered && !log.compactPolicy ? { ...log, tier } : log;
   return { ...log, deletePolicy: false, compactPolicy: false, tier };
 }
 

@@ -86,6 +86,7 @@ export class DirectoryWriter {
   /** The count of ended changes at the last check, and for how many checks a change has been pending since. */
   #endedChanges = 0;
   #stuckChecks = 0;
+  #shortages = 0;
   #hangMs = HANG_MS;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
   #slowWrites = 0;
@@ -275,6 +276,12 @@ export class DirectoryWriter {
     const hasChanged = files.changes.endedCount > this.#endedChanges;
     this.#endedChanges = files.changes.endedCount;
     this.#stuckChecks = files.isBehind && !hasChanged ? this.#stuckChecks + 1 : 0;
+    // A lack of descriptors stalls the directory, but says nothing about its disk. Only a shutdown cannot wait.
+    if (files.changes.shortageCount > this.#shortages && this.#hangMs === HANG_MS) {
+      this.#stuckChecks = 0;
+      if (this.#round.length === 0) this.#silentChecks = Math.min(this.#silentChecks, STALLED_CHECKS);
+    }
+    this.#shortages = files.changes.shortageCount;
     this.#failAfter(this.#stuckChecks);
     return hasChanged;
   }

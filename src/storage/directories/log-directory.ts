@@ -75,8 +75,8 @@ export class LogDirectory {
   readonly #minLogsInBulk: number;
   readonly #logger: Logger;
   readonly #onFailure: (directory: LogDirectory, error: Error) => void;
-  /** Durable content of the checkpoint files. */
-  readonly #written = new Map<string, Buffer>();
+  /** The last write of each checkpoint file. It gets its content when that is durable, or a pending change. */
+  readonly #written = new Map<string, { content?: Buffer }>();
   /** By file name: the write that has not begun yet, and the last one that was requested. */
   readonly #waiting = new Map<string, Promise<boolean>>();
   readonly #running = new Map<string, Promise<boolean>>();
@@ -261,9 +261,10 @@ export class LogDirectory {
 
   #writeNow(file: string, offsetOf: (log: Log) => Offset | undefined): void {
     const content = this.#encode(offsetOf);
+    if (this.#written.get(file)?.content?.equals(content)) return;
     this.#written.delete(file);
     this.#fileSystem.replaceFile(`${this.path}/${file}`, content);
-    this.#written.set(file, content);
+    this.#written.set(file, { content });
   }
 
   checkpointCleaned(): Promise<boolean> {
@@ -300,11 +301,15 @@ export class LogDirectory {
   async #write(file: string, offsetOf: (log: Log) => Offset | undefined): Promise<boolean> {
     if (!this.online) return false;
     const content = this.#encode(offsetOf);
-    if (this.#written.get(file)?.equals(content)) return true;
-    this.#written.delete(file);
+    if (this.#written.get(file)?.content?.equals(content)) {
+      if (this.files?.isBehind === true) await this.files.changes.after(this.files.path);
+      return this.files?.changes.failure === undefined;
+    }
+    const write: { content?: Buffer } = {};
+    this.#written.set(file, write);
     try {
       await this.#fileSystem.replaceFileAsync(`${this.path}/${file}`, content);
-      this.#written.set(file, content);
+      write.content = content;
       return true;
     } catch (error) {
       this.noteError(error, `write ${file}`);

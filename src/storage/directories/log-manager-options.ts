@@ -23,8 +23,8 @@ export interface LogManagerOptions extends TaskTimes {
   readonly nodeId: BrokerId;
   /** Default: the id in the directories, or a new one. */
   readonly clusterId?: string;
-  /** Topic configuration, for the logs that the start loads. */
-  readonly configOf: (topic: string) => LogConfig;
+  /** Topic configuration, for the logs that the start loads. `hasStoredStart`: the checkpoint has the log's start offset. */
+  readonly configOf: (topic: string, hasStoredStart: boolean) => LogConfig;
   /**
    * Whether a log belongs to no partition of this broker. See `setAsideStrays`.
    */

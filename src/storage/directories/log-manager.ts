@@ -30,7 +30,7 @@ import { IndexMemory } from '../segment/index-memory.ts';
 import { OpenFiles } from '../segment/open-files.ts';
 import { TailMemory } from '../segment/tail-memory.ts';
 import { DelayedRemovals } from './delayed-removals.ts';
-import { HANG_MS } from './directory-writer.ts';
+import { DirectoryWriter, HANG_MS } from './directory-writer.ts';
 import { inParallel } from './in-parallel.ts';
 import { type DirectoryContent, emptiest, LogDirectory } from './log-directory.ts';
 import { duplicatePartition, noLogDirectory, storageFailed } from './log-directory-errors.ts';
@@ -73,7 +73,8 @@ export class LogManager {
   readonly #unidentified = new Set<string>();
   #clusterId: string | undefined;
   #stopTasks: (() => void) | undefined;
-  #metadata: DirectoryFiles | undefined;
+  /** Notices if a separate metadata directory hangs. */
+  #metadataWriter: DirectoryWriter | undefined;
   #isLoadCancelled = false;
   #cleaner: LogCleaner | undefined;
   readonly #removals: DelayedRemovals;
@@ -127,18 +128,25 @@ export class LogManager {
   }
 
   /** If a change fails there, the next append or flush tells the quorum. */
-  #metadataFiles({ fileThreads, fileSystem, clock }: LogManagerDependencies): DirectoryFiles | undefined {
+  #metadataFiles(dependencies: LogManagerDependencies): DirectoryFiles | undefined {
+    const { fileThreads, fileSystem, clock, startWriteThread } = dependencies;
     const { metadataDirectory: path, directories, writerThread } = this.#options;
     if (path === undefined || directories.includes(path) || fileThreads === undefined || writerThread === 'never')
       return undefined;
+    if (startWriteThread === undefined) return undefined;
     const ignore = (): void => undefined;
-    const listener = { onActivity: ignore, onTransientError: ignore, onFailure: ignore };
+    const listener = { onActivity: () => this.#metadataWriter?.watch(), onTransientError: ignore, onFailure: ignore };
     const wantsThreads = (): boolean => this.#stopTasks !== undefined;
-    this.#metadata = new DirectoryFiles(
+    const files = new DirectoryFiles(
       { path, wantsThreads, isDiskFull: () => false, ...listener },
       { fileThreads, fileSystem, clock },
     );
-    return this.#metadata;
+    const onHang = (error: Error): void => {
+      files.stop(error);
+      this.#metadataWriter?.stop();
+    };
+    this.#metadataWriter = new DirectoryWriter({ path, mode: 'always', isAlone: false, files, onHang }, dependencies);
+    return files;
   }
 
   /** For everything that uses files in the log directories or the metadata directory. */
@@ -339,7 +347,9 @@ export class LogManager {
   async #load(directory: LogDirectory, content: DirectoryContent): Promise<void> {
     const { recoveryPoints, startOffsets, highWatermarks, cleanedTo, live, deleted } = content;
     for (const [name, offset] of highWatermarks) this.#highWatermarks.set(name, offset);
-    for (const { name } of deleted) this.#removals.remove(`${directory.path}/${name}`, 0);
+    // A deleted log may be the only sign that the copy of a move in an offline directory is complete.
+    if (this.#directories.every(({ online }) => online))
+      for (const { name } of deleted) this.#removals.remove(`${directory.path}/${name}`, 0);
     const total = live.length;
     const cleanShutdown = directory.wasCleanShutdown;
     if (total > 0) this.#logger.info('Loading logs', { directory: directory.path, total, cleanShutdown });
@@ -369,7 +379,7 @@ export class LogManager {
     const path = `${directory.path}/${name}`;
     try {
       const { producerIdExpirationMs, minSnapshotBytes } = this.#options;
-      const config = this.#options.configOf(topic);
+      const config = this.#options.configOf(topic, checkpoints.startOffset !== undefined);
       const own = { directory: path, topic, partition, config, producerIdExpirationMs, minSnapshotBytes };
       const log = await openLog({ ...own, durableLater: true, ...checkpoints }, this.#logDependencies(directory));
       const other = this.#logs.get(name);
@@ -668,7 +678,9 @@ export class LogManager {
     await this.#moves.stop();
     this.#removals.stop();
     await Promise.all(this.#directories.map((directory) => this.#closeDirectory(directory, brokerEpoch)));
-    await this.#metadata?.changes.after(this.#metadata.path);
+    this.#metadataWriter?.beginClose();
+    await this.#metadataWriter?.drain();
+    this.#metadataWriter?.stop();
     this.#logs.clear();
   }
 

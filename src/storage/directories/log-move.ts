@@ -48,6 +48,8 @@ export class LogMove {
   readonly #buffer = Buffer.allocUnsafe(SLICE_BYTES);
   #truncations: number;
   #unflushedBytes = 0;
+  /** The copy at the last attempt. If the next one repeated the syncs, a slow disk would be late again. */
+  #synced: { readonly endOffset: Offset; readonly truncations: number } | undefined;
   #cancelled = false;
   #wake: () => void = () => undefined;
   readonly #cancellation = new Promise<void>((resolve) => {
@@ -175,7 +177,10 @@ export class LogMove {
     }
     if (this.lag > 0) return false;
     // Records may have been acknowledged as durable, so the copy must be durable before it replaces the log.
-    if (this.future.endOffset > this.future.recoveryPoint) this.future.flushNow();
+    const { endOffset, recoveryPoint, truncations } = this.future;
+    const isSynced = this.#synced?.endOffset === endOffset && this.#synced.truncations === truncations;
+    if (endOffset > recoveryPoint && !isSynced) this.future.flushNow();
+    this.#synced = { endOffset, truncations };
     return true;
   }
 

@@ -58,6 +58,7 @@ export class LogMoves {
   readonly #throttle: Throttle;
   /** By partition name. */
   readonly #entries = new Map<string, Entry>();
+  #isStopped = false;
 
   constructor(
     options: { readonly host: MoveHost; readonly bytesPerSecond: () => number | undefined },
@@ -149,7 +150,7 @@ export class LogMoves {
       if (renamed !== undefined) void Log.partsOf(future).writes.holdUntil(renamed);
       this.#fileSystem.rename(futurePath, live);
     } catch (error) {
-      this.#fileSystem.rename(old, currentPath);
+      this.#restoreName(name, old);
       throw error;
     }
     Log.partsOf(current).partitionDirectory.path = old;
@@ -163,8 +164,27 @@ export class LogMoves {
       destination.noteError(error, `make the move of ${name} durable`);
     }
     current.supersede();
-    this.#host.removeLater(old, current.config.fileDeleteDelayMs);
+    // Until the copy has its new name on the disk, only the old directory tells a start that the copy is complete.
+    const remove = (): void => {
+      if (destination.online && destination.files?.changes.failure === undefined && !this.#isStopped)
+        this.#host.removeLater(old, current.config.fileDeleteDelayMs);
+    };
+    const named = destination.files?.changes.after(destination.files.path);
+    if (named === undefined) remove();
+    else void named.then(remove);
     return true;
+  }
+
+  /** If the log cannot get its name back, the next start deletes it. Then the copy must stay. */
+  #restoreName(name: string, old: string): void {
+    const { move, source } = this.#entries.get(name)!;
+    try {
+      this.#fileSystem.rename(old, move.current.directory);
+    } catch (error) {
+      this.#entries.delete(name);
+      move.future.abandon();
+      source.fail(error as Error, `undo the move of ${name}`);
+    }
   }
 
   #failed(name: string, { move, destination }: Omit<Entry, 'done'>, error: unknown): void {
@@ -203,6 +223,7 @@ export class LogMoves {
 
   /** Stops all moves. The next start begins them again. */
   async stop(): Promise<void> {
+    this.#isStopped = true;
     const entries = [...this.#entries.values()];
     this.#entries.clear();
     for (const { move } of entries) move.cancel();

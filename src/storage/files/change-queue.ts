@@ -8,6 +8,7 @@ import type { Clock } from '../../base/clock.ts';
 import { systemErrorCode } from '../../base/errors.ts';
 import type { FileHandle } from '../../base/file-system.ts';
 import type { FileCall, FileThreads, HandleCall, PathCall, RunningCall } from '../../base/file-threads/file-call.ts';
+import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 
 export interface Change {
   readonly call: PathCall | HandleCall;
@@ -17,6 +18,8 @@ export interface Change {
   readonly paths: readonly string[];
   /** Runs on the event loop after the call. It may throw the system's error, and the call may be repeated then. */
   readonly complete?: () => void;
+  /** Of a close: an earlier change lacks descriptors, so close the file now if possible. It may throw the system's error. */
+  readonly closeEarly?: (() => void) | undefined;
   /** The change has left the queue. */
   readonly onEnd?: () => void;
 }
@@ -48,6 +51,8 @@ const RETRIED_ERRORS = new Set(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE', 'ENOMEM'
 export class ChangeQueue {
   /** The number of changes that have ended. */
   endedCount = 0;
+  /** How often a pending change has lacked descriptors. */
+  shortageCount = 0;
   failure: Error | undefined;
   readonly #root: string;
   readonly #listener: ChangeListener;
@@ -175,6 +180,13 @@ export class ChangeQueue {
   }
 
   #retryLater(error: Error): void {
+    if (isOutOfDescriptors(error)) {
+      this.shortageCount++;
+      for (const { closeEarly } of this.#entries) {
+        const failure = errorOf(closeEarly);
+        if (failure !== undefined) this.#fail(failure);
+      }
+    }
     this.#running = { wait: () => undefined };
     this.#clock.after(RETRY_MS, () => {
       this.#running = undefined;

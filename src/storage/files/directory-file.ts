@@ -79,11 +79,19 @@ export class DirectoryFile implements FileHandle {
       call,
       file: () => this.direct,
       paths: call.kind === 'close' ? [] : [this.known.path],
+      closeEarly: call.kind === 'close' ? () => this.#closeEarly() : undefined,
       onEnd: () => {
         this.#pendingCalls--;
         onEnd?.();
       },
     });
+  }
+
+  #closeEarly(): void {
+    if (this.#pendingCalls > 1) return;
+    const { direct } = this;
+    this.direct = undefined;
+    direct?.close();
   }
 
   sync(): Promise<void> {

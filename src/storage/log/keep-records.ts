@@ -54,6 +54,8 @@ function isCopyOf(log: LogState, directoryName: string): boolean {
 }
 
 function copySegments({ segments, offsets, fileSystem }: LogState, offset: Offset, path: string): number {
+  // A pending write cannot report a full disk, and would keep the truncation from freeing space.
+  const usableBytes = fileSystem.usableBytes(path);
   let copied = 0;
   for (const [index, segment] of segments.all.entries()) {
     const end = segments.all[index + 1]?.baseOffset ?? offsets.end;
@@ -67,10 +69,19 @@ function copySegments({ segments, offsets, fileSystem }: LogState, offset: Offse
       for (let at = first.position; at < segment.size && copied < MAX_KEPT_BYTES; ) {
         const length = source.readSync(chunk.subarray(0, Math.min(CHUNK_BYTES, segment.size - at)), at);
         if (length === 0) break;
+        if (copied + length > usableBytes) throw Object.assign(new Error('ENOSPC: no space'), { code: 'ENOSPC' });
         target.writeSync([chunk.subarray(0, length)], at - first.position);
         at += length;
         copied += length;
       }
+    } finally {
+      target.close();
+    }
+  }
+  // After all writes: behind a slow sync, they would exceed the limit of pending changes.
+  for (const { name } of fileSystem.list(path)) {
+    const target = fileSystem.openExisting(`${path}/${name}`);
+    try {
       target.syncNow();
     } finally {
       target.close();

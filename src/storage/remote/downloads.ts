@@ -334,7 +334,10 @@ export class Downloads {
     const checked = await checkAndWrite(
       check,
       (bytes, position) => slot.use().writeSync([bytes], position),
-      () => new Promise<void>((resolve) => clock.afterTurn(resolve)).then(() => signal.throwIfAborted()),
+      async () => {
+        await (this.cache.pendingWrites(slot.path) ?? new Promise<void>((resolve) => clock.afterTurn(resolve)));
+        signal.throwIfAborted();
+      },
     );
     this.#buffers.giveBack(memory);
     return checked;

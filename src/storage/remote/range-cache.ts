@@ -153,6 +153,11 @@ export class RangeCache {
     return range;
   }
 
+  /** A download waits for these, because a directory with too many pending changes fails. Throws if it has failed. */
+  pendingWrites(path: string): Promise<void> | undefined {
+    return this.#fileSystem.pendingChanges?.(path);
+  }
+
   /** Regions that are being sent stay valid, because their file stays open. */
   remove(range: CachedRange): void {
     if (this.#ranges.get(range.key) !== range) return;

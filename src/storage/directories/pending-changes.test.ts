@@ -1,0 +1,163 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { FileCall, FileThreads } from '../../base/file-threads/file-call.ts';
+import { simulatedFileThreads } from '../../base/file-threads/simulated-file-threads.test-support.ts';
+import { silentLogger } from '../../base/logger.ts';
+import { seededRandom } from '../../base/random.ts';
+import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
+import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
+import { simulatedWriteThreads } from '../../base/simulated-write-thread.test-support.ts';
+import { appendEach } from '../log/log.test-support.ts';
+import { defaultLogConfig } from '../log/log-config.ts';
+import { HANG_MS } from './directory-writer.ts';
+import { LogManager } from './log-manager.ts';
+
+const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
+const T0 = { topic: 't', partition: 0 };
+const CONFIG = { ...defaultLogConfig, retentionMs: -1, fileDeleteDelayMs: 1000 };
+
+async function start(disk = new SimulatedDisk({ random: seededRandom(1) })) {
+  const clock = new SimulatedClock();
+  const fileSystem = disk.boot();
+  const calls = { durationMs: (_call: FileCall): number => 0 };
+  const threadsFor = (call: FileCall) => simulatedFileThreads({ clock, fileSystem }, () => calls.durationMs(call));
+  const fileThreads: FileThreads = {
+    start: (call, onDone) => threadsFor(call).start(call, onDone),
+    run: (call) => threadsFor(call).run(call),
+  };
+  const startWriteThread = simulatedWriteThreads(clock, { durationMs: () => 1 });
+  const manager = new LogManager(
+    { directories: ['/a', '/b'], metadataDirectory: '/m', nodeId: 1, configOf: () => CONFIG },
+    { fileSystem, clock, logger: silentLogger, random: seededRandom(2), startWriteThread, fileThreads },
+  );
+  const pass = async (ms: number): Promise<void> => {
+    for (let step = 0; step < 200; step++) {
+      clock.advance(ms / 200);
+      do await new Promise(setImmediate);
+      while (clock.endTurn());
+    }
+  };
+  await Promise.all([manager.open(), pass(0)]);
+  return { manager, disk, calls, pass };
+}
+
+async function startWithLog() {
+  const world = await start();
+  const log = world.manager.getOrCreate(T0, TOPIC_ID, CONFIG);
+  appendEach(log, ['a', 'b', 'c']);
+  return { ...world, log };
+}
+
+test('a moved log survives if its new disk hangs at the rename, and is missing at the next start', async () => {
+  const { manager, disk, calls, pass } = await startWithLog();
+  calls.durationMs = (call) => (call.kind === 'rename' && call.to === '/b/t-0' ? Number.POSITIVE_INFINITY : 0);
+  manager.move(T0, '/b');
+  await pass(2 * HANG_MS);
+  assert.deepEqual([manager.directoryOf(T0), manager.onlineDirectories], ['/b', ['/a']]);
+  disk.kill();
+  disk.failBelow('/b', 'EIO');
+  await (await start(disk)).pass(2000);
+  disk.kill();
+  disk.heal('/b');
+  assert.equal((await start(disk)).manager.get(T0)?.endOffset, 3);
+});
+
+test('the copy of a move stays if the old disk fails right after the rename of the log', async () => {
+  const { manager, disk, calls, pass } = await startWithLog();
+  calls.durationMs = () => {
+    if (disk.find('/a/t-0') === undefined) disk.failBelow('/a', 'EIO');
+    return 0;
+  };
+  manager.move(T0, '/b');
+  await pass(10_000);
+  assert.deepEqual(manager.onlineDirectories, ['/b']);
+  disk.kill();
+  disk.heal('/a');
+  assert.equal((await start(disk)).manager.get(T0)?.endOffset, 3);
+});
+
+test('a deleted log is removed after a lack of descriptors', async () => {
+  const { manager, log, disk, pass } = await startWithLog();
+  manager.delete(T0);
+  disk.failBelow(log.directory, 'EMFILE');
+  await pass(3000);
+  assert.ok(disk.find(log.directory));
+  disk.heal(log.directory);
+  await pass(3000);
+  assert.equal(disk.find(log.directory), undefined);
+});
+
+test('a move ends although each sync of the new disk takes a second', async () => {
+  const { manager, disk, calls, pass } = await startWithLog();
+  calls.durationMs = ({ kind }) => (['sync', 'syncDirectory', 'replace', 'store'].includes(kind) ? 1000 : 0);
+  manager.move(T0, '/b');
+  await pass(40_000);
+  assert.equal(manager.directoryOf(T0), '/b');
+  assert.ok(!manager.fileSystem.list('/a').some(({ name }) => name.startsWith('t-0')));
+  disk.losePower();
+  assert.equal((await start(disk)).manager.get(T0)?.endOffset, 3);
+});
+
+test('a pending change outlasts a long lack of descriptors, and keeps no closed file open', async () => {
+  const { manager, disk, calls, pass } = await startWithLog();
+  const file = manager.fileSystem.openReadOnly('/a/meta.properties');
+  const kinds = new Set<string>();
+  calls.durationMs = ({ kind }) => kinds.add(kind) && 50;
+  manager.fileSystem.syncDirectory('/a/t-0');
+  file.close();
+  disk.failBelow('/a/t-0', 'EMFILE');
+  await pass(2 * HANG_MS);
+  assert.notEqual(manager.fileSystem.pendingChanges?.('/a/t-0'), undefined);
+  disk.heal('/a/t-0');
+  await pass(2000);
+  assert.equal(manager.fileSystem.pendingChanges?.('/a/t-0'), undefined);
+  assert.deepEqual([manager.onlineDirectories, kinds.has('close')], [['/a', '/b'], false]);
+});
+
+test('a start offset is not durable while its checkpoint is pending', async () => {
+  const { log, calls, pass } = await startWithLog();
+  calls.durationMs = ({ kind }) => (kind === 'replace' ? 5000 : 0);
+  log.advanceStartOffset(1);
+  log.truncateTo(2);
+  appendEach(log, ['d']);
+  let isDurable = false;
+  void log.persistStartOffset().then((result) => (isDurable = result));
+  await pass(1000);
+  assert.equal(isDurable, false);
+  await pass(10_000);
+  assert.equal(isDurable, true);
+});
+
+test('the copy of truncated records queues no write behind a sync', async () => {
+  const { log, calls } = await startWithLog();
+  log.roll();
+  appendEach(log, ['d']);
+  const kinds: string[] = [];
+  calls.durationMs = (call) => {
+    if ('file' in call && call.file.path.includes('-stray') && call.kind !== 'close') kinds.push(call.kind);
+    return 0;
+  };
+  log.truncateTo(1);
+  assert.deepEqual(kinds, ['write', 'write', 'sync', 'sync']);
+});
+
+test('a slow disk without space for the copy of truncated records stays online', async () => {
+  const { log, disk, calls, pass } = await startWithLog();
+  appendEach(log, new Array(6).fill('x'.repeat(900_000)));
+  disk.capacityBytes = disk.usedBytes + 2 * 2 ** 20;
+  calls.durationMs = () => 50;
+  log.truncateTo(1);
+  await pass(2 * HANG_MS);
+  assert.deepEqual([log.offline, log.endOffset], [false, 1]);
+});
+
+test('a separate metadata directory that hangs fails its flushes, and does not hold up the shutdown', async () => {
+  const { manager, calls, pass } = await start();
+  calls.durationMs = (call) => ('path' in call && call.path === '/m' ? Number.POSITIVE_INFINITY : 0);
+  manager.fileSystem.makeDirectory('/m');
+  let outcome = '';
+  manager.fileSystem.syncDirectoryAsync('/m').catch((error: Error) => (outcome = error.message));
+  await pass(2 * HANG_MS);
+  assert.match(outcome, /ETIMEDOUT/);
+  await Promise.all([manager.close(), pass(1000)]);
+});
