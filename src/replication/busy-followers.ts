@@ -54,6 +54,7 @@ export class FetchConnection {
   readonly brokerId: BrokerId;
   readonly #window = new SendWindow();
   #responseBytes = 0;
+  #respondedAtMs = NEVER;
   /** What the kernel had not taken of the response at the last check. */
   #queuedBytes = 0;
   /** If nothing else happens, the follower is busy between these times. */
@@ -66,6 +67,7 @@ export class FetchConnection {
 
   /** Returns the window for the response. If the response is late, the leader's disk is the cause, and not the follower. */
   recordRequest(maxWaitMs: number, nowMs: number): number {
+    if (this.#responseBytes > 0) this.#window.recordRoundTrip(nowMs - this.#respondedAtMs, this.#responseBytes);
     this.#window.recordDelivery(this.#responseBytes, nowMs);
     this.#responseBytes = 0;
     this.#busyFromMs = nowMs + maxWaitMs + MIN_DELAY_MS;
@@ -76,6 +78,7 @@ export class FetchConnection {
   /** A large batch can exceed the window, and gets the time that a slow link needs for that. */
   recordResponse(bytes: number, nowMs: number): void {
     this.#responseBytes += bytes;
+    this.#respondedAtMs = nowMs;
     this.#queuedBytes = 0;
     this.#busyFromMs = nowMs + MIN_DELAY_MS;
     this.#busyToMs = nowMs + unseenTransferMs(bytes - this.#window.bytes(nowMs));

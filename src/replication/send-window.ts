@@ -1,6 +1,8 @@
 /** A follower that has been idle may get this much at once. */
 const MIN_WINDOW_BYTES = 256 * 1024;
-const PERIOD_MS = 250;
+const MIN_PERIOD_MS = 250;
+const MAX_PERIOD_MS = 1000;
+const ROUND_TRIPS_PER_PERIOD = 1.25;
 
 /** A partition with no more than this to replicate need not wait for its turn. */
 export const MAX_QUIET_PARTITION_BYTES = 64 * 1024;
@@ -13,7 +15,9 @@ export const MAX_QUIET_BYTES = 256 * 1024;
  * follower keeps up, the window doubles with each round trip.
  */
 export class SendWindow {
-  #period = 0;
+  #periodMs = MIN_PERIOD_MS;
+  #periodStartMs = 0;
+  #minRoundTripMs = Number.POSITIVE_INFINITY;
   #currentBytes = 0;
   #previousBytes = 0;
   #lastDeliveryMs = 0;
@@ -26,15 +30,25 @@ export class SendWindow {
   recordDelivery(bytes: number, nowMs: number): void {
     this.#advance(nowMs);
     // A delivery that took longer than a period counts with its share of one.
-    this.#currentBytes += Math.floor((bytes * PERIOD_MS) / Math.max(PERIOD_MS, nowMs - this.#lastDeliveryMs));
+    this.#currentBytes += Math.floor((bytes * this.#periodMs) / Math.max(this.#periodMs, nowMs - this.#lastDeliveryMs));
     this.#lastDeliveryMs = nowMs;
   }
 
+  /**
+   * The window grows only if a period covers a round trip. The shortest one counts, because the others include the queue that the
+   * window causes. One with few bytes in flight has no such queue, and shows that the latency has risen.
+   */
+  recordRoundTrip(durationMs: number, bytesInFlight = Number.POSITIVE_INFINITY): void {
+    if (durationMs >= this.#minRoundTripMs && bytesInFlight > MIN_WINDOW_BYTES) return;
+    this.#minRoundTripMs = durationMs;
+    this.#periodMs = Math.min(MAX_PERIOD_MS, Math.max(MIN_PERIOD_MS, durationMs * ROUND_TRIPS_PER_PERIOD));
+  }
+
   #advance(nowMs: number): void {
-    const period = Math.floor(nowMs / PERIOD_MS);
-    if (period === this.#period) return;
-    this.#previousBytes = period === this.#period + 1 ? this.#currentBytes : 0;
+    const periods = Math.floor((nowMs - this.#periodStartMs) / this.#periodMs);
+    if (periods === 0) return;
+    this.#previousBytes = periods === 1 ? this.#currentBytes : 0;
     this.#currentBytes = 0;
-    this.#period = period;
+    this.#periodStartMs += periods * this.#periodMs;
   }
 }

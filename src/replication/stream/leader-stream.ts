@@ -90,6 +90,8 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
   #parts: ReplyPart[] = [];
   #isSendScheduled = false;
   #unacknowledgedBytes = 0;
+  /** The last send that found nothing in flight. No unacknowledged push is older. */
+  #idleSendMs = 0;
   /** The unacknowledged bytes that quiet partitions have sent beside the window. */
   #quietBytes = 0;
   #hasReaders = false;
@@ -193,6 +195,7 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
       return;
     }
     const nowMs = this.#wakeUp.monotonicMs();
+    if (bytes > pushed.acknowledgedBytes) this.#window.recordRoundTrip(nowMs - this.#idleSendMs);
     this.#window.recordDelivery(bytes - pushed.acknowledgedBytes, nowMs);
     this.#release(pushed, bytes);
     if (pushed.nextOffset === UNKNOWN && bytes === pushed.sentBytes) pushed.nextOffset = endOffset;
@@ -284,7 +287,9 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
   };
 
   #send(): void {
-    const windowBytes = Math.min(this.#maxWindowBytes, this.#window.bytes(this.#wakeUp.monotonicMs()));
+    const nowMs = this.#wakeUp.monotonicMs();
+    if (this.#unacknowledgedBytes === 0) this.#idleSendMs = nowMs;
+    const windowBytes = Math.min(this.#maxWindowBytes, this.#window.bytes(nowMs));
     if (this.#waiting.size > 0) this.#pushWaiting(windowBytes);
     const queue = this.#queue;
     this.#queue = [];
