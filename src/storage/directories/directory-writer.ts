@@ -276,7 +276,7 @@ export class DirectoryWriter {
     const hasChanged = files.changes.endedCount > this.#endedChanges;
     this.#endedChanges = files.changes.endedCount;
     this.#stuckChecks = files.isBehind && !hasChanged ? this.#stuckChecks + 1 : 0;
-    // A lack of descriptors stalls the directory, but says nothing about its disk. Only a shutdown cannot wait.
+    // A lack of descriptors or space stalls the directory, but its disk works. Only a shutdown cannot wait.
     if (files.changes.shortageCount > this.#shortages && this.#hangMs === HANG_MS) {
       this.#stuckChecks = 0;
       if (this.#round.length === 0) this.#silentChecks = Math.min(this.#silentChecks, STALLED_CHECKS);

@@ -161,3 +161,36 @@ test('a separate metadata directory that hangs fails its flushes, and does not h
   assert.match(outcome, /ETIMEDOUT/);
   await Promise.all([manager.close(), pass(1000)]);
 });
+
+for (const [remedy, stuckPath] of [
+  ['the disk grows', '/a/t-0/state'],
+  ['a log is deleted', '/a/state'],
+  ['its own log is deleted', '/a/t-0/state'],
+] as const) {
+  test(`a pending change waits on a full disk until ${remedy}`, async () => {
+    const { manager, log, disk, calls, pass } = await startWithLog();
+    appendEach(log, new Array(9).fill('x'.repeat(900_000)));
+    await pass(1000);
+    calls.durationMs = () => 50;
+    disk.capacityBytes = disk.usedBytes;
+    manager.fileSystem.replaceFile(stuckPath, Buffer.alloc(3 * 2 ** 20));
+    log.roll();
+    appendEach(log, ['d']);
+    log.flush().catch(() => undefined);
+    await pass(1.5 * HANG_MS);
+    assert.deepEqual([manager.onlineDirectories, disk.find(stuckPath)], [['/a', '/b'], undefined]);
+    if (remedy === 'the disk grows') disk.capacityBytes *= 2;
+    else manager.delete(T0);
+    manager.move(T0, '/a');
+    const next = manager.getOrCreate(T0, TOPIC_ID, CONFIG);
+    await pass(20_000);
+    assert.equal(manager.fileSystem.pendingChanges?.('/a'), undefined);
+    assert.equal(disk.find(stuckPath) === undefined, remedy === 'its own log is deleted');
+    assert.equal(disk.find(log.directory) === undefined, next !== log);
+    appendEach(next, ['e']);
+    await pass(1000);
+    assert.deepEqual(manager.onlineDirectories, ['/a', '/b']);
+    disk.kill();
+    assert.equal((await start(disk)).manager.get(T0)?.endOffset, next === log ? 14 : 1);
+  });
+}

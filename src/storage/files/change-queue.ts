@@ -9,6 +9,7 @@ import { systemErrorCode } from '../../base/errors.ts';
 import type { FileHandle } from '../../base/file-system.ts';
 import type { FileCall, FileThreads, HandleCall, PathCall, RunningCall } from '../../base/file-threads/file-call.ts';
 import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
+import { changesToTree } from './pending-names.ts';
 
 export interface Change {
   readonly call: PathCall | HandleCall;
@@ -18,7 +19,7 @@ export interface Change {
   readonly paths: readonly string[];
   /** Runs on the event loop after the call. It may throw the system's error, and the call may be repeated then. */
   readonly complete?: () => void;
-  /** Of a close: an earlier change lacks descriptors, so close the file now if possible. It may throw the system's error. */
+  /** Of a close: an earlier change lacks descriptors or space, so close the file now if possible. It may throw the system's error. */
   readonly closeEarly?: (() => void) | undefined;
   /** The change has left the queue. */
   readonly onEnd?: () => void;
@@ -46,12 +47,14 @@ const OVERFLOW_WAIT_MS = 1000;
 /** One change for each turn of a busy event loop would never catch up. */
 const CATCH_UP_MS = 2;
 const RETRY_MS = 100;
-const RETRIED_ERRORS = new Set(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN', 'EINTR']);
+const SPACE_ERRORS = new Set(['ENOSPC', 'EDQUOT']);
+const RETRIED_ERRORS = new Set([...SPACE_ERRORS, 'EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN', 'EINTR']);
+const SKIPPED = { call: { kind: 'close' }, file: () => undefined, paths: [] } as const;
 
 export class ChangeQueue {
   /** The number of changes that have ended. */
   endedCount = 0;
-  /** How often a pending change has lacked descriptors. */
+  /** How often a pending change has lacked descriptors or space. */
   shortageCount = 0;
   failure: Error | undefined;
   readonly #root: string;
@@ -62,6 +65,8 @@ export class ChangeQueue {
   /** By path: the number of the last change that work on it waits for. */
   readonly #lastNumbers = new Map<string, number>();
   #waits: { readonly number: number; readonly resolve: () => void }[] = [];
+  /** By directory: ends the wait of `beforeRemoval`. */
+  readonly #removals = new Map<string, () => void>();
   #bytes = 0;
   #running: RunningCall | undefined;
   /** How long the event loop has waited for the running call. */
@@ -180,7 +185,8 @@ export class ChangeQueue {
   }
 
   #retryLater(error: Error): void {
-    if (isOutOfDescriptors(error)) {
+    const lacksSpace = SPACE_ERRORS.has(systemErrorCode(error) ?? '');
+    if (lacksSpace || isOutOfDescriptors(error)) {
       this.shortageCount++;
       for (const { closeEarly } of this.#entries) {
         const failure = errorOf(closeEarly);
@@ -188,11 +194,45 @@ export class ChangeQueue {
       }
     }
     this.#running = { wait: () => undefined };
+    this.#listener.onTransientError(error);
     this.#clock.after(RETRY_MS, () => {
       this.#running = undefined;
-      this.#listener.onTransientError(error);
+      if (lacksSpace && this.failure === undefined) this.#advanceRemoval();
       this.#startNext();
     });
+  }
+
+  /** Lets one removal overtake the change that needs its space. Its rename comes first, so that a crash leaves no part of a log. */
+  #advanceRemoval(): void {
+    for (const [path, resolve] of this.#removals) {
+      const tree = changesToTree(path, this.#entries);
+      if (tree === undefined) continue;
+      const release = (): void => {
+        for (const change of tree.changes) {
+          this.#bytes -= bytesOf(change);
+          Object.assign(change, SKIPPED);
+        }
+        this.#removals.delete(path);
+        resolve();
+      };
+      if (tree.storedPath === path) release();
+      else {
+        this.#running = this.#threads.start({ kind: 'rename', path: tree.storedPath, to: path }, ({ error }) => {
+          if (error === undefined) release();
+          this.#running = undefined;
+          this.#startNext();
+        });
+      }
+      return;
+    }
+  }
+
+  /** Resolves when the directory `path` may be removed: after all pending changes, or before one that lacks space. */
+  beforeRemoval(path: string): Promise<void> | undefined {
+    const ended = this.after(this.#root);
+    if (ended === undefined) return undefined;
+    const advanced = new Promise<void>((resolve) => this.#removals.set(path, resolve));
+    return Promise.race([ended, advanced]).finally(() => this.#removals.delete(path));
   }
 
   #end(error: Error | undefined): void {

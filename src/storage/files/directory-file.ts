@@ -96,10 +96,10 @@ export class DirectoryFile implements FileHandle {
 
   sync(): Promise<void> {
     if (!this.#owner.usesThreads) return this.direct!.sync();
-    return this.#owner.background.run('sync', this.known.path, () => ({
-      kind: 'sync',
-      file: this.direct!,
-    })) as Promise<void>;
+    return this.#owner.background.run('sync', this.known.path, () => {
+      if (this.direct !== undefined) return { kind: 'sync', file: this.direct };
+      throw Object.assign(new Error(`ENOENT: removed before it was created, '${this.path}'`), { code: 'ENOENT' });
+    }) as Promise<void>;
   }
 
   syncNow(): void {

@@ -307,7 +307,8 @@ export class DirectoryFiles implements FileSystem, FileOwner {
     this.known.removeTree(path);
     this.#doomed.add(path);
     try {
-      if (this.usesThreads) await this.background.run('removal', this.path, () => ({ kind: 'removeTree', path }));
+      if (this.isBehind) await this.changes.beforeRemoval(path);
+      if (this.usesThreads) await this.background.run('removal', undefined, () => ({ kind: 'removeTree', path }));
       else await this.#disk.removeTree(path);
     } finally {
       this.#doomed.delete(path);

@@ -1,6 +1,11 @@
 /** What a path will name after the pending changes, found by undoing them from the last to the first. */
 import { basename, dirname } from 'node:path';
-import type { Change } from './change-queue.ts';
+import type { HandleCall, PathCall } from '../../base/file-threads/file-call.ts';
+
+interface Change {
+  readonly call: PathCall | HandleCall;
+  readonly paths: readonly string[];
+}
 
 /**
  * What a pending change creates, or where the disk has it now: nowhere if it is absent, and at one of two paths during a
@@ -34,4 +39,26 @@ export function locate(target: string, pending: readonly Change[], touched?: Set
     }
   }
   return [path];
+}
+
+/**
+ * Where the disk has the directory `target`, and the changes that its removal makes needless. Undefined if the directory is
+ * new, or a change moves something into it or out of it. No change may be running.
+ */
+export function changesToTree(
+  target: string,
+  pending: readonly Change[],
+): { readonly storedPath: string; readonly changes: readonly Change[] } | undefined {
+  let storedPath = target;
+  const changes: Change[] = [];
+  const isInside = (path: string): boolean => path !== storedPath && isWithin(path, storedPath);
+  for (const change of pending.toReversed()) {
+    const { call } = change;
+    const paths = call.kind === 'rename' ? [call.path, call.to] : 'path' in call ? [call.path] : change.paths;
+    if (!paths.some((path) => isWithin(path, storedPath))) continue;
+    if (call.kind === 'rename' && call.to === target) storedPath = call.path;
+    else if (call.kind !== 'syncDirectory' && !paths.every(isInside)) return undefined;
+    changes.push(change);
+  }
+  return { storedPath, changes };
 }
