@@ -303,3 +303,15 @@ for (const [kind, leaderEpoch, expected] of [
     assert.equal(await broker.offset(), expected);
   });
 }
+
+it('an offset with a retention time stays with its topic if the coordinator moves before the tombstone', async () => {
+  const broker = await Broker.start();
+  const request = { ...commitTo(TEST_TOPIC_ID, 100), retentionTimeMs: 3_600_000 };
+  await broker.immediately(broker.coordinator.commitOffsets(request, 2));
+  await broker.reload();
+  assert.equal(await broker.offset(), 100);
+  broker.setReplicas('tooFew');
+  broker.change(DELETE, CREATE);
+  await broker.reload();
+  assert.deepEqual([await broker.offset(), await broker.offset({ topicId: TEST_TOPIC_ID })], [-1, 100]);
+});

@@ -22,6 +22,7 @@ import {
 } from './offsets/committed-offsets.ts';
 import { DeletedTopicCleaner, withTopicId } from './offsets/deleted-topics.ts';
 import { expireOffsets } from './offsets/expiry.ts';
+import { withTopicIdHeader } from './offsets/topic-id-header.ts';
 import { Rebalances } from './rebalances.ts';
 
 /** The table of group types. */
@@ -29,7 +30,9 @@ export const GROUP_TYPES: GroupType[] = [ClassicGroups, ConsumerGroups, ShareGro
 
 /** The format of `__consumer_offsets`. */
 export function groupFormat(): RecordFormat<CoordinatorRecord> {
-  return formatOf([LEGACY_OFFSET_COMMIT, OFFSET_COMMIT, ...GROUP_TYPES.flatMap(({ records }) => records)]);
+  return withTopicIdHeader(
+    formatOf([LEGACY_OFFSET_COMMIT, OFFSET_COMMIT, ...GROUP_TYPES.flatMap(({ records }) => records)]),
+  );
 }
 
 export class GroupShard implements ShardState<CoordinatorRecord> {

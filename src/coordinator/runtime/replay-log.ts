@@ -14,7 +14,7 @@ import type { ReplayBudget } from './replay-budget.ts';
 import type { RecordPosition } from './shard-state.ts';
 
 export interface LogVisitor {
-  record(key: Buffer | null, value: Buffer | null, position: RecordPosition): void;
+  record(key: Buffer | null, value: Buffer | null, position: RecordPosition, headers: RecordView['headers']): void;
   endTransaction(producerId: ProducerId, committed: boolean, offset: Offset): void;
 }
 
@@ -75,11 +75,11 @@ export async function readRegion(region: FileRegion): Promise<Buffer> {
 }
 
 /** Passes a record of the batch at `at` to `visitor`. */
-function visit(visitor: LogVisitor, { offset, key, value }: RecordView, bytes: Buffer, at: number): void {
+function visit(visitor: LogVisitor, { offset, key, value, headers }: RecordView, bytes: Buffer, at: number): void {
   const bits = batch.attributes(bytes, at);
   if (!batch.isControl(bits)) {
     const producerId = batch.isTransactional(bits) ? batch.producerId(bytes, at) : batch.NO_PRODUCER_ID;
-    visitor.record(key, value, { offset, producerId });
+    visitor.record(key, value, { offset, producerId }, headers);
     return;
   }
   const type = controlTypeOf(key);

@@ -2,6 +2,8 @@
 
 import type { Offset, ProducerId } from '../../base/units.ts';
 import type { ErrorCode } from '../../protocol/error-codes.ts';
+import type { NewHeader } from '../../records/builder.ts';
+import type { RecordView } from '../../records/reader.ts';
 
 /** The outcome of a coordinator request. Lasting state changes only when the records are replayed. */
 export interface CoordinatorResult<Reply, Rec> {
@@ -36,9 +38,9 @@ export interface ShardState<Rec> {
 
 /** Converts a coordinator's records to and from the key and value of log records. */
 export interface RecordFormat<Rec> {
-  encode(record: Rec): { readonly key: Buffer; readonly value: Buffer | null };
+  encode(record: Rec): { readonly key: Buffer; readonly value: Buffer | null; readonly headers?: readonly NewHeader[] };
   /** Returns undefined for an unknown record type. Throws CorruptRecords. */
-  decode(key: Buffer | null, value: Buffer | null): Rec | undefined;
+  decode(key: Buffer | null, value: Buffer | null, headers?: RecordView['headers']): Rec | undefined;
 }
 
 /** Work of the coordinator itself. It may run several times, so it must decide from the state as it is then. */

@@ -161,8 +161,8 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     return replayLog(
       this.partition.log,
       {
-        record: (key, value, position) => {
-          const record = this.#options.format.decode(key, value);
+        record: (key, value, position, headers) => {
+          const record = this.#options.format.decode(key, value, headers);
           if (record !== undefined) applyToBoth(position.offset, (state) => state.replay(record, position));
         },
         endTransaction: (producerId, committed, offset) =>
@@ -401,12 +401,12 @@ function encodeBatches<Rec>(
   const batches: Buffer[] = [];
   let writer = new BatchWriter();
   for (const record of records) {
-    const { key, value } = format.encode(record);
-    if (writer.count > 0 && writer.bytes + maxRecordBytesOf({ key, value }) > BATCH_TARGET_BYTES) {
+    const { key, value, headers } = format.encode(record);
+    if (writer.count > 0 && writer.bytes + maxRecordBytesOf({ key, value, headers }) > BATCH_TARGET_BYTES) {
       batches.push(writer.finish(header));
       writer = new BatchWriter();
     }
-    writer.append(timestamp, key, value);
+    writer.append(timestamp, key, value, headers);
   }
   batches.push(writer.finish(header));
   return batches.length === 1 ? batches[0]! : Buffer.concat(batches);
