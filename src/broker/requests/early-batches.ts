@@ -1,7 +1,8 @@
 /**
  * Batches that arrived before this broker knew that it leads their partition. A log lets an unknown producer begin with any
  * sequence number, so it would accept the next batch in flight, and refuse the retry of the first for ever (KAFKA-15591).
- * Therefore the later batches are refused like the first, until that one is back.
+ * Therefore the later batches are refused like the first, until that one is back. If another broker may have refused the first
+ * (`awaitsFirstBatches`), only sequence 0 passes.
  *
  * Kafka's fix demands sequence 0 in an empty log instead. That protects only the first of several producers, and refuses those
  * that continue in a recreated topic.
@@ -50,11 +51,17 @@ export class EarlyBatches {
   /** A log that knows the producer checks the order itself. */
   wouldOvertake(
     topic: string,
-    target: { readonly partition: number; wouldAddProducer(producerId: ProducerId): boolean },
+    target: {
+      readonly partition: number;
+      readonly awaitsFirstBatches?: boolean;
+      wouldAddProducer(producerId: ProducerId): boolean;
+    },
     records: Buffer | null,
   ): boolean {
-    if (this.#batches.size === 0 || !hasProducer(records)) return false;
+    const { awaitsFirstBatches = false } = target;
+    if ((this.#batches.size === 0 && !awaitsFirstBatches) || !hasProducer(records)) return false;
     if (!target.wouldAddProducer(batch.producerId(records, 0))) return false;
+    if (awaitsFirstBatches && batch.baseSequence(records, 0) > 0) return true;
     return this.#follows(keyOf(topic, target.partition, records), records);
   }
 
