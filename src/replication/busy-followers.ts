@@ -1,12 +1,14 @@
 /**
  * Tells a slow follower from one that hangs. All partitions of a follower share its link and its disks, so one of them can go
  * without progress for long while the follower works through the records of others. Such a follower is busy, and only
- * replica.lag.time.max.ms removes it from an ISR.
+ * replica.lag.time.max.ms removes it from an ISR, unless the partition's own disk hangs (`FollowerDisk`).
  *
  * Prompt responses do not make a follower busy. If they come for some partitions only, the others have a problem of their own.
  */
 import type { BrokerId } from '../base/units.ts';
+import type { Uuid } from '../base/uuid.ts';
 import type { Connection } from '../network/connection.ts';
+import { FollowerDisk } from './follower-disk.ts';
 import { MIN_BYTES_PER_MS } from './follower-progress.ts';
 import { SendWindow } from './send-window.ts';
 
@@ -21,6 +23,17 @@ const NEVER = Number.NEGATIVE_INFINITY;
 export class BusyFollowers {
   readonly #lastBusyMs = new Map<BrokerId, number>();
   readonly #connections = new Map<FollowerConnection, FetchConnection>();
+  readonly #disks = new Map<BrokerId, FollowerDisk[]>();
+
+  disk(brokerId: BrokerId, directoryId: Uuid): FollowerDisk {
+    const disks = this.#disks.get(brokerId) ?? [];
+    const known = disks.find(({ id }) => id === directoryId);
+    if (known !== undefined) return known;
+    const disk = new FollowerDisk(directoryId, disks);
+    disks.push(disk);
+    this.#disks.set(brokerId, disks);
+    return disk;
+  }
 
   lastBusyMs(brokerId: BrokerId): number {
     return this.#lastBusyMs.get(brokerId) ?? NEVER;

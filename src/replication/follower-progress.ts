@@ -1,5 +1,6 @@
 /** The progress of one follower, as its fetches or its replication stream show it to the leader. */
 import type { BrokerId, Offset } from '../base/units.ts';
+import type { FollowerDisk } from './follower-disk.ts';
 
 /** The part of a follower's fetch that describes its log. */
 export interface FollowerPosition {
@@ -25,6 +26,8 @@ export class FollowerProgress {
   brokerEpoch: number | undefined;
   /** Set while a stream replicates the partition. Only one of stream and Fetch reports positions, so they stay in order. */
   endStream: (() => void) | undefined;
+  /** Undefined if the metadata does not name the directory of the replica. */
+  disk: FollowerDisk | undefined;
   #lastCaughtUpMs = NEVER;
   #lastFetchMs = NEVER;
   /** The time of the last fetch that made progress. At first, the start of the leader epoch. */
@@ -72,6 +75,7 @@ export class FollowerProgress {
     this.endStream?.();
     const isStuck = this.#sentBytes > 0 && offset === this.endOffset;
     const isBusy = offset > this.endOffset && nowMs - this.#lastProgressMs > BACKLOG_MS;
+    if (offset > this.endOffset) this.disk?.recordProgress(nowMs);
     if (offset !== this.endOffset) this.#repeatedFetches = 0;
     else if (isStuck) this.#repeatedFetches++;
     if (offset >= leaderEndOffset) this.#lastCaughtUpMs = nowMs;
@@ -93,6 +97,7 @@ export class FollowerProgress {
   recordAcknowledgement(endOffset: Offset, startOffset: Offset, leaderEndOffset: Offset, nowMs: number): boolean {
     const isBusy = endOffset > this.endOffset && this.lagMs(nowMs) > BACKLOG_MS;
     if (endOffset > this.endOffset) {
+      this.disk?.recordProgress(nowMs);
       this.#lastProgressMs = nowMs;
       this.#repeatedFetches = 0;
     }
@@ -115,9 +120,15 @@ export class FollowerProgress {
     this.#sentBytes = bytes;
   }
 
+  /** Call it at each check of the ISR that finds the follower behind. */
+  recordBehind(): void {
+    if (this.#sentBytes > 0) this.disk?.recordUnwritten();
+  }
+
   /** Whether the partition has made no progress for too long, although the follower was not busy with other records. */
   isSilent(nowMs: number, silenceMaxMs: number, lastBusyMs = NEVER): boolean {
-    if (nowMs - lastBusyMs <= silenceMaxMs && this.#repeatedFetches <= MAX_REPEATED_FETCHES) return false;
+    const cannotWrite = this.#repeatedFetches > MAX_REPEATED_FETCHES || this.disk?.hangs(silenceMaxMs) === true;
+    if (nowMs - lastBusyMs <= silenceMaxMs && !cannotWrite) return false;
     return nowMs - this.#lastProgressMs > silenceMaxMs + this.#sentBytes / MIN_BYTES_PER_MS;
   }
 

@@ -74,7 +74,7 @@ export class Leadership {
     this.#onCommitted = onCommitted;
     this.#state = state;
     this.#inSync = new InSyncReplicas(state.inSyncReplicas);
-    this.#updateFollowers(state.replicas);
+    this.#updateFollowers(state);
   }
 
   /** The latest known state, including changes that the controller confirmed to this leader. */
@@ -101,7 +101,9 @@ export class Leadership {
     assert(state.leaderEpoch >= this.#state.leaderEpoch, 'the leader epoch of a leader only grows');
     assert(state.partitionEpoch >= this.#state.partitionEpoch, 'the partition epoch of a leader only grows');
     const isLater = state.partitionEpoch > this.#state.partitionEpoch;
-    if (state.replicas !== this.#state.replicas) this.#updateFollowers(state.replicas);
+    if (state.replicas !== this.#state.replicas || state.directories !== this.#state.directories) {
+      this.#updateFollowers(state);
+    }
     this.#state = state;
     const { pending } = this.#inSync;
     // The metadata can arrive before the controller's response.
@@ -118,11 +120,15 @@ export class Leadership {
     }
   }
 
-  #updateFollowers(replicas: readonly BrokerId[]): void {
+  #updateFollowers({ replicas, directories }: PartitionState): void {
     const known = this.#followers;
     this.#followers = replicas
       .filter((id) => id !== this.#partition.brokerId)
       .map((id) => known.find(({ brokerId }) => brokerId === id) ?? new FollowerProgress(id));
+    for (const follower of this.#followers) {
+      const id = directories?.[replicas.indexOf(follower.brokerId)];
+      follower.disk = id === undefined ? undefined : this.#environment.busyFollowers.disk(follower.brokerId, id);
+    }
   }
 
   follower(brokerId: BrokerId): FollowerProgress | undefined {
@@ -215,6 +221,7 @@ export class Leadership {
       const follower = this.follower(id);
       if (follower === undefined || !follower.isCaughtUp(endOffset, nowMs, lagTimeMaxMs)) return true;
       if (follower.endOffset >= endOffset) return false;
+      follower.recordBehind();
       return follower.isSilent(nowMs, silenceMaxMs, this.#environment.busyFollowers.lastBusyMs(id));
     });
     if (committed.length - lagging.length < this.effectiveMinIsr(minInSyncReplicas)) {

@@ -1,4 +1,5 @@
 import type { BrokerId, LeaderEpoch } from '../base/units.ts';
+import type { Uuid } from '../base/uuid.ts';
 import type { PartitionImage } from '../metadata/image.ts';
 
 /** The decisions of the controller about one partition. */
@@ -11,9 +12,11 @@ export interface PartitionState {
   readonly partitionEpoch: number;
   readonly replicas: readonly BrokerId[];
   readonly inSyncReplicas: readonly BrokerId[];
+  /** The log directory of each replica, if known. */
+  readonly directories?: readonly Uuid[];
 }
 
 export function partitionStateOf(image: PartitionImage): PartitionState {
-  const { leader, leaderEpoch, partitionEpoch, replicas, isr } = image;
-  return { leader, leaderEpoch, partitionEpoch, replicas, inSyncReplicas: isr };
+  const { leader, leaderEpoch, partitionEpoch, replicas, isr, directories } = image;
+  return { leader, leaderEpoch, partitionEpoch, replicas, inSyncReplicas: isr, directories };
 }

@@ -79,6 +79,8 @@ export class SimulatedHost {
   hasBrokenDisk = false;
   /** Whether new jobs of write threads never finish. */
   hasHangingWrites = false;
+  /** The time that each job of a write thread takes, for log directories that are slow. */
+  readonly writeMs = new Map<string, number>();
   /** Whether jobs of write threads sometimes stall or fail. */
   hasWriteFaults = false;
   /** The number of power losses. */
@@ -202,7 +204,8 @@ export class SimulatedHost {
     const random = seededRandom(this.#options.seed + 104_729 * this.startCount);
     const isFaulty = (): boolean => this.hasWriteFaults && random.below(JOBS_PER_FAULT) === 0;
     return {
-      durationMs: () => {
+      durationMs: (directory) => {
+        if (this.writeMs.has(directory)) return this.writeMs.get(directory)!;
         if (this.hasHangingWrites) return Number.POSITIVE_INFINITY;
         return random.fraction() ** 3 * (isFaulty() ? MAX_STALL_MS : MAX_DISK_DELAY_MS);
       },
