@@ -1,11 +1,10 @@
 import { SluiceError } from '../base/errors.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
-import { type NewTopic, newTopic, withInternalSettings } from '../controller/internal-topics.ts';
+import { type CreateTopics, type NewTopic, newTopic, withInternalSettings } from '../controller/internal-topics.ts';
 import { OFFSETS_TOPIC, SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC } from '../controller/topic-names.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
-import type { CreateTopics } from './membership/controller-requests.ts';
 
 /** Without `_schemas`, which is an ordinary topic for a controller that has no registry. */
 const REPLICATION_FACTOR_OPTIONS: ReadonlyMap<string, string> = new Map([

@@ -1,9 +1,9 @@
 import type { Clock } from '../base/clock.ts';
 import { SluiceError } from '../base/errors.ts';
 import { ATTACHMENT_CONFIG } from '../config/attachment.ts';
+import type { CreateTopics } from '../controller/internal-topics.ts';
 import type { InternalTopic } from '../coordinator/group/modern/streams/subtopology.ts';
 import { ErrorCode, errorName } from '../protocol/error-codes.ts';
-import type { CreateTopics } from './membership/controller-requests.ts';
 
 const MAX_REMEMBERED_FAILURES = 10_000;
 /** The controller limits the partitions of one request. Later heartbeats create the other topics. */

@@ -1,8 +1,7 @@
 import { SluiceError } from '../base/errors.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { internalTopicSettings, type NewTopic, newTopic } from '../controller/internal-topics.ts';
+import { type CreateTopics, internalTopicSettings, type NewTopic, newTopic } from '../controller/internal-topics.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import type { CreateTopics } from './membership/controller-requests.ts';
 
 type ErrorCodes = ReadonlyMap<string, ErrorCode>;
 

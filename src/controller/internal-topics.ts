@@ -22,7 +22,7 @@ import {
   topicConfigsOf,
 } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
-import type { CreateTopicsRequest } from '../protocol/apis/create-topics.ts';
+import type { CreateTopicsRequest, CreateTopicsResponse } from '../protocol/apis/create-topics.ts';
 import { incrementalAlterConfigs } from './configs.ts';
 import { mayGetReplicas } from './log-directories.ts';
 import { countHosts, placeReplicas, type UsableBroker } from './placement.ts';
@@ -38,6 +38,8 @@ import {
 } from './topic-names.ts';
 
 export type NewTopic = CreateTopicsRequest['topics'][number];
+/** Rejects with a SluiceError if no controller responded. */
+export type CreateTopics = (topics: CreateTopicsRequest['topics']) => Promise<CreateTopicsResponse>;
 
 /** Undefined if the topic is not internal, not that of tiered storage, and not that of a schema registry that is turned on. */
 export function internalTopicSettings(name: string, config: BrokerConfig): InternalTopicSettings | undefined {

@@ -233,7 +233,7 @@ export class BrokerRole {
       directoryReporter.schedule();
       tier?.onMetadataUpdate();
     });
-    tier?.start(replication);
+    this.#created.startFeatures();
     for (const coordinator of coordinators) coordinator.start();
     directoryReporter.schedule();
     if (quorum.image().security.clientQuotas !== this.#listenerQuotas) this.#configureListeners();

@@ -45,9 +45,12 @@ import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { RequestHandler } from '../network/connection.ts';
 import { alterPartition } from '../protocol/apis/alter-partition.ts';
 import { sluiceMove } from '../protocol/apis/sluice-move.ts';
+import { DelayedDelivery } from '../replication/delay/delayed-delivery.ts';
+import type { AlterPartition } from '../replication/isr-proposals.ts';
 import type { TopicLookup } from '../replication/replicas.ts';
 import { Replication } from '../replication/replication.ts';
 import { SharePartitions } from '../replication/share/share-partitions.ts';
+import { controllerChecks } from '../replication/tier/removal/controller-checks.ts';
 import type { Tier } from '../replication/tier/tier.ts';
 import { createCoordinators } from './coordinators.ts';
 import { createTier } from './create-tier.ts';
@@ -66,6 +69,8 @@ export interface CreatedServices {
   readonly services: BrokerServices;
   readonly replication: Replication;
   readonly tier: Tier | undefined;
+  /** Call it when the replicas have applied the metadata for the first time. */
+  startFeatures(): void;
   /** Handles requests from the listeners. */
   readonly handleRequest: RequestHandler;
 }
@@ -89,6 +94,8 @@ export function createServices(
   };
   const replication = createReplication(loggingAs('state.change.logger', context), nodeQuorum, topics, gateway);
   const { replicas } = replication;
+  const delayedDelivery = new DelayedDelivery(context);
+  context.lifecycle.onStop(() => delayedDelivery.close());
   const tier = createTier(context, {
     image,
     replicas,
@@ -159,7 +166,7 @@ export function createServices(
     ...schemas,
     coordinators: [...coordinators.coordinators, schemasEntry],
     tier,
-    delayedDelivery: replication.delayedDelivery,
+    delayedDelivery,
     transactionVerifier: new TransactionVerifier(
       { brokerId },
       {
@@ -204,6 +211,11 @@ export function createServices(
     services,
     replication,
     tier,
+    startFeatures: () => {
+      delayedDelivery.start(replicas);
+      const controller = { brokerEpoch: context.brokerEpoch, alterPartition: alterPartitionThrough(gateway, context) };
+      tier?.start(replicas, controllerChecks(brokerId, controller));
+    },
     handleRequest: createRequestHandlers(context, services, { internal, interceptor }),
   };
 }
@@ -300,9 +312,7 @@ function createReplication(
   topics: TopicLookup,
   gateway: ControllerGateway,
 ): Replication {
-  const { nodeId: brokerId, staticConfig, config, brokerEpoch, clock, logger, logs, nodes, lifecycle } = context;
-  // Over a dead connection there is no response. The request is then repeated over a new one, which is safe.
-  const timeoutMs = staticConfig.get('broker.session.timeout.ms') / 2;
+  const { nodeId: brokerId, config, brokerEpoch, clock, logger, logs, nodes, lifecycle } = context;
   const replication = new Replication(
     { brokerId },
     {
@@ -313,12 +323,18 @@ function createReplication(
       config,
       image: () => quorum.image(),
       brokerEpoch,
-      alterPartition: (request) => gateway.request(alterPartition, request, { timeoutMs }),
+      alterPartition: alterPartitionThrough(gateway, context),
       openChannel: (id) => nodes.brokers.connect(id),
     },
   );
   lifecycle.onStop(() => replication.stop());
   return replication;
+}
+
+function alterPartitionThrough(gateway: ControllerGateway, { staticConfig }: NodeContext): AlterPartition {
+  // Over a dead connection there is no response. The request is then repeated over a new one, which is safe.
+  const timeoutMs = staticConfig.get('broker.session.timeout.ms') / 2;
+  return (request) => gateway.request(alterPartition, request, { timeoutMs });
 }
 
 function createBalancer(

@@ -2,9 +2,8 @@
 
 import { SluiceError } from '../base/errors.ts';
 import type { CoordinatorEntry } from '../broker/coordinators.ts';
-import type { CreateTopics } from '../broker/membership/controller-requests.ts';
 import type { BrokerServices } from '../broker/services.ts';
-import { newTopic } from '../controller/internal-topics.ts';
+import { type CreateTopics, newTopic } from '../controller/internal-topics.ts';
 import { SCHEMAS_TOPIC as topic } from '../controller/topic-names.ts';
 import { ClusterStore } from '../coordinator/schemas/cluster-store.ts';
 import { SchemaCoordinator } from '../coordinator/schemas/schema-coordinator.ts';

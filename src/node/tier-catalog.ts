@@ -1,8 +1,7 @@
 /** Connects the catalog of remote segments to the cluster. */
 import { SluiceError } from '../base/errors.ts';
-import type { CreateTopics } from '../broker/membership/controller-requests.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
-import { newTopic } from '../controller/internal-topics.ts';
+import { type CreateTopics, newTopic } from '../controller/internal-topics.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import { ErrorCode, errorName } from '../protocol/error-codes.ts';
 import type { ServedPartitions } from '../replication/served-partition.ts';

@@ -34,6 +34,7 @@ import {
   type ReadResult,
 } from './partition-fetch.ts';
 import type { PartitionState } from './partition-state.ts';
+import type { FindRemoteStart } from './remote-start.ts';
 import { prepareRestored } from './restored-batches.ts';
 import type {
   AppendOptions,
@@ -46,7 +47,6 @@ import type {
 } from './served-partition.ts';
 import { ClientTraffic, TopicStatistics } from './statistics.ts';
 import { NO_THROTTLE, type PartitionThrottle } from './throttle.ts';
-import type { TierSource } from './tier/find-tier-start.ts';
 import { readBelowLocalLog, searchWholeLog, tieredOffset } from './tiered-reads.ts';
 
 export interface PartitionOptions {
@@ -74,7 +74,7 @@ export class Partition implements ServedPartition {
   readonly partition: number;
   readonly topicId: Uuid;
   /** Set while the partition is tiered. */
-  tierSource: TierSource | undefined;
+  findRemoteStart: FindRemoteStart | undefined;
   #log: Log;
   readonly #brokerId: BrokerId;
   readonly #environment: LeaderEnvironment;

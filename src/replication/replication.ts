@@ -9,7 +9,6 @@ import type { LogManager } from '../storage/directories/log-manager.ts';
 import { applyDelta, applyImage } from './apply-metadata.ts';
 import { balancerThrottle } from './balancer-throttle.ts';
 import { BusyFollowers } from './busy-followers.ts';
-import { DelayedDelivery } from './delay/delayed-delivery.ts';
 import type { FetcherSettings } from './fetcher/fetcher-dependencies.ts';
 import { FetcherPool } from './fetcher/fetcher-pool.ts';
 import { type AlterPartition, IsrProposalQueue } from './isr-proposals.ts';
@@ -19,7 +18,6 @@ import { askOtherReplicas } from './replica-compaction.ts';
 import { Replicas, type TopicLookup } from './replicas.ts';
 import { ReplicaStatistics } from './statistics.ts';
 import { ReplicationThrottle } from './throttle.ts';
-import { type ControllerChecks, controllerChecks } from './tier/removal/controller-checks.ts';
 
 export interface ReplicationDependencies {
   readonly logs: LogManager;
@@ -47,8 +45,6 @@ const RETRY_OFFLINE_MS = 10_000;
 export class Replication {
   readonly brokerId: BrokerId;
   readonly replicas: Replicas;
-  readonly delayedDelivery: DelayedDelivery;
-  readonly controllerChecks: ControllerChecks;
   readonly #dependencies: ReplicationDependencies;
   readonly #messages: PartitionLogMessages;
   readonly #proposals: IsrProposalQueue;
@@ -66,8 +62,6 @@ export class Replication {
     const { logger } = this.#messages;
     this.brokerId = brokerId;
     this.#dependencies = dependencies;
-    this.delayedDelivery = new DelayedDelivery(dependencies);
-    this.controllerChecks = controllerChecks(brokerId, dependencies);
     this.#proposals = new IsrProposalQueue({ brokerId, brokerEpoch }, { alterPartition, clock, logger });
     this.#fetchersPerLeader = config().get('num.replica.fetchers');
     this.#fetchers = new FetcherPool({
@@ -152,7 +146,6 @@ export class Replication {
       this.#busyFollowers.check(clock.monotonicMs(), config().get('sluice.replica.silence.max.ms'));
       for (const partition of this.replicas.partitions()) {
         partition.checkFollowers({ wasStalled });
-        this.delayedDelivery.check(partition);
       }
       this.#retryOffline();
       this.#scheduleCheck();
@@ -174,7 +167,6 @@ export class Replication {
   /** Stops fetching from leaders and proposing changes. The partitions still serve requests. */
   stop(): void {
     this.#checkTimer?.cancel();
-    this.delayedDelivery.close();
     this.#fetchers.stop();
     this.#proposals.stop();
     this.replicas.stop();

@@ -8,7 +8,7 @@ import type { Random } from '../../base/random.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { plainGroupValue } from '../../config/group-config.ts';
-import { newTopic } from '../../controller/internal-topics.ts';
+import { type CreateTopics, newTopic } from '../../controller/internal-topics.ts';
 import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../../metadata/image.ts';
 import { SHARE_VERSION_FEATURE } from '../../metadata/records.ts';
 import type { Nodes } from '../../network/nodes/node-client.ts';
@@ -17,7 +17,6 @@ import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import { Acknowledgements, ALL_REPLICAS } from '../../replication/acknowledgements.ts';
 import type { ServedPartition, ServedPartitions } from '../../replication/served-partition.ts';
 import type { DeadLetters, DeadLetterWriter } from '../../replication/share/dead-letters.ts';
-import type { CreateTopics } from '../membership/controller-requests.ts';
 import { type DeadLetterTarget, ENABLE_CONFIG, findTarget } from './dead-letter-target.ts';
 import { type DeadLetterSettings, RetryingWriter, type WriterDependencies } from './dead-letter-writer.ts';
 

@@ -1,20 +1,13 @@
 /** Requests that this broker itself sends to the controller. */
 import { SluiceError } from '../../base/errors.ts';
 import type { BrokerReference } from '../../controller/controller.ts';
-import type { NewTopic } from '../../controller/internal-topics.ts';
+import type { CreateTopics, NewTopic } from '../../controller/internal-topics.ts';
 import { allocateProducerIds } from '../../protocol/apis/allocate-producer-ids.ts';
-import {
-  type CreateTopicsRequest,
-  type CreateTopicsResponse,
-  createTopics,
-} from '../../protocol/apis/create-topics.ts';
+import { createTopics } from '../../protocol/apis/create-topics.ts';
 import { sluiceMove } from '../../protocol/apis/sluice-move.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import type { ControllerGateway } from './controller-gateway.ts';
 import type { ProducerIdBlock } from './producer-ids.ts';
-
-/** Rejects with a SluiceError if no controller responded. */
-export type CreateTopics = (topics: CreateTopicsRequest['topics']) => Promise<CreateTopicsResponse>;
 
 const CREATE_TOPICS_TIMEOUT_MS = 30_000;
 

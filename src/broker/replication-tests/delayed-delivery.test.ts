@@ -57,7 +57,7 @@ const values = (cluster: TestCluster) => delivered(cluster).map(({ value }) => v
 const pass = (cluster: TestCluster, ms: number) => cluster.run(ms, 20);
 
 function waiting(cluster: TestCluster) {
-  return cluster.nodes.get(cluster.state().leader)!.replication.delayedDelivery.waiting(leaderOf(cluster));
+  return cluster.nodes.get(cluster.state().leader)!.delayedDelivery.waiting(leaderOf(cluster));
 }
 
 describe('delayed delivery', () => {

@@ -17,6 +17,7 @@ import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { joinParts } from '../../protocol/codec.ts';
 import { decodeRequestBody, decodeRequestHeader, encodeResponseFrame } from '../../protocol/frames.ts';
 import { includesVersion } from '../../protocol/versions.ts';
+import { DelayedDelivery } from '../../replication/delay/delayed-delivery.ts';
 import type { AlterPartition } from '../../replication/isr-proposals.ts';
 import { replicaConfigOf } from '../../replication/replica-config.ts';
 import { Replication } from '../../replication/replication.ts';
@@ -90,6 +91,7 @@ export class TestBroker {
   readonly clock: ProcessClock;
   readonly logs: LogManager;
   readonly replication: Replication;
+  readonly delayedDelivery: DelayedDelivery;
   readonly sessions: FetchSessions;
   readonly config: BrokerConfig;
   image: MetadataImage;
@@ -122,6 +124,7 @@ export class TestBroker {
         this.image.topics.byName.get(topic)?.partitions[partition] !== undefined,
       topicName: (id: string) => this.image.topics.byId.get(id)?.name,
     };
+    this.delayedDelivery = new DelayedDelivery({ clock, logger });
     this.replication = new Replication(
       { brokerId: options.brokerId },
       {
@@ -161,6 +164,7 @@ export class TestBroker {
     await this.logs.open();
     this.replication.hostAll(this.image);
     this.replication.start();
+    this.delayedDelivery.start(this.replication.replicas);
   }
 
   follow(delta: MetadataDelta, image: MetadataImage): void {
@@ -169,6 +173,7 @@ export class TestBroker {
   }
 
   async stop(): Promise<void> {
+    this.delayedDelivery.close();
     this.replication.stop();
     await this.logs.close({ brokerEpoch: this.brokerEpoch });
   }

@@ -507,7 +507,7 @@ export class ReplicaFetcher {
       followed.isResetting = false;
     }
     // KIP-1023: a new follower also skips uploaded records that the leader still has.
-    if (skipsTiered && followed.partition.tierSource !== undefined) this.#startFromTier(followed);
+    if (skipsTiered && followed.partition.findRemoteStart !== undefined) this.#startFromTier(followed);
   }
 
   #startFromTier(followed: FollowedPartition): void {

@@ -5,7 +5,6 @@
 import { SluiceError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { NodeConnection } from '../../network/nodes/node-connection.ts';
-import { findTierStart } from '../tier/find-tier-start.ts';
 import type { FetcherDependencies } from './fetcher-dependencies.ts';
 import type { FollowedPartition } from './followed-partition.ts';
 import { LeaderOffsets } from './leader-offsets.ts';
@@ -64,15 +63,15 @@ export class TierStarts {
   }
 
   async #start(followed: FollowedPartition, signal: AbortSignal): Promise<void> {
-    const { log, tierSource, topic, partition } = followed.partition;
-    if (tierSource === undefined) {
+    const { log, findRemoteStart, topic, partition } = followed.partition;
+    if (findRemoteStart === undefined) {
       const message = 'the next records are only in the tier, but tiered storage is off for this topic or broker';
       throw new SluiceError('REPLICA_NOT_AVAILABLE', `${message} (sluice.remote.storage.url)`);
     }
     const leader = new LeaderOffsets(followed, await this.#connect(), this.#dependencies);
     const isEmpty = log.endOffset === log.localStartOffset;
     const skipsAllTiered = isEmpty && this.#dependencies.settings().startsAtLastTieredOffset;
-    const start = await findTierStart(tierSource, { leader, skipsAllTiered, signal });
+    const start = await findRemoteStart({ leader, skipsAllTiered, signal });
     if (start === undefined && skipsAllTiered) return;
     // No write of the leader epochs may be under way when they are replaced.
     await log.flush();

@@ -10,6 +10,7 @@ import type { TierStart } from '../../storage/log/tier-start.ts';
 import { epochInSegment, type RemoteSegment } from '../../storage/remote/remote-segment.ts';
 import { loadStateAfter } from '../../storage/remote/segment-objects.ts';
 import { type LeaderOffset, ListOffsetsTimestamp } from '../offset-lookup.ts';
+import type { LeaderLog, RemoteStartQuery } from '../remote-start.ts';
 import type { PartitionCatalog } from './metadata/catalog.ts';
 
 /** What a follower needs of its broker's tier. */
@@ -18,20 +19,8 @@ export interface TierSource {
   readonly catalog: Pick<PartitionCatalog, 'catchUp' | 'covering'>;
 }
 
-export interface LeaderLog {
-  at(timestamp: number): Promise<LeaderOffset>;
-  endOf(epoch: LeaderEpoch): Promise<LeaderOffset>;
-}
-
-export interface TierStartQuery {
-  readonly leader: LeaderLog;
-  /** Skip all that is uploaded, and not only what the leader no longer has. */
-  readonly skipsAllTiered: boolean;
-  readonly signal: AbortSignal;
-}
-
 /** Undefined if there is nothing to skip. Rejects with a SluiceError. */
-export async function findTierStart(source: TierSource, query: TierStartQuery): Promise<TierStart | undefined> {
+export async function findTierStart(source: TierSource, query: RemoteStartQuery): Promise<TierStart | undefined> {
   const { leader, signal } = query;
   const local = checked(await leader.at(ListOffsetsTimestamp.earliestLocal));
   // Kafka responds with -1 if everything is uploaded, and its older releases with an error.

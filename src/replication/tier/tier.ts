@@ -5,12 +5,12 @@ import type { Downloads } from '../../storage/remote/downloads.ts';
 import { RemoteLog } from '../../storage/remote/remote-log.ts';
 import type { Partition } from '../partition.ts';
 import type { ReplicaObserver } from '../replicas.ts';
-import type { Replication } from '../replication.ts';
 import { AttachedPartitions } from './attached/attached-partitions.ts';
 import { CatalogSource } from './catalog-source.ts';
 import { newestCopies } from './check-store.ts';
 import { CopyLimits } from './copy-limits.ts';
 import { createDownloads } from './create-downloads.ts';
+import type { ControllerChecks } from './removal/controller-checks.ts';
 import { KeptObjects } from './removal/kept-objects.ts';
 import { TierRemoval } from './removal/tier-removal.ts';
 import type { TierContext, TierDependencies } from './tier-context.ts';
@@ -50,9 +50,9 @@ export class Tier implements ReplicaObserver {
   }
 
   /** Call it when the broker has applied the metadata for the first time. */
-  start({ replicas, controllerChecks }: Pick<Replication, 'replicas' | 'controllerChecks'>): void {
+  start(replicas: { partitions(): Iterable<Partition> }, controller: ControllerChecks): void {
     const liveCopies = () => newestCopies(this.partitions());
-    const context = { ...this.context, liveCopies, kept: this.#kept, controller: controllerChecks };
+    const context = { ...this.context, liveCopies, kept: this.#kept, controller };
     this.#removal = new TierRemoval(context, () => replicas.partitions());
     void this.#removal.run();
     const { clock, catalog, config } = this.context;

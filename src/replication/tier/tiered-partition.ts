@@ -4,6 +4,7 @@ import type { LeaderEpoch } from '../../base/units.ts';
 import { sleep } from '../../base/waiting.ts';
 import type { Partition } from '../partition.ts';
 import { Copier } from './copier.ts';
+import { findTierStart } from './find-tier-start.ts';
 import { applyLocalRetention } from './local-retention.ts';
 import type { PartitionCatalog } from './metadata/catalog.ts';
 import { untilRemovalsShow } from './removal/turned-on-again.ts';
@@ -40,7 +41,7 @@ export class TieredPartition implements TieredReplica {
     this.context = context;
     this.#others = others;
     this.catalog = context.catalog.follow({ topicId, topic, partition: partition.partition });
-    partition.tierSource = { store: context.store, catalog: this.catalog };
+    partition.findRemoteStart = (query) => findTierStart({ store: context.store, catalog: this.catalog }, query);
     this.#stopListening = partition.onLeadershipChange(() => this.followLeadership());
     this.followLeadership();
     void this.#repeat('Deleting local copies of tiered segments failed', this.signal, () => this.#freeDisk());
@@ -152,7 +153,7 @@ export class TieredPartition implements TieredReplica {
   close(): void {
     this.#closed.abort();
     this.#stopListening();
-    this.partition.tierSource = undefined;
+    this.partition.findRemoteStart = undefined;
     this.followLeadership();
     this.catalog.release();
   }

@@ -3,8 +3,8 @@ import { systemClock } from '../../../base/clock.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { sleep } from '../../../base/waiting.ts';
-import type { CreateTopics } from '../../../broker/membership/controller-requests.ts';
 import type { InitialTopic } from '../../../config/container/initial-topics.ts';
+import type { CreateTopics } from '../../../controller/internal-topics.ts';
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts';
 
 const RETRY_MS = 1000;

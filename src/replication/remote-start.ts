@@ -1,0 +1,19 @@
+/** How a follower continues if the leader no longer has its next record on a local disk. */
+import type { LeaderEpoch } from '../base/units.ts';
+import type { TierStart } from '../storage/log/tier-start.ts';
+import type { LeaderOffset } from './offset-lookup.ts';
+
+/** Resolves to undefined if there is nothing to skip. Rejects with a SluiceError. */
+export type FindRemoteStart = (query: RemoteStartQuery) => Promise<TierStart | undefined>;
+
+export interface RemoteStartQuery {
+  readonly leader: LeaderLog;
+  /** Skip all that is uploaded, and not only what the leader no longer has. */
+  readonly skipsAllTiered: boolean;
+  readonly signal: AbortSignal;
+}
+
+export interface LeaderLog {
+  at(timestamp: number): Promise<LeaderOffset>;
+  endOf(epoch: LeaderEpoch): Promise<LeaderOffset>;
+}
