@@ -10,6 +10,7 @@
  * usage: node dist/bench/client-ratios.js [--rounds N] [--records N] [--only LOAD,...] [--clients NAME,...]
  *          [--baseline DIRECTORY]
  */
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Client } from '../src/index.ts';
@@ -94,7 +95,9 @@ async function startClients(bootstrap: string): Promise<Map<string, LoadedClient
   const source = join(values.baseline, 'dist', 'src');
   clients.set(BASELINE, await sluice(bootstrap, join(source, 'index.js')));
   if (clients.has('sluice/kafkajs')) {
-    clients.set(BASELINE_KAFKAJS, await sluiceKafkajs(bootstrap, join(source, 'client', 'kafkajs', 'index.js')));
+    const { exports } = JSON.parse(readFileSync(join(values.baseline, 'package.json'), 'utf8'));
+    const entry = join(values.baseline, exports['./kafkajs'].import.default);
+    clients.set(BASELINE_KAFKAJS, await sluiceKafkajs(bootstrap, entry));
   }
   return clients;
 }

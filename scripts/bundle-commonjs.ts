@@ -15,7 +15,7 @@ const root = join(import.meta.dirname, '..', '..');
 const source = join(import.meta.dirname, '..', 'src');
 const target = join(import.meta.dirname, '..', 'commonjs');
 const kafkajsTarget = join(import.meta.dirname, '..', 'kafkajs');
-const ENTRIES = { index: 'index', kafkajs: 'client/kafkajs/index' };
+const ENTRIES = { index: 'index', kafkajs: 'kafkajs/index' };
 
 const KAFKAJS_VERSION = '2.2.4';
 
@@ -68,7 +68,7 @@ writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
 
 const { version, license, engines, dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const kafkajsBundle = new Bundle('kafkajs');
-await writeCode(kafkajsBundle, kafkajsTarget, { index: join(source, 'client', 'kafkajs-package', 'entry.js') });
+await writeCode(kafkajsBundle, kafkajsTarget, { index: join(source, 'kafkajs', 'package', 'entry.js') });
 writeTypes(kafkajsTarget, 'index', ENTRIES.kafkajs);
 await writeInnerFiles(kafkajsBundle, kafkajsTarget);
 for (const name of ['LICENSE', 'NOTICE']) cpSync(join(root, name), join(kafkajsTarget, name));

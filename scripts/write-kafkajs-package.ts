@@ -4,10 +4,10 @@
  */
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, posix } from 'node:path';
-import { INNER_FILES } from '../src/client/kafkajs-package/inner-files.ts';
+import { INNER_FILES } from '../src/kafkajs/package/inner-files.ts';
 import type { Bundle } from './bundler.ts';
 
-const source = join(import.meta.dirname, '..', 'src', 'client', 'kafkajs-package');
+const source = join(import.meta.dirname, '..', 'src', 'kafkajs', 'package');
 const ENTRY = 'index.js';
 const TRACED_FILES: Readonly<Record<string, string>> = {
   'traced-kafka.js': 'src/index.js',

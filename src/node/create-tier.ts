@@ -6,9 +6,9 @@ import { resolveTopicConfig } from '../config/topic-config.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
 import { openObjectStore } from '../object-store/open-object-store.ts';
 import type { Replicas } from '../replication/replicas.ts';
-import type { Catalog } from '../replication/tier/metadata/catalog.ts';
-import { Tier } from '../replication/tier/tier.ts';
 import { TransferThreads } from '../storage/remote/transfer-threads.ts';
+import type { Catalog } from '../tier/catalog/catalog.ts';
+import { Tier } from '../tier/tier.ts';
 import type { NodeContext } from './node-context.ts';
 
 export interface TierParts {

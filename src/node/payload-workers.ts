@@ -1,8 +1,8 @@
 /** Processes for the slow checks of topics that demand a schema. The registry has others, so neither waits for the other. */
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
-import type { CheckInWorker } from '../broker/schemas/schema-codecs.ts';
 import type { SchemaChecker } from '../registry/checker/schema-checker.ts';
+import type { CheckInWorker } from '../registry/validation/schema-codecs.ts';
 
 export class PayloadWorkers {
   readonly #options: { readonly clock: Clock; readonly logger: Logger };

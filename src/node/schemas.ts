@@ -5,10 +5,10 @@ import type { CoordinatorEntry } from '../broker/coordinators.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import { type CreateTopics, newTopic } from '../controller/internal-topics.ts';
 import { SCHEMAS_TOPIC as topic } from '../controller/topic-names.ts';
-import { ClusterStore } from '../coordinator/schemas/cluster-store.ts';
-import { SchemaCoordinator } from '../coordinator/schemas/schema-coordinator.ts';
-import type { PrepareCommand } from '../coordinator/schemas/schema-store.ts';
 import type { Commands } from '../registry/commands.ts';
+import { ClusterStore } from '../registry/store/cluster-store.ts';
+import { SchemaCoordinator } from '../registry/store/schema-coordinator.ts';
+import type { PrepareCommand } from '../registry/store/schema-store.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeContext } from './node-context.ts';
 

@@ -5,9 +5,9 @@ import { type CreateTopics, newTopic } from '../controller/internal-topics.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import { ErrorCode, errorName } from '../protocol/error-codes.ts';
 import type { ServedPartitions } from '../replication/served-partition.ts';
-import type { Catalog } from '../replication/tier/metadata/catalog.ts';
-import { ClusterMetadataTopic } from '../replication/tier/metadata/cluster-metadata-topic.ts';
-import { TopicCatalog } from '../replication/tier/metadata/topic-catalog.ts';
+import type { Catalog } from '../tier/catalog/catalog.ts';
+import { ClusterMetadataTopic } from '../tier/catalog/cluster-metadata-topic.ts';
+import { TopicCatalog } from '../tier/catalog/topic-catalog.ts';
 import type { NodeContext } from './node-context.ts';
 
 interface Dependencies {

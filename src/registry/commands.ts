@@ -1,6 +1,5 @@
 /** The changes of the registry. Any broker sends them as JSON to the leader of `_schemas`, which decides. */
-import type { OtherFields, RegistryState } from '../coordinator/schemas/registry-state.ts';
-import type { Decision, PrepareCommand, SchemaStore } from '../coordinator/schemas/schema-store.ts';
+
 import { type CheckerOptions, SchemaChecker } from './checker/schema-checker.ts';
 import { RegistryCode, RegistryError } from './errors.ts';
 import { deleteContext, deleteSubject, deleteVersion } from './operations/deletion.ts';
@@ -8,6 +7,8 @@ import type { Outcome } from './operations/outcome.ts';
 import { prepareRegistration, type Registration } from './operations/registration.ts';
 import { deleteConfig, deleteMode, type Scope, setMode, updateConfig } from './operations/settings.ts';
 import type { VersionName } from './operations/versions.ts';
+import type { OtherFields, RegistryState } from './store/registry-state.ts';
+import type { Decision, PrepareCommand, SchemaStore } from './store/schema-store.ts';
 
 /** Brokers of different releases exchange these, so a field keeps its meaning. */
 export type Command =

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { systemClock } from '../base/clock.ts';
 import { silentLogger } from '../base/logger.ts';
-import { MemoryStore } from '../coordinator/schemas/memory-store.test-support.ts';
 import { openHttpServer } from '../http/listener.ts';
 import type { JobRunner } from './checker/process-pool.ts';
 import { IN_PROCESS } from './checker/schema-checker.ts';
 import { createCommands } from './commands.ts';
 import { Registry } from './registry.ts';
 import { OPEN_ACCESS, type RegistryAccess } from './rights.ts';
+import { MemoryStore } from './store/memory-store.test-support.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: tests look into bodies of many shapes
 type Json = any;

@@ -1,9 +1,6 @@
 /** Serves Confluent's REST API: finds the route of a request, checks its right, and turns failures into error codes. */
 import type { Clock } from '../base/clock.ts';
 import { SluiceError } from '../base/errors.ts';
-import type { OtherFields } from '../coordinator/schemas/registry-state.ts';
-import type { SchemaStore } from '../coordinator/schemas/schema-store.ts';
-import { contextOf, qualify } from '../coordinator/schemas/subjects.ts';
 import type { Exchange } from '../http/listener.ts';
 import { RequestError } from '../http/request-error.ts';
 import { Download, sendDownload } from '../http/responses.ts';
@@ -19,6 +16,9 @@ import { type Call, checkRight, type Route } from './routes/route.ts';
 import { SCHEMA_ROUTES } from './routes/schema-routes.ts';
 import { SETTING_ROUTES } from './routes/setting-routes.ts';
 import { SUBJECT_ROUTES } from './routes/subject-routes.ts';
+import type { OtherFields } from './store/registry-state.ts';
+import type { SchemaStore } from './store/schema-store.ts';
+import { contextOf, qualify } from './store/subjects.ts';
 
 /** The look-up by id comes first, because the router tries one after the other. */
 export const ROUTES: readonly Route[] = [...SCHEMA_ROUTES, ...SUBJECT_ROUTES, ...SETTING_ROUTES];

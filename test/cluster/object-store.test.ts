@@ -9,7 +9,7 @@ import { systemClock } from '../../src/base/clock.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { checkStore, type StoreCheckOptions } from '../../src/cli/commands/doctor/store-checks.ts';
-import { type Finding, Findings } from '../../src/client/checks/findings.ts';
+import { type Finding, Findings } from '../../src/inspect/checks/findings.ts';
 import { type ObjectStoreOptions, openObjectStore } from '../../src/object-store/open-object-store.ts';
 import { PART_BYTES } from '../../src/object-store/s3/uploader.ts';
 import { textOf } from '../../src/object-store/xml.ts';

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import * as sluiceKafkajs from '../../src/client/kafkajs/index.ts';
+import * as sluiceKafkajs from '../../src/kafkajs/index.ts';
 import { runAll } from '../harness/clients/client.ts';
 import { findClient } from '../harness/clients/clients.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { until } from '../../src/base/until.test-support.ts';
-import * as sluiceKafkajs from '../../src/client/kafkajs/index.ts';
+import * as sluiceKafkajs from '../../src/kafkajs/index.ts';
 import { clientSuite } from '../harness/clients/suite.ts';
 import { startTarget } from '../harness/clients/target.ts';
 import { clientsDirectory } from '../harness/system/paths.ts';

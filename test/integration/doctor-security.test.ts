@@ -6,7 +6,7 @@ import { after, before, it } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
-import type { Finding } from '../../src/client/checks/findings.ts';
+import type { Finding } from '../../src/inspect/checks/findings.ts';
 import { nodeTransport, type Transport } from '../../src/network/transport.ts';
 import { createAuthority, createCertificate } from '../../src/security/tls/certificate-authority.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';

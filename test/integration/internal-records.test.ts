@@ -1,9 +1,9 @@
 /** The records that a broker writes to its internal topics, as people see them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compileFieldFilter } from '../../src/client/field-filter/field-filter.ts';
 import { decodeInternalRecord, type InternalField } from '../../src/client/schemas/internal-topics/internal-topics.ts';
 import { Client, startBroker } from '../../src/index.ts';
+import { compileFieldFilter } from '../../src/inspect/field-filter/field-filter.ts';
 import { encodeToBuffer } from '../../src/protocol/codec.ts';
 import type { Field, Fields, StoredRecord } from '../../src/protocol/schema.ts';
 import * as groups from '../../src/protocol/state/group-records.ts';

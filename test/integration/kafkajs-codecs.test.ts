@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { CompressionCodecs, CompressionTypes, Kafka, logLevel } from '../../src/client/kafkajs/index.ts';
+import { CompressionCodecs, CompressionTypes, Kafka, logLevel } from '../../src/kafkajs/index.ts';
 import { startBroker } from '../../src/node/embedded.ts';
 
 const { GZIP } = CompressionTypes;

@@ -19,7 +19,7 @@ import {
   KafkaJSProtocolError,
   type LogEntry,
   logLevel,
-} from '../../src/client/kafkajs/index.ts';
+} from '../../src/kafkajs/index.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/node/embedded.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
 import { freshSeed } from '../../src/base/random-tests.test-support.ts';
-import { CompressionTypes, Kafka, logLevel, type Message } from '../../src/client/kafkajs/index.ts';
 import { Client, type EmbeddedBroker, startBroker } from '../../src/index.ts';
+import { CompressionTypes, Kafka, logLevel, type Message } from '../../src/kafkajs/index.ts';
 
 const TOMORROW = Date.now() + 24 * 3600 * 1000;
 const CONFIGS = { 'cleanup.policy': 'compact', 'message.timestamp.after.max.ms': '3600000' };

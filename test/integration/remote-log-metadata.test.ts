@@ -13,9 +13,9 @@ import { REMOTE_LOG_METADATA_TOPIC as METADATA } from '../../src/config/remote-l
 import { resolveTopicConfig } from '../../src/config/topic-config.ts';
 import { topicConfigsOf } from '../../src/metadata/image.ts';
 import { replicaConfigOf } from '../../src/replication/replica-config.ts';
-import type { PartitionCatalog } from '../../src/replication/tier/metadata/catalog.ts';
-import { encodeUpdate } from '../../src/replication/tier/metadata/metadata-records.ts';
 import { RemoteSegmentState } from '../../src/storage/remote/remote-segment.ts';
+import type { PartitionCatalog } from '../../src/tier/catalog/catalog.ts';
+import { encodeUpdate } from '../../src/tier/catalog/metadata-records.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 

@@ -13,9 +13,9 @@ import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../../src/controller/topic-names.ts';
 import { coordinatorKey, MAX_BATCHES_PER_RECORD } from '../../src/coordinator/share/share-calls.ts';
 import { ShareCoordinator } from '../../src/coordinator/share/share-coordinator.ts';
+import type { ShareStateChange, ShareStateResult, StateBatch } from '../../src/coordinator/share/share-state-store.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
-import type { ShareStateChange, ShareStateResult, StateBatch } from '../../src/replication/share/share-state-store.ts';
 import { unusedPorts } from '../harness/system/ports.ts';
 
 const ACKNOWLEDGED = 2;

@@ -9,7 +9,7 @@ import type { BrokerServices } from '../../src/broker/services.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../src/config/remote-log-topic.ts';
 import { Client } from '../../src/index.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { encodeUpdate } from '../../src/replication/tier/metadata/metadata-records.ts';
+import { encodeUpdate } from '../../src/tier/catalog/metadata-records.ts';
 import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule';

@@ -7,10 +7,10 @@ import { type Clock, systemClock } from '../../src/base/clock.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { newUuid } from '../../src/base/uuid.ts';
 import { storeUnavailable } from '../../src/object-store/object-store.ts';
-import { ROUNDS_FOR_LATE_OBJECTS } from '../../src/replication/tier/removal/removal-context.ts';
 import { encodeManifest, joinIndexes } from '../../src/storage/remote/manifest.ts';
 import { objectName } from '../../src/storage/remote/object-names.ts';
 import { type RemoteSegment, RemoteSegmentState } from '../../src/storage/remote/remote-segment.ts';
+import { ROUNDS_FOR_LATE_OBJECTS } from '../../src/tier/removal/removal-context.ts';
 import { TASK_INTERVAL_MS, type TieredNode, TieredSite } from '../harness/object-store/tiered-node.ts';
 
 const LATE_OBJECT = '00000000000000000007-b3RoZXItdG9waWMtaWQtMQ.log';

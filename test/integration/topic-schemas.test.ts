@@ -1,12 +1,12 @@
 /** Topics that demand a schema. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { findTarget } from '../../src/broker/dead-letters/dead-letter-target.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { produce } from '../../src/protocol/apis/produce.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { decodeResponseFrame } from '../../src/protocol/frames.ts';
+import { findTarget } from '../../src/queues/dead-letters/dead-letter-target.ts';
 import { type BatchHeader, buildBatch, type NewRecord } from '../../src/records/builder.ts';
 import { CODECS } from '../../src/records/compression/codecs.ts';
 import { writeSchemaId } from '../../src/schemas/framing.ts';

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { describeQuorum } from '../../src/client/admin/quorum.ts';
-import { Findings } from '../../src/client/checks/findings.ts';
-import { checkObservers } from '../../src/client/checks/quorum-checks.ts';
+import { Findings } from '../../src/inspect/checks/findings.ts';
+import { checkObservers } from '../../src/inspect/checks/quorum-checks.ts';
 import { latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';
 import { removeRaftVoter } from '../../src/protocol/apis/remove-raft-voter.ts';
 import { drawLayout, narrowChoices } from '../harness/cluster/layouts.ts';

@@ -1,13 +1,8 @@
 /** Bugs that lose jobs, lock them twice, or deliver them again, too early or out of order. */
-import { CopyWriter } from '../../src/replication/delay/copies.ts';
-import { Acquisition } from '../../src/replication/share/acquisition.ts';
-import { KeyOrder } from '../../src/replication/share/key-order.ts';
-import {
-  type OffsetRange,
-  RecordState,
-  ShareWindow,
-  type WindowChanges,
-} from '../../src/replication/share/share-window.ts';
+import { CopyWriter } from '../../src/queues/delay/copies.ts';
+import { Acquisition } from '../../src/queues/share/acquisition.ts';
+import { KeyOrder } from '../../src/queues/share/key-order.ts';
+import { type OffsetRange, RecordState, ShareWindow, type WindowChanges } from '../../src/queues/share/share-window.ts';
 import { TransactionIndex } from '../../src/storage/producers/transaction-index.ts';
 import type { StepKind } from './cluster-steps.ts';
 import { type PlantedBug, replace } from './planted-bug.ts';

@@ -7,11 +7,11 @@ import { REMOTE_LOG_METADATA_TOPIC } from '../../src/config/remote-log-topic.ts'
 import * as batch from '../../src/records/batch.ts';
 import { openRecords, viewRecord } from '../../src/records/reader.ts';
 import type { Partition } from '../../src/replication/partition.ts';
-import { decodeEvent, IF_UNFINISHED_MS } from '../../src/replication/tier/metadata/metadata-records.ts';
 import type { Log } from '../../src/storage/log/log.ts';
 import { OBJECT_KINDS, objectName } from '../../src/storage/remote/object-names.ts';
 import { descriptionName } from '../../src/storage/remote/partition-description.ts';
 import { epochInSegment, type RemoteSegment, RemoteSegmentState } from '../../src/storage/remote/remote-segment.ts';
+import { decodeEvent, IF_UNFINISHED_MS } from '../../src/tier/catalog/metadata-records.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import type { ClusterRun } from './cluster-run.ts';
 import type { SimulatedHost } from './host.ts';

@@ -3,9 +3,9 @@
  * steps, so that those meet each other often.
  */
 import { type Random, seededRandom } from '../../src/base/random.ts';
-import { ROUNDS_FOR_LATE_OBJECTS } from '../../src/replication/tier/removal/removal-context.ts';
-import { ROUNDS_PER_SWEEP } from '../../src/replication/tier/removal/sweeper.ts';
 import { CACHE_DIRECTORY, type CachedRange, RangeCache } from '../../src/storage/remote/range-cache.ts';
+import { ROUNDS_FOR_LATE_OBJECTS } from '../../src/tier/removal/removal-context.ts';
+import { ROUNDS_PER_SWEEP } from '../../src/tier/removal/sweeper.ts';
 import type { Layout } from '../harness/cluster/layouts.ts';
 import { InvariantViolation } from './cluster-invariants.ts';
 import { createCluster, retry } from './cluster-origins.ts';

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ErrorCode } from '../../protocol/error-codes.ts';
+import { passedOverIn } from '../../queues/delay/delayed-records.ts';
+import { visitBatches } from '../../queues/delay/visit-batches.ts';
 import { type BatchHeader, buildBatch } from '../../records/builder.ts';
 import { CODECS } from '../../records/compression/codec-numbers.ts';
 import { COPIES_SEQUENCE } from '../../records/delivery-time.ts';
 import { readRecords } from '../../records/reader.ts';
 import { buildMarker } from '../../records/transaction-marker.ts';
-import { passedOverIn } from '../../replication/delay/delayed-records.ts';
-import { visitBatches } from '../../replication/delay/visit-batches.ts';
 import { TestCluster, TOPIC_ID } from './test-cluster.test-support.ts';
 
 const DAY_MS = 86_400_000;

@@ -17,7 +17,7 @@ import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { joinParts } from '../../protocol/codec.ts';
 import { decodeRequestBody, decodeRequestHeader, encodeResponseFrame } from '../../protocol/frames.ts';
 import { includesVersion } from '../../protocol/versions.ts';
-import { DelayedDelivery } from '../../replication/delay/delayed-delivery.ts';
+import { DelayedDelivery } from '../../queues/delay/delayed-delivery.ts';
 import type { AlterPartition } from '../../replication/isr-proposals.ts';
 import { replicaConfigOf } from '../../replication/replica-config.ts';
 import { Replication } from '../../replication/replication.ts';

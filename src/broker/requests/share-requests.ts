@@ -6,10 +6,10 @@ import {
   checkBatches,
   type ShareError,
   shareError,
-} from '../../replication/share/acknowledgement-batches.ts';
-import type { AcquiredRecords } from '../../replication/share/acquisition.ts';
-import type { AcknowledgeOutcome } from '../../replication/share/deliveries.ts';
-import { SharePartition } from '../../replication/share/share-partition.ts';
+} from '../../queues/share/acknowledgement-batches.ts';
+import type { AcquiredRecords } from '../../queues/share/acquisition.ts';
+import type { AcknowledgeOutcome } from '../../queues/share/deliveries.ts';
+import { SharePartition } from '../../queues/share/share-partition.ts';
 import { ResourceType } from '../../security/acl-types.ts';
 import { Operation } from '../../security/operations.ts';
 import type { BrokerServices } from '../services.ts';

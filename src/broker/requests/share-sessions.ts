@@ -10,9 +10,9 @@ import type { Uuid } from '../../base/uuid.ts';
 import type { Connection } from '../../network/connection.ts';
 import { sessionKey } from '../../network/session-slots.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import { type ShareError, shareError } from '../../replication/share/acknowledgement-batches.ts';
-import type { ShareFetch } from '../../replication/share/share-fetch.ts';
-import type { SharePartition } from '../../replication/share/share-partition.ts';
+import { type ShareError, shareError } from '../../queues/share/acknowledgement-batches.ts';
+import type { ShareFetch } from '../../queues/share/share-fetch.ts';
+import type { SharePartition } from '../../queues/share/share-partition.ts';
 
 export const OPENING_EPOCH = 0;
 export const CLOSING_EPOCH = -1;

@@ -1,6 +1,6 @@
 /** The figures of tiered storage, as SluiceQuery returns them. */
 import type { TierReport } from '../../protocol/apis/sluice-query.ts';
-import type { TierFigures } from '../../replication/tier/tier-figures.ts';
+import type { TierFigures } from '../../tier/tier-figures.ts';
 
 /** The text of an error can come from the store, and the response repeats it for each partition. */
 const MAX_ERROR_LENGTH = 500;

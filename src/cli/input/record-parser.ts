@@ -2,8 +2,8 @@
 import { SluiceError } from '../../base/errors.ts';
 import { parseDate } from '../../base/parse-date.ts';
 import { decoderOf, shownText } from '../../base/text-source.ts';
-import { badInput, type InputRecord } from '../../client/record-text/input-record.ts';
-import { parseJsonRecord } from '../../client/record-text/json-record.ts';
+import { badInput, type InputRecord } from '../../inspect/record-text/input-record.ts';
+import { parseJsonRecord } from '../../inspect/record-text/json-record.ts';
 import { unescaped } from '../output/record-format.ts';
 import { invalidArgument } from './arguments.ts';
 

@@ -1,7 +1,7 @@
 /** The formats of `consume`: value, key-value, json, and templates in the notation of kcat and rpk. */
 import { SluiceError } from '../../base/errors.ts';
 import type { ConsumedRecord } from '../../client/consumer/fetched-batch.ts';
-import { decodedJsonLine, jsonHeaders, jsonLine, jsonText } from '../../client/record-text/json-line.ts';
+import { decodedJsonLine, jsonHeaders, jsonLine, jsonText } from '../../inspect/record-text/json-line.ts';
 import type { UnpackedRecord } from './record-unpack.ts';
 
 /** Returns the output for a record, including the end of the line. `index` counts the printed records from 0. */

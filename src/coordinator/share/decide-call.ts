@@ -1,6 +1,9 @@
 /** The rules of the share coordinator: what a call returns, and which record it writes. Nothing here changes a state. */
 import type { MetadataImage } from '../../metadata/image.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { CoordinatorRecord } from '../runtime/record-kind.ts';
+import { failure, laterProgress, MAX_BATCHES_PER_RECORD, type ShareCall, type ShareCallResult } from './share-calls.ts';
+import { type ShareState, SNAPSHOT, UPDATE } from './share-shard.ts';
 import {
   type InitialShareState,
   NO_DELIVERY_COMPLETE_COUNT,
@@ -8,10 +11,7 @@ import {
   type SharePartitionKey,
   type ShareStateChange,
   type ShareStateFailure,
-} from '../../replication/share/share-state-store.ts';
-import type { CoordinatorRecord } from '../runtime/record-kind.ts';
-import { failure, laterProgress, MAX_BATCHES_PER_RECORD, type ShareCall, type ShareCallResult } from './share-calls.ts';
-import { type ShareState, SNAPSHOT, UPDATE } from './share-shard.ts';
+} from './share-state-store.ts';
 import { combineInto } from './state-batches.ts';
 
 export interface CallContext {

@@ -9,7 +9,7 @@ import type {
   ShareStateResult,
   ShareStateSummary,
   StoredShareState,
-} from '../../replication/share/share-state-store.ts';
+} from './share-state-store.ts';
 
 export type ShareCall = { readonly key: SharePartitionKey } & (
   | { readonly kind: 'initialize'; readonly fields: InitialShareState }

@@ -10,10 +10,10 @@ import {
   shareUpdateKey,
   shareUpdateValue,
 } from '../../protocol/state/share-state-records.ts';
-import { NO_START_OFFSET, type SharePartitionKey, type StateBatch } from '../../replication/share/share-state-store.ts';
 import { type CoordinatorRecord, formatOf, recordKind } from '../runtime/record-kind.ts';
 import type { RecordPosition, ShardState } from '../runtime/shard-state.ts';
 import { coordinatorKey } from './share-calls.ts';
+import { NO_START_OFFSET, type SharePartitionKey, type StateBatch } from './share-state-store.ts';
 import { combineInto } from './state-batches.ts';
 
 export const SNAPSHOT = recordKind(shareSnapshotKey, shareSnapshotValue);

@@ -6,8 +6,8 @@ import { SHARE_GROUP_STATE_TOPIC } from '../../controller/topic-names.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { WriteShareGroupStateRequest } from '../../protocol/apis/write-share-group-state.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
-import type { ShareStateResult } from '../../replication/share/share-state-store.ts';
 import { MAX_WAITING, ShareStateClient, type ShareStateClientDependencies } from './share-state-client.ts';
+import type { ShareStateResult } from './share-state-store.ts';
 
 const RETRY_FOR_MS = 1000;
 const TOPIC_ID = 'q1Sh-9_ISia_zwGINzRvyQ';

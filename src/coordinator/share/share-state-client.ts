@@ -10,6 +10,11 @@ import { SHARE_GROUP_STATE_TOPIC } from '../../controller/topic-names.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { Nodes } from '../../network/nodes/node-client.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
+import { partitionOfKey } from '../runtime/coordinator.ts';
+import { hasPartition } from './decide-call.ts';
+import { sendCalls } from './remote-calls.ts';
+import { coordinatorKey, failure, laterProgress, type ShareCall, type ShareCallResult } from './share-calls.ts';
+import type { ShareCoordinator } from './share-coordinator.ts';
 import type {
   InitialShareState,
   SharePartitionKey,
@@ -20,12 +25,7 @@ import type {
   ShareStateSummary,
   StateBatch,
   StoredShareState,
-} from '../../replication/share/share-state-store.ts';
-import { partitionOfKey } from '../runtime/coordinator.ts';
-import { hasPartition } from './decide-call.ts';
-import { sendCalls } from './remote-calls.ts';
-import { coordinatorKey, failure, laterProgress, type ShareCall, type ShareCallResult } from './share-calls.ts';
-import type { ShareCoordinator } from './share-coordinator.ts';
+} from './share-state-store.ts';
 
 export interface ShareStateClientOptions {
   readonly brokerId: BrokerId;

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../base/random.ts';
 import { atDepth, freshSeed } from '../../base/random-tests.test-support.ts';
-import type { StateBatch } from '../../replication/share/share-state-store.ts';
 import { normalizeCoordinatorKey } from './share-calls.ts';
+import type { StateBatch } from './share-state-store.ts';
 import { combineInto } from './state-batches.ts';
 
 const OFFSETS = 40;

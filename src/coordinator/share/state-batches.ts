@@ -5,7 +5,7 @@
  */
 import { pushAll } from '../../base/push-all.ts';
 import type { Offset } from '../../base/units.ts';
-import { NO_DELIVERY_TIME, type StateBatch } from '../../replication/share/share-state-store.ts';
+import { NO_DELIVERY_TIME, type StateBatch } from './share-state-store.ts';
 
 /**
  * Changes `stored`, which ascends and has neither overlaps nor equal neighbours, and keeps it so. Everything below

@@ -1,10 +1,10 @@
 /** Compares a schema with earlier versions, and explains what it finds. */
 import { clipText } from '../../base/clip-text.ts';
-import type { SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
 import { MAX_INCOMPATIBILITIES } from '../../schemas/limits.ts';
 import type { Direction, Finding } from '../checker/jobs.ts';
 import { inBatches } from '../checker/schema-checker.ts';
 import { RegistryCode, RegistryError } from '../errors.ts';
+import type { SchemaVersion } from '../store/registry-state.ts';
 import { contractOf, metadataProperty } from './data-contracts.ts';
 import type { Proposal } from './proposal.ts';
 import { storedSourceOf } from './references.ts';

@@ -1,6 +1,6 @@
 /** The `metadata` and `ruleSet` of a version. The registry keeps them, and Confluent's serializers act on them. */
 import { isDeepStrictEqual } from 'node:util';
-import type { OtherFields, SchemaContent } from '../../coordinator/schemas/registry-state.ts';
+import type { OtherFields, SchemaContent } from '../store/registry-state.ts';
 import type { RegistryConfig } from './settings.ts';
 
 const PARTS = [

@@ -1,9 +1,9 @@
 /** A soft deletion hides a version, but its id can still be read. A permanent deletion needs a soft one first. */
 import { clipText } from '../../base/clip-text.ts';
-import type { RegistryState, SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
-import type { Change } from '../../coordinator/schemas/schema-store.ts';
-import { contextOf, DEFAULT_CONTEXT } from '../../coordinator/schemas/subjects.ts';
 import { notPermitted, RegistryCode, RegistryError } from '../errors.ts';
+import type { RegistryState, SchemaVersion } from '../store/registry-state.ts';
+import type { Change } from '../store/schema-store.ts';
+import { contextOf, DEFAULT_CONTEXT } from '../store/subjects.ts';
 import type { Outcome } from './outcome.ts';
 import { checkWritable } from './settings.ts';
 import { liveOf, pickVersion, type VersionName, visibleVersions } from './versions.ts';

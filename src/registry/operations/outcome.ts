@@ -1,4 +1,4 @@
-import type { Change } from '../../coordinator/schemas/schema-store.ts';
+import type { Change } from '../store/schema-store.ts';
 
 /** What an operation decides. It refuses by throwing a RegistryError. */
 export interface Outcome {

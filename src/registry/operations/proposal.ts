@@ -1,7 +1,8 @@
 /** The schema of a request, and the search for versions that are the same schema. */
-import type { SchemaContent, SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
+
 import type { Fingerprint, Spellings, TypedSource } from '../checker/jobs.ts';
 import { inBatches, type SchemaChecker } from '../checker/schema-checker.ts';
+import type { SchemaContent, SchemaVersion } from '../store/registry-state.ts';
 import { hasGivenParts } from './data-contracts.ts';
 import { pinReferences, referencedSubject, sourceOf, storedSourceOf } from './references.ts';
 import type { RegistryConfig } from './settings.ts';

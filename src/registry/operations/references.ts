@@ -1,11 +1,11 @@
 /** Collects the texts that a schema refers to. They come only from the registry, never from the network. */
 import { clipText } from '../../base/clip-text.ts';
-import type { SchemaContent, SchemaReference, SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
-import { contextOf, qualify } from '../../coordinator/schemas/subjects.ts';
 import type { ResolvedReference } from '../../schemas/format.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
 import type { TypedSource } from '../checker/jobs.ts';
 import { invalidSchema, type RegistryError } from '../errors.ts';
+import type { SchemaContent, SchemaReference, SchemaVersion } from '../store/registry-state.ts';
+import { contextOf, qualify } from '../store/subjects.ts';
 
 export const LATEST_VERSION = -1;
 const { maxReferences, maxDepth, maxTotalBytes } = DEFAULT_SCHEMA_LIMITS;

@@ -1,15 +1,10 @@
 /** Registers a schema. The preparation parses and compares; the decision gives out the id and the version. */
 import { clipText } from '../../base/clip-text.ts';
-import { guidOf } from '../../coordinator/schemas/guid.ts';
-import {
-  MAX_SCHEMA_ID,
-  type RegistryState,
-  type SchemaContent,
-  type SchemaVersion,
-} from '../../coordinator/schemas/registry-state.ts';
-import { contextOf } from '../../coordinator/schemas/subjects.ts';
 import type { SchemaChecker } from '../checker/schema-checker.ts';
 import { invalidSchema, notPermitted, RegistryError } from '../errors.ts';
+import { guidOf } from '../store/guid.ts';
+import { MAX_SCHEMA_ID, type RegistryState, type SchemaContent, type SchemaVersion } from '../store/registry-state.ts';
+import { contextOf } from '../store/subjects.ts';
 import { findIncompatibilities, incompatibleSchema, versionsToCompare } from './compatibility.ts';
 import { contractOf, hasContract } from './data-contracts.ts';
 import type { Outcome } from './outcome.ts';

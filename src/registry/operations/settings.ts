@@ -1,8 +1,8 @@
 /** Configs and modes. A subject inherits them from its context, and a context from the registry, whose scope is null. */
 import { clipText } from '../../base/clip-text.ts';
-import type { OtherFields, RegistryState, StoredConfig } from '../../coordinator/schemas/registry-state.ts';
-import { contextOf, DEFAULT_CONTEXT } from '../../coordinator/schemas/subjects.ts';
 import { notPermitted, subjectNotFound } from '../errors.ts';
+import type { OtherFields, RegistryState, StoredConfig } from '../store/registry-state.ts';
+import { contextOf, DEFAULT_CONTEXT } from '../store/subjects.ts';
 import type { Outcome } from './outcome.ts';
 
 export const LEVELS = [

@@ -1,4 +1,4 @@
-import type { RegistryState, SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
+import type { RegistryState, SchemaVersion } from '../store/registry-state.ts';
 import { effectiveConfig, type RegistryConfig } from './settings.ts';
 
 /** Reads the state while a command is prepared, and tells afterwards whether all that it has read still holds. */

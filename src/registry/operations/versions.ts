@@ -1,6 +1,7 @@
 /** Finds the versions of a subject. */
-import type { SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
+
 import { subjectNotFound, versionNotFound } from '../errors.ts';
+import type { SchemaVersion } from '../store/registry-state.ts';
 
 export type VersionName = number | 'latest';
 

@@ -1,8 +1,9 @@
 /** Schemas and versions as the responses show them. `JSON.stringify` leaves out the fields that are undefined. */
-import { guidOf } from '../../coordinator/schemas/guid.ts';
-import type { SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
+
 import { JsonText } from '../../http/responses.ts';
 import { referencedSubject, sourceOf } from '../operations/references.ts';
+import { guidOf } from '../store/guid.ts';
+import type { SchemaVersion } from '../store/registry-state.ts';
 import type { Call } from './route.ts';
 
 /** An entry ends with its version. */

@@ -1,10 +1,10 @@
 /** Reads the parameters of paths and queries. */
 import { clipText } from '../../base/clip-text.ts';
-import { MAX_SCHEMA_ID } from '../../coordinator/schemas/registry-state.ts';
-import { contextOf, DEFAULT_CONTEXT, qualify } from '../../coordinator/schemas/subjects.ts';
 import { badRequest, RegistryCode, RegistryError } from '../errors.ts';
 import { GLOBAL_SCOPE, type Scope } from '../operations/settings.ts';
 import type { VersionName } from '../operations/versions.ts';
+import { MAX_SCHEMA_ID } from '../store/registry-state.ts';
+import { contextOf, DEFAULT_CONTEXT, qualify } from '../store/subjects.ts';
 import type { Call } from './route.ts';
 
 const MAX_SUBJECT_LENGTH = 1024;

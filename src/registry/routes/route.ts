@@ -2,14 +2,14 @@
 
 import { clipText } from '../../base/clip-text.ts';
 import type { Clock } from '../../base/clock.ts';
-import type { OtherFields, RegistryState } from '../../coordinator/schemas/registry-state.ts';
-import type { SchemaStore } from '../../coordinator/schemas/schema-store.ts';
 import type { Params, RoutePattern } from '../../http/router.ts';
 import type { Operation } from '../../security/operations.ts';
 import type { SchemaChecker } from '../checker/schema-checker.ts';
 import { RegistryCode, RegistryError } from '../errors.ts';
 import type { Scope } from '../operations/settings.ts';
 import { type RegistryAccess, type Right, titleOf } from '../rights.ts';
+import type { OtherFields, RegistryState } from '../store/registry-state.ts';
+import type { SchemaStore } from '../store/schema-store.ts';
 
 export interface Route extends RoutePattern {
   /** Null if every user may use the route. */

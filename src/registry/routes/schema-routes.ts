@@ -1,13 +1,13 @@
 /** `/schemas`. A client finds a schema if it may read one of the subjects that have it. */
 import { compareText } from '../../base/compare-text.ts';
-import type { SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
-import { contextOf, DEFAULT_CONTEXT, qualify } from '../../coordinator/schemas/subjects.ts';
 import { Download } from '../../http/responses.ts';
 import { Operation } from '../../security/operations.ts';
 import { RegistryCode, RegistryError, schemaNotFound } from '../errors.ts';
 import { liveOf } from '../operations/versions.ts';
 import { REGISTRY_JSON } from '../responses.ts';
 import type { Right } from '../rights.ts';
+import type { SchemaVersion } from '../store/registry-state.ts';
+import { contextOf, DEFAULT_CONTEXT, qualify } from '../store/subjects.ts';
 import { SCHEMA_TYPES } from './bodies.ts';
 import { bareSchema, formattedText, schemaEntity, versionEntity } from './entities.ts';
 import { flag, pageOf, prefixFilter } from './parameters.ts';

@@ -1,11 +1,11 @@
 /** `/config`, `/mode`, `/contexts`, and what tools ask to recognize a registry. */
 import { clipText } from '../../base/clip-text.ts';
-import { contextOf, DEFAULT_CONTEXT } from '../../coordinator/schemas/subjects.ts';
 import { Operation } from '../../security/operations.ts';
 import { sendCommand } from '../commands.ts';
 import { RegistryCode, RegistryError } from '../errors.ts';
 import { effectiveConfig, effectiveMode, ownConfig } from '../operations/settings.ts';
 import type { Right } from '../rights.ts';
+import { contextOf, DEFAULT_CONTEXT } from '../store/subjects.ts';
 import { configUpdateOf, modeOf } from './bodies.ts';
 import { checkScope, contextNamed, flag, pageOf, scopeOf } from './parameters.ts';
 import { type Call, checkRight, type Route } from './route.ts';

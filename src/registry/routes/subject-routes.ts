@@ -1,7 +1,5 @@
 /** `/subjects` and `/compatibility`. */
 import { compareText } from '../../base/compare-text.ts';
-import type { SchemaVersion } from '../../coordinator/schemas/registry-state.ts';
-import { contextOf, DEFAULT_CONTEXT, qualify } from '../../coordinator/schemas/subjects.ts';
 import { Operation } from '../../security/operations.ts';
 import { sendCommand } from '../commands.ts';
 import { invalidSchema, schemaNotFound } from '../errors.ts';
@@ -11,6 +9,8 @@ import { Proposal } from '../operations/proposal.ts';
 import { pinReferences } from '../operations/references.ts';
 import { StateView } from '../operations/state-view.ts';
 import { liveOf, pickVersion, visibleVersions } from '../operations/versions.ts';
+import type { SchemaVersion } from '../store/registry-state.ts';
+import { contextOf, DEFAULT_CONTEXT, qualify } from '../store/subjects.ts';
 import { contentOf, givenNumber } from './bodies.ts';
 import { bareSchema, formattedText, versionEntity } from './entities.ts';
 import { checkSubject, flag, pageOf, prefixFilter, versionOf } from './parameters.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { until } from '../../../src/base/until.test-support.ts';
-import type { Assigner, PartitionAssigner } from '../../../src/client/kafkajs/index.ts';
+import type { Assigner, PartitionAssigner } from '../../../src/kafkajs/index.ts';
 import type { Scenario, Scenarios } from './scenario.ts';
 
 const encodeAndDecode: Scenario = async ({ AssignerProtocol: { MemberMetadata, MemberAssignment } }) => {

@@ -2,7 +2,7 @@
 
 import { connect, Socket } from 'node:net';
 import { until } from '../../../src/base/until.test-support.ts';
-import type { ISocketFactory, KafkaConfig } from '../../../src/client/kafkajs/index.ts';
+import type { ISocketFactory, KafkaConfig } from '../../../src/kafkajs/index.ts';
 import { failureOf } from './failures.ts';
 import { type KafkaJS, type Scenario, type Scenarios, sleep } from './scenario.ts';
 

@@ -8,7 +8,7 @@ import type {
   LogEntry,
   OffsetsByTopicPartition,
   PartitionAssigner,
-} from '../../../src/client/kafkajs/index.ts';
+} from '../../../src/kafkajs/index.ts';
 import { failureOf } from './failures.ts';
 import { committedOffset, createTopic, type Scenario, type Scenarios, sleep } from './scenario.ts';
 

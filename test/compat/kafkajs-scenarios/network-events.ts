@@ -2,7 +2,7 @@
 
 import { connect, type Socket } from 'node:net';
 import { until } from '../../../src/base/until.test-support.ts';
-import type { InstrumentationEvent, Kafka, RequestTimeoutEvent } from '../../../src/client/kafkajs/index.ts';
+import type { InstrumentationEvent, Kafka, RequestTimeoutEvent } from '../../../src/kafkajs/index.ts';
 import { failureOf } from './failures.ts';
 import type { KafkaJS, Scenario, ScenarioContext, Scenarios } from './scenario.ts';
 

@@ -6,9 +6,9 @@ import type { TestContext } from 'node:test';
 import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
 import { eventually, until } from '../../../src/base/until.test-support.ts';
 import type { BrokerServices } from '../../../src/broker/services.ts';
-import { Findings } from '../../../src/client/checks/findings.ts';
-import { judgeTier } from '../../../src/client/checks/tier-checks.ts';
 import { Client } from '../../../src/index.ts';
+import { Findings } from '../../../src/inspect/checks/findings.ts';
+import { judgeTier } from '../../../src/inspect/checks/tier-checks.ts';
 import { startTestBroker, type TestBrokerOptions } from '../sluice/test-broker.ts';
 
 export const TASK_INTERVAL_MS = 13;

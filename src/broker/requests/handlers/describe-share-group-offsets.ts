@@ -3,6 +3,7 @@
 import { toTopicPartitionList } from '../../../coordinator/group/modern/partitions.ts';
 import { isRequestError } from '../../../coordinator/group/modern/request-error.ts';
 import { ShareGroupService } from '../../../coordinator/group/modern/share/share-group-service.ts';
+import { NO_DELIVERY_COMPLETE_COUNT, NO_START_OFFSET } from '../../../coordinator/share/share-state-store.ts';
 import type { TopicImage } from '../../../metadata/image.ts';
 import {
   type DescribeShareGroupOffsetsRequest,
@@ -10,7 +11,6 @@ import {
   describeShareGroupOffsets,
 } from '../../../protocol/apis/describe-share-group-offsets.ts';
 import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts';
-import { NO_DELIVERY_COMPLETE_COUNT, NO_START_OFFSET } from '../../../replication/share/share-state-store.ts';
 import type { Access } from '../../../security/access.ts';
 import { ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';

@@ -5,8 +5,8 @@
 import { NO_DEADLINE } from '../../../base/deadlines.ts';
 import { type ShareFetchRequest, type ShareFetchResponse, shareFetch } from '../../../protocol/apis/share-fetch.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
-import { type ShareError, shareError } from '../../../replication/share/acknowledgement-batches.ts';
-import { type FetchTarget, ShareFetch } from '../../../replication/share/share-fetch.ts';
+import { type ShareError, shareError } from '../../../queues/share/acknowledgement-batches.ts';
+import { type FetchTarget, ShareFetch } from '../../../queues/share/share-fetch.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler, type RequestContext } from '../handler.ts';
 import {

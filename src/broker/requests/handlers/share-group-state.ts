@@ -5,13 +5,13 @@
 import type { Uuid } from '../../../base/uuid.ts';
 import type { ShareCall } from '../../../coordinator/share/share-calls.ts';
 import { ShareCoordinator } from '../../../coordinator/share/share-coordinator.ts';
+import type { SharePartitionKey } from '../../../coordinator/share/share-state-store.ts';
 import { deleteShareGroupState } from '../../../protocol/apis/delete-share-group-state.ts';
 import { initializeShareGroupState } from '../../../protocol/apis/initialize-share-group-state.ts';
 import { readShareGroupState } from '../../../protocol/apis/read-share-group-state.ts';
 import { readShareGroupStateSummary } from '../../../protocol/apis/read-share-group-state-summary.ts';
 import { writeShareGroupState } from '../../../protocol/apis/write-share-group-state.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
-import type { SharePartitionKey } from '../../../replication/share/share-state-store.ts';
 import { Operation } from '../../../security/operations.ts';
 import { coordinatorOf } from '../../coordinators.ts';
 import type { BrokerServices } from '../../services.ts';

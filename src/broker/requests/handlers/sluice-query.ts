@@ -2,8 +2,8 @@
 
 import { type SluiceQueryResponse, sluiceQuery } from '../../../protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
-import { figuresWithoutStore } from '../../../replication/tier/tier-figures.ts';
 import { Operation } from '../../../security/operations.ts';
+import { figuresWithoutStore } from '../../../tier/tier-figures.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onCluster } from '../rights.ts';

@@ -4,12 +4,12 @@ import { SluiceError } from '../../../base/errors.ts';
 import { systemRandom } from '../../../base/random.ts';
 import type { ClusterPartition, ClusterState } from '../../../client/admin/cluster-state.ts';
 import { BrokerVersions } from '../../../client/api-versions.ts';
-import { checkCertificates } from '../../../client/checks/certificate-checks.ts';
-import { checkClock } from '../../../client/checks/clock-checks.ts';
-import { checkBrokers, checkDisks, checkPartitions, checkVersions } from '../../../client/checks/cluster-checks.ts';
-import { checkAdvertisedListeners, checkBootstrapServers, Prober } from '../../../client/checks/connection-checks.ts';
-import { Findings } from '../../../client/checks/findings.ts';
 import { ScriptedBroker, UNRESOLVABLE_HOST } from '../../../client/scripted-broker.test-support.ts';
+import { checkCertificates } from '../../../inspect/checks/certificate-checks.ts';
+import { checkClock } from '../../../inspect/checks/clock-checks.ts';
+import { checkBrokers, checkDisks, checkPartitions, checkVersions } from '../../../inspect/checks/cluster-checks.ts';
+import { checkAdvertisedListeners, checkBootstrapServers, Prober } from '../../../inspect/checks/connection-checks.ts';
+import { Findings } from '../../../inspect/checks/findings.ts';
 import { createAuthority } from '../../../security/tls/certificate-authority.ts';
 import { checkMachine, type Machine } from './machine-checks.ts';
 

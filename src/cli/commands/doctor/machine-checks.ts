@@ -2,7 +2,7 @@
 import { disk } from '../../../base/disk.ts';
 import { libc } from '../../../base/libc.ts';
 import { processMemoryBytes } from '../../../base/process-memory.ts';
-import type { Findings } from '../../../client/checks/findings.ts';
+import type { Findings } from '../../../inspect/checks/findings.ts';
 import { formatBytes } from '../../output/progress.ts';
 
 /** A broker uses half of its descriptors for log files and the others for connections. */

@@ -4,16 +4,16 @@ import { resolve } from 'node:path';
 import { systemClock } from '../../../base/clock.ts';
 import { disk } from '../../../base/disk.ts';
 import { systemRandom } from '../../../base/random.ts';
-import type { UsedResources } from '../../../client/checks/access-checks.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { tierLocation } from '../../../config/tiered-storage.ts';
+import type { UsedResources } from '../../../inspect/checks/access-checks.ts';
 import {
   type Check,
   type CheckedCluster,
   checkCluster,
   checkConnections,
-} from '../../../client/checks/check-cluster.ts';
-import { type Findings, withCommandsInRemedy } from '../../../client/checks/findings.ts';
-import type { Cluster } from '../../../client/cluster.ts';
-import { tierLocation } from '../../../config/tiered-storage.ts';
+} from '../../../inspect/checks/check-cluster.ts';
+import { type Findings, withCommandsInRemedy } from '../../../inspect/checks/findings.ts';
 import { configuredDirectories } from '../../../repair/stopped-node.ts';
 import { type ClientOptions, clusterOptionsOf } from '../../connection/connection-options.ts';
 import { createCluster } from '../../connection/open-cluster.ts';

@@ -5,7 +5,7 @@ import type { Random } from '../../../base/random.ts';
 import type { TopicPartition } from '../../../base/units.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { formatPartitions } from '../../../client/admin/availability.ts';
-import type { Findings } from '../../../client/checks/findings.ts';
+import type { Findings } from '../../../inspect/checks/findings.ts';
 import type { ObjectStore } from '../../../object-store/object-store.ts';
 import { type ObjectStoreOptions, openObjectStore } from '../../../object-store/open-object-store.ts';
 import { partitionPrefix } from '../../../storage/remote/object-names.ts';

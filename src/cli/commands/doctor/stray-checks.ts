@@ -3,7 +3,7 @@ import { messageOf, systemErrorCode } from '../../../base/errors.ts';
 import type { FileSystem } from '../../../base/file-system.ts';
 import type { BrokerId } from '../../../base/units.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
-import type { Findings } from '../../../client/checks/findings.ts';
+import type { Findings } from '../../../inspect/checks/findings.ts';
 import { findLogs, type StoredLog, totalBytes } from '../../../repair/stored-logs.ts';
 import { readMetaProperties } from '../../../storage/directories/meta-properties.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';

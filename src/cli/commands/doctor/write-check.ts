@@ -1,11 +1,11 @@
 import { messageOf } from '../../../base/errors.ts';
 import type { BrokerId } from '../../../base/units.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
-import { checkClock } from '../../../client/checks/clock-checks.ts';
-import type { Findings } from '../../../client/checks/findings.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { PartitionReader } from '../../../client/consumer/reader.ts';
 import { Producer } from '../../../client/producer/producer.ts';
+import { checkClock } from '../../../inspect/checks/clock-checks.ts';
+import type { Findings } from '../../../inspect/checks/findings.ts';
 
 const READ_TIMEOUT_MS = 10_000;
 

@@ -8,9 +8,9 @@ import { describeGroup, type GroupDescription, hasPartitions } from '../../../cl
 import { deletedLags, groupLag } from '../../../client/admin/group-lag.ts';
 import { listAvailableGroups } from '../../../client/admin/groups.ts';
 import { type StuckPartition, stuckPartitionsOf } from '../../../client/admin/stuck-groups.ts';
-import type { Findings } from '../../../client/checks/findings.ts';
-import { reportStuck } from '../../../client/checks/group-checks.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import type { Findings } from '../../../inspect/checks/findings.ts';
+import { reportStuck } from '../../../inspect/checks/group-checks.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { wholeNumber } from '../../input/arguments.ts';

@@ -6,7 +6,7 @@ import { type LineOptions, readTextLines } from '../../../base/text-source.ts';
 import type { Timestamp } from '../../../base/units.ts';
 import { Producer, type ProducerTotals, type Receipt } from '../../../client/producer/producer.ts';
 import type { ProducerRecord } from '../../../client/producer/producer-record.ts';
-import type { InputRecord } from '../../../client/record-text/input-record.ts';
+import type { InputRecord } from '../../../inspect/record-text/input-record.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { reportRetries } from '../../connection/retry-messages.ts';
 import { waitForTopic } from '../../connection/wait-for-topic.ts';

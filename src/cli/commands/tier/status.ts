@@ -9,9 +9,9 @@ import {
   type TieredPartitionDescription,
   type TieredTopicSummary,
 } from '../../../client/admin/tiered-storage.ts';
-import { Findings } from '../../../client/checks/findings.ts';
-import { judgeTier } from '../../../client/checks/tier-checks.ts';
 import { OUTAGE_REMEDY } from '../../../client/silent-brokers.ts';
+import { Findings } from '../../../inspect/checks/findings.ts';
+import { judgeTier } from '../../../inspect/checks/tier-checks.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { formatTable, printJson, printLine, printMessage } from '../../output/output.ts';

@@ -11,9 +11,9 @@ import { wholeNumberFromJson } from '../../../base/json-number.ts';
 import { parseDate } from '../../../base/parse-date.ts';
 import type { Timestamp } from '../../../base/units.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
-import { badInput, type InputRecord } from '../../../client/record-text/input-record.ts';
-import { jsonHeaders } from '../../../client/record-text/json-line.ts';
-import { bytesFromBase64, headersFromJson } from '../../../client/record-text/json-record.ts';
+import { badInput, type InputRecord } from '../../../inspect/record-text/input-record.ts';
+import { jsonHeaders } from '../../../inspect/record-text/json-line.ts';
+import { bytesFromBase64, headersFromJson } from '../../../inspect/record-text/json-record.ts';
 
 const COLUMNS = ['partition', 'offset', 'timestamp', 'key', 'value', 'headers'] as const;
 type Column = (typeof COLUMNS)[number];

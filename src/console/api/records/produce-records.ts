@@ -13,8 +13,8 @@ import {
 } from '../../../client/arguments.ts';
 import { Producer } from '../../../client/producer/producer.ts';
 import type { ProducerRecord } from '../../../client/producer/producer-record.ts';
-import { bytesFromBase64 } from '../../../client/record-text/json-record.ts';
 import { invalidRequest } from '../../../http/request-error.ts';
+import { bytesFromBase64 } from '../../../inspect/record-text/json-record.ts';
 import { SCHEMA_ID_HEADERS } from '../../../schemas/framing.ts';
 import type { DataInput, NewRecord, ProducedRecord, ProduceRequest, SchemaChoice } from '../api-types.ts';
 import type { ApiRequest } from '../route.ts';

@@ -1,8 +1,8 @@
 /** Recognizes keys and values as JSON, text or binary, for people who look at them. */
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
-import { decodedJsonLine, jsonLine } from '../../../client/record-text/json-line.ts';
 import type { DecodedPart } from '../../../client/schemas/record-decoder.ts';
+import { decodedJsonLine, jsonLine } from '../../../inspect/record-text/json-line.ts';
 import type { BrowsedRecord, DecodedData, RecordData, TransactionOutcome } from '../api-types.ts';
 import type { Decoded } from '../schemas/topic-decoder.ts';
 

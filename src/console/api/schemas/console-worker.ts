@@ -1,13 +1,13 @@
 /** The process that decodes, filters, encodes and compares for the console. See schema-processes.ts. */
 import { SluiceError } from '../../../base/errors.ts';
 import { sendToParent, serveParent } from '../../../base/serve-parent.ts';
-import { compileFieldFilter, type FieldFilter } from '../../../client/field-filter/field-filter.ts';
 import { BoundedCache } from '../../../client/schemas/bounded-cache.ts';
 import { loadSchema, loadSchemaFiles } from '../../../client/schemas/load-schema.ts';
 import { type DecodedPart, RecordDecoder } from '../../../client/schemas/record-decoder.ts';
 import { PartEncoder } from '../../../client/schemas/record-encoder.ts';
 import type { SchemaLookup } from '../../../client/schemas/registry-types.ts';
 import { diffSchemas } from '../../../client/schemas/schema-diff.ts';
+import { compileFieldFilter, type FieldFilter } from '../../../inspect/field-filter/field-filter.ts';
 import { stringifyExactJson } from '../../../schemas/exact-json.ts';
 import type { SchemaExample } from '../api-types.ts';
 import { matchesTexts } from '../records/record-filter.ts';

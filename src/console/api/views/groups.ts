@@ -17,11 +17,11 @@ import {
 } from '../../../client/admin/reset-offsets.ts';
 import { type StuckPartition, stuckPartitionsOf } from '../../../client/admin/stuck-groups.ts';
 import { fields, flag, listOf as list, text, wholeNumber } from '../../../client/arguments.ts';
-import { explainStuck } from '../../../client/checks/group-checks.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { invalidRequest } from '../../../http/request-error.ts';
 import type { JsonText } from '../../../http/responses.ts';
 import { checkedBody } from '../../../http/validation.ts';
+import { explainStuck } from '../../../inspect/checks/group-checks.ts';
 import type {
   Done,
   GroupDetails,

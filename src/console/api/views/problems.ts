@@ -1,8 +1,8 @@
 /** Problems of the cluster and their remedies: the findings of the checks that `sluice doctor` runs. */
 import { formatEndpoint } from '../../../client/bootstrap.ts';
-import { checkCluster, checkConnections } from '../../../client/checks/check-cluster.ts';
-import { Findings } from '../../../client/checks/findings.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { checkCluster, checkConnections } from '../../../inspect/checks/check-cluster.ts';
+import { Findings } from '../../../inspect/checks/findings.ts';
 import type { Problem } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 

@@ -22,7 +22,7 @@ import { changedPartitions } from '../../../metadata/delta.ts';
 import { LEADER_RECOVERY, NO_LEADER, type TopicImage } from '../../../metadata/image.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import type { TopicStatistics } from '../../../replication/statistics.ts';
-import { figuresWithoutStore } from '../../../replication/tier/tier-figures.ts';
+import { figuresWithoutStore } from '../../../tier/tier-figures.ts';
 import type { BrokerStatus } from '../broker-status.ts';
 import { METRICS } from './catalogue.ts';
 import { clusterFamilies } from './cluster-metrics.ts';

@@ -1,6 +1,6 @@
 /** Tiered storage. The leader reports a partition, so sums over all brokers are right. */
 import { type Family, family, type Metric, single } from '../../../http/metrics/exposition.ts';
-import type { PartitionFigures, TierFigures } from '../../../replication/tier/tier-figures.ts';
+import type { PartitionFigures, TierFigures } from '../../../tier/tier-figures.ts';
 import { METRICS } from './catalogue.ts';
 
 export function tierFamilies(figures: TierFigures | undefined, nowMs: number): Family[] {

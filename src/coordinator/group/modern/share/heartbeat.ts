@@ -10,7 +10,7 @@ import type {
   ShareGroupHeartbeatResponse,
 } from '../../../../protocol/apis/share-group-heartbeat.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
-import { NO_START_OFFSET } from '../../../../replication/share/share-state-store.ts';
+import { NO_START_OFFSET } from '../../../share/share-state-store.ts';
 import { type GroupAssignment, NO_PARTITIONS, type TopicPartitions } from '../../assignors/assignor.ts';
 import { assignShared } from '../../assignors/simple.ts';
 import type { GroupClient, GroupResult } from '../../group-type.ts';

@@ -10,11 +10,7 @@ import type {
   ShareGroupHeartbeatResponse,
 } from '../../../../protocol/apis/share-group-heartbeat.ts';
 import { ErrorCode, errorMessage } from '../../../../protocol/error-codes.ts';
-import type {
-  ShareStateFailure,
-  ShareStateResult,
-  ShareStateStore,
-} from '../../../../replication/share/share-state-store.ts';
+import type { ShareStateFailure, ShareStateResult, ShareStateStore } from '../../../share/share-state-store.ts';
 import { NO_PARTITIONS, type TopicPartitions } from '../../assignors/assignor.ts';
 import type { GroupCoordinator } from '../../group-coordinator.ts';
 import type { GroupClient, GroupResult } from '../../group-type.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { applyRecords } from '../../../../metadata/image-builder.ts';
 import { type MetadataRecord, newRecord } from '../../../../metadata/records.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
-import type { ShareStateResult } from '../../../../replication/share/share-state-store.ts';
+import type { ShareStateResult } from '../../../share/share-state-store.ts';
 import { CLIENT, SimulatedGroupBroker, TEST_TOPIC, TEST_TOPIC_ID } from '../../simulated-group-broker.test-support.ts';
 import { isRequestError } from '../request-error.ts';
 import { ShareGroupService } from './share-group-service.ts';

@@ -1,0 +1,53 @@
+import { SluiceError } from '../../base/errors.ts';
+import type { Offset } from '../../base/units.ts';
+import { errorName } from '../../protocol/error-codes.ts';
+import * as batch from '../../records/batch.ts';
+import { matchesChecksum } from '../../records/bounds.ts';
+import { LOAD_BYTES, loadBatches } from '../../replication/load-batches.ts';
+import type { Partition } from '../../replication/partition.ts';
+import { InflationBudget } from './inflation-budget.ts';
+
+export interface BatchRange {
+  readonly from: Offset;
+  /** The end of a batch. */
+  readonly upTo: Offset;
+  readonly skipsAborted: boolean;
+}
+
+/**
+ * Visits the first batches of a range: those of one read, until `visit` returns false or has spent the budget. Returns the offset
+ * after them. It throws at a damaged batch, because a record that is skipped here would be lost, although other
+ * replicas have it. It also throws if the records are not downloaded from tiered storage yet.
+ */
+export function visitBatches(
+  partition: Pick<Partition, 'startOffset' | 'readRecords'>,
+  range: BatchRange,
+  visit: (bytes: Buffer, at: number, budget: InflationBudget) => boolean,
+): Offset {
+  const { upTo, skipsAborted } = range;
+  let next = Math.max(range.from, partition.startOffset);
+  if (next >= upTo) return next;
+  const read = partition.readRecords(next, {
+    maxBytes: LOAD_BYTES,
+    minOneBatch: true,
+    upTo,
+    collectAborted: skipsAborted,
+  });
+  if (!read.ok) throw new SluiceError(errorName(read.errorCode), read.message);
+  // The topic was compacted before it had the option.
+  if (read.region === undefined) return upTo;
+  const bytes = loadBatches(read.region);
+  const budget = new InflationBudget();
+  for (let at = 0; at < bytes.length && matchesChecksum(bytes, at); at += batch.batchBytes(bytes, at)) {
+    const [offset, producer] = [batch.baseOffset(bytes, at), batch.producerId(bytes, at)];
+    const isAborted =
+      batch.isTransactional(batch.attributes(bytes, at)) &&
+      read.aborted?.some(
+        (each) => each.producerId === producer && each.firstOffset <= offset && offset < each.lastOffset,
+      );
+    next = batch.lastOffset(bytes, at) + 1;
+    if (!isAborted && (!visit(bytes, at, budget) || budget.isSpent)) break;
+  }
+  if (next > Math.max(range.from, partition.startOffset)) return next;
+  throw new SluiceError('CORRUPT_MESSAGE', `the batch at offset ${next} is damaged; let another replica lead`);
+}

@@ -1,0 +1,114 @@
+/** The part of a ShareFetch request that acquires records, and waits if there are none. */
+import { type Deadlines, type Expiring, NO_DEADLINE } from '../../base/deadlines.ts';
+import type { Cancellation } from '../../replication/fetch-partitions.ts';
+import { type ShareError, shareError } from './acknowledgement-batches.ts';
+import type { AcquiredRecords, Demand } from './acquisition.ts';
+import type { SharePartition, WaitingFetch } from './share-partition.ts';
+
+export interface FetchTarget {
+  readonly shared: SharePartition;
+  /** The result. Both stay undefined if the partition has nothing. */
+  acquired: AcquiredRecords | undefined;
+  error: ShareError | undefined;
+}
+
+export interface ShareFetchWait {
+  readonly minBytes: number;
+  readonly maxWaitMs: number;
+  readonly cancellation: Cancellation;
+  readonly deadlines: Deadlines;
+}
+
+export class ShareFetch implements WaitingFetch, Expiring {
+  deadlineIndex = NO_DEADLINE;
+  isHeldBack = false;
+  readonly #targets: readonly FetchTarget[];
+  readonly #demand: Demand;
+  readonly #wait: ShareFetchWait;
+  #stopWaiting: (() => void) | undefined;
+
+  constructor(targets: readonly FetchTarget[], demand: Demand, wait: ShareFetchWait) {
+    this.#targets = targets;
+    this.#demand = demand;
+    this.#wait = wait;
+  }
+
+  /** Fills the targets. Returns undefined if that needs no wait. */
+  start(): Promise<void> | undefined {
+    const { maxWaitMs, cancellation, deadlines } = this.#wait;
+    const isLast = maxWaitMs <= 0;
+    if (cancellation.cancelled || cancellation.stopping || this.#attempt(isLast) || isLast) return undefined;
+    return new Promise((resolve) => {
+      const stopListening = cancellation.onCancel(() => this.cancel());
+      for (const { shared } of this.#targets) shared.waiting.add(this);
+      deadlines.addAfter(this, maxWaitMs);
+      this.#stopWaiting = () => {
+        stopListening();
+        for (const { shared } of this.#targets) shared.waiting.delete(this);
+        deadlines.remove(this);
+        resolve();
+      };
+    });
+  }
+
+  retry(): void {
+    if (this.#attempt(false)) this.cancel();
+  }
+
+  expire(): void {
+    this.#attempt(true);
+    this.cancel();
+  }
+
+  /** Ends the wait without acquiring anything. */
+  cancel(): void {
+    this.#stopWaiting?.();
+    this.#stopWaiting = undefined;
+  }
+
+  /** Returns whether there is something to respond with. A lasting error of one partition does not end the wait for the others. */
+  #attempt(isLast: boolean): boolean {
+    const demand = this.#demand;
+    if (isLast || this.#hasMinBytes()) {
+      for (const target of this.#choose()) {
+        if (demand.maxRecords <= 0 || demand.maxBytes <= 0) break;
+        const outcome = target.error === undefined ? target.shared.acquire(demand) : undefined;
+        if (typeof outcome === 'number') target.error = shareError(outcome);
+        else target.acquired = outcome;
+      }
+    }
+    let errors = 0;
+    for (const target of this.#targets) {
+      target.error ??= target.shared.error;
+      if (target.error !== undefined) errors++;
+    }
+    return !demand.isEmpty || errors === this.#targets.length || this.#targets.some(({ shared }) => shared.isClosed);
+  }
+
+  #hasMinBytes(): boolean {
+    let missing = this.#wait.minBytes;
+    if (missing <= 1) return true;
+    for (const { shared } of this.#targets) if (missing > 0) missing -= shared.readableBytes(missing);
+    return missing <= 0;
+  }
+
+  /**
+   * The partitions that the member may get records from now. For the last delivery of a record that was with a worker that died,
+   * a member holds nothing else from this broker. So a record that crashes its worker uses up no other record's last delivery.
+   */
+  #choose(): readonly FetchTarget[] {
+    const targets = this.#targets;
+    const { memberId } = this.#demand;
+    this.#demand.takesSuspect = false;
+    this.isHeldBack = targets.some(({ shared }) => shared.isHeldBy(memberId, 'suspect'));
+    if (this.isHeldBack) return [];
+    const target = targets.find(({ shared, error }) => error === undefined && shared.nextSuspect() !== undefined);
+    if (target === undefined) return targets;
+    this.isHeldBack = true;
+    const isFree = !targets.some(({ shared }) => shared.isHeldBy(memberId, 'any'));
+    if (!isFree && target.shared.nextSuspect() !== 'overdue') return [];
+    if (isFree) target.shared.noteFreeMember();
+    this.#demand.takesSuspect = true;
+    return [target];
+  }
+}

@@ -1,0 +1,96 @@
+/** The share partitions of this broker. Each is loaded by its first fetch, and unloaded when it has been idle for a while. */
+
+import type { Timer } from '../../base/clock.ts';
+import { noStateLimit, type StateLimit } from '../../base/state-limits.ts';
+import type { Uuid } from '../../base/uuid.ts';
+import { ErrorCode } from '../../protocol/error-codes.ts';
+import type { Replicas } from '../../replication/replicas.ts';
+import { type ShareError, shareError } from './acknowledgement-batches.ts';
+import type { QueueCounts } from './queue-counts.ts';
+import { SharePartition, type SharePartitionDependencies } from './share-partition.ts';
+
+export interface SharePartitionsDependencies extends SharePartitionDependencies {
+  readonly replicas: Pick<Replicas, 'findById'>;
+  readonly memory?: StateLimit;
+}
+
+/** With a few ranges of records in flight. */
+const SHARE_PARTITION_BYTES = 5000;
+const IDLE_MS = 5 * 60_000;
+
+export class SharePartitions {
+  readonly settingsOf: SharePartitionDependencies['settingsOf'];
+  readonly #dependencies: SharePartitionsDependencies;
+  readonly #loaded = new Map<string, SharePartition>();
+  readonly #memory: StateLimit;
+  #idleTimer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(dependencies: SharePartitionsDependencies) {
+    this.#dependencies = dependencies;
+    this.settingsOf = dependencies.settingsOf;
+    this.#memory = dependencies.memory ?? noStateLimit(dependencies.clock);
+    this.#memory.recountWith(() => this.#sizes());
+  }
+
+  *#sizes(): Generator<number> {
+    for (const name of this.#loaded.keys()) yield bytesOf(name);
+  }
+
+  /** Returns an error unless this broker leads the partition. */
+  open(groupId: string, topicId: Uuid, partition: number): SharePartition | ShareError {
+    const name = nameOf(groupId, topicId, partition);
+    const known = this.#loaded.get(name);
+    if (known?.isClosed === false) return known;
+    const { replicas, clock } = this.#dependencies;
+    const source = replicas.findById(topicId, partition);
+    if (typeof source === 'number') return shareError(source);
+    if (!source.isLeader || this.#isClosed) return shareError(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    if (known === undefined && !this.#memory.tryTake(bytesOf(name), 'high')) {
+      return shareError(ErrorCode.UNKNOWN_SERVER_ERROR, 'The broker has no memory for more share partitions.');
+    }
+    const opened = new SharePartition({ groupId, topicId, partition }, source, this.#dependencies);
+    this.#loaded.set(name, opened);
+    this.#idleTimer ??= clock.every(IDLE_MS, () => this.#unloadIdle(), { keepsProcessAlive: false });
+    return opened;
+  }
+
+  /** Also works while the group has no members. */
+  async describe(groupId: string, topicId: Uuid, partition: number): Promise<QueueCounts | ErrorCode> {
+    const name = nameOf(groupId, topicId, partition);
+    const wasLoaded = this.#loaded.has(name);
+    const opened = this.open(groupId, topicId, partition);
+    if (!(opened instanceof SharePartition)) return opened.errorCode;
+    const counts = await opened.describe();
+    // Questions about groups that do not exist must not use up the limit. Others may have begun to wait for the same load.
+    if (!wasLoaded && (typeof counts === 'number' || counts.startOffset < 0) && opened.isIdle) {
+      if (this.#loaded.get(name) === opened) this.#loaded.delete(name);
+      opened.close();
+    }
+    return counts;
+  }
+
+  /** Call it before the listeners close, so that the end of their connections does not count as failed deliveries. */
+  close(): void {
+    this.#isClosed = true;
+    this.#idleTimer?.cancel();
+    for (const each of this.#loaded.values()) each.close();
+    this.#loaded.clear();
+  }
+
+  #unloadIdle(): void {
+    for (const [name, each] of this.#loaded) {
+      if (!each.wasUsed && each.isIdle) each.close();
+      if (each.isClosed) this.#loaded.delete(name);
+      each.wasUsed = false;
+    }
+  }
+}
+
+function bytesOf(name: string): number {
+  return SHARE_PARTITION_BYTES + 4 * name.length;
+}
+
+function nameOf(groupId: string, topicId: Uuid, partition: number): string {
+  return `${topicId}:${partition}:${groupId}`;
+}

@@ -1,0 +1,36 @@
+import { ReplicationThrottle } from '../replication/throttle.ts';
+import { Downloads } from '../storage/remote/downloads.ts';
+import { CACHE_DIRECTORY, RangeCache } from '../storage/remote/range-cache.ts';
+import type { TierContext } from './tier-context.ts';
+
+/** Kafka keeps its cached indexes in files. Here they are in memory, so its default of 1 GiB would be too much. */
+const DEFAULT_INDEX_BYTES = 64 * 2 ** 20;
+const MAX_INDEX_BYTES = 2 ** 30;
+/** A reader needs the indexes of two segments at once. */
+const MIN_INDEX_BYTES = 16 * 2 ** 20;
+const INDEX_BYTES = 'remote.log.index.file.cache.total.size.bytes';
+
+/** The downloads of a broker, with its options. */
+export function createDownloads(context: TierContext): Downloads {
+  const { brokerId, config, logDirectories } = context;
+  const parent = config().get('sluice.remote.storage.cache.dir');
+  // The brokers of one machine may share the option.
+  const directories = () =>
+    parent === null ? logDirectories().map((path) => `${path}/${CACHE_DIRECTORY}`) : [`${parent}/broker-${brokerId}`];
+  const maxBytes = () => Number(config().get('sluice.remote.storage.cache.bytes'));
+  const cache = new RangeCache({ directories, maxBytes, createsParent: parent !== null }, context);
+  const limit = () => Number(config().get('remote.log.manager.fetch.max.bytes.per.second'));
+  const windows = {
+    count: config().get('remote.log.manager.fetch.quota.window.num'),
+    sizeMs: 1000 * config().get('remote.log.manager.fetch.quota.window.size.seconds'),
+  };
+  const quota = new ReplicationThrottle({ limit, windows: () => windows }, context);
+  const indexBytes = () => (config().hasOwnValue(INDEX_BYTES) ? config().get(INDEX_BYTES) : DEFAULT_INDEX_BYTES);
+  const options = {
+    maxConcurrent: () => config().get('remote.log.reader.threads'),
+    maxIndexBytes: () => Math.max(MIN_INDEX_BYTES, Math.min(MAX_INDEX_BYTES, indexBytes())),
+    fetchWaitMs: () => config().get('remote.fetch.max.wait.ms'),
+    searchWaitMs: () => Number(config().get('remote.list.offsets.request.timeout.ms')),
+  };
+  return new Downloads(options, { ...context, cache, quota });
+}

@@ -1,0 +1,58 @@
+/** Why this broker keeps objects that it would otherwise remove. A finding reports each reason. */
+import type { Logger } from '../../base/logger.ts';
+import { partitionName, type TopicPartition } from '../../base/units.ts';
+import { SOLE_CLUSTER_MARKER } from '../../config/remote-log-topic.ts';
+import type { ObjectInfo, ObjectStore } from '../../object-store/object-store.ts';
+
+export class KeptObjects {
+  readonly #store: ObjectStore;
+  readonly #logger: Logger;
+  #foreign: ObjectInfo | undefined;
+  /** The partitions that this broker leads, and whose records from before a loss of all disks are in the store. */
+  readonly lostLogs = new Set<TopicPartition>();
+
+  constructor({ store, logger }: { readonly store: ObjectStore; readonly logger: Logger }) {
+    this.#store = store;
+    this.#logger = logger;
+  }
+
+  /**
+   * The key of an object that another cluster with the same topic ids has written. The broker then removes nothing at all,
+   * because in a quiet partition nothing shows that the other cluster needs the objects.
+   */
+  get foreignKey(): string | undefined {
+    return this.#foreign?.key;
+  }
+
+  noteForeign(object: ObjectInfo): void {
+    if (this.#foreign === undefined) {
+      this.#logger.warn('Another cluster writes to the store, so this broker removes no objects', {
+        object: object.key,
+        remedy: 'Run sluice doctor.',
+      });
+    }
+    if (object.modifiedMs >= (this.#foreign?.modifiedMs ?? Number.NEGATIVE_INFINITY)) this.#foreign = object;
+  }
+
+  noteLostLog(partition: TopicPartition): void {
+    if (this.lostLogs.has(partition)) return;
+    this.lostLogs.add(partition);
+    const name = partitionName(partition.topic, partition.partition);
+    this.#logger.warn(`${name} has begun again at offset 0, and only the store has its earlier records`, {
+      remedy: 'Run sluice doctor.',
+    });
+  }
+
+  /** When a person has declared that only one cluster uses the store, by the store's clock. Older objects prove nothing. */
+  async soleSinceMs(signal: AbortSignal): Promise<number> {
+    // A list has the time as exactly as that of the other objects.
+    const { objects } = await this.#store.list(SOLE_CLUSTER_MARKER, { signal });
+    return objects.find(({ key }) => key === SOLE_CLUSTER_MARKER)?.modifiedMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  async checkMarker(signal: AbortSignal): Promise<void> {
+    if (this.#foreign === undefined) return;
+    const sinceMs = await this.soleSinceMs(signal);
+    if (this.#foreign.modifiedMs <= sinceMs) this.#foreign = undefined;
+  }
+}

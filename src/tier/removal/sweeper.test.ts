@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import type { PartitionCatalog } from '../catalog/catalog.ts';
+import type { RemovalContext } from './removal-context.ts';
+import { Sweeper } from './sweeper.ts';
+
+const PARTITION = { topic: 'events', topicId: 'b3RoZXItdG9waWMtaWQtMQ', partition: 0 };
+const LATE = { key: 'late.rsm-manifest', startOffset: 20, isComplete: false };
+
+/** Runs 200 rounds. Copies are given up in the rounds `givenUp`, and an object arrives just before the round `arrival`. */
+async function runRounds(givenUp: readonly number[], arrival = Number.POSITIVE_INFINITY) {
+  const sweeps: number[] = [];
+  let round = 0;
+  let removedIn: number | undefined;
+  const store = {
+    listUploads: async () => [],
+    delete: async () => {
+      removedIn = round;
+    },
+  };
+  const sweeper = new Sweeper(PARTITION, { store } as unknown as RemovalContext, {} as PartitionCatalog);
+  const { signal } = new AbortController();
+  while (++round <= 200) {
+    if (givenUp.includes(round)) sweeper.hasten(round);
+    if (round < sweeper.dueRound) continue;
+    sweeps.push(round);
+    const leftovers = round >= arrival && removedIn === undefined ? [LATE] : [];
+    await sweeper.sweep(leftovers, { round, mayDelete: async () => true, signal });
+  }
+  return { sweeps, removedIn };
+}
+
+describe('an object that arrives after its copy was given up', () => {
+  it('goes soon, although the first sweep of the leader came before it', async () => {
+    assert.equal((await runRounds([1], 2)).removedIn, 41);
+  });
+
+  it('goes soon, although a regular sweep came before it', async () => {
+    assert.equal((await runRounds([110], 125)).removedIn, 161);
+  });
+
+  it('goes soon, although the sweep for an earlier copy came before it', async () => {
+    assert.equal((await runRounds([30, 45], 60)).removedIn, 90);
+  });
+
+  it('goes after the next regular sweep if this leader did not expect it', async () => {
+    assert.equal((await runRounds([], 2)).removedIn, 141);
+  });
+
+  it('costs no more lists once it can no longer arrive', async () => {
+    assert.deepEqual((await runRounds([1])).sweeps, [1, 21, 141]);
+  });
+});

@@ -1,0 +1,62 @@
+/** Removes from the folder of a partition what its catalog lacks: objects that have arrived late, and unfinished uploads. */
+import { parseObjectName, partitionPrefix } from '../../storage/remote/object-names.ts';
+import { descriptionName } from '../../storage/remote/partition-description.ts';
+import { RemoteSegmentState, type TopicIdPartition } from '../../storage/remote/remote-segment.ts';
+import type { PartitionCatalog } from '../catalog/catalog.ts';
+import { type RemovalContext, ROUNDS_FOR_LATE_OBJECTS } from './removal-context.ts';
+import { findSegment, MAX_UNKNOWN_OBJECTS, type UnknownObject } from './survey.ts';
+
+/** Lists cost money, and leftovers are rare. By default, this is an hour. */
+export const ROUNDS_PER_SWEEP = 120;
+
+export class Sweeper {
+  readonly #partition: TopicIdPartition;
+  readonly #context: RemovalContext;
+  readonly #catalog: PartitionCatalog;
+  /** The round of the next sweep. */
+  dueRound = 0;
+  /** A sweep before this round can miss objects that are still on their way. */
+  #arrivalRound = 0;
+  /** The round in which each leftover was first seen, by key. */
+  #seenInRound = new Map<string, number>();
+
+  constructor(partition: TopicIdPartition, context: RemovalContext, catalog: PartitionCatalog) {
+    this.#partition = partition;
+    this.#context = context;
+    this.#catalog = catalog;
+  }
+
+  /** Sweeps as soon as the late objects of this round can have arrived. */
+  hasten(round: number): void {
+    this.#arrivalRound = round + ROUNDS_FOR_LATE_OBJECTS;
+    this.dueRound = Math.min(this.dueRound, this.#arrivalRound);
+  }
+
+  /** It calls `mayDelete` after it has chosen what to delete. */
+  async sweep(
+    leftovers: readonly UnknownObject[],
+    { round, mayDelete, signal }: { round: number; mayDelete: () => Promise<boolean>; signal: AbortSignal },
+  ): Promise<void> {
+    const { store } = this.#context;
+    const seen = new Map(leftovers.map(({ key }) => [key, this.#seenInRound.get(key) ?? round]));
+    this.#seenInRound = seen;
+    // An incomplete segment may be the first upload of a clone, which its manifest will soon show.
+    const due = leftovers.filter(({ key }) => round - seen.get(key)! >= ROUNDS_FOR_LATE_OBJECTS);
+    const listed = await store.listUploads(partitionPrefix(this.#partition), signal);
+    if (listed.length > 0) await this.#catalog.catchUp(signal);
+    const uploads = listed.filter(({ key }) => this.#isStale(key));
+    if (due.length + uploads.length > 0 && !(await mayDelete())) return;
+    for (const upload of uploads) await store.abortUpload(upload, signal);
+    for (const { key } of due) await store.delete(key, signal);
+    const hasMore = due.length < leftovers.length || leftovers.length === MAX_UNKNOWN_OBJECTS;
+    const isEarly = round < this.#arrivalRound;
+    this.dueRound = round + (hasMore || isEarly ? ROUNDS_FOR_LATE_OBJECTS : ROUNDS_PER_SWEEP);
+  }
+
+  /** A finished copy can have an upload too, if a request to begin one was repeated. */
+  #isStale(uploadKey: string): boolean {
+    const name = parseObjectName(uploadKey);
+    if (name === undefined) return uploadKey === descriptionName(this.#partition);
+    return findSegment(this.#catalog, name)?.state !== RemoteSegmentState.COPY_SEGMENT_STARTED;
+  }
+}

@@ -1,0 +1,145 @@
+/** Runs retention and all removal from the store, once in each `remote.log.manager.task.interval.ms`. */
+import { type LeaderEpoch, partitionName, type TopicPartition } from '../../base/units.ts';
+import { sleep } from '../../base/waiting.ts';
+import { REMOTE_LOG_METADATA_TOPIC } from '../../config/remote-log-topic.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { LogConfig } from '../../storage/log/log-config.ts';
+import { problemOf } from '../tier-figures.ts';
+import { DeletedTopics } from './deleted-topics.ts';
+import { PartitionRemoval } from './partition-removal.ts';
+import { hasSegments, type RemovalContext } from './removal-context.ts';
+
+type Task = readonly [partition: TopicPartition, run: () => Promise<void>];
+
+const WARNING_INTERVAL_MS = 60_000;
+
+export class TierRemoval {
+  readonly #context: RemovalContext;
+  readonly #partitions: () => Iterable<Partition>;
+  readonly #led = new Map<Partition, PartitionRemoval>();
+  readonly #deleted: DeletedTopics;
+  /** The epoch in which each log began at offset 0. The log forgets it when its start moves. */
+  readonly #originEpochs = new WeakMap<Partition, LeaderEpoch>();
+  readonly #wasTiered = new WeakSet<Partition>();
+  /** For the leaders that are not tiered. A result holds for one config and leader epoch. */
+  readonly #untiered = new WeakMap<Partition, { config: LogConfig; leaderEpoch: LeaderEpoch; hasSegments: boolean }>();
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
+
+  /** `partitions` are all of this broker. */
+  constructor(context: RemovalContext, partitions: () => Iterable<Partition>) {
+    this.#context = context;
+    this.#partitions = partitions;
+    this.#deleted = new DeletedTopics(context);
+    for (const partition of partitions()) this.onChanged(partition);
+  }
+
+  /** Call it when a partition has a new leader or config, before a request can move its start. */
+  onChanged(partition: Partition): void {
+    const { log, isLeader, state } = partition;
+    if (log.offline || log.config.tier === undefined) return;
+    this.#wasTiered.add(partition);
+    if (isLeader) this.#deleted.watch(partition);
+    const [first] = log.epochStarts;
+    if (log.endOffset === 0) this.#originEpochs.set(partition, isLeader ? state.leaderEpoch : 0);
+    else if (first?.startOffset === 0) this.#originEpochs.set(partition, first.epoch);
+  }
+
+  /** Resolves after the context's signal has fired. The loops are apart, so that none waits for another one's trouble. */
+  async run(): Promise<void> {
+    const deleted = this.#deleted;
+    const closeAll = (): void => {
+      for (const removal of this.#led.values()) removal.close();
+    };
+    this.#context.signal.addEventListener('abort', closeAll, { once: true });
+    await Promise.all([
+      this.#repeat(async () => this.#tasks((removal) => removal.applyRetention())),
+      this.#repeat(async () => {
+        await this.#context.kept.checkMarker(this.#context.signal);
+        // What one partition shows about another cluster protects the objects of all.
+        await this.#runAll(this.#tasks((removal) => removal.inspect()));
+        return this.#tasks((removal) => removal.removeObjects());
+      }),
+      this.#repeat(async () => this.#searchesOfUntiered()),
+      this.#repeat(async () => (await deleted.find()).map((each) => [each, () => deleted.remove(each)])),
+    ]);
+  }
+
+  #tasks(run: (removal: PartitionRemoval) => Promise<void>): Task[] {
+    const wanted = new Set<Partition>();
+    for (const partition of this.#partitions())
+      if (partition.isLeader && this.#usesTier(partition)) wanted.add(partition);
+    for (const [partition, removal] of this.#led) {
+      if (wanted.has(partition) && removal.isCurrent) continue;
+      removal.close();
+      this.#led.delete(partition);
+    }
+    return [...wanted].map((partition) => {
+      const removal =
+        this.#led.get(partition) ??
+        new PartitionRemoval(partition, this.#context, this.#originEpochs.get(partition) ?? 0);
+      this.#led.set(partition, removal);
+      const runWhileCurrent = () =>
+        run(removal).catch((error: unknown) => {
+          if (removal.isCurrent) throw error;
+        });
+      return [partition, async () => (removal.isCurrent ? runWhileCurrent() : undefined)];
+    });
+  }
+
+  #usesTier(partition: Partition): boolean {
+    return partition.log.config.tier !== undefined || this.#untiered.get(partition)?.hasSegments === true;
+  }
+
+  /** Only `remote.log.delete.on.disable` lets a topic turn tiering off, but that config may be gone again. So the catalog decides. */
+  #searchesOfUntiered(): Task[] {
+    if (!this.#context.image().topics.byName.has(REMOTE_LOG_METADATA_TOPIC)) return [];
+    return [...this.#partitions()].flatMap((partition): Task[] => {
+      const { config } = partition.log;
+      const { leaderEpoch } = partition.state;
+      const last = this.#untiered.get(partition);
+      if (!partition.isLeader || config.tier !== undefined || partition.topic === REMOTE_LOG_METADATA_TOPIC) return [];
+      if (last?.config === config && last.leaderEpoch === leaderEpoch) return [];
+      const search = async (): Promise<void> => {
+        // A partition that was tiered a moment ago may get a late segment or object.
+        const found = this.#wasTiered.has(partition) || (await hasSegments(this.#context, partition));
+        this.#untiered.set(partition, { config, leaderEpoch, hasSegments: found });
+      };
+      return [[partition, search]];
+    });
+  }
+
+  async #repeat(findTasks: () => Promise<Task[]>): Promise<void> {
+    const { clock, config, signal } = this.#context;
+    for (;;) {
+      await sleep(clock, config().get('remote.log.manager.task.interval.ms'), {
+        signals: [signal],
+        keepsProcessAlive: false,
+      });
+      if (signal.aborted) return;
+      await this.#runAll((await findTasks().catch((error: unknown) => this.#report('all topics', error))) ?? []);
+    }
+  }
+
+  async #runAll(tasks: readonly Task[]): Promise<void> {
+    const { config, signal } = this.#context;
+    const queue = tasks.values();
+    const work = async (): Promise<void> => {
+      for (const [{ topic, partition }, run] of queue) {
+        if (!signal.aborted)
+          await run().catch((error: unknown) => this.#report(partitionName(topic, partition), error));
+      }
+    };
+    const length = Math.min(tasks.length, config().get('remote.log.manager.expiration.thread.pool.size'));
+    await Promise.all(Array.from({ length }, work));
+  }
+
+  #report(subject: string, error: unknown): undefined {
+    const { clock, counters, logger, signal } = this.#context;
+    if (signal.aborted) return;
+    const { message, remedy } = problemOf(error);
+    counters.failed('delete', message, clock.wallMs());
+    if (clock.monotonicMs() - this.#warnedAtMs < WARNING_INTERVAL_MS) return;
+    this.#warnedAtMs = clock.monotonicMs();
+    logger.warn(`Cannot clean up the tier for ${subject}, and will try again: ${message}`, { remedy });
+  }
+}

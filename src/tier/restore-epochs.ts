@@ -1,0 +1,45 @@
+/**
+ * After the loss of `leader-epoch-checkpoint`, recovery finds only the epochs of the local segments. Without the earlier ones, a
+ * replica cannot tell which remote segments are its own. The catalog has them, as far as its segments agree with each other.
+ */
+import type { EpochStart } from '../storage/directories/checkpoint-file.ts';
+import { epochInSegment } from '../storage/remote/remote-segment.ts';
+import type { TieredReplica } from './tiered-replica.ts';
+
+const MAX_SEGMENTS_PER_TURN = 256;
+
+/**
+ * Returns a task that returns true if it has more to do. The log gets the epochs only when they reach down to its start: without
+ * a checkpoint, recovery takes the first epoch for the start of the log, and the leader would then remove the segments below it.
+ */
+export function epochRestorer(replica: TieredReplica): () => boolean {
+  let anchor: EpochStart | undefined;
+  let found: EpochStart[] = [];
+  return () => {
+    const { partition, catalog } = replica;
+    const { log } = partition;
+    const [known] = log.epochStarts;
+    if (known === undefined || known.startOffset <= log.startOffset || !catalog.isLoaded) return false;
+    if (known.epoch !== anchor?.epoch || known.startOffset !== anchor.startOffset) found = [];
+    anchor = { ...known };
+    for (let step = 0; step < MAX_SEGMENTS_PER_TURN; step++) {
+      const first = found[0] ?? known;
+      if (first.startOffset <= log.startOffset) {
+        log.prependEpochs(found.splice(0));
+        return false;
+      }
+      const earlier = epochsBefore(first, replica);
+      if (earlier.length === 0) return false;
+      found = [...earlier, ...found.filter(({ epoch }) => epoch > earlier.at(-1)!.epoch)];
+    }
+    return true;
+  };
+}
+
+/** The epochs of the segment before `first`. Empty if there is none, or if several disagree. */
+function epochsBefore(first: EpochStart, { catalog }: TieredReplica): EpochStart[] {
+  const offset = first.startOffset - 1;
+  const segments = catalog.covering(offset).filter((each) => epochInSegment(each, offset) <= first.epoch);
+  if (new Set(segments.map((each) => epochInSegment(each, offset))).size !== 1) return [];
+  return segments[0]!.leaderEpochs.filter(({ startOffset }) => startOffset <= offset);
+}

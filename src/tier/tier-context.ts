@@ -1,0 +1,44 @@
+import type { Clock } from '../base/clock.ts';
+import type { FileSystem } from '../base/file-system.ts';
+import type { Logger } from '../base/logger.ts';
+import type { Random } from '../base/random.ts';
+import type { BrokerId } from '../base/units.ts';
+import type { Uuid } from '../base/uuid.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import type { MetadataImage } from '../metadata/image.ts';
+import type { ObjectStore } from '../object-store/object-store.ts';
+import type { TransferThreads } from '../storage/remote/transfer-threads.ts';
+import type { Catalog } from './catalog/catalog.ts';
+import type { CopyLimits } from './copy-limits.ts';
+import type { TierCounters } from './tier-figures.ts';
+
+export interface TierDependencies {
+  readonly brokerId: BrokerId;
+  readonly store: ObjectStore;
+  /** Opens one of `sluice.remote.storage.attach.urls`. */
+  readonly openStore?: (url: string) => ObjectStore;
+  /** Undefined if the files or the store are passed in, as in the simulation. */
+  readonly uploadThreads?: TransferThreads | undefined;
+  /** Others than for uploads, because a write to a directory that hangs blocks its thread. */
+  readonly downloadThreads?: TransferThreads | undefined;
+  readonly catalog: Catalog;
+  /** Those that are online. */
+  readonly logDirectories: () => readonly string[];
+  /** The current configuration, including dynamic values. */
+  readonly config: () => BrokerConfig;
+  readonly image: () => MetadataImage;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly fileSystem: FileSystem;
+}
+
+/** What all tiered partitions of a broker share. */
+export interface TierContext extends TierDependencies {
+  readonly counters: TierCounters;
+  readonly copyLimits: CopyLimits;
+  /** The ids of the segments that this broker is copying. The removal takes all other unfinished copies. */
+  readonly runningCopies: Set<Uuid>;
+  /** Fires when the broker stops. */
+  readonly signal: AbortSignal;
+}

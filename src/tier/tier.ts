@@ -1,0 +1,146 @@
+/** A broker's part of tiered storage. A broker without a store has no such object. */
+import type { Timer } from '../base/clock.ts';
+import { suppressRepeats } from '../base/limited-logger.ts';
+import type { Partition } from '../replication/partition.ts';
+import type { ReplicaObserver } from '../replication/replicas.ts';
+import type { Downloads } from '../storage/remote/downloads.ts';
+import { RemoteLog } from '../storage/remote/remote-log.ts';
+import { AttachedPartitions } from './attached/attached-partitions.ts';
+import { CatalogSource } from './catalog-source.ts';
+import { newestCopies } from './check-store.ts';
+import { CopyLimits } from './copy-limits.ts';
+import { createDownloads } from './create-downloads.ts';
+import type { ControllerChecks } from './removal/controller-checks.ts';
+import { KeptObjects } from './removal/kept-objects.ts';
+import { TierRemoval } from './removal/tier-removal.ts';
+import type { TierContext, TierDependencies } from './tier-context.ts';
+import { TierCounters, type TierFigures } from './tier-figures.ts';
+import { TieredPartition } from './tiered-partition.ts';
+
+const PRUNE_INTERVAL_MS = 300_000;
+/** An index must outlive the pause between two fetches. */
+const MIN_INDEX_TTL_MS = 1000;
+/** The limit of a timer. */
+const MAX_INDEX_TTL_MS = 2 ** 31 - 1;
+
+export class Tier implements ReplicaObserver {
+  readonly context: TierContext;
+  readonly counters = new TierCounters();
+  readonly downloads: Downloads;
+  readonly #partitions = new Map<Partition, TieredPartition>();
+  readonly #attached: AttachedPartitions;
+  readonly #stopped = new AbortController();
+  readonly #kept: KeptObjects;
+  readonly #wasOff = new WeakSet<Partition>();
+  #removal: TierRemoval | undefined;
+  readonly #timers: Timer[] = [];
+
+  constructor(dependencies: TierDependencies) {
+    this.context = {
+      ...dependencies,
+      logger: suppressRepeats(dependencies.logger, dependencies.clock),
+      counters: this.counters,
+      copyLimits: new CopyLimits(dependencies),
+      runningCopies: new Set(),
+      signal: this.#stopped.signal,
+    };
+    this.#kept = new KeptObjects(this.context);
+    this.downloads = createDownloads(this.context);
+    this.#attached = new AttachedPartitions(this.context, this.downloads);
+  }
+
+  /** Call it when the broker has applied the metadata for the first time. */
+  start(replicas: { partitions(): Iterable<Partition> }, controller: ControllerChecks): void {
+    const liveCopies = () => newestCopies(this.partitions());
+    const context = { ...this.context, liveCopies, kept: this.#kept, controller };
+    this.#removal = new TierRemoval(context, () => replicas.partitions());
+    void this.#removal.run();
+    const { clock, catalog, config } = this.context;
+    catalog.onMetadataChange();
+    const every = (intervalMs: number, task: () => void) =>
+      this.#timers.push(clock.every(intervalMs, task, { keepsProcessAlive: false }));
+    every(PRUNE_INTERVAL_MS, () => void catalog.prune());
+    const ttlMs = config().get('remote.log.index.file.cache.ttl.ms');
+    if (ttlMs >= 0 && ttlMs <= MAX_INDEX_TTL_MS)
+      every(Math.max(ttlMs, MIN_INDEX_TTL_MS), () => this.downloads.dropIdleLayouts());
+  }
+
+  /** Call it after the replicas have applied a change of the metadata. */
+  onMetadataUpdate(): void {
+    this.context.catalog.onMetadataChange();
+    this.#forgetDeletedTopics();
+  }
+
+  #forgetDeletedTopics(): void {
+    this.counters.forgetDeletedTopics((topicId) => this.context.image().topics.byId.get(topicId) !== undefined);
+  }
+
+  partitions(): Iterable<TieredPartition> {
+    return this.#partitions.values();
+  }
+
+  of(partition: Partition): TieredPartition | undefined {
+    return this.#partitions.get(partition);
+  }
+
+  onChanged(partition: Partition): void {
+    this.#removal?.onChanged(partition);
+    if (partition.log.config.tier === undefined) this.#wasOff.add(partition);
+    const tiered = this.#partitions.get(partition);
+    if (partition.log.isAttached && !partition.log.offline) this.#attached.add(partition);
+    else if (partition.log.config.tier === undefined || partition.log.offline) this.onRemoved(partition);
+    else if (tiered !== undefined) tiered.followLeadership();
+    else if (!this.context.signal.aborted) this.#attach(partition);
+  }
+
+  #attach(partition: Partition): void {
+    const tiered = new TieredPartition(partition, this.context, {
+      others: () => this.partitions(),
+      wasOff: this.#wasOff.has(partition),
+    });
+    this.#partitions.set(partition, tiered);
+    const source = new CatalogSource(partition, tiered.catalog, this.context.store);
+    partition.remote = new RemoteLog(source, this.downloads, partition);
+  }
+
+  onRemoved(partition: Partition): void {
+    partition.remote = undefined;
+    this.#attached.remove(partition);
+    this.#partitions.get(partition)?.close();
+    this.#partitions.delete(partition);
+  }
+
+  /** Whether the catalog knows of a finished copy, so that an empty store cannot be the right one. */
+  hasObjects(): boolean {
+    return [...this.partitions()].some(({ catalog }) => catalog.isLoaded && catalog.totals().segments > 0);
+  }
+
+  figures(): TierFigures {
+    // A download can fail after the deletion of its topic.
+    this.#forgetDeletedTopics();
+    return {
+      url: this.context.store.location,
+      cacheBytes: this.downloads.cache.bytes,
+      maxCacheBytes: this.context.config().get('sluice.remote.storage.cache.bytes'),
+      isCacheDiskFull: this.#partitions.size + this.#attached.count > 0 && this.downloads.cache.isDiskFull,
+      counters: this.counters,
+      partitions: [...this.partitions()].flatMap((tiered) => tiered.figures() ?? []),
+      foreignObject: this.#kept.foreignKey ?? null,
+      lostLogs: [...this.#kept.lostLogs].map(({ topic, partition }) => ({ topic, partition })),
+      blockedFollowers: [...this.partitions()].flatMap((tiered) => tiered.followerError ?? []),
+    };
+  }
+
+  /** Aborts all work, and does not wait for the store. */
+  async close(): Promise<void> {
+    this.#stopped.abort();
+    for (const timer of this.#timers) timer.cancel();
+    for (const partition of [...this.#partitions.keys()]) this.onRemoved(partition);
+    this.#attached.close();
+    this.downloads.close();
+    this.context.uploadThreads?.close();
+    this.context.downloadThreads?.close();
+    this.context.store.close();
+    await this.context.catalog.close();
+  }
+}

@@ -1,0 +1,160 @@
+/** The tasks of one replica of a tiered topic. Each has its own loop, so that a slow upload delays no deletion. */
+import { messageOf, SluiceError } from '../base/errors.ts';
+import type { LeaderEpoch } from '../base/units.ts';
+import { sleep } from '../base/waiting.ts';
+import type { Partition } from '../replication/partition.ts';
+import type { PartitionCatalog } from './catalog/catalog.ts';
+import { Copier } from './copier.ts';
+import { findTierStart } from './find-tier-start.ts';
+import { applyLocalRetention } from './local-retention.ts';
+import { untilRemovalsShow } from './removal/turned-on-again.ts';
+import { epochRestorer } from './restore-epochs.ts';
+import type { TierContext } from './tier-context.ts';
+import { type PartitionFigures, type Problem, problemOf } from './tier-figures.ts';
+import type { TieredReplica } from './tiered-replica.ts';
+
+/** Resolves with true if it has more to do at once. */
+type Task = () => Promise<unknown>;
+
+export class TieredPartition implements TieredReplica {
+  readonly partition: Partition;
+  readonly catalog: PartitionCatalog;
+  readonly context: TierContext;
+  readonly #others: () => Iterable<TieredReplica>;
+  readonly #closed = new AbortController();
+  readonly #stopListening: () => void;
+  #leading: { readonly epoch: LeaderEpoch; readonly ended: AbortController; readonly copier: Copier } | undefined;
+  #retentionError: Problem | undefined;
+
+  /** Whether the replica has run without tiering, until the catalog shows what was removed then. */
+  #wasOff: boolean;
+
+  /** `others` are the tiered replicas of the broker. */
+  constructor(
+    partition: Partition,
+    context: TierContext,
+    { others, wasOff }: { readonly others: () => Iterable<TieredReplica>; readonly wasOff: boolean },
+  ) {
+    this.#wasOff = wasOff;
+    const { topicId, topic } = partition;
+    this.partition = partition;
+    this.context = context;
+    this.#others = others;
+    this.catalog = context.catalog.follow({ topicId, topic, partition: partition.partition });
+    partition.findRemoteStart = (query) => findTierStart({ store: context.store, catalog: this.catalog }, query);
+    this.#stopListening = partition.onLeadershipChange(() => this.followLeadership());
+    this.followLeadership();
+    void this.#repeat('Deleting local copies of tiered segments failed', this.signal, () => this.#freeDisk());
+    const restoreEpochs = epochRestorer(this);
+    void this.#repeat('Restoring leader epochs failed', this.signal, async () => restoreEpochs());
+  }
+
+  /** Fires when the replica is removed, its topic is no longer tiered, or the broker stops. */
+  get signal(): AbortSignal {
+    return this.#closed.signal;
+  }
+
+  /** Fires at the end of the current leader epoch. Undefined on a follower. */
+  get leaderSignal(): AbortSignal | undefined {
+    return this.#leading?.ended.signal;
+  }
+
+  followLeadership(): void {
+    const epoch = this.partition.isLeader && !this.signal.aborted ? this.partition.state.leaderEpoch : undefined;
+    if (epoch === this.#leading?.epoch) return;
+    this.#leading?.ended.abort();
+    this.#leading = undefined;
+    if (epoch === undefined) return;
+    const ended = new AbortController();
+    const { signal } = ended;
+    const copier = new Copier(this, this.#others, signal);
+    this.#leading = { epoch, ended, copier };
+    void this.#repeat('Copying a segment to tiered storage failed', signal, () => copier.copyNext());
+  }
+
+  async #freeDisk(): Promise<void> {
+    try {
+      if (this.#wasOff) await untilRemovalsShow(this, this.signal);
+      this.#wasOff = false;
+      await applyLocalRetention(this, this.signal, (offset) => this.#leading?.copier.lostCopies.suspect(offset));
+      this.#retentionError = undefined;
+    } catch (error) {
+      this.#retentionError = problemOf(error);
+      if (!this.signal.aborted)
+        this.context.counters.failed('fetch', this.#retentionError.message, this.context.clock.wallMs());
+      throw error;
+    }
+  }
+
+  /** Runs `task` every task interval until `signal` fires, and earlier after a failure. Never rejects. */
+  async #repeat(failure: string, signal: AbortSignal, task: Task): Promise<void> {
+    const { clock, config, logger } = this.context;
+    let failures = 0;
+    let delayMs = 0;
+    for (;;) {
+      await sleep(clock, delayMs, { signals: [signal], keepsProcessAlive: false });
+      if (signal.aborted) return;
+      try {
+        delayMs = (await task()) === true ? 0 : config().get('remote.log.manager.task.interval.ms');
+        failures = 0;
+      } catch (error) {
+        if (signal.aborted) return;
+        delayMs = this.#backoffMs(++failures);
+        const { topic, partition } = this.partition;
+        const remedy = error instanceof SluiceError ? error.remedy : undefined;
+        logger.warn(failure, { topic, partition, reason: messageOf(error), remedy });
+      }
+    }
+  }
+
+  #backoffMs(failures: number): number {
+    const config = this.context.config();
+    const grownMs = config.get('remote.log.manager.task.retry.backoff.ms') * 2 ** Math.min(failures - 1, 30);
+    const jitter = config.get('remote.log.manager.task.retry.jitter') * (2 * this.context.random.fraction() - 1);
+    return Math.min(grownMs, config.get('remote.log.manager.task.retry.backoff.max.ms')) * (1 + jitter);
+  }
+
+  /** Why a follower keeps segments that should leave its disk. */
+  get followerError(): Problem | undefined {
+    return this.#leading === undefined ? this.#retentionError : undefined;
+  }
+
+  /** Undefined on a follower. */
+  figures(): PartitionFigures | undefined {
+    const { log, topic, partition } = this.partition;
+    if (this.#leading === undefined || log.offline) return undefined;
+    const uploads = this.#leading.copier.figures();
+    const totals = this.catalog.isLoaded ? this.catalog.totals() : { bytes: -1, segments: -1 };
+    return {
+      topic,
+      partition,
+      logStartOffset: log.startOffset,
+      localStartOffset: log.localStartOffset,
+      localBytes: log.size,
+      freeBytes: uploads.waitingSegments > 0 ? this.#freeBytes() : -1,
+      remoteBytes: totals.bytes,
+      remoteSegments: totals.segments,
+      ...uploads,
+      problem: uploads.problem ?? this.#retentionError,
+    };
+  }
+
+  #freeBytes(): number {
+    const { log } = this.partition;
+    try {
+      return log.isStalled ? -1 : this.context.fileSystem.usableBytes(log.directory);
+    } catch {
+      // A failed disk has its own finding.
+      return -1;
+    }
+  }
+
+  /** Does not wait for the tasks. They touch neither the log nor the catalog afterwards. */
+  close(): void {
+    this.#closed.abort();
+    this.#stopListening();
+    this.partition.findRemoteStart = undefined;
+    this.followLeadership();
+    this.catalog.release();
+  }
+}
