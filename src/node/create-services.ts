@@ -8,7 +8,6 @@ import { heapLimitBytes } from '../base/process-memory.ts';
 import { createStateLimits } from '../base/state-limits.ts';
 import { AccessControl } from '../broker/access-control.ts';
 import { countDurableState } from '../broker/admission/admission.ts';
-import { watchIdleProducers } from '../broker/admission/idle-producers.ts';
 import { RequestAudit } from '../broker/audit/request-audit.ts';
 import { AddressTickets } from '../broker/authentication/address-tickets.ts';
 import { SaslAuthenticator } from '../broker/authentication/sasl-authenticator.ts';
@@ -205,8 +204,6 @@ export function createServices(
     handleEnveloped: (frame, connection) => internal.handleEnveloped(frame, connection),
   };
   countDurableState(services);
-  const idleProducers = watchIdleProducers(stateLimits.producers, { logs, clock });
-  context.lifecycle.onStop(() => idleProducers.cancel());
   return {
     services,
     replication,

@@ -1,6 +1,6 @@
 /**
- * Estimates the memory of transactional ids and of the producers in logs, and decides whether a request may add to it. Active
- * producers are never evicted, because their retries would be appended twice.
+ * Estimates the memory of transactional ids and of the producers in logs, and decides whether a request may add to it. Producers
+ * are never evicted, because their retries would be appended twice.
  */
 import { heapBytesOf } from '../../base/heap-bytes.ts';
 import type { InitProducerIdRequest } from '../../protocol/apis/init-producer-id.ts';

@@ -78,8 +78,6 @@ const MAX_STAGED_BYTES = 256 * 1024;
 /** Followers and coordinators get this much more of a saturated disk than producers, so that replicas keep up with leaders. */
 const REPLICATION_WEIGHT = 4;
 const MAX_HELD_BYTES = 8 * 2 ** 20;
-/** Fewer forgotten producers are not worth a new segment. */
-const MIN_FORGOTTEN_PRODUCERS = 500;
 
 export class LogWrites implements WritePressure {
   listener: WriteListener | undefined;
@@ -92,9 +90,6 @@ export class LogWrites implements WritePressure {
   #maxTimestamp: Timestamp = batch.NO_TIMESTAMP;
   #begunEpoch: LeaderEpoch | undefined;
   #weight = 1;
-  /** Since the last roll. */
-  #forgottenProducers = 0;
-  #isRollDue = false;
   #isTaskWaiting = false;
   /** The writer thread has a job of this log. Nothing else may write to its files or truncate them. */
   #hasJob = false;
@@ -475,16 +470,10 @@ export class LogWrites implements WritePressure {
   }
 
   /** As Kafka's LogSegment.shouldRoll. */
-  /** A recovery loads all producers of the active segment again. A roll keeps them to about twice those that are left. */
-  noteForgottenProducers(count: number): void {
-    this.#forgottenProducers += count;
-    this.#isRollDue = this.#forgottenProducers >= Math.max(MIN_FORGOTTEN_PRODUCERS, this.#log.producers.entries.size);
-  }
-
   #mustRoll(bytes: number, lastOffset: Offset, maxTimestamp: Timestamp): boolean {
     const { config, segments, clock } = this.#log;
     const { active } = segments;
-    if (active.size > 0 && (this.#isRollDue || active.size > config.segmentBytes - bytes)) return true;
+    if (active.size > 0 && active.size > config.segmentBytes - bytes) return true;
     if (!active.canHold(lastOffset)) return true;
     if (active.offsetIndex.isFull(config.indexMaxBytes) || active.timeIndex.isFull(config.indexMaxBytes)) return true;
     return active.size > 0 && active.ageMs(maxTimestamp, clock) > maxSegmentMs(config) - active.jitterMs;
@@ -511,8 +500,6 @@ export class LogWrites implements WritePressure {
     if (offsets.recoveryPoint >= offsets.end) closing.syncIndexesNow();
     segments.add(next);
     producers.updateEndOffset(base);
-    this.#forgottenProducers = 0;
-    this.#isRollDue = false;
   }
 }
 

@@ -723,17 +723,6 @@ export class Log {
     this.#parts.verifications.expire(nowMs, expirationMs);
   }
 
-  /** See `ProducerStates.countIdleMinute`. */
-  countIdleMinute(report: (idleMinutes: number) => void): void {
-    this.#parts.producers.countIdleMinute(this.highWatermark, report);
-  }
-
-  forgetIdleProducers(minIdleMinutes: number): void {
-    const { missedBatches, producers, writes } = this.#parts;
-    missedBatches.removeWritten();
-    writes.noteForgottenProducers(producers.forgetIdle(minIdleMinutes));
-  }
-
   /** Takes over everything but the batches from `other`, of which this log is a complete copy. */
   takeOver(other: Log): void {
     this.setConfig(other.config);

@@ -49,8 +49,6 @@ export class ProducerEntry {
   lastTimestamp: Timestamp = NO_TIMESTAMP;
   /** First offset of the open transaction, or -1. */
   transactionStart: Offset = NO_OFFSET;
-  /** By the clock of the broker, unlike `lastTimestamp`, which the client chooses. Only in memory. */
-  idleMinutes = 0;
   /** Oldest first, all of the current epoch. */
   readonly batches: AppendedBatch[] = [];
 
@@ -95,6 +93,5 @@ export class ProducerEntry {
       oldest.timestamp = timestamp;
     }
     this.lastTimestamp = timestamp;
-    this.idleMinutes = 0;
   }
 }

@@ -117,8 +117,6 @@ export class ProducerStates {
   duplicateOf(bytes: Buffer, at: number): AppendedBatch | undefined {
     const entry = this.entries.get(batch.producerId(bytes, at));
     if (entry === undefined) return undefined;
-    // A producer that only retries is not idle.
-    entry.idleMinutes = 0;
     const first = batch.baseSequence(bytes, at);
     const last = sequenceAfter(first, batch.lastOffsetDelta(bytes, at));
     return entry.duplicateOf(batch.producerEpoch(bytes, at), first, last);
@@ -246,27 +244,6 @@ export class ProducerStates {
     for (const entry of this.entries.values()) {
       if (isExpired(entry, now, expirationMs)) this.entries.delete(entry.producerId);
     }
-  }
-
-  /**
-   * Counts a minute for each idempotent producer whose batches are all committed, and reports how long it has been idle.
-   * Transactional producers never count as idle: their epochs fence others, and they cannot continue without their sequence.
-   */
-  countIdleMinute(highWatermark: Offset, report: (idleMinutes: number) => void): void {
-    for (const entry of this.entries.values()) {
-      const isTransactional = entry.transactionStart !== NO_OFFSET || entry.coordinatorEpoch >= 0;
-      if (isTransactional || (entry.batches.at(-1)?.lastOffset ?? Infinity) >= highWatermark) entry.idleMinutes = 0;
-      else report(++entry.idleMinutes);
-    }
-  }
-
-  /** Call right after `countIdleMinute`. Returns how many producers were forgotten. */
-  forgetIdle(minIdleMinutes: number): number {
-    const before = this.entries.size;
-    for (const { producerId, idleMinutes } of this.entries.values()) {
-      if (idleMinutes >= minIdleMinutes) this.entries.delete(producerId);
-    }
-    return before - this.entries.size;
   }
 
   /** Replaces all producers by those of a snapshot, or by none. */
