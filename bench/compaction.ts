@@ -5,10 +5,10 @@
  */
 import { rmSync } from 'node:fs';
 import { systemClock } from '../src/base/clock.ts';
-import { disk } from '../src/base/disk.ts';
-import { silentLogger } from '../src/base/logger.ts';
+import { disk } from '../src/base/files/disk.ts';
+import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
+import { silentLogger } from '../src/base/logging/logger.ts';
 import { seededRandom, systemRandom } from '../src/base/random.ts';
-import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
 import { buildBatch } from '../src/records/builder.ts';
 import { type CleaningEngine, InlineEngine } from '../src/storage/cleaner/cleaning-engine.ts';
 import { defaultCleanerSettings, LogCleaner } from '../src/storage/cleaner/log-cleaner.ts';

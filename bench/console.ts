@@ -14,7 +14,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
 import { Client } from '../src/client/public/client.ts';
 import { ConsolePage, skipReason } from '../test/harness/console/browser.ts';
 import { SluiceProcess } from '../test/harness/sluice/sluice-process.ts';

@@ -9,7 +9,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
 import { MAX_REQUEST_ELEMENTS } from '../src/protocol/reader.ts';
 import type { Api } from '../src/protocol/schema.ts';
 import { declaredSchemas } from '../test/harness/protocol/declared-schemas.ts';

@@ -7,7 +7,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { systemClock } from '../src/base/clock.ts';
-import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
 import type { Timestamp } from '../src/base/units.ts';
 import { type Channel, connect } from '../src/network/channel.ts';
 import { createTopics } from '../src/protocol/apis/create-topics.ts';

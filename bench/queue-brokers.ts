@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createWriteStream, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
 import { until } from '../src/base/until.test-support.ts';
 import { JVM_FLAGS } from '../test/harness/kafka/apache-kafka.ts';
 import { unusedPorts } from '../test/harness/system/ports.ts';

@@ -5,7 +5,7 @@
 import { fork } from 'node:child_process';
 import { connect } from 'node:net';
 import { systemClock } from '../src/base/clock.ts';
-import { silentLogger } from '../src/base/logger.ts';
+import { silentLogger } from '../src/base/logging/logger.ts';
 import { listen } from '../src/network/listener.ts';
 
 const REQUEST_BYTES = 100;

@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { Agent, get } from 'node:http';
-import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
 import { Client } from '../src/index.ts';
 import { encodeRecord } from '../src/registry/store/records.ts';
 import { findReleasedSluice } from '../test/harness/sluice/released-sluice.ts';

@@ -4,8 +4,8 @@
  */
 import { createReadStream, openSync, read, statSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
-import { disk } from '../src/base/disk.ts';
-import { libc } from '../src/base/libc.ts';
+import { disk } from '../src/base/files/disk.ts';
+import { libc } from '../src/base/process/libc.ts';
 import { loadBrokerConfig } from '../src/config/load-broker-config.ts';
 import { createSendStatistics } from '../src/network/send-file.ts';
 import { SocketWriter } from '../src/network/socket-writer.ts';

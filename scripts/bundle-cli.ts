@@ -6,7 +6,7 @@
 import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plugin } from 'rolldown';
-import { writeCodeCache } from '../src/base/code-cache.ts';
+import { writeCodeCache } from '../src/base/process/code-cache.ts';
 import { Bundle, isPackageImport } from './bundler.ts';
 
 const source = join(import.meta.dirname, '..', 'src');
@@ -38,7 +38,7 @@ function writeEntry(name: string, entry: string, plugins: Plugin[] = []): Promis
       checks: { ineffectiveDynamicImport: false },
       plugins,
     },
-    // Code from a cache cannot use `import()`, and base/installation.ts redirects only `require`.
+    // Code from a cache cannot use `import()`, and base/process/installation.ts redirects only `require`.
     { dir: directory, format: 'cjs', strict: true, comments: false, dynamicImportInCjs: false },
   );
 }
@@ -47,7 +47,7 @@ rmSync(directory, { recursive: true, force: true });
 await writeEntry('main', join(source, 'cli', 'launcher.js'));
 await writeEntry('program', join(source, 'cli', 'main.js'), [withBroker]);
 // Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts and base/worker-write-thread.ts.
-await writeEntry('write-worker', join(source, 'base', 'write-worker.js'));
+await writeEntry('write-worker', join(source, 'base', 'file-threads', 'write-worker.js'));
 await writeEntry('file-worker', join(source, 'base', 'file-threads', 'file-worker.js'));
 await writeEntry('cleaning-worker', join(source, 'storage', 'cleaner', 'cleaning-worker.js'));
 await writeEntry('transfer-worker', join(source, 'storage', 'remote', 'transfer-worker.js'));

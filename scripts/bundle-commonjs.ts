@@ -58,7 +58,7 @@ await writeCode(new Bundle('commonjs'), target, {
   ...Object.fromEntries(Object.entries(ENTRIES).map(([name, path]) => [name, join(source, `${path}.js`)])),
   // Loaded by file name from the same folder; see storage/cleaner/worker-engine.ts and base/worker-write-thread.ts.
   'file-worker': join(source, 'base', 'file-threads', 'file-worker.js'),
-  'write-worker': join(source, 'base', 'write-worker.js'),
+  'write-worker': join(source, 'base', 'file-threads', 'write-worker.js'),
   'cleaning-worker': join(source, 'storage', 'cleaner', 'cleaning-worker.js'),
   'transfer-worker': join(source, 'storage', 'remote', 'transfer-worker.js'),
   'schema-worker': join(source, 'registry', 'checker', 'schema-worker.js'),

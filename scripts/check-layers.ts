@@ -34,7 +34,7 @@ const FORBIDDEN_MODULES: Readonly<Record<string, RegExp>> = { protocol: /^(node:
 
 /** The pages of the console run in a browser. Of the rest of the project they import only these files. */
 const WEB_FOLDER = 'src/console/web/';
-const SHARED_WITH_WEB = /^src\/(console\/api\/(api-types|equivalent-commands)|base\/parse-units)\.ts$/;
+const SHARED_WITH_WEB = /^src\/(console\/api\/(api-types|equivalent-commands)|base\/text\/parse-units)\.ts$/;
 const WEB_PACKAGES = /^(preact(\/hooks)?|@preact\/signals|uplot)$/;
 
 /** Access to time, randomness and files. Other modules get it from base/, so that tests can replace it. */

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { makeTemporaryDirectory } from '../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../src/base/files/temporary-directory.ts';
 import { until } from '../src/base/until.test-support.ts';
 import { projectRoot } from '../test/harness/system/paths.ts';
 

@@ -11,7 +11,7 @@ export type {
   SluiceErrorCode,
 } from './base/error-codes.ts';
 export { SluiceError, type SluiceErrorDetails } from './base/errors.ts';
-export type { LogLevel } from './base/logger.ts';
+export type { LogLevel } from './base/logging/logger.ts';
 export type { BrokerId, LeaderEpoch, Offset, Timestamp, TopicPartition } from './base/units.ts';
 export type { Uuid } from './base/uuid.ts';
 export type { Acl, AclFilter, DeletedAcls } from './client/admin/acls.ts';

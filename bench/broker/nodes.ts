@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { JVM_FLAGS } from '../../test/harness/kafka/apache-kafka.ts';
 import { TestAuthority } from '../../test/harness/security/certificates.ts';
 import { unusedPort, unusedPorts } from '../../test/harness/system/ports.ts';

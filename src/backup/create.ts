@@ -4,9 +4,9 @@
  */
 
 import { SluiceError } from '../base/errors.ts';
+import { sleep } from '../base/scheduling/waiting.ts';
 import { partitionName, type TopicPartition } from '../base/units.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
-import { sleep } from '../base/waiting.ts';
 import { listTopics } from '../client/admin/topics.ts';
 import { isUnknownTopic } from '../client/errors.ts';
 import { type Isolation, listOffsets } from '../client/list-offsets.ts';

@@ -1,6 +1,6 @@
 import { systemClock } from '../base/clock.ts';
-import { DirectoryStore } from '../base/directory-store.ts';
 import { SluiceError } from '../base/errors.ts';
+import { DirectoryStore } from '../base/files/directory-store.ts';
 import { systemRandom } from '../base/random.ts';
 import { openObjectStore } from '../object-store/open-object-store.ts';
 import { BucketStore } from './bucket-store.ts';

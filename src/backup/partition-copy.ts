@@ -1,8 +1,8 @@
 /** Copies the batches of one partition into files, after those that earlier backups have. */
 import { SluiceError } from '../base/errors.ts';
+import { sleep } from '../base/scheduling/waiting.ts';
 import { type LeaderEpoch, type Offset, partitionName, type Timestamp, type TopicPartition } from '../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
-import { sleep } from '../base/waiting.ts';
 import type { PartitionResponse } from '../client/consumer/fetch-request.ts';
 import { brokerError, permanentBrokerError } from '../client/errors.ts';
 import { listOffsets } from '../client/list-offsets.ts';

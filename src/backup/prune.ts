@@ -1,7 +1,7 @@
 /** Removes old backups, and the files that no other backup needs. */
 
-import { TEMPORARY_SUFFIX } from '../base/directory-store.ts';
 import { SluiceError } from '../base/errors.ts';
+import { TEMPORARY_SUFFIX } from '../base/files/directory-store.ts';
 import {
   isDamage,
   isRecordFileName,

@@ -7,10 +7,10 @@
  */
 import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf, SluiceError } from '../base/errors.ts';
-import { suppressRepeats } from '../base/limited-logger.ts';
-import type { LogFields, Logger } from '../base/logger.ts';
+import { suppressRepeats } from '../base/logging/limited-logger.ts';
+import type { LogFields, Logger } from '../base/logging/logger.ts';
+import { sleep, withTimeout } from '../base/scheduling/waiting.ts';
 import { type BrokerId, partitionName } from '../base/units.ts';
-import { sleep, withTimeout } from '../base/waiting.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { balancerId, formatCopy, recordedCopies, runningCopies } from '../metadata/balancer-copies.ts';
 import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';

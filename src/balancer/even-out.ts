@@ -4,7 +4,7 @@
  * Every move lowers the sum of the squared deviations of all brokers in all measures. So under a constant load no placement
  * comes back, and the moves end. Under a load that varies, the tolerance and the margins below keep a move from being undone.
  */
-import { formatBytes, formatCount } from '../base/quantities.ts';
+import { formatBytes, formatCount } from '../base/text/quantities.ts';
 import type { BrokerId } from '../base/units.ts';
 import {
   type ClusterModel,

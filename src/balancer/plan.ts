@@ -2,7 +2,7 @@
  * Plans moves, the most urgent first: replicas of brokers that stay away, replicas on full disks, replicas that share a rack,
  * and then the balance of the load. A plan is a pure function of the state of the cluster.
  */
-import { formatCounted } from '../base/quantities.ts';
+import { formatCounted } from '../base/text/quantities.ts';
 import type { BrokerId } from '../base/units.ts';
 import {
   type BrokerState,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silentLogger } from './logger.ts';
+import { silentLogger } from './logging/logger.ts';
 import { SimulatedClock } from './simulated-clock.test-support.ts';
 import { StateLimit } from './state-limits.ts';
 

@@ -3,8 +3,8 @@
  * of the heap limit, so that a flood of one kind leaves room for the others. Sizes are estimates that err on the high side.
  */
 import type { Clock } from './clock.ts';
-import { suppressRepeats } from './limited-logger.ts';
-import { type Logger, silentLogger } from './logger.ts';
+import { suppressRepeats } from './logging/limited-logger.ts';
+import { type Logger, silentLogger } from './logging/logger.ts';
 
 /** docs/limits.md has the same table. */
 export const HEAP_PERCENT = {

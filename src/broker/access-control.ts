@@ -1,8 +1,9 @@
 /** Determines what the client of a connection may do, by the ACLs in the metadata. */
-import { clipText } from '../base/clip-text.ts';
+
 import type { Clock } from '../base/clock.ts';
-import { suppressRepeats } from '../base/limited-logger.ts';
-import type { Logger } from '../base/logger.ts';
+import { suppressRepeats } from '../base/logging/limited-logger.ts';
+import type { Logger } from '../base/logging/logger.ts';
+import { clipText } from '../base/text/clip-text.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MetadataImage } from '../metadata/image.ts';

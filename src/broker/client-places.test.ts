@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { FileSystem } from '../base/file-system.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
 import { OpenFiles } from '../storage/segment/open-files.ts';
 import { clientPlaces } from './connection-limits.ts';
 

@@ -2,7 +2,7 @@
 
 import { messageOf, SluiceError } from '../base/errors.ts';
 import { addressText, plainAddressBytes } from '../base/ip-address.ts';
-import type { Logger } from '../base/logger.ts';
+import type { Logger } from '../base/logging/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { parseAddressLimits } from '../config/broker-rules.ts';
 import { brokerListeners, controllerListeners, interBrokerListener } from '../config/listeners.ts';

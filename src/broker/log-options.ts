@@ -1,6 +1,6 @@
 /** The options of the log manager, from the broker configuration. */
 import { systemClock } from '../base/clock.ts';
-import { eventLoopLoad } from '../base/event-loop.ts';
+import { eventLoopLoad } from '../base/scheduling/event-loop.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { InlineEngine } from '../storage/cleaner/cleaning-engine.ts';

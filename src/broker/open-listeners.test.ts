@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { disk } from '../base/disk.ts';
-import { silentLogger } from '../base/logger.ts';
+import { disk } from '../base/files/disk.ts';
+import { silentLogger } from '../base/logging/logger.ts';
 import { until } from '../base/until.test-support.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { brokerListeners } from '../config/listeners.ts';

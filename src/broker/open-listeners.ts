@@ -1,8 +1,8 @@
 import type { Clock } from '../base/clock.ts';
 import { systemErrorCode } from '../base/errors.ts';
-import type { FileSystem } from '../base/file-system.ts';
-import type { Logger } from '../base/logger.ts';
-import { heapLimitBytes, processMemoryBytes } from '../base/process-memory.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
+import type { Logger } from '../base/logging/logger.ts';
+import { heapLimitBytes, processMemoryBytes } from '../base/process/process-memory.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { type Endpoint, usesSasl, usesTls } from '../config/listeners.ts';
 import type { DescriptorLender } from '../network/client-places.ts';

@@ -1,6 +1,6 @@
 import type { Balancer } from '../balancer/balancer.ts';
 import type { Clock } from '../base/clock.ts';
-import type { LogLevels } from '../base/log-levels.ts';
+import type { LogLevels } from '../base/logging/log-levels.ts';
 import type { StateLimits } from '../base/state-limits.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig, DynamicValues } from '../config/broker-config.ts';

@@ -1,8 +1,8 @@
 /** Keeps the package of a command that runs for long, so that an upgrade does not affect it. */
 import { resolve } from 'node:path';
-import { disk } from '../base/disk.ts';
-import { installedPath, keepInstallation, runningNode } from '../base/installation.ts';
-import type { Logger } from '../base/logger.ts';
+import { disk } from '../base/files/disk.ts';
+import type { Logger } from '../base/logging/logger.ts';
+import { installedPath, keepInstallation, runningNode } from '../base/process/installation.ts';
 import { openFileLimit } from '../storage/directories/process-limits.ts';
 import { packageFile } from './package-file.ts';
 

@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { installedPath } from '../base/installation.ts';
+import { installedPath } from '../base/process/installation.ts';
 
 /** Returns the absolute path of a file in this package. The bundled program is as deep in dist/ as this file. */
 export function packageFile(path: string): string {

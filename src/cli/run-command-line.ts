@@ -1,5 +1,5 @@
 import { CommanderError } from 'commander';
-import { disk } from '../base/disk.ts';
+import { disk } from '../base/files/disk.ts';
 import { COMPLETE_COMMAND } from './commands/completion/completion-scripts.ts';
 import { ExitCode } from './exit-codes.ts';
 import { moveLeadingOptions } from './leading-options.ts';

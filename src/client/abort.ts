@@ -1,4 +1,4 @@
-import { onAbort, type StopSignals } from '../base/waiting.ts';
+import { onAbort, type StopSignals } from '../base/scheduling/waiting.ts';
 import { aborted } from './errors.ts';
 
 /**

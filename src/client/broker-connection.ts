@@ -1,7 +1,7 @@
 /** A connection to a broker, with the API versions that both sides support. */
 
 import { SluiceError } from '../base/errors.ts';
-import { onAbort } from '../base/waiting.ts';
+import { onAbort } from '../base/scheduling/waiting.ts';
 import type { Channel } from '../network/channel.ts';
 import { metadata } from '../protocol/apis/metadata.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';

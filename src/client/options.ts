@@ -1,6 +1,6 @@
 /** Options of the connection to a cluster, with Kafka's defaults where Kafka has the same option. */
 
-import type { Backoff } from '../base/waiting.ts';
+import type { Backoff } from '../base/scheduling/waiting.ts';
 import type { ChannelOptions } from '../network/channel.ts';
 import { anObject, atLeast, checkOptions, either, flag, oneOf, text } from './arguments.ts';
 import { type Endpoint, parseBootstrapServers } from './bootstrap.ts';

@@ -1,7 +1,7 @@
 /** Retries with exponential backoff and a time limit. */
 import type { Clock, Timer } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
-import { type Backoff, backoffMs, type StopSignals, sleep } from '../base/waiting.ts';
+import { type Backoff, backoffMs, type StopSignals, sleep } from '../base/scheduling/waiting.ts';
 import { unlessAborted } from './abort.ts';
 import { aborted, mayRetry, timedOut } from './errors.ts';
 

@@ -1,6 +1,6 @@
 /** A broker for tests on a real socket, whose responses the test defines. */
 import { createServer, type Server, type Socket } from 'node:net';
-import { partsLength, type ReplyPart } from '../base/file-region.ts';
+import { partsLength, type ReplyPart } from '../base/files/file-region.ts';
 import { apiVersions } from '../protocol/apis/api-versions.ts';
 import { metadata } from '../protocol/apis/metadata.ts';
 import { decodeRequestBody, decodeRequestHeader, encodeResponseFrame } from '../protocol/frames.ts';

@@ -3,8 +3,8 @@
  * responds to probes on another connection.
  */
 import { SluiceError } from '../base/errors.ts';
+import { sleep, withTimeout } from '../base/scheduling/waiting.ts';
 import type { BrokerId } from '../base/units.ts';
-import { sleep, withTimeout } from '../base/waiting.ts';
 import { ping } from './broker-connection.ts';
 import type { Cluster } from './cluster.ts';
 import { mayRetry } from './errors.ts';

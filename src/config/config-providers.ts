@@ -5,8 +5,8 @@
 
 import { basename, isAbsolute, join } from 'node:path';
 import { messageOf } from '../base/errors.ts';
-import { compileJavaPattern } from '../base/java-pattern.ts';
-import { readSmallFile, realPathInside } from '../base/referenced-files.ts';
+import { readSmallFile, realPathInside } from '../base/files/referenced-files.ts';
+import { compileJavaPattern } from '../base/text/java-pattern.ts';
 import { decodeProperties, parseProperties } from './properties-file.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,5 +1,5 @@
 /** Creates DescribeConfigs responses: each config of a topic, broker or group with its value, source and synonyms. */
-import { LOGGER_NAMES, type LogLevels } from '../base/log-levels.ts';
+import { LOGGER_NAMES, type LogLevels } from '../base/logging/log-levels.ts';
 import { ATTACHMENT_CONFIG } from './attachment.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { brokerOptionNames, brokerOptions, brokerSynonyms, findBrokerOption } from './broker-options.ts';

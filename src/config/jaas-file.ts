@@ -1,7 +1,7 @@
 /** The JAAS file that KAFKA_OPTS names for Kafka's scripts: `-Djava.security.auth.login.config=/etc/kafka/jaas.conf`. */
 import { fileURLToPath } from 'node:url';
 import { messageOf, SluiceError } from '../base/errors.ts';
-import { readSmallFile } from '../base/referenced-files.ts';
+import { readSmallFile } from '../base/files/referenced-files.ts';
 import type { Environment } from './config-providers.ts';
 import { decodeProperties } from './properties-file.ts';
 

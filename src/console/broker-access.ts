@@ -1,7 +1,7 @@
 /** How the console of a broker connects to it: like any client, through a listener where users log in if there is one. */
 
 import { formatEndpoint } from '../base/endpoint.ts';
-import type { FileSystem } from '../base/file-system.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
 import { parseSuperUsers } from '../broker/access-control.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import { HANDSHAKE_VERSIONS, requestApiVersions } from '../client/api-versions.ts';

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { type ConnectionOptions, checkServerIdentity, createSecureContext, rootCertificates } from 'node:tls';
 import type { Clock } from '../base/clock.ts';
-import type { FileSystem } from '../base/file-system.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { splitCertificates } from '../security/tls/stores.ts';
 import { keyMaterial, secureContextOptions, type TlsSettings } from '../security/tls/tls-options.ts';

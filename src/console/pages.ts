@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import type { FileSystem } from '../base/file-system.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
 
 interface PageFile {
   readonly type: string;

@@ -1,6 +1,6 @@
 /** The web console: its pages, and the API that they use. */
 
-import type { FileSystem } from '../base/file-system.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
 import type { Exchange } from '../http/listener.ts';
 import { CALLBACK_PATH, type LoginOptions, Logins } from '../http/login/logins.ts';
 import type { SessionDependencies } from '../http/login/sessions.ts';

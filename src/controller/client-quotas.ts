@@ -1,6 +1,6 @@
 /** Sets and removes the quotas of users, client ids and IP addresses. The checks are those of Kafka. */
 
-import { pushAll } from '../base/push-all.ts';
+import { pushAll } from '../base/collections/push-all.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import { type ClientQuota, quotaKey } from '../metadata/security-image.ts';

@@ -1,6 +1,6 @@
 /** Alters the dynamic configs of topics, brokers, groups and client metrics. */
 
-import { pushAll } from '../base/push-all.ts';
+import { pushAll } from '../base/collections/push-all.ts';
 import { type AlterResult, type AlterTarget, alterIncrementally, alterWholly } from '../config/alter.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';

@@ -1,10 +1,10 @@
 /** A controller with a quorum of one voter in a temporary directory, for tests. */
 import { systemClock } from '../base/clock.ts';
-import { disk } from '../base/disk.ts';
-import type { FileSystem } from '../base/file-system.ts';
-import { silentLogger } from '../base/logger.ts';
+import { disk } from '../base/files/disk.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
+import { makeTemporaryDirectory } from '../base/files/temporary-directory.ts';
+import { silentLogger } from '../base/logging/logger.ts';
 import { type Random, seededRandom } from '../base/random.ts';
-import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
 import { newUuid } from '../base/uuid.ts';
 import { loadBrokerConfig } from '../config/load-broker-config.ts';
 import type { BrokerRegistration } from '../metadata/broker-registration.ts';

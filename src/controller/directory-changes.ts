@@ -1,6 +1,6 @@
 /** Handles failed and cordoned log directories, and replicas that have moved to another directory (KIP-858). */
 
-import { pushAll } from '../base/push-all.ts';
+import { pushAll } from '../base/collections/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';

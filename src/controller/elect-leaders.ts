@@ -1,5 +1,5 @@
 /** Leader elections that a client requests (KIP-183, KIP-460), and the periodic one that restores preferred leaders. */
-import { clipText } from '../base/clip-text.ts';
+import { clipText } from '../base/text/clip-text.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { type MetadataImage, NO_LEADER, type TopicImage } from '../metadata/image.ts';

@@ -3,7 +3,7 @@
  * Kafka supports can only be removed.
  */
 
-import { pushAll } from '../base/push-all.ts';
+import { pushAll } from '../base/collections/push-all.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts';
 import { differsInRecords, minLevelOf, requirementOf } from '../metadata/metadata-version.ts';

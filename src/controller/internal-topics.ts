@@ -7,7 +7,7 @@
  * that a single node can serve consumer groups. `repairInternalTopics` adds the missing replicas when more brokers join.
  */
 
-import { pushAll } from '../base/push-all.ts';
+import { pushAll } from '../base/collections/push-all.ts';
 import type { Random } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
 import { ALTER_OPERATION } from '../config/alter.ts';

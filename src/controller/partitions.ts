@@ -1,6 +1,6 @@
 /** Adds partitions to topics. Partitions are never removed. */
 
-import { pushAll } from '../base/push-all.ts';
+import { pushAll } from '../base/collections/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
 import { ATTACHMENT_CONFIG, READ_ONLY_REASON } from '../config/attachment.ts';
 import { topicPolicy } from '../config/topic-policy.ts';

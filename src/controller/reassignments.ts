@@ -6,7 +6,7 @@
  *       ▲────cancel──────────────┘
  */
 
-import { clipText } from '../base/clip-text.ts';
+import { clipText } from '../base/text/clip-text.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts';

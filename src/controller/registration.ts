@@ -1,6 +1,6 @@
 /** Registers and unregisters brokers, and fences, unfences and shuts them down. */
 
-import { pushAll } from '../base/push-all.ts';
+import { pushAll } from '../base/collections/push-all.ts';
 import type { BrokerId } from '../base/units.ts';
 import { isReservedUuid, type Uuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';

@@ -3,7 +3,7 @@
  * registration requests and heartbeats.
  */
 
-import { pushAll } from '../base/push-all.ts';
+import { pushAll } from '../base/collections/push-all.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerReference, LiveBroker } from '../metadata/broker-registration.ts';
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts';

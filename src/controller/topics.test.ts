@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { disk } from '../base/disk.ts';
-import type { FileHandle, FileSystem } from '../base/file-system.ts';
+import { disk } from '../base/files/disk.ts';
+import type { FileHandle, FileSystem } from '../base/files/file-system.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { topicConfigsOf } from '../metadata/image.ts';
 import { errorName } from '../protocol/error-codes.ts';

@@ -1,6 +1,6 @@
 /** Creates and deletes topics. The responses and error codes are those of Kafka. */
 
-import { pushAll } from '../base/push-all.ts';
+import { pushAll } from '../base/collections/push-all.ts';
 import type { Random } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
 import { newUuid, ZERO_UUID } from '../base/uuid.ts';

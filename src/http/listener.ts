@@ -6,7 +6,7 @@ import type { Clock } from '../base/clock.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
 import { isLoopback } from '../base/ip-address.ts';
-import type { Logger } from '../base/logger.ts';
+import type { Logger } from '../base/logging/logger.ts';
 import { HttpConnections } from './connections.ts';
 import { sendPlainText } from './responses.ts';
 import { type Sender, TrustedProxies } from './sender.ts';

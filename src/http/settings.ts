@@ -1,5 +1,5 @@
 /** The options of the HTTP listener and of the console, from a configuration. */
-import type { FileSystem } from '../base/file-system.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { TlsSetting, TlsSettings } from '../security/tls/tls-options.ts';
 

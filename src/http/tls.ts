@@ -4,7 +4,7 @@ import { createSecureContext, type SecureContextOptions, type TlsOptions } from 
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SluiceError } from '../base/errors.ts';
-import type { Logger } from '../base/logger.ts';
+import type { Logger } from '../base/logging/logger.ts';
 import { applyPartialTrust } from '../network/tls-acceptor.ts';
 import { chainExpiry } from '../security/tls/stores.ts';
 import { keyMaterial, secureContextOptions, type TlsSettings } from '../security/tls/tls-options.ts';

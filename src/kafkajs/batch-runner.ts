@@ -11,8 +11,8 @@
 import type { Clock } from '../base/clock.ts';
 import { SluiceError } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
+import { backoffMs, sleep } from '../base/scheduling/waiting.ts';
 import { type Offset, partitionName, type TopicPartition } from '../base/units.ts';
-import { backoffMs, sleep } from '../base/waiting.ts';
 import type { Consumer } from '../client/consumer/consumer.ts';
 import type { FetchedBatch } from '../client/consumer/fetched-batch.ts';
 import type { OffsetToCommit } from '../client/consumer/group/committed-offsets.ts';

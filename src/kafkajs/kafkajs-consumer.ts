@@ -5,9 +5,9 @@
 import type { Timer } from '../base/clock.ts';
 import { systemClock } from '../base/clock.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
+import { sleep } from '../base/scheduling/waiting.ts';
 import type { Offset, TopicPartition } from '../base/units.ts';
 import { partitionName } from '../base/units.ts';
-import { sleep } from '../base/waiting.ts';
 import { listTopics } from '../client/admin/topics.ts';
 import { listOf } from '../client/arguments.ts';
 import type { ClassicAssignor } from '../client/consumer/assignors/assignor.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createServer, type Server, type Socket } from 'node:net';
 import { after, test } from 'node:test';
 import { systemClock } from '../base/clock.ts';
-import { silentLogger } from '../base/logger.ts';
+import { silentLogger } from '../base/logging/logger.ts';
 import { until } from '../base/until.test-support.ts';
 import { apiVersions } from '../protocol/apis/api-versions.ts';
 import { decodeRequestHeader, encodeResponseFrame } from '../protocol/frames.ts';

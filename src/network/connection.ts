@@ -10,13 +10,13 @@
  */
 
 import { type Clock, nextTick, type Timer } from '../base/clock.ts';
+import type { LatencyHistogram } from '../base/collections/latency-histogram.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import { messageOf } from '../base/errors.ts';
-import type { ReplyPart, ReplyRange } from '../base/file-region.ts';
-import type { LatencyHistogram } from '../base/latency-histogram.ts';
-import type { Libc } from '../base/libc.ts';
-import type { Logger } from '../base/logger.ts';
-import { WakeUp } from '../base/wake-up.ts';
+import type { ReplyPart, ReplyRange } from '../base/files/file-region.ts';
+import type { Logger } from '../base/logging/logger.ts';
+import type { Libc } from '../base/process/libc.ts';
+import { WakeUp } from '../base/scheduling/wake-up.ts';
 import { ConnectionBudget } from './connection-budget.ts';
 import type { ConnectionLimits } from './connection-limits.ts';
 import { type ConnectionEvent, type ConnectionState, TRANSITIONS } from './connection-state.ts';

@@ -1,6 +1,6 @@
 /** A program that echoes frames on a free port, which it prints. It runs until its standard input ends. */
 import { systemClock } from '../base/clock.ts';
-import { createLogger } from '../base/logger.ts';
+import { createLogger } from '../base/logging/logger.ts';
 import { listen } from './listener.ts';
 import { framed } from './loopback.test-support.ts';
 

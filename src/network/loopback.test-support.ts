@@ -1,9 +1,9 @@
 /** Helpers for the tests of this module: a manual clock, a logger that records messages, and plain TCP clients. */
 import { connect, type Socket } from 'node:net';
 import type { Clock, Timer } from '../base/clock.ts';
-import type { FileRegion } from '../base/file-region.ts';
-import type { FileHandle } from '../base/file-system.ts';
-import type { LogFields, Logger } from '../base/logger.ts';
+import type { FileRegion } from '../base/files/file-region.ts';
+import type { FileHandle } from '../base/files/file-system.ts';
+import type { LogFields, Logger } from '../base/logging/logger.ts';
 import { nodeTransport, type SocketListener, type Transport } from './transport.ts';
 
 /** A clock that moves only in `advance`. */

@@ -2,7 +2,7 @@
  * Reads parts of files into the page cache on the thread pool, so that `sendfile` does not block the event loop. Only a
  * few reads run at a time, because the log needs the thread pool for fsync.
  */
-import type { FileHandle } from '../base/file-system.ts';
+import type { FileHandle } from '../base/files/file-system.ts';
 
 const MAX_BYTES = 1024 * 1024;
 /** Half of libuv's default pool. */

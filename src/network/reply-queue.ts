@@ -3,8 +3,8 @@
  * responses and their file regions until the writer takes them.
  */
 
-import { isFileRegion, partsLength, type ReplyPart, type ReplyRange } from '../base/file-region.ts';
-import type { LatencyHistogram } from '../base/latency-histogram.ts';
+import type { LatencyHistogram } from '../base/collections/latency-histogram.ts';
+import { isFileRegion, partsLength, type ReplyPart, type ReplyRange } from '../base/files/file-region.ts';
 
 /**
  * A response: parts that include the length prefix, `none` if the request has no response (acks=0), or `close` to close

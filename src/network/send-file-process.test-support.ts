@@ -1,6 +1,6 @@
 /** A program that sends a file region to a port and exits. Arguments: port, path, length. */
-import { disk } from '../base/disk.ts';
-import { libc } from '../base/libc.ts';
+import { disk } from '../base/files/disk.ts';
+import { libc } from '../base/process/libc.ts';
 import { createSendStatistics } from './send-file.ts';
 import { SocketWriter } from './socket-writer.ts';
 import { nodeTransport } from './transport.ts';

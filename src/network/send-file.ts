@@ -5,8 +5,8 @@
  */
 import { systemClock } from '../base/clock.ts';
 import { SluiceError } from '../base/errors.ts';
-import type { FileRegion } from '../base/file-region.ts';
-import { Errno, type Libc } from '../base/libc.ts';
+import type { FileRegion } from '../base/files/file-region.ts';
+import { Errno, type Libc } from '../base/process/libc.ts';
 import { forgetCopyBuffer, giveCopyBuffer, takeCopyBuffer } from './copy-buffers.ts';
 import { readAhead } from './read-ahead.ts';
 import type { TransportSocket } from './transport.ts';

@@ -5,8 +5,8 @@
  * called.
  */
 
-import { type FileRegion, isFileRegion, type ReplyPart, type ReplyRange } from '../base/file-region.ts';
-import type { Libc } from '../base/libc.ts';
+import { type FileRegion, isFileRegion, type ReplyPart, type ReplyRange } from '../base/files/file-region.ts';
+import type { Libc } from '../base/process/libc.ts';
 import { RegionSender, type RegionSenderOptions, type SendStatistics } from './send-file.ts';
 import type { TransportSocket } from './transport.ts';
 

@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { type ConnectionOptions, createServer } from 'node:tls';
 import { systemClock } from '../base/clock.ts';
 import type { SluiceError } from '../base/errors.ts';
-import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../base/files/temporary-directory.ts';
 import { connect } from './channel.ts';
 
 const directory = makeTemporaryDirectory('sluice-tls');

@@ -7,7 +7,7 @@ import { connect as connectSocket, createServer, isIP, type OnReadOpts, type Ser
 import { type ConnectionOptions, connect as secureConnect, TLSSocket, type TlsOptions } from 'node:tls';
 import { assert } from '../base/assert.ts';
 import { nextTick } from '../base/clock.ts';
-import { descriptorOf, writeToSocket } from '../base/socket-descriptor.ts';
+import { descriptorOf, writeToSocket } from '../base/process/socket-descriptor.ts';
 import { HostConnector } from './host-connector.ts';
 import { subjectOf, TlsAcceptor } from './tls-acceptor.ts';
 

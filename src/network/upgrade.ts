@@ -1,5 +1,5 @@
 /** After a request has agreed on it, a connection between two nodes carries frames of another protocol, in both directions. */
-import type { ReplyPart } from '../base/file-region.ts';
+import type { ReplyPart } from '../base/files/file-region.ts';
 
 export interface UpgradeReceiver {
   /** Runs in `WakeUp.read`. The bytes are valid only until it returns. An error closes the connection. */

@@ -1,6 +1,6 @@
 /** Builds the log manager. It asks the metadata which logs belong to this broker, and how they are configured. */
 
-import { disk } from '../base/disk.ts';
+import { disk } from '../base/files/disk.ts';
 import type { BrokerId, TopicPartition } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { cleanerSettings, logManagerOptions } from '../broker/log-options.ts';

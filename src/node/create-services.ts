@@ -2,9 +2,9 @@
 
 import { Balancer } from '../balancer/balancer.ts';
 import { localLoad } from '../balancer/local-load.ts';
-import { LogLevels } from '../base/log-levels.ts';
-import { loggingAs } from '../base/logger.ts';
-import { heapLimitBytes } from '../base/process-memory.ts';
+import { LogLevels } from '../base/logging/log-levels.ts';
+import { loggingAs } from '../base/logging/logger.ts';
+import { heapLimitBytes } from '../base/process/process-memory.ts';
 import { createStateLimits } from '../base/state-limits.ts';
 import { AccessControl } from '../broker/access-control.ts';
 import { countDurableState } from '../broker/admission/admission.ts';

@@ -1,6 +1,7 @@
 /** Builds tiered storage, and refuses a start without it if the broker has tiered partitions. */
-import { availableCores } from '../base/cores.ts';
+
 import { SluiceError } from '../base/errors.ts';
+import { availableCores } from '../base/process/cores.ts';
 import { tierLocation } from '../config/tiered-storage.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
 import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';

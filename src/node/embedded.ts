@@ -1,12 +1,12 @@
 /** A broker in the process of another program, for example in tests. By default it uses a free port and a temporary directory. */
 
 import { systemClock } from '../base/clock.ts';
-import { disk } from '../base/disk.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
 import { SluiceError } from '../base/errors.ts';
-import { createLogger, type LogLevel } from '../base/logger.ts';
-import { makeTemporaryDirectory } from '../base/temporary-directory.ts';
-import { sleep } from '../base/waiting.ts';
+import { disk } from '../base/files/disk.ts';
+import { makeTemporaryDirectory } from '../base/files/temporary-directory.ts';
+import { createLogger, type LogLevel } from '../base/logging/logger.ts';
+import { sleep } from '../base/scheduling/waiting.ts';
 import { createHandlers } from '../broker/requests/handlers.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import {

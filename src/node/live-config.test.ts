@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../base/clock.ts';
-import { disk } from '../base/disk.ts';
-import { silentLogger } from '../base/logger.ts';
+import { disk } from '../base/files/disk.ts';
+import { silentLogger } from '../base/logging/logger.ts';
 import { systemRandom } from '../base/random.ts';
 import { loadBrokerConfig } from '../config/load-broker-config.ts';
 import { LiveConfig } from './live-config.ts';

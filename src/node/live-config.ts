@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf, SluiceError } from '../base/errors.ts';
-import type { Logger } from '../base/logger.ts';
+import type { Logger } from '../base/logging/logger.ts';
 import { type OutgoingSecurityDependencies, outgoingSecurity } from '../broker/authentication/outgoing-security.ts';
 import { tlsChangeProblem } from '../broker/authentication/tls-change.ts';
 import { listenerTls } from '../broker/authentication/tls-settings.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
-import type { FileSystem } from '../base/file-system.ts';
-import type { Logger } from '../base/logger.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
+import type { Logger } from '../base/logging/logger.ts';
 import type { Random } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
 import type { AuditLog } from '../broker/audit/audit-log.ts';

@@ -1,17 +1,17 @@
 /** A node of a cluster: joins the quorum, starts its roles, and stops everything in the opposite order. */
 
 import { type Clock, systemClock } from '../base/clock.ts';
-import { disk } from '../base/disk.ts';
 import { messageOf, SluiceError } from '../base/errors.ts';
-import type { FileSystem } from '../base/file-system.ts';
 import { enabledWhen, type FileThreads } from '../base/file-threads/file-call.ts';
 import { workerFileThreads } from '../base/file-threads/worker-file-threads.ts';
-import { limitLines } from '../base/limited-logger.ts';
-import { type Logger, loggingAs } from '../base/logger.ts';
+import { startWriteThread } from '../base/file-threads/worker-write-thread.ts';
+import type { StartWriteThread } from '../base/file-threads/write-thread.ts';
+import { disk } from '../base/files/disk.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
+import { limitLines } from '../base/logging/limited-logger.ts';
+import { type Logger, loggingAs } from '../base/logging/logger.ts';
 import { type Random, systemRandom } from '../base/random.ts';
 import type { BrokerId } from '../base/units.ts';
-import { startWriteThread } from '../base/worker-write-thread.ts';
-import type { StartWriteThread } from '../base/write-thread.ts';
 import { AuditLog } from '../broker/audit/audit-log.ts';
 import { auditOutput } from '../broker/audit/audit-output.ts';
 import { logDirectories } from '../broker/log-options.ts';

@@ -1,6 +1,6 @@
 /** Processes for the slow checks of topics that demand a schema. The registry has others, so neither waits for the other. */
 import type { Clock } from '../base/clock.ts';
-import type { Logger } from '../base/logger.ts';
+import type { Logger } from '../base/logging/logger.ts';
 import type { SchemaChecker } from '../registry/checker/schema-checker.ts';
 import type { CheckInWorker } from '../registry/validation/schema-codecs.ts';
 

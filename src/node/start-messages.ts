@@ -1,5 +1,5 @@
 import { formatEndpoint } from '../base/endpoint.ts';
-import { libc } from '../base/libc.ts';
+import { libc } from '../base/process/libc.ts';
 import { missingClientAuthOptions, unauthenticatedListeners } from '../config/listeners.ts';
 import { hasNativeCrc32c } from '../records/crc32c.ts';
 import type { NodeContext } from './node-context.ts';

@@ -1,8 +1,8 @@
 /** Objects as files below a directory, usually a shared mount. The paths are those of Aiven's file system backend. */
 import { dirname, join } from 'node:path';
 import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
+import { type RemoteFile, RemoteFiles } from '../base/files/remote-files.ts';
 import type { Random } from '../base/random.ts';
-import { type RemoteFile, RemoteFiles } from '../base/remote-files.ts';
 import {
   type ByteRange,
   type FilePosition,

@@ -3,8 +3,8 @@ import type * as Http from 'node:http';
 import type * as Https from 'node:https';
 import type { Clock } from '../base/clock.ts';
 import { messageOf, type SluiceError, systemErrorCode } from '../base/errors.ts';
-import { loadPackage } from '../base/load-package.ts';
-import { onAbort } from '../base/waiting.ts';
+import { loadPackage } from '../base/process/load-package.ts';
+import { onAbort } from '../base/scheduling/waiting.ts';
 import { storeMisconfigured, storeUnavailable } from './object-store.ts';
 
 export interface HttpRequest {

@@ -1,6 +1,6 @@
 /** The interface to a bucket, or to a directory that stands in for one. */
 import { SluiceError, type SluiceErrorDetails } from '../base/errors.ts';
-import type { FileHandle } from '../base/file-system.ts';
+import type { FileHandle } from '../base/files/file-system.ts';
 
 /**
  * Keys are relative to the store's URL. Every method rejects with a `SluiceError`: one of `ObjectStoreErrorCode`, or ABORTED

@@ -1,6 +1,6 @@
 /** What all stores share: how operations are aborted, and how the caller's file is read. */
 import { SluiceError } from '../base/errors.ts';
-import { onAbort } from '../base/waiting.ts';
+import { onAbort } from '../base/scheduling/waiting.ts';
 import type { FileRange } from './object-store.ts';
 
 /** The running operations of a store. */

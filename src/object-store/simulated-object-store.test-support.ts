@@ -1,7 +1,7 @@
 /** A bucket in memory with faults. A seed and a simulated clock repeat them. */
 import type { Clock } from '../base/clock.ts';
 import { type Random, seededRandom } from '../base/random.ts';
-import { sleep } from '../base/waiting.ts';
+import { sleep } from '../base/scheduling/waiting.ts';
 import {
   type ByteRange,
   type FileRange,

@@ -2,7 +2,7 @@
  * Encodes and decodes messages by their schema. The functions for a schema and version are generated on first use and
  * cached. See codec/ for the code generation, and reader.ts and writer.ts for the primitives and their limits.
  */
-import { isFileRegion, type ReplyPart, type ReplyRange } from '../base/file-region.ts';
+import { isFileRegion, type ReplyPart, type ReplyRange } from '../base/files/file-region.ts';
 import { compileDecoder, compileEncoder, type Decoder, type Encoder } from './codec/compile.ts';
 import { MalformedMessage, UnencodableMessage } from './message-errors.ts';
 import { MAX_ELEMENTS, Reader } from './reader.ts';

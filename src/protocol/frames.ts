@@ -8,7 +8,7 @@
  * Flexible versions have tagged fields in the header. ApiVersions responses never have them, so that a client can read
  * the response before it knows the versions of the broker (KIP-511).
  */
-import type { ReplyPart } from '../base/file-region.ts';
+import type { ReplyPart } from '../base/files/file-region.ts';
 import { decoderFor, encodeWith, joinParts, writeMessage } from './codec.ts';
 import { MAX_ELEMENTS, MAX_REQUEST_ELEMENTS, Reader } from './reader.ts';
 import {

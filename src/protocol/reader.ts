@@ -8,7 +8,7 @@
  * rejected before any allocation.
  */
 
-import type { Int64 } from '../base/int64.ts';
+import type { Int64 } from '../base/bytes/int64.ts';
 import { LONG_STRING_BYTES, LongStrings, MAX_SIMILAR_STRINGS } from './long-strings.ts';
 import { MalformedMessage } from './message-errors.ts';
 import { readName } from './name-cache.ts';

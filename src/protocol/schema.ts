@@ -4,8 +4,9 @@
  *
  * Version ranges are written as in Kafka's message definitions: '3', '0-12', '9+', 'none'.
  */
-import type { FileRegion } from '../base/file-region.ts';
-import type { Int64 } from '../base/int64.ts';
+
+import type { Int64 } from '../base/bytes/int64.ts';
+import type { FileRegion } from '../base/files/file-region.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { parseVersions, type VersionRange } from './versions.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { wrapInt64 } from '../base/int64.ts';
+import { wrapInt64 } from '../base/bytes/int64.ts';
 import { fc } from '../base/random-tests.test-support.ts';
 import { MalformedMessage } from './message-errors.ts';
 import {

@@ -3,7 +3,7 @@
  * bytes follow. Signed integers are zigzag-encoded. Varints have 32 bits in at most 5 bytes, varlongs 64 bits in at
  * most 10 bytes.
  */
-import { type Int64, wrapInt64 } from '../base/int64.ts';
+import { type Int64, wrapInt64 } from '../base/bytes/int64.ts';
 import { MalformedMessage } from './message-errors.ts';
 
 /** A read position. Reading advances it, and reading at or beyond `end` is malformed. */

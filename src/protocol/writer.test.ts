@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AssertionError } from '../base/assert.ts';
-import type { FileRegion } from '../base/file-region.ts';
-import type { FileHandle } from '../base/file-system.ts';
+import type { FileRegion } from '../base/files/file-region.ts';
+import type { FileHandle } from '../base/files/file-system.ts';
 import { joinParts } from './codec.ts';
 import { UnencodableMessage } from './message-errors.ts';
 import { Reader } from './reader.ts';

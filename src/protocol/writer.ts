@@ -7,8 +7,8 @@
  * between.
  */
 import { assert } from '../base/assert.ts';
-import { isFileRegion, type ReplyPart, type ReplyRange } from '../base/file-region.ts';
-import { type Int64, nearestInt64 } from '../base/int64.ts';
+import { type Int64, nearestInt64 } from '../base/bytes/int64.ts';
+import { isFileRegion, type ReplyPart, type ReplyRange } from '../base/files/file-region.ts';
 import { UnencodableMessage, UnsupportedField } from './message-errors.ts';
 import { INT64_MAX, type RecordsSource } from './schema.ts';
 import { writeUuid } from './uuid-cache.ts';

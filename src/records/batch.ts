@@ -17,8 +17,8 @@
  *   57 record count      int32
  *   61 records (compressed as one block)
  */
-import { readExactInt64, readInt16, readInt32, readInt64, writeInt32, writeInt64 } from '../base/big-endian.ts';
-import type { Int64 } from '../base/int64.ts';
+import { readExactInt64, readInt16, readInt32, readInt64, writeInt32, writeInt64 } from '../base/bytes/big-endian.ts';
+import type { Int64 } from '../base/bytes/int64.ts';
 import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../base/units.ts';
 
 /** Bytes of the fields base offset and length, which the length does not count. */

@@ -3,8 +3,8 @@
  * so that an uncompressed batch is never copied. `buildBatch` builds a batch from a list of records.
  */
 import { assert } from '../base/assert.ts';
-import { writeInt64 } from '../base/big-endian.ts';
-import { type Int64, nearestInt64, subtractInt64 } from '../base/int64.ts';
+import { writeInt64 } from '../base/bytes/big-endian.ts';
+import { type Int64, nearestInt64, subtractInt64 } from '../base/bytes/int64.ts';
 import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../base/units.ts';
 import { sizeOfVarint, sizeOfVarlong, writeVarint, writeVarlong } from '../protocol/varint.ts';
 import * as batch from './batch.ts';

@@ -2,7 +2,7 @@
  * CRC-32C (Castagnoli, RFC 3720), the checksum of record batches. The native function processes 4-7 GB/s, but a call
  * costs as much as a table lookup of about a hundred bytes. So short ranges are computed in JavaScript.
  */
-import { loadPackage } from '../base/load-package.ts';
+import { loadPackage } from '../base/process/load-package.ts';
 
 /** Reversed Castagnoli polynomial. */
 const POLYNOMIAL = 0x82f63b78;

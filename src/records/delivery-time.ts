@@ -1,5 +1,5 @@
 /** The header with which a producer asks for delivery at a given time. */
-import { parseDate } from '../base/parse-date.ts';
+import { parseDate } from '../base/text/parse-date.ts';
 import type { Timestamp } from '../base/units.ts';
 import * as batch from './batch.ts';
 import type { RecordCursor } from './record-cursor.ts';

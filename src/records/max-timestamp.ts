@@ -2,7 +2,7 @@
  * The largest timestamp of a stored batch. Usually its header has it. Some producers leave that field at -1, and a
  * leader corrects it (`validateRecords`), but logs of earlier versions and their replicas still have such batches.
  */
-import type { Int64 } from '../base/int64.ts';
+import type { Int64 } from '../base/bytes/int64.ts';
 import type { Timestamp } from '../base/units.ts';
 import * as batch from './batch.ts';
 import { CorruptRecords } from './corrupt-records.ts';

@@ -1,6 +1,6 @@
 /** Changes header fields of a finished batch that the CRC covers. */
-import { writeInt64 } from '../base/big-endian.ts';
-import type { Int64 } from '../base/int64.ts';
+import { writeInt64 } from '../base/bytes/big-endian.ts';
+import type { Int64 } from '../base/bytes/int64.ts';
 import type { ProducerId, Timestamp } from '../base/units.ts';
 import * as batch from './batch.ts';
 import { crc32c } from './crc32c.ts';

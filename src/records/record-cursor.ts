@@ -7,7 +7,7 @@
  *
  * All integers are zigzag varints, and a length of -1 means null. A header has key length, key, value length and value.
  */
-import { type Int64, wrapInt64 } from '../base/int64.ts';
+import { type Int64, wrapInt64 } from '../base/bytes/int64.ts';
 import type { Offset, Timestamp } from '../base/units.ts';
 import { MalformedMessage } from '../protocol/message-errors.ts';
 import { type Cursor, readVarint, readVarlong } from '../protocol/varint.ts';

@@ -4,7 +4,7 @@
  * `message.timestamp.before.max.ms`, the record size for `max.decompressed.message.bytes`, the headers for
  * `sluice.delayed.delivery.enable`, and everything for `sluice.record.validation.enable`.
  */
-import type { Int64 } from '../base/int64.ts';
+import type { Int64 } from '../base/bytes/int64.ts';
 import type { Timestamp } from '../base/units.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { attributes, codecOf, exactMaxTimestamp, NO_TIMESTAMP } from './batch.ts';

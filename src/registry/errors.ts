@@ -1,5 +1,5 @@
 /** The errors of the REST API. Clients decide by the code, and some by the first sentence of the message. */
-import { clipText } from '../base/clip-text.ts';
+import { clipText } from '../base/text/clip-text.ts';
 
 export const RegistryCode = {
   badRequest: 400,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { systemClock } from '../base/clock.ts';
-import { silentLogger } from '../base/logger.ts';
+import { silentLogger } from '../base/logging/logger.ts';
 import { openHttpServer } from '../http/listener.ts';
 import type { JobRunner } from './checker/process-pool.ts';
 import { IN_PROCESS } from './checker/schema-checker.ts';

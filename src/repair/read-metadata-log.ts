@@ -1,7 +1,7 @@
 /** Reads a metadata log without changing it. A node that opens the log would truncate and rename files. */
 import { join } from 'node:path';
 import { SluiceError } from '../base/errors.ts';
-import type { FileSystem } from '../base/file-system.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
 import type { BrokerId, LeaderEpoch, Offset, Timestamp } from '../base/units.ts';
 import { emptyImage, type MetadataImage } from '../metadata/image.ts';
 import { checkMetadataLog } from '../metadata/quorums/check-metadata-log.ts';

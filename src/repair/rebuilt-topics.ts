@@ -1,7 +1,8 @@
 /** Creates the topics of a single node again from its logs, which have their names, ids, partitions and leader epochs. */
+
+import { pushAll } from '../base/collections/push-all.ts';
 import { SluiceError } from '../base/errors.ts';
-import type { FileSystem } from '../base/file-system.ts';
-import { pushAll } from '../base/push-all.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
 import type { BrokerId, LeaderEpoch } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';

@@ -4,8 +4,8 @@
  * one after the other.
  */
 import { join, resolve } from 'node:path';
-import { makeDurableDirectory } from '../base/durable-directory.ts';
-import type { FileSystem } from '../base/file-system.ts';
+import { makeDurableDirectory } from '../base/files/durable-directory.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
 import { keepsEligibleLeaders } from '../controller/partition-rules.ts';
 import { type MetadataImage, NO_LEADER } from '../metadata/image.ts';
 import { applyRecords } from '../metadata/image-builder.ts';

@@ -4,8 +4,8 @@
  */
 import { hostname } from 'node:os';
 import { basename, join } from 'node:path';
-import { makeDurableDirectory } from '../base/durable-directory.ts';
-import type { FileSystem } from '../base/file-system.ts';
+import { makeDurableDirectory } from '../base/files/durable-directory.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
 import type { LeaderEpoch, Offset } from '../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';

@@ -4,8 +4,8 @@
  */
 import { dirname } from 'node:path';
 import { SluiceError } from '../base/errors.ts';
-import type { FileSystem } from '../base/file-system.ts';
-import { formatBytes } from '../base/quantities.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
+import { formatBytes } from '../base/text/quantities.ts';
 import { partitionName } from '../base/units.ts';
 import { eligibleLeaderRecords } from '../controller/eligible-leaders.ts';
 import { defaultBootstrapRecords } from '../metadata/bootstrap-records.ts';

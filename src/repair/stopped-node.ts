@@ -1,8 +1,8 @@
 /** The directories of a node that does not run, and who they say that the node is. */
 import type { Clock } from '../base/clock.ts';
-import { makeDurableDirectory } from '../base/durable-directory.ts';
 import { SluiceError } from '../base/errors.ts';
-import type { DirectoryLock, FileSystem } from '../base/file-system.ts';
+import { makeDurableDirectory } from '../base/files/durable-directory.ts';
+import type { DirectoryLock, FileSystem } from '../base/files/file-system.ts';
 import type { Random } from '../base/random.ts';
 import type { BrokerId, TopicPartition } from '../base/units.ts';
 import { newUuid, type Uuid } from '../base/uuid.ts';

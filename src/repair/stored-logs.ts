@@ -1,6 +1,6 @@
 /** Finds the logs of partitions in log directories, both those in use and those that were set aside. It only reads. */
 import { SluiceError } from '../base/errors.ts';
-import type { FileSystem } from '../base/file-system.ts';
+import type { FileSystem } from '../base/files/file-system.ts';
 import type { TopicPartition } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { METADATA_TOPIC } from '../metadata/quorums/metadata-log.ts';

@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import { type Deadlines, type Expiring, NO_DEADLINE } from '../base/deadlines.ts';
+import { type Deadlines, type Expiring, NO_DEADLINE } from '../base/scheduling/deadlines.ts';
 import type { Offset } from '../base/units.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import type { Appended } from '../storage/log/prepare-append.ts';

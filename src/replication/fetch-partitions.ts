@@ -4,10 +4,10 @@
  * last result and is not read again until it reports a change.
  */
 import { assert } from '../base/assert.ts';
-import { type Deadlines, type Expiring, NO_DEADLINE } from '../base/deadlines.ts';
-import { isFileRegion } from '../base/file-region.ts';
+import { isFileRegion } from '../base/files/file-region.ts';
+import { type Deadlines, type Expiring, NO_DEADLINE } from '../base/scheduling/deadlines.ts';
+import type { WakeUp } from '../base/scheduling/wake-up.ts';
 import type { Offset } from '../base/units.ts';
-import type { WakeUp } from '../base/wake-up.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { type FetchParams, failedRead, type PartitionFetch, type ReadResult } from './partition-fetch.ts';
 import { MAX_QUIET_BYTES, MAX_QUIET_PARTITION_BYTES } from './send-window.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { silentLogger } from '../base/logger.ts';
+import { silentLogger } from '../base/logging/logger.ts';
 import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import type { AlterPartitionRequest, AlterPartitionResponse } from '../protocol/apis/alter-partition.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';

@@ -1,9 +1,9 @@
 import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
-import type { Logger } from '../base/logger.ts';
+import type { Logger } from '../base/logging/logger.ts';
+import { type Backoff, backoffMs } from '../base/scheduling/waiting.ts';
 import type { BrokerId, LeaderEpoch } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
-import { type Backoff, backoffMs } from '../base/waiting.ts';
 import type { AlterPartitionRequest, AlterPartitionResponse } from '../protocol/apis/alter-partition.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../protocol/error-codes.ts';
 

@@ -5,7 +5,7 @@
 
 import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
-import type { Logger } from '../base/logger.ts';
+import type { Logger } from '../base/logging/logger.ts';
 import type { BrokerId, Offset } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { ErrorCode, errorName } from '../protocol/error-codes.ts';

@@ -1,4 +1,4 @@
-import { isFileRegion, type ReplyPart } from '../base/file-region.ts';
+import { isFileRegion, type ReplyPart } from '../base/files/file-region.ts';
 import { wholeBatchBytes } from '../records/bounds.ts';
 
 /** A read up to this size allocates nothing. */

@@ -1,4 +1,4 @@
-import type { Int64 } from '../base/int64.ts';
+import type { Int64 } from '../base/bytes/int64.ts';
 import type { LeaderEpoch, Offset } from '../base/units.ts';
 import type { ErrorCode } from '../protocol/error-codes.ts';
 

@@ -1,5 +1,5 @@
 /** One partition of a Fetch request: what the request asks for and what was read. */
-import type { ReplyPart } from '../base/file-region.ts';
+import type { ReplyPart } from '../base/files/file-region.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';

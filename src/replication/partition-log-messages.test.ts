@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { LogFields, Logger } from '../base/logger.ts';
+import type { LogFields, Logger } from '../base/logging/logger.ts';
 import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
 import { combinePartitionMessages } from './partition-log-messages.ts';
 

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../base/clock.ts';
-import type { LogFields, Logger } from '../base/logger.ts';
+import type { LogFields, Logger } from '../base/logging/logger.ts';
 import { partitionName } from '../base/units.ts';
 
 const DELAY_MS = 1000;

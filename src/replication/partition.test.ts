@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Deadlines } from '../base/deadlines.ts';
-import { silentLogger } from '../base/logger.ts';
+import { SimulatedDisk } from '../base/files/simulated-disk.test-support.ts';
+import { silentLogger } from '../base/logging/logger.ts';
 import { seededRandom } from '../base/random.ts';
+import { Deadlines } from '../base/scheduling/deadlines.ts';
 import { SimulatedClock } from '../base/simulated-clock.test-support.ts';
-import { SimulatedDisk } from '../base/simulated-disk.test-support.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { buildBatch } from '../records/builder.ts';
 import type { Appended } from '../storage/log/log.ts';

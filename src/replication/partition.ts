@@ -7,7 +7,7 @@
  * the append or read that depends on it.
  */
 import { assert } from '../base/assert.ts';
-import type { Int64 } from '../base/int64.ts';
+import type { Int64 } from '../base/bytes/int64.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { READ_ONLY_REASON } from '../config/attachment.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../base/errors.ts';
-import type { Logger } from '../base/logger.ts';
+import type { Logger } from '../base/logging/logger.ts';
 import { type BrokerId, type Offset, partitionName, type TopicPartition } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';

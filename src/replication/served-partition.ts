@@ -2,7 +2,7 @@
  * A partition as request handlers see it. They know neither its log nor where its records are, so an implementation may
  * write after `append` has returned, and read from memory. Kafka's UnifiedLog and Redpanda's partition_proxy have this role.
  */
-import type { Int64 } from '../base/int64.ts';
+import type { Int64 } from '../base/bytes/int64.ts';
 import type { LeaderEpoch, Offset, TopicPartition } from '../base/units.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { ErrorCode } from '../protocol/error-codes.ts';

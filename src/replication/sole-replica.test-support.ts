@@ -1,5 +1,5 @@
 import { systemClock } from '../base/clock.ts';
-import { silentLogger } from '../base/logger.ts';
+import { silentLogger } from '../base/logging/logger.ts';
 import { BusyFollowers } from './busy-followers.ts';
 import type { LeaderEnvironment } from './leadership.ts';
 

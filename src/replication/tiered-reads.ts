@@ -1,6 +1,7 @@
 /** Reads and searches of a partition whose older records may be in tiered storage. */
+
+import type { Int64 } from '../base/bytes/int64.ts';
 import { SluiceError } from '../base/errors.ts';
-import type { Int64 } from '../base/int64.ts';
 import type { Offset } from '../base/units.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { buildBatch } from '../records/builder.ts';

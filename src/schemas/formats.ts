@@ -1,4 +1,4 @@
-import { clipText } from '../base/clip-text.ts';
+import { clipText } from '../base/text/clip-text.ts';
 import { avroFormat } from './avro/avro-format.ts';
 import { invalidSchema, type SchemaFormat, type SchemaType } from './format.ts';
 import { jsonSchemaFormat } from './json-schema/json-schema.ts';

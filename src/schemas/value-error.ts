@@ -1,4 +1,4 @@
-import { clipText } from '../base/clip-text.ts';
+import { clipText } from '../base/text/clip-text.ts';
 import { ExactNumber } from './exact-json.ts';
 
 const MAX_PATH_STEPS = 20;

@@ -3,9 +3,9 @@
  * COPY_SEGMENT_STARTED until a retry finishes it or the removal deletes it. Brokers do not serve such a copy.
  */
 import { SluiceError } from '../base/errors.ts';
+import { onAbort } from '../base/scheduling/waiting.ts';
 import type { Offset, Timestamp } from '../base/units.ts';
 import { newUuid } from '../base/uuid.ts';
-import { onAbort } from '../base/waiting.ts';
 import { crc32c } from '../records/crc32c.ts';
 import { encodeEpochs } from '../storage/directories/checkpoint-file.ts';
 import type { TierConfig } from '../storage/log/log-config.ts';

@@ -1,5 +1,5 @@
 import type { Clock } from '../base/clock.ts';
-import { onAbort, sleep } from '../base/waiting.ts';
+import { onAbort, sleep } from '../base/scheduling/waiting.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 
 /** Limits how many segments a broker uploads at once, and how fast. Partitions take turns. */

@@ -1,6 +1,6 @@
 /** A broker's part of tiered storage. A broker without a store has no such object. */
 import type { Timer } from '../base/clock.ts';
-import { suppressRepeats } from '../base/limited-logger.ts';
+import { suppressRepeats } from '../base/logging/limited-logger.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaObserver } from '../replication/replicas.ts';
 import type { Downloads } from '../storage/remote/downloads.ts';

@@ -1,7 +1,7 @@
 /** The tasks of one replica of a tiered topic. Each has its own loop, so that a slow upload delays no deletion. */
 import { messageOf, SluiceError } from '../base/errors.ts';
+import { sleep } from '../base/scheduling/waiting.ts';
 import type { LeaderEpoch } from '../base/units.ts';
-import { sleep } from '../base/waiting.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { PartitionCatalog } from './catalog/catalog.ts';
 import { Copier } from './copier.ts';

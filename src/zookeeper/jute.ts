@@ -2,7 +2,7 @@
  * Jute, the encoding of ZooKeeper's protocol: big-endian integers, buffers and strings with a 32-bit length (-1 for
  * null), and vectors with a 32-bit count.
  */
-import { readInt64, writeInt64 } from '../base/big-endian.ts';
+import { readInt64, writeInt64 } from '../base/bytes/big-endian.ts';
 
 const INITIAL_CAPACITY = 256;
 

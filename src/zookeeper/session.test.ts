@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { silentLogger } from '../base/logger.ts';
+import { silentLogger } from '../base/logging/logger.ts';
 import { EnsembleWorld } from './ensemble-world.test-support.ts';
 import { ZooKeeperError, type ZooKeeperReason } from './errors.ts';
 import { openSession, type SessionOptions } from './session.ts';

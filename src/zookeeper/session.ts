@@ -10,7 +10,7 @@
 import { assert } from '../base/assert.ts';
 import type { Clock, Timer } from '../base/clock.ts';
 import { formatEndpoint } from '../base/endpoint.ts';
-import type { Logger } from '../base/logger.ts';
+import type { Logger } from '../base/logging/logger.ts';
 import type { Random } from '../base/random.ts';
 import type { Transport } from '../network/transport.ts';
 import { type EnsembleAddress, isPath, parseConnectString, type ServerAddress } from './connect-string.ts';

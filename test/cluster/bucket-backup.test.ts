@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { Client, string } from '../../src/index.ts';
 import { startCluster } from '../harness/cluster/start-cluster.ts';
 import { startFaultyProxy } from '../harness/object-store/faulty-proxy.ts';

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { childrenOf } from '../../bench/process-usage.ts';
-import { availableCores } from '../../src/base/cores.ts';
+import { availableCores } from '../../src/base/process/cores.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { createNetwork, type Host } from '../harness/cluster/network.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';

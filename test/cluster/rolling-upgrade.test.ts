@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { Client, string } from 'sluice';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { type Ensemble, findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
 import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';

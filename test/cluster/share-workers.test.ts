@@ -5,7 +5,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { Client } from '../../src/index.ts';
 import { incrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts';
 import type { Cluster } from '../harness/cluster/cluster.ts';

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { Client, string } from '../../src/index.ts';
 import { startCluster } from '../harness/cluster/start-cluster.ts';
 import { fetchFrom, valuesIn } from '../harness/protocol/partition-io.ts';

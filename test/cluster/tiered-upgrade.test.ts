@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { Client, string } from 'sluice';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
 import { type BrokerProcess, MAIN, startBrokerProcess } from '../harness/sluice/sluice-process.ts';

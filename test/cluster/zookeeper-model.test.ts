@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
 import { SluiceError } from '../../src/base/errors.ts';
-import { silentLogger } from '../../src/base/logger.ts';
+import { silentLogger } from '../../src/base/logging/logger.ts';
 import { type Random, seededRandom, systemRandom } from '../../src/base/random.ts';
 import { forEachSeed } from '../../src/base/random-tests.test-support.ts';
 import { nodeTransport, type Transport } from '../../src/network/transport.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
 import { SluiceError } from '../../src/base/errors.ts';
-import { silentLogger } from '../../src/base/logger.ts';
+import { silentLogger } from '../../src/base/logging/logger.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { probeEnsemble } from '../../src/metadata/quorums/zookeeper/ensemble-health.ts';

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import zlib from 'node:zlib';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { startBroker } from '../../src/node/embedded.ts';
 import { hasNodeTools, requireTool, toolsDirectory } from '../harness/clients/node-tools.ts';

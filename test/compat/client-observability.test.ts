@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { eventually } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/client/public/client.ts';
 import type { ClientList } from '../../src/console/api/api-types.ts';

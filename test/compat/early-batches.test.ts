@@ -1,9 +1,9 @@
 /** The first batch of a producer reaches a broker that does not lead the partition yet, and the next ones a broker that does. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { disk } from '../../src/base/disk.ts';
-import { silentLogger } from '../../src/base/logger.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { disk } from '../../src/base/files/disk.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { silentLogger } from '../../src/base/logging/logger.ts';
 import { EarlyBatches } from '../../src/broker/requests/early-batches.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { startNode } from '../../src/node/node.ts';

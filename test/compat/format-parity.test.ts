@@ -8,7 +8,7 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, wri
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { disk } from '../../src/base/disk.ts';
+import { disk } from '../../src/base/files/disk.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { Client as SluiceClient } from '../../src/client/public/client.ts';
 import { verifyDirectory } from '../../src/storage/verify/verify.ts';

@@ -5,7 +5,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import fc from 'fast-check';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { readKeyStore, readTrustStore } from '../../src/security/tls/stores.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { after, type TestContext, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { startBroker } from '../../src/node/embedded.ts';
 import { hasNodeTools, requireTool, toolPackages, toolsDirectory } from '../harness/clients/node-tools.ts';
 import { projectRoot } from '../harness/system/paths.ts';

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect, type TLSSocket } from 'node:tls';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { createDelegationToken } from '../../src/protocol/apis/create-delegation-token.ts';
 import { saslAuthenticate } from '../../src/protocol/apis/sasl-authenticate.ts';
 import { saslHandshake } from '../../src/protocol/apis/sasl-handshake.ts';

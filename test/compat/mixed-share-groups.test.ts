@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { eventually } from '../../src/base/until.test-support.ts';
 import { Cluster as Connections } from '../../src/client/cluster.ts';
 import { CoordinatorLink } from '../../src/client/coordinator-link.ts';

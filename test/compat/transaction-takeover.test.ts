@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { cpSync, readFileSync, renameSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { eventually } from '../../src/base/until.test-support.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { describeTransaction } from '../../src/client/admin/transactions.ts';

@@ -1,9 +1,9 @@
 /** Topics, records and groups of a small shop, which the screenshots show. */
 import { rmSync } from 'node:fs';
 import { systemClock } from '../../src/base/clock.ts';
-import { disk } from '../../src/base/disk.ts';
-import { silentLogger } from '../../src/base/logger.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { disk } from '../../src/base/files/disk.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { silentLogger } from '../../src/base/logging/logger.ts';
 import type { Client } from '../../src/client/public/client.ts';
 import { CLUSTER, type Sample, topicSeries } from '../../src/console/history/frames.ts';
 import { History } from '../../src/console/history/history.ts';

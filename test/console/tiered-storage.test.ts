@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { eventually } from '../../src/base/until.test-support.ts';
 import type { TopicSummary } from '../../src/console/api/api-types.ts';
 import type { Client } from '../../src/index.ts';

@@ -17,7 +17,7 @@ import {
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { Client, type QueueDescription } from '../../src/index.ts';
 import { METRICS } from '../../src/node/http/metrics/catalogue.ts';
 import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';

@@ -15,8 +15,8 @@ import {
 import { dirname, join, relative } from 'node:path';
 import { it, type TestContext } from 'node:test';
 import { Client } from 'sluice';
-import { dependenciesOf, filesIn } from '../../src/base/installed-files.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { dependenciesOf, filesIn } from '../../src/base/process/installed-files.ts';
 import { eventually, until } from '../../src/base/until.test-support.ts';
 import { IdentityProvider } from '../harness/security/identity-provider.ts';
 import { SluiceProcess } from '../harness/sluice/sluice-process.ts';

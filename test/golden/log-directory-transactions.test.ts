@@ -12,10 +12,10 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
-import { disk } from '../../src/base/disk.ts';
-import { silentLogger } from '../../src/base/logger.ts';
+import { disk } from '../../src/base/files/disk.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { silentLogger } from '../../src/base/logging/logger.ts';
 import { systemRandom } from '../../src/base/random.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { splitFetch } from '../../src/client/consumer/fetched-batch.ts';
 import { Log } from '../../src/storage/log/log.ts';
 import { defaultLogConfig } from '../../src/storage/log/log-config.ts';

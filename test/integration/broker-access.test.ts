@@ -1,10 +1,10 @@
 /** How the console of a broker connects to the broker. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { disk } from '../../src/base/disk.ts';
-import { silentLogger } from '../../src/base/logger.ts';
+import { disk } from '../../src/base/files/disk.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { silentLogger } from '../../src/base/logging/logger.ts';
 import { systemRandom } from '../../src/base/random.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';

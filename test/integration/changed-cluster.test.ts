@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { eventually } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { describeQuorum } from '../../src/protocol/apis/describe-quorum.ts';

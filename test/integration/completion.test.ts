@@ -10,7 +10,7 @@ import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import type { TestConnection } from '../harness/protocol/test-connection.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import type { Session, TopicSummary } from '../../src/console/api/api-types.ts';
 import { startBroker } from '../../src/node/embedded.ts';
 import { consoleAt } from '../harness/console/console-client.ts';

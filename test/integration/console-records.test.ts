@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { after, before, describe, it } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
-import { silentLogger } from '../../src/base/logger.ts';
+import { silentLogger } from '../../src/base/logging/logger.ts';
 import { fc } from '../../src/base/random-tests.test-support.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import { Cluster } from '../../src/client/cluster.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
-import { disk } from '../../src/base/disk.ts';
+import { disk } from '../../src/base/files/disk.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import { systemDependencies } from '../../src/client/dependencies.ts';

@@ -5,7 +5,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { UNRESOLVABLE_HOST } from '../../src/client/scripted-broker.test-support.ts';
 import type { Finding } from '../../src/inspect/checks/findings.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';

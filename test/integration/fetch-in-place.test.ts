@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
-import { disk } from '../../src/base/disk.ts';
-import { isFileRegion, type ReplyPart } from '../../src/base/file-region.ts';
-import { silentLogger } from '../../src/base/logger.ts';
+import { disk } from '../../src/base/files/disk.ts';
+import { isFileRegion, type ReplyPart } from '../../src/base/files/file-region.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { silentLogger } from '../../src/base/logging/logger.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import { forEachSeed } from '../../src/base/random-tests.test-support.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import type { Uuid } from '../../src/base/uuid.ts';
 import { createDispatch } from '../../src/broker/requests/dispatch.ts';
 import { HandlerFailures } from '../../src/broker/requests/handler-failures.ts';

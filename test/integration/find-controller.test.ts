@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { it } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { describeCluster } from '../../src/protocol/apis/describe-cluster.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
 import { makeTopic, startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';

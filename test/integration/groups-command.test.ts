@@ -4,7 +4,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, it } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { JSON_OUTPUT, mismatch } from '../../src/cli/output/json-output.ts';
 import { joinGroup } from '../../src/protocol/apis/join-group.ts';
 import { leaveGroup } from '../../src/protocol/apis/leave-group.ts';

@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { connect } from 'node:tls';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { eventually } from '../../src/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
 import { alterConfigs } from '../../src/protocol/apis/alter-configs.ts';

@@ -9,10 +9,10 @@ import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync }
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { SluiceError } from '../../src/base/errors.ts';
+import { SimulatedDisk } from '../../src/base/files/simulated-disk.test-support.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { seededRandom } from '../../src/base/random.ts';
 import { forEachSeed } from '../../src/base/random-tests.test-support.ts';
-import { SimulatedDisk } from '../../src/base/simulated-disk.test-support.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { alterReplicaLogDirs } from '../../src/protocol/apis/alter-replica-log-dirs.ts';
 import { deleteRecords } from '../../src/protocol/apis/delete-records.ts';

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { createTopics } from '../../src/protocol/apis/create-topics.ts';
 import { metadata } from '../../src/protocol/apis/metadata.ts';
 import { batchOf, produceTo, readAll } from '../harness/protocol/partition-io.ts';

@@ -6,7 +6,7 @@ import { cpSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { SluiceError } from '../../src/base/errors.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { Client } from '../../src/index.ts';
 import { fetchFrom } from '../harness/protocol/partition-io.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { electLeaders } from '../../src/protocol/apis/elect-leaders.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
 import { batchOf, produceTo, readAll } from '../harness/protocol/partition-io.ts';

@@ -9,7 +9,7 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { Client } from '../../src/client/public/client.ts';

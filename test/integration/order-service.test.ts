@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/index.ts';
 import { ExampleProgram } from '../harness/system/example-program.ts';
 

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { silentLogger } from '../../src/base/logger.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { silentLogger } from '../../src/base/logging/logger.ts';
 import { eventually } from '../../src/base/until.test-support.ts';
 import type { ServingGate } from '../../src/broker/requests/serving-gate.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';

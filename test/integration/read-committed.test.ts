@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
-import { disk } from '../../src/base/disk.ts';
-import { silentLogger } from '../../src/base/logger.ts';
+import { disk } from '../../src/base/files/disk.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { silentLogger } from '../../src/base/logging/logger.ts';
 import { systemRandom } from '../../src/base/random.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
 import { createTopics } from '../../src/client/admin/topics.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import type { ReaderOptions } from '../../src/client/consumer/options.ts';

@@ -1,8 +1,8 @@
 /** Produce and fetch requests to a broker: order, acks, long polls, fetch sessions, deleted topics and durability. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { disk } from '../../src/base/disk.ts';
-import type { FileHandle, FileSystem } from '../../src/base/file-system.ts';
+import { disk } from '../../src/base/files/disk.ts';
+import type { FileHandle, FileSystem } from '../../src/base/files/file-system.ts';
 import { deleteTopics } from '../../src/protocol/apis/delete-topics.ts';
 import { fetch } from '../../src/protocol/apis/fetch.ts';
 import { produce } from '../../src/protocol/apis/produce.ts';

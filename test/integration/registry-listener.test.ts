@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { findSchemaRegistry } from '../../src/client/schemas/find-registry.ts';

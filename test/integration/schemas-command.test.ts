@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { type ConsumeOptions, decodedOutput } from '../../src/cli/commands/consume/consume-records.ts';
 import { RegistryClient } from '../../src/client/schemas/registry-client.ts';
 import { readContents } from '../../src/client/schemas/registry-contents.ts';

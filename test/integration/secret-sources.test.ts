@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, cpSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { jaasEntry } from '../../src/broker/authentication/sasl-settings.ts';
 import { loadConsoleConfig } from '../../src/cli/commands/console/console-config.ts';
 import { Client } from '../../src/client/public/client.ts';

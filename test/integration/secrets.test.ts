@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { brokerOptionNames, brokerOptions } from '../../src/config/broker-options.ts';
 import { isSensitive, type Option } from '../../src/config/option.ts';
 import { ended, SluiceCommand } from '../harness/sluice/sluice-command.ts';

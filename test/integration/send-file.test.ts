@@ -7,7 +7,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { libc } from '../../src/base/libc.ts';
+import { libc } from '../../src/base/process/libc.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { batchOf, fetchFrom, produceTo, readAll } from '../harness/protocol/partition-io.ts';
 import { startBrokerProcess } from '../harness/sluice/sluice-process.ts';

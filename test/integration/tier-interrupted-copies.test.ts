@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
+import { onAbort } from '../../src/base/scheduling/waiting.ts';
 import { until } from '../../src/base/until.test-support.ts';
-import { onAbort } from '../../src/base/waiting.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import { Client } from '../../src/index.ts';
 import type { ObjectStore } from '../../src/object-store/object-store.ts';

@@ -5,8 +5,8 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, wri
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { systemClock } from '../../src/base/clock.ts';
-import { silentLogger } from '../../src/base/logger.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
+import { silentLogger } from '../../src/base/logging/logger.ts';
 import { eventually } from '../../src/base/until.test-support.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import type { TopicDetails } from '../../src/console/api/api-types.ts';

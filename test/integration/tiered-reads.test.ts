@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { Client, string } from '../../src/index.ts';
 import { fetch } from '../../src/protocol/apis/fetch.ts';
 import { listOffsets } from '../../src/protocol/apis/list-offsets.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { Client, type ClientOptions } from '../../src/client/public/client.ts';
 import { Kafka, logLevel } from '../../src/kafkajs/index.ts';
 import { AUDIENCE, IdentityProvider } from '../harness/security/identity-provider.ts';

@@ -1,8 +1,8 @@
 /** What a request that waits means for later requests, for quotas, and for the memory and connections that nodes need. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { disk } from '../../src/base/disk.ts';
-import type { FileHandle, FileSystem } from '../../src/base/file-system.ts';
+import { disk } from '../../src/base/files/disk.ts';
+import type { FileHandle, FileSystem } from '../../src/base/files/file-system.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import { countingTransport } from '../../src/network/loopback.test-support.ts';

@@ -9,7 +9,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { avro, Client, jsonSchema, protobuf } from 'sluice';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { MAIN, SluiceProcess } from '../harness/sluice/sluice-process.ts';
 import { unusedPorts } from '../harness/system/ports.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { Client } from 'sluice';
 import { systemClock } from '../../src/base/clock.ts';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { SCHEMA_REGISTRY, startTestBroker } from '../harness/sluice/test-broker.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { restoreTree } from './file-tree.ts';

@@ -5,7 +5,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Client, string } from 'sluice';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';
 import { projectRoot } from '../harness/system/paths.ts';

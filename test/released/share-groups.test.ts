@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startBroker } from 'sluice';
-import { makeTemporaryDirectory } from '../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../src/base/files/temporary-directory.ts';
 import { until } from '../../src/base/until.test-support.ts';
 import { findCoordinator } from '../../src/protocol/apis/find-coordinator.ts';
 import { shareGroupHeartbeat } from '../../src/protocol/apis/share-group-heartbeat.ts';

@@ -4,11 +4,14 @@
  */
 import { SluiceError } from '../../src/base/errors.ts';
 import { simulatedFileThreads } from '../../src/base/file-threads/simulated-file-threads.test-support.ts';
-import type { Logger } from '../../src/base/logger.ts';
+import {
+  simulatedWriteThreads,
+  type WriteThreadBehavior,
+} from '../../src/base/file-threads/simulated-write-thread.test-support.ts';
+import { type CrashMode, SimulatedDisk } from '../../src/base/files/simulated-disk.test-support.ts';
+import type { Logger } from '../../src/base/logging/logger.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
-import { type CrashMode, SimulatedDisk } from '../../src/base/simulated-disk.test-support.ts';
-import { simulatedWriteThreads, type WriteThreadBehavior } from '../../src/base/simulated-write-thread.test-support.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import type { BrokerConfig } from '../../src/config/broker-config.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';

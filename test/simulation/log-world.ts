@@ -3,11 +3,11 @@
  * log manager, and compares the readable records with the model. log-steps.ts defines the operations in between.
  */
 import assert from 'node:assert/strict';
-import { silentLogger } from '../../src/base/logger.ts';
+import { simulatedWriteThreads } from '../../src/base/file-threads/simulated-write-thread.test-support.ts';
+import { type CrashMode, SimulatedDisk } from '../../src/base/files/simulated-disk.test-support.ts';
+import { silentLogger } from '../../src/base/logging/logger.ts';
 import { seededRandom } from '../../src/base/random.ts';
 import { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
-import { type CrashMode, SimulatedDisk } from '../../src/base/simulated-disk.test-support.ts';
-import { simulatedWriteThreads } from '../../src/base/simulated-write-thread.test-support.ts';
 import * as batch from '../../src/records/batch.ts';
 import { crc32c } from '../../src/records/crc32c.ts';
 import { defaultCleanerSettings } from '../../src/storage/cleaner/log-cleaner.ts';

@@ -2,8 +2,9 @@
  * What operators do to a cluster, on purpose or by mistake. Each action begins when all other faults have ended, so that its
  * outcome can be judged. It returns false if the layout does not allow it.
  */
+
+import { SimulatedDirectory } from '../../src/base/files/simulated-directory.test-support.ts';
 import type { Random } from '../../src/base/random.ts';
-import { SimulatedDirectory } from '../../src/base/simulated-directory.test-support.ts';
 import { METADATA_TOPIC } from '../../src/metadata/quorums/metadata-log.ts';
 import { MigratingQuorum } from '../../src/metadata/quorums/migrating-quorum.ts';
 import { latestKraftVersion, latestVoters } from '../../src/metadata/quorums/raft/quorum-history.ts';

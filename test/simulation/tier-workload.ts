@@ -4,8 +4,8 @@
  */
 import { SluiceError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
+import { sleep } from '../../src/base/scheduling/waiting.ts';
 import type { Offset } from '../../src/base/units.ts';
-import { sleep } from '../../src/base/waiting.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
 import { fetch } from '../../src/protocol/apis/fetch.ts';

@@ -2,7 +2,7 @@
  * A trace of a simulation: a digest, which is the same for every run of a seed, and lines for people who replay one.
  */
 
-import type { LogFields, Logger } from '../../src/base/logger.ts';
+import type { LogFields, Logger } from '../../src/base/logging/logger.ts';
 import type { SimulatedClock } from '../../src/base/simulated-clock.test-support.ts';
 import { crc32c } from '../../src/records/crc32c.ts';
 

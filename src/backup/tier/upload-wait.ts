@@ -1,6 +1,7 @@
 /** Holds a restore back while the brokers lag with their uploads. A segment stays on their disks until it is uploaded. */
-import { formatBytes } from '../../base/quantities.ts';
-import { sleep } from '../../base/waiting.ts';
+
+import { sleep } from '../../base/scheduling/waiting.ts';
+import { formatBytes } from '../../base/text/quantities.ts';
 import { describeTieredStorage, type TieredPartitionDescription } from '../../client/admin/tiered-storage.ts';
 import type { ClusterJob } from '../job.ts';
 

@@ -1,7 +1,7 @@
 /** A file call and its result on their way between threads. */
 import { rmSync, statfsSync } from 'node:fs';
-import { disk, fileOfDescriptor } from '../disk.ts';
-import type { FileSystem } from '../file-system.ts';
+import { disk, fileOfDescriptor } from '../files/disk.ts';
+import type { FileSystem } from '../files/file-system.ts';
 import { type CallResult, type FileCall, type HandleCall, type PathCall, performCall } from './file-call.ts';
 
 export type CallMessage = PathCall | (HandleCall & { readonly file: { readonly path: string; readonly fd: number } });

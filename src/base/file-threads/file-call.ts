@@ -1,5 +1,5 @@
 /** Calls of the file system as data, so that another thread can make them. */
-import type { FileHandle, FileSystem } from '../file-system.ts';
+import type { FileHandle, FileSystem } from '../files/file-system.ts';
 import { fillFile } from './fill-file.ts';
 
 export type PathCall = { readonly path: string } & (

@@ -1,5 +1,5 @@
 import type { Clock } from '../clock.ts';
-import type { FileSystem } from '../file-system.ts';
+import type { FileSystem } from '../files/file-system.ts';
 import { type CallResult, type FileCall, type FileThreads, performCall } from './file-call.ts';
 
 /**

@@ -5,7 +5,7 @@
 import { performance } from 'node:perf_hooks';
 import { fileURLToPath } from 'node:url';
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
-import { installedPath } from '../installation.ts';
+import { installedPath } from '../process/installation.ts';
 import { type CallMessage, decodeResult, encodeCall, performMessage, type ResultMessage } from './call-message.ts';
 import type { CallResult, FileCall, FileThreads, RunningCall } from './file-call.ts';
 

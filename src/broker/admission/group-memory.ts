@@ -1,5 +1,5 @@
 /** Estimates the memory of groups, their members and their offsets, and decides whether a request may add to it. */
-import { heapBytesOf } from '../../base/heap-bytes.ts';
+import { heapBytesOf } from '../../base/bytes/heap-bytes.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { ClassicGroup } from '../../coordinator/group/classic/classic-group.ts';
 import type { Group } from '../../coordinator/group/group.ts';

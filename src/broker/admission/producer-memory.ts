@@ -2,7 +2,7 @@
  * Estimates the memory of transactional ids and of the producers in logs, and decides whether a request may add to it. Producers
  * are never evicted, because their retries would be appended twice.
  */
-import { heapBytesOf } from '../../base/heap-bytes.ts';
+import { heapBytesOf } from '../../base/bytes/heap-bytes.ts';
 import type { InitProducerIdRequest } from '../../protocol/apis/init-producer-id.ts';
 import { NO_PRODUCER_ID } from '../../records/batch.ts';
 import type { BrokerServices } from '../services.ts';

@@ -2,9 +2,10 @@
  * The audit log: one line for each change that a client asks for, and for each failed login. Each action has its own limit of
  * lines for each outcome, so that a flood of one kind cannot hide another. Lines above the limit are counted by user.
  */
-import { clipText } from '../../base/clip-text.ts';
+
 import type { Clock, Timer } from '../../base/clock.ts';
-import type { LogFields } from '../../base/logger.ts';
+import type { LogFields } from '../../base/logging/logger.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 
 /** `unknown`: the broker cannot tell whether the change was made, for example after a timeout. */
 export type AuditOutcome = 'done' | 'denied' | 'failed' | 'unknown';

@@ -2,8 +2,8 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
-import { appendToSharedFile, checkSharedFile } from '../../base/shared-file.ts';
+import { appendToSharedFile, checkSharedFile } from '../../base/files/shared-file.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { AuditOutput } from './audit-log.ts';
 

@@ -1,5 +1,5 @@
 /** For each API that changes something: what a request and its response say about each change, without secrets. */
-import type { LogFields } from '../../base/logger.ts';
+import type { LogFields } from '../../base/logging/logger.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { ALTER_OPERATION } from '../../config/alter.ts';
 import { findBrokerOption } from '../../config/broker-options.ts';

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Random } from '../../base/random.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { securityProtocols, usesSasl, usesTls } from '../../config/listeners.ts';

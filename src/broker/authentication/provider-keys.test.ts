@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { disk } from '../../base/disk.ts';
-import { silentLogger } from '../../base/logger.ts';
+import { disk } from '../../base/files/disk.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { ProviderKeys } from './provider-keys.ts';
 

@@ -3,8 +3,8 @@ import { fileURLToPath } from 'node:url';
 import type { JSONWebKeySet } from 'jose';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import { type SendHttpRequest, shownUrl } from '../../network/oauth/http-request.ts';
 import type { KeySource } from '../../security/oauth/signed-tokens.ts';
 

@@ -3,14 +3,14 @@
  * After a handshake of version 0, they arrive without a request header.
  */
 
-import { clipText } from '../../base/clip-text.ts';
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import { suppressRepeats } from '../../base/limited-logger.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import { suppressRepeats } from '../../base/logging/limited-logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
-import { sleep } from '../../base/waiting.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { type Endpoint, type SecurityProtocol, usesSasl } from '../../config/listeners.ts';
 import type { MetadataImage } from '../../metadata/image.ts';

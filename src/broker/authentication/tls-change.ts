@@ -6,7 +6,7 @@ import type { X509Certificate } from 'node:crypto';
 import { Duplex, PassThrough } from 'node:stream';
 import { type ConnectionOptions, connect, type TlsOptions } from 'node:tls';
 import { messageOf } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { createTlsServer } from '../../network/tls-acceptor.ts';
 import { interBrokerTls, listenerTls, type TlsEndpoint } from './tls-settings.ts';

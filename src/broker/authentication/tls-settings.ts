@@ -2,7 +2,7 @@
 
 import { type ConnectionOptions, createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { clientAuthOf, type Endpoint } from '../../config/listeners.ts';
 import {

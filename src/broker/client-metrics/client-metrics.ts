@@ -3,8 +3,8 @@
  * and sends them at the interval of the subscription. The broker keeps the last values of each client.
  */
 
+import { heapBytesOf } from '../../base/bytes/heap-bytes.ts';
 import type { Clock } from '../../base/clock.ts';
-import { heapBytesOf } from '../../base/heap-bytes.ts';
 import { javaAddressText } from '../../base/ip-address.ts';
 import type { Random } from '../../base/random.ts';
 import { noStateLimit, type StateLimit } from '../../base/state-limits.ts';

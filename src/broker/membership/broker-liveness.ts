@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../../base/clock.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
-import { sleep } from '../../base/waiting.ts';
 import type { BrokerReference } from '../../metadata/broker-registration.ts';
 import type { BrokerImage } from '../../metadata/image.ts';
 import type { MetadataQuorum } from '../../metadata/quorum.ts';

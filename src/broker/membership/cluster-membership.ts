@@ -1,9 +1,9 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { sleep } from '../../base/waiting.ts';
 import type { BrokerRegistration } from '../../metadata/broker-registration.ts';
 import { isActiveBroker } from '../../metadata/image.ts';
 import { requirementOf, supports } from '../../metadata/metadata-version.ts';

@@ -1,7 +1,7 @@
 /** How this node reaches the others: which listener, and so which TLS and SASL settings, each kind of target uses. */
 import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Random } from '../../base/random.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SluiceError } from '../../base/errors.ts';
-import { silentLogger } from '../../base/logger.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';
 import type { Nodes } from '../../network/nodes/node-client.ts';

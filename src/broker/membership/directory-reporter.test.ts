@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silentLogger } from '../../base/logger.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { emptyImage, type MetadataImage, UNASSIGNED_DIRECTORY } from '../../metadata/image.ts';

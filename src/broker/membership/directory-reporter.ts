@@ -1,9 +1,9 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { withTimeout } from '../../base/scheduling/waiting.ts';
 import type { BrokerId, TopicPartition } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { withTimeout } from '../../base/waiting.ts';
 import { LOST_DIRECTORY } from '../../controller/log-directories.ts';
 import { type MetadataImage, UNASSIGNED_DIRECTORY } from '../../metadata/image.ts';
 import { supports } from '../../metadata/metadata-version.ts';

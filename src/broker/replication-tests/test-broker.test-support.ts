@@ -1,9 +1,9 @@
 /** A broker process of a test cluster, with logs, replication and the handlers for producers, consumers and followers. */
 
 import type { Clock, Timer } from '../../base/clock.ts';
-import { isFileRegion } from '../../base/file-region.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import { type Logger, silentLogger } from '../../base/logger.ts';
+import { isFileRegion } from '../../base/files/file-region.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import { type Logger, silentLogger } from '../../base/logging/logger.ts';
 import { type Random, seededRandom } from '../../base/random.ts';
 import { createStateLimits } from '../../base/state-limits.ts';
 import type { BrokerId } from '../../base/units.ts';

@@ -6,10 +6,10 @@
 import assert from 'node:assert/strict';
 import type { SluiceErrorCode } from '../../base/error-codes.ts';
 import { SluiceError } from '../../base/errors.ts';
-import type { silentLogger } from '../../base/logger.ts';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
+import type { silentLogger } from '../../base/logging/logger.ts';
 import { type Random, seededRandom } from '../../base/random.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Channel } from '../../network/channel.ts';
 import type { Connection } from '../../network/connection.ts';

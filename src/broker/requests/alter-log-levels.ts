@@ -1,5 +1,5 @@
 /** Changes the log levels of this node (KIP-412). They are not stored, so that needs no controller. */
-import { LEVEL_NAMES, LOGGER_NAMES, type LogLevels } from '../../base/log-levels.ts';
+import { LEVEL_NAMES, LOGGER_NAMES, type LogLevels } from '../../base/logging/log-levels.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { ALTER_OPERATION } from '../../config/alter.ts';
 import { type ApiError, apiError } from '../../controller/api-error.ts';

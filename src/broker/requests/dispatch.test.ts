@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silentLogger } from '../../base/logger.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { createTopics } from '../../protocol/apis/create-topics.ts';
 import { joinParts } from '../../protocol/codec.ts';

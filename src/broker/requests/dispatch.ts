@@ -6,8 +6,8 @@
 
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { ReplyPart } from '../../base/file-region.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { ReplyPart } from '../../base/files/file-region.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { Connection, RequestHandler } from '../../network/connection.ts';
 import { FRAME_PREFIX_BYTES } from '../../network/frame-reader.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silentLogger } from '../../base/logger.ts';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { seededRandom } from '../../base/random.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { Partition } from '../../replication/partition.ts';
 import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { declaredSchemas } from '../../../test/harness/protocol/declared-schemas.ts';
 import { randomValue } from '../../../test/harness/protocol/schema-values.ts';
-import { type LogFields, type Logger, silentLogger } from '../../base/logger.ts';
+import { type LogFields, type Logger, silentLogger } from '../../base/logging/logger.ts';
 import { seededRandom } from '../../base/random.ts';
 import { atDepth } from '../../base/random-tests.test-support.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';

@@ -5,11 +5,11 @@
  */
 
 import type { Clock } from '../../base/clock.ts';
-import { Deadlines } from '../../base/deadlines.ts';
 import type { Random } from '../../base/random.ts';
+import { Deadlines } from '../../base/scheduling/deadlines.ts';
+import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import { noStateLimit, type StateLimit } from '../../base/state-limits.ts';
 import type { Offset } from '../../base/units.ts';
-import { WakeUp } from '../../base/wake-up.ts';
 import type { FetchRequest } from '../../protocol/apis/fetch.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Reply } from '../../network/reply-queue.ts';
 import { produce } from '../../protocol/apis/produce.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';

@@ -1,5 +1,5 @@
 /** The counts of a share partition that this broker leads, for SluiceDescribeQueues and for metrics. */
-import { withTimeout } from '../../base/waiting.ts';
+import { withTimeout } from '../../base/scheduling/waiting.ts';
 import type { LeaderCounts, NamedSharePartition } from '../../protocol/apis/sluice-describe-queues.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { BrokerServices } from '../services.ts';

@@ -1,7 +1,7 @@
 /** Logs each request while `kafka.request.logger` is at DEBUG. Bodies are left out, because they have records and passwords. */
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
-import { type Logger, loggingAs } from '../../base/logger.ts';
+import { type Logger, loggingAs } from '../../base/logging/logger.ts';
 import type { Connection, InPlaceHandler, RequestHandler } from '../../network/connection.ts';
 import type { Reply } from '../../network/reply-queue.ts';
 import { decodeRequestHeader, type RequestHeader } from '../../protocol/frames.ts';

@@ -1,6 +1,6 @@
 /** Counts the requests of each API and measures their latency, from the arrival of a request until its response is ready. */
 import type { Clock } from '../../base/clock.ts';
-import { LatencyHistogram } from '../../base/latency-histogram.ts';
+import { LatencyHistogram } from '../../base/collections/latency-histogram.ts';
 import type { RequestHandler } from '../../network/connection.ts';
 import type { Handler } from './handler.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from '../../base/clock.ts';
-import { Deadlines } from '../../base/deadlines.ts';
+import { Deadlines } from '../../base/scheduling/deadlines.ts';
 import { noStateLimit, type StateLimit } from '../../base/state-limits.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { Connection } from '../../network/connection.ts';

@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
-import { Deadlines } from '../../base/deadlines.ts';
+import { Deadlines } from '../../base/scheduling/deadlines.ts';
 import { OFFSETS_TOPIC } from '../../controller/topic-names.ts';
 import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts';
 import type { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from '../../protocol/apis/write-txn-markers.ts';

@@ -8,9 +8,9 @@
  */
 
 import type { Clock } from '../../base/clock.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import type { StateLimit } from '../../base/state-limits.ts';
 import type { BrokerId } from '../../base/units.ts';
-import { sleep } from '../../base/waiting.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../controller/topic-names.ts';
 import { partitionsByTopic } from '../../coordinator/transaction/partitions-by-topic.ts';

@@ -1,6 +1,6 @@
 import { systemClock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
-import { withTimeout } from '../../base/waiting.ts';
+import { withTimeout } from '../../base/scheduling/waiting.ts';
 
 /** Runs an operation, and aborts it and throws REQUEST_TIMED_OUT if it takes too long. */
 export function abortAfter<T>(timeoutMs: number, operation: (signal: AbortSignal) => Promise<T>): Promise<T> {

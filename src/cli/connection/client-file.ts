@@ -1,6 +1,7 @@
 /** Reads a client's properties file, in the form of Java's clients or of librdkafka and kcat. */
-import { disk } from '../../base/disk.ts';
+
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { disk } from '../../base/files/disk.ts';
 import { ConfigProviders, type Environment } from '../../config/config-providers.ts';
 import { decodeProperties, type Property, parseProperties } from '../../config/properties-file.ts';
 import { type ClientProperties, invalidSetting, isSecuritySetting } from './client-settings.ts';

@@ -1,8 +1,8 @@
 /** Turns the TLS and SASL settings of a `client.properties` into the options of a client. */
 
 import { systemClock } from '../../base/clock.ts';
-import { disk } from '../../base/disk.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { disk } from '../../base/files/disk.ts';
 import type { ClusterOptions } from '../../client/options.ts';
 import type { Environment } from '../../config/config-providers.ts';
 import { jaasFileOf } from '../../config/jaas-file.ts';

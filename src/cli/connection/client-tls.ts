@@ -1,8 +1,8 @@
 /** Turns a client's TLS settings, Java's and librdkafka's, into the options of `node:tls`. */
 import { join } from 'node:path';
 import type { ConnectionOptions } from 'node:tls';
-import { disk } from '../../base/disk.ts';
 import { messageOf, systemErrorCode } from '../../base/errors.ts';
+import { disk } from '../../base/files/disk.ts';
 import { unreadable } from '../../security/tls/stores.ts';
 import { clientTlsOptions } from '../../security/tls/tls-options.ts';
 import { type ClientProperties, conflict, invalidSetting } from './client-settings.ts';

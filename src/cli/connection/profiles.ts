@@ -1,9 +1,9 @@
 /** Profiles are named clusters with the user that connects to them. `sluice profile` stores them in one file. */
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { disk } from '../../base/disk.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { decodeText } from '../../base/text-source.ts';
+import { disk } from '../../base/files/disk.ts';
+import { decodeText } from '../../base/text/text-source.ts';
 
 export interface Profile {
   readonly brokers: string;

@@ -1,6 +1,6 @@
 import { systemClock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
-import { sleep } from '../../base/waiting.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import { describeConfigs } from '../../client/admin/configs.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';

@@ -1,6 +1,6 @@
 /** Parses the values of command-line options. All functions that take the name of the option throw INVALID_ARGUMENT. */
 import { SluiceError } from '../../base/errors.ts';
-import { parseBytes } from '../../base/parse-units.ts';
+import { parseBytes } from '../../base/text/parse-units.ts';
 
 /** Collects the values of a repeatable option, for commander. */
 export function collect(value: string, previous: readonly string[]): readonly string[] {

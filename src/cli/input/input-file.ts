@@ -1,8 +1,8 @@
 /** Reads files that an option names. */
-import { STANDARD_STREAM } from '../../base/byte-source.ts';
+import { STANDARD_STREAM } from '../../base/bytes/byte-source.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { fileProblem } from '../../base/file-problem.ts';
-import { readText } from '../../base/text-source.ts';
+import { fileProblem } from '../../base/files/file-problem.ts';
+import { readText } from '../../base/text/text-source.ts';
 
 /** Throws INVALID_ARGUMENT for a file that cannot be read or is not text. */
 export async function readTextFile(option: string, path: string): Promise<string> {

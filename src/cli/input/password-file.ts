@@ -1,5 +1,5 @@
-import { fileProblem } from '../../base/file-problem.ts';
-import { readText } from '../../base/text-source.ts';
+import { fileProblem } from '../../base/files/file-problem.ts';
+import { readText } from '../../base/text/text-source.ts';
 import { invalidArgument } from './arguments.ts';
 
 /** The only line of a file, which blank lines may follow. `-` is standard input. Rejects with INVALID_ARGUMENT. */

@@ -1,7 +1,7 @@
 /** Parses the input of `produce`: a delimiter separates the records, and each is a value, a key and a value, JSON, or a template. */
 import { SluiceError } from '../../base/errors.ts';
-import { parseDate } from '../../base/parse-date.ts';
-import { decoderOf, shownText } from '../../base/text-source.ts';
+import { parseDate } from '../../base/text/parse-date.ts';
+import { decoderOf, shownText } from '../../base/text/text-source.ts';
 import { badInput, type InputRecord } from '../../inspect/record-text/input-record.ts';
 import { parseJsonRecord } from '../../inspect/record-text/json-record.ts';
 import { unescaped } from '../output/record-format.ts';

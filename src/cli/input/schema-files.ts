@@ -1,6 +1,6 @@
 /** Reads the schema files that a command line names. */
 import { dirname, join } from 'node:path';
-import { knownLength } from '../../base/byte-source.ts';
+import { knownLength } from '../../base/bytes/byte-source.ts';
 import { schemaTypeOf } from '../../client/schemas/load-schema.ts';
 import type { SchemaFile } from '../../client/schemas/registry-types.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';

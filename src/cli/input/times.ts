@@ -1,6 +1,6 @@
 /** Parses times and durations in the notations that people type. */
-import { parseDate } from '../../base/parse-date.ts';
-import { parseDuration } from '../../base/parse-units.ts';
+import { parseDate } from '../../base/text/parse-date.ts';
+import { parseDuration } from '../../base/text/parse-units.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { invalidArgument } from './arguments.ts';
 

@@ -1,5 +1,5 @@
 /** How `doctor` and other commands print what the checks have found. */
-import { visibleText } from '../../base/visible-text.ts';
+import { visibleText } from '../../base/text/visible-text.ts';
 import { type Finding, Findings, type Severity } from '../../inspect/checks/findings.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { colours } from './colours.ts';

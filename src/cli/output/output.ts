@@ -3,7 +3,7 @@
  * messages, errors) goes to standard error, so that a pipe gets only data.
  */
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { visibleLines, visibleText } from '../../base/visible-text.ts';
+import { visibleLines, visibleText } from '../../base/text/visible-text.ts';
 import { ExitCode, exitCodeOf } from '../exit-codes.ts';
 import { colours } from './colours.ts';
 

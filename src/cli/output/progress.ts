@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { colours } from './colours.ts';
 
-export { formatBytes, formatCount, formatCounted } from '../../base/quantities.ts';
+export { formatBytes, formatCount, formatCounted } from '../../base/text/quantities.ts';
 
 export interface Progress {
   /** Shows `text` after the bar. Cheap enough to call it for every batch. */

@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { systemClock } from '../../base/clock.ts';
-import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../base/files/temporary-directory.ts';
 import { RecordWriter } from './record-writer.ts';
 
 const home = makeTemporaryDirectory('sluice-writer');

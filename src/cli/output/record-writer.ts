@@ -1,5 +1,5 @@
 /** Writes formatted records to a file or standard output, many at a time. */
-import { type ByteSink, createByteSink } from '../../base/byte-sink.ts';
+import { type ByteSink, createByteSink } from '../../base/bytes/byte-sink.ts';
 import { systemClock } from '../../base/clock.ts';
 
 const FLUSH_BYTES = 64 * 1024;

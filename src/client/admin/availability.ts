@@ -1,9 +1,9 @@
 /** Reads from many brokers or partitions, and returns what is available now instead of waiting for the rest. */
 
 import { SluiceError } from '../../base/errors.ts';
-import { formatCounted } from '../../base/quantities.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
+import { formatCounted } from '../../base/text/quantities.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../../base/units.ts';
-import { sleep } from '../../base/waiting.ts';
 import { ping } from '../broker-connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { isOutage, OUTAGE_REMEDY, unlessSilent } from '../silent-brokers.ts';

@@ -1,7 +1,7 @@
 /** Reads from coordinators and from the controller, and fails within seconds, with the reason, if there is none. */
 import { SluiceError } from '../../base/errors.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
-import { sleep } from '../../base/waiting.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { permanent } from '../errors.ts';

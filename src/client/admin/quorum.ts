@@ -1,7 +1,7 @@
 /** The controllers of a cluster without ZooKeeper: which one leads, and how far the others are. */
 import { messageOf } from '../../base/errors.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
-import { sleep } from '../../base/waiting.ts';
 import {
   type DescribeQuorumResponse,
   describeQuorum as describeQuorumApi,

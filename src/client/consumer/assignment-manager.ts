@@ -5,8 +5,8 @@
 
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';
-import { backoffMs, sleep } from '../../base/waiting.ts';
 import type { Cluster } from '../cluster.ts';
 import { asSluiceError, isUnknownTopic, mayRetry } from '../errors.ts';
 import {

@@ -9,9 +9,9 @@
 import type { Timer } from '../../base/clock.ts';
 import type { SluiceErrorCode } from '../../base/error-codes.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { onAbort } from '../../base/scheduling/waiting.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
-import { onAbort } from '../../base/waiting.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { CoordinatorLink } from '../coordinator-link.ts';

@@ -6,9 +6,9 @@
 
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { backoffMs, withTimeout } from '../../base/scheduling/waiting.ts';
 import { type BrokerId, type LeaderEpoch, type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { backoffMs, withTimeout } from '../../base/waiting.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import type { CorruptRecords } from '../../records/corrupt-records.ts';

@@ -5,9 +5,9 @@
  * deleted and created again.
  */
 import { SluiceError } from '../../base/errors.ts';
+import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import type { TopicPartition } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { backoffMs, sleep } from '../../base/waiting.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
 import { brokerError, mayRetry } from '../errors.ts';

@@ -3,8 +3,8 @@
  * faster.
  */
 import { SluiceError } from '../../base/errors.ts';
+import { onAbort } from '../../base/scheduling/waiting.ts';
 import type { Offset, TopicPartition } from '../../base/units.ts';
-import { onAbort } from '../../base/waiting.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { Cluster } from '../cluster.ts';
 import { aborted } from '../errors.ts';

@@ -4,8 +4,8 @@
  */
 
 import { SluiceError } from '../../base/errors.ts';
+import { onAbort } from '../../base/scheduling/waiting.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
-import { onAbort } from '../../base/waiting.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { NewHeader } from '../../records/builder.ts';

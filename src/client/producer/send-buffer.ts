@@ -3,8 +3,8 @@
  * limited time. This class only counts bytes.
  */
 import type { Clock, Timer } from '../../base/clock.ts';
+import { Fifo } from '../../base/collections/fifo.ts';
 import { SluiceError } from '../../base/errors.ts';
-import { Fifo } from '../../base/fifo.ts';
 
 /** Called once, either with undefined when there is space, or with an error. */
 export type SpaceListener = (error: SluiceError | undefined) => void;

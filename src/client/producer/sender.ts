@@ -9,8 +9,8 @@
 
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { backoffMs } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
-import { backoffMs } from '../../base/waiting.ts';
 import { produce } from '../../protocol/apis/produce.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import { formatEndpoint } from '../bootstrap.ts';

@@ -7,7 +7,7 @@
  * there the handler gets whole batches and decides itself which offsets are processed.
  */
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { backoffMs, sleep } from '../../base/waiting.ts';
+import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import { callback as aFunction, fields, text, wholeNumber } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Consumer } from '../consumer/consumer.ts';

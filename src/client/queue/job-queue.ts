@@ -1,7 +1,7 @@
 /** A queue: a producer for its jobs, its workers, and the setup that both wait for. */
 import { SluiceError } from '../../base/errors.ts';
+import { onAbort, withTimeout } from '../../base/scheduling/waiting.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { onAbort, withTimeout } from '../../base/waiting.ts';
 import {
   DELAYED_OFFSET_HEADER,
   DELAYED_UNTIL_HEADER,

@@ -3,7 +3,7 @@
  * done if the user has the right, and otherwise a warning.
  */
 import { SluiceError } from '../../base/errors.ts';
-import { sleep, withTimeout } from '../../base/waiting.ts';
+import { sleep, withTimeout } from '../../base/scheduling/waiting.ts';
 import { describeConfigs as describeApi } from '../../protocol/apis/describe-configs.ts';
 import {
   alterConfigs,

@@ -1,7 +1,7 @@
 /** Runs the handler of a queue for the jobs that it acquires, and acknowledges each when the handler ends. */
 import type { Timer } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
-import { withTimeout } from '../../base/waiting.ts';
+import { withTimeout } from '../../base/scheduling/waiting.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import { type Deserializers, ReceivedRecord } from '../public/received-record.ts';

@@ -3,7 +3,7 @@ import type { RequestOptions } from 'node:https';
 import { type Clock, systemClock } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import { systemRandom } from '../../base/random.ts';
-import { backoffMs, onAbort, sleep, withTimeout } from '../../base/waiting.ts';
+import { backoffMs, onAbort, sleep, withTimeout } from '../../base/scheduling/waiting.ts';
 import { unlessAborted } from '../abort.ts';
 import { aborted, mayRetry } from '../errors.ts';
 import { malformedResponse, responseError } from './registry-errors.ts';

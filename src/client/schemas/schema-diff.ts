@@ -1,6 +1,6 @@
 /** The difference between two schemas, line by line. The command line and the console share it. */
 import type * as Diff from 'diff';
-import { loadPackage } from '../../base/load-package.ts';
+import { loadPackage } from '../../base/process/load-package.ts';
 import { ExactNumber, parseExactJson, stringifyExactJson } from '../../schemas/exact-json.ts';
 import type { SchemaText } from './registry-types.ts';
 

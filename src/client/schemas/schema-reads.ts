@@ -3,7 +3,7 @@
  * While the registry is away, the batch is held back: its records are neither skipped nor reported as invalid.
  */
 import type { SluiceError } from '../../base/errors.ts';
-import { backoffMs, sleep } from '../../base/waiting.ts';
+import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { type RecordHeader, viewHeaders } from '../../records/reader.ts';
 import { type Frame, readFrame, SCHEMA_ID_HEADERS, type SchemaId } from '../../schemas/framing.ts';

@@ -3,7 +3,7 @@
  * other topics, so that the order stays. Once the id for a topic is known, its records pass without waiting.
  */
 import { SluiceError } from '../../base/errors.ts';
-import { withTimeout } from '../../base/waiting.ts';
+import { withTimeout } from '../../base/scheduling/waiting.ts';
 import { checked, text } from '../arguments.ts';
 import type { Cluster } from '../cluster.ts';
 import { asSluiceError, clientClosed } from '../errors.ts';

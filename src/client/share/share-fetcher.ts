@@ -5,9 +5,9 @@
  */
 import type { Timer } from '../../base/clock.ts';
 import type { SluiceError } from '../../base/errors.ts';
+import { backoffMs, withTimeout } from '../../base/scheduling/waiting.ts';
 import { type BrokerId, partitionName } from '../../base/units.ts';
 import { newUuid } from '../../base/uuid.ts';
-import { backoffMs, withTimeout } from '../../base/waiting.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
 import type { Cluster } from '../cluster.ts';

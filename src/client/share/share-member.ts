@@ -3,7 +3,7 @@
  * partitions and locks do not depend on membership, so nothing is revoked or confirmed.
  */
 import { SluiceError } from '../../base/errors.ts';
-import { backoffMs, sleep, withTimeout } from '../../base/waiting.ts';
+import { backoffMs, sleep, withTimeout } from '../../base/scheduling/waiting.ts';
 import { shareGroupHeartbeat } from '../../protocol/apis/share-group-heartbeat.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { ResponseBody } from '../api-types.ts';

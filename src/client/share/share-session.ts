@@ -9,9 +9,9 @@
  * it gets one request at a time, and a fetch waits only briefly while there are locks to acknowledge.
  */
 import { SluiceError } from '../../base/errors.ts';
+import { backoffMs } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { backoffMs } from '../../base/waiting.ts';
 import { shareAcknowledge } from '../../protocol/apis/share-acknowledge.ts';
 import { shareFetch } from '../../protocol/apis/share-fetch.ts';
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts';

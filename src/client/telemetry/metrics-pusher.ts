@@ -3,9 +3,9 @@
  * it uses only connections that are open already, its timer does not keep the process alive, and it reports no error.
  */
 import type { Timer } from '../../base/clock.ts';
+import { type Backoff, backoffMs } from '../../base/scheduling/waiting.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { type Backoff, backoffMs } from '../../base/waiting.ts';
 import { getTelemetrySubscriptions } from '../../protocol/apis/get-telemetry-subscriptions.ts';
 import { pushTelemetry } from '../../protocol/apis/push-telemetry.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';

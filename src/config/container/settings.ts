@@ -1,8 +1,8 @@
 /** The options of a container while its variables are translated, and the variables that are not translated yet. */
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import { readSmallFile } from '../../base/referenced-files.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import { readSmallFile } from '../../base/files/referenced-files.ts';
 import type { GivenValue } from '../broker-config.ts';
 import { canonicalOptionName } from '../broker-options.ts';
 import type { Environment } from '../config-providers.ts';

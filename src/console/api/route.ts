@@ -7,7 +7,7 @@
 
 import type { Readable } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Admin } from '../../client/admin/admin.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { Params, RoutePattern } from '../../http/router.ts';

@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
-import type { FileHandle, FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileHandle, FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { examine, FrameEncoder, MAGIC, type Point, readPoints, type Sample, type Series } from './frames.ts';
 

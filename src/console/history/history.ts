@@ -1,6 +1,6 @@
 /** Takes a sample of the cluster every minute and keeps those of the last 24 hours. */
 import type { Clock, Timer } from '../../base/clock.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Timestamp } from '../../base/units.ts';
 import type { History as HistoryPoints } from '../api/api-types.ts';
 import { chartPoints } from './chart-points.ts';

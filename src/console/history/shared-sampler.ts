@@ -4,8 +4,8 @@
  * next one does.
  */
 import type { Clock } from '../../base/clock.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
-import { sleep } from '../../base/waiting.ts';
 import type { ClusterSampler } from './cluster-sampler.ts';
 import { decodeSample, FrameEncoder, type Sample } from './frames.ts';
 

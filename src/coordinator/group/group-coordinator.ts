@@ -1,6 +1,6 @@
 /** The group coordinator of this broker, for the groups whose partition of `__consumer_offsets` it leads. */
 
-import { pushAll } from '../../base/push-all.ts';
+import { pushAll } from '../../base/collections/push-all.ts';
 import type { MetadataDelta } from '../../metadata/delta.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type {

@@ -1,6 +1,6 @@
 /** Remembers why each group last rebalanced. It is not stored, so a new coordinator knows nothing about earlier rebalances. */
 import type { Clock } from '../../base/clock.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Timestamp } from '../../base/units.ts';
 
 export interface Rebalance {

@@ -3,11 +3,11 @@
  * and disk are simulated. The broker can lose the partition, be killed or lose power, and then load its state again.
  */
 import assert from 'node:assert/strict';
-import type { FileSystem } from '../../base/file-system.ts';
-import { silentLogger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { type Random, seededRandom } from '../../base/random.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { loadBrokerConfig } from '../../config/load-broker-config.ts';
 import { OFFSETS_TOPIC } from '../../controller/topic-names.ts';

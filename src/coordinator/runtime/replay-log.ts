@@ -2,7 +2,7 @@
  * Replays a coordinator's partition from start to end without blocking the event loop. It stops when there is nothing
  * left to read instead of at the last known offset, because compaction may have removed the last records.
  */
-import type { FileRegion } from '../../base/file-region.ts';
+import type { FileRegion } from '../../base/files/file-region.ts';
 import type { Offset, ProducerId } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { PARTIAL, wholeBatchBytes } from '../../records/bounds.ts';

@@ -14,8 +14,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { suppressRepeats } from '../../base/limited-logger.ts';
-import type { Logger } from '../../base/logger.ts';
+import { suppressRepeats } from '../../base/logging/limited-logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Offset, ProducerId } from '../../base/units.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';

@@ -4,7 +4,7 @@
  * partition is, the more acknowledgements share a record.
  */
 import type { Clock, Timer } from '../../base/clock.ts';
-import { pushAll } from '../../base/push-all.ts';
+import { pushAll } from '../../base/collections/push-all.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../../controller/topic-names.ts';
 import type { MetadataImage } from '../../metadata/image.ts';

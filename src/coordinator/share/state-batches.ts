@@ -3,7 +3,7 @@
  * PersisterStateBatchCombiner, and does not depend on the order of the writes. An acknowledgement touches only its
  * neighbours, so its cost does not grow with the ranges before it.
  */
-import { pushAll } from '../../base/push-all.ts';
+import { pushAll } from '../../base/collections/push-all.ts';
 import type { Offset } from '../../base/units.ts';
 import { NO_DELIVERY_TIME, type StateBatch } from './share-state-store.ts';
 

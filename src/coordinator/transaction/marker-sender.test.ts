@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silentLogger } from '../../base/logger.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { imageOf, TOPIC } from '../../controller/image.test-support.ts';
 import { LANES } from '../../network/nodes/lanes.ts';

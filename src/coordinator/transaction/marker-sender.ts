@@ -6,9 +6,9 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import type { BrokerId, ProducerId } from '../../base/units.ts';
-import { sleep } from '../../base/waiting.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { LANES } from '../../network/nodes/lanes.ts';
 import type { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from '../../protocol/apis/write-txn-markers.ts';

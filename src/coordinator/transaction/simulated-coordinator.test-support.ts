@@ -4,10 +4,10 @@
  */
 
 import assert from 'node:assert/strict';
-import { silentLogger } from '../../base/logger.ts';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { seededRandom } from '../../base/random.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { loadBrokerConfig } from '../../config/load-broker-config.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../controller/topic-names.ts';

@@ -7,10 +7,10 @@
  */
 
 import type { Timer } from '../../base/clock.ts';
+import { pushAll } from '../../base/collections/push-all.ts';
 import { SluiceError } from '../../base/errors.ts';
-import { pushAll } from '../../base/push-all.ts';
+import { sleep, withTimeout } from '../../base/scheduling/waiting.ts';
 import type { ProducerId } from '../../base/units.ts';
-import { sleep, withTimeout } from '../../base/waiting.ts';
 import { TRANSACTION_VERSION_FEATURE } from '../../metadata/records.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../protocol/error-codes.ts';
 import { Coordinator, type CoordinatorContext } from '../runtime/coordinator.ts';

@@ -1,11 +1,11 @@
 /** Sessions of users who have logged in. Each has its own connection to the cluster, so the cluster checks the user's ACLs. */
 
 import { createHash } from 'node:crypto';
-import { clipText } from '../../base/clip-text.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { limitLines } from '../../base/limited-logger.ts';
-import type { Logger } from '../../base/logger.ts';
+import { limitLines } from '../../base/logging/limited-logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import type { SaslCredentials } from '../../client/credentials.ts';
 import type { ClientDependencies } from '../../client/dependencies.ts';
 import { parseToken } from '../../security/oauth/json-web-token.ts';

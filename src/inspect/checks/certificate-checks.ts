@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import type { ConnectionOptions as TlsOptions } from 'node:tls';
 import { systemClock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
-import { formatCounted } from '../../base/quantities.ts';
+import { formatCounted } from '../../base/text/quantities.ts';
 import type { Timestamp } from '../../base/units.ts';
 import type { Endpoint } from '../../client/bootstrap.ts';
 import type { ConnectionOptions } from '../../client/options.ts';

@@ -1,6 +1,6 @@
 /** Checks of a cluster that need only its metadata and configuration. */
 
-import { formatBytes, formatCounted } from '../../base/quantities.ts';
+import { formatBytes, formatCounted } from '../../base/text/quantities.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Admin } from '../../client/admin/admin.ts';
 import { formatPartitions, isUnavailable } from '../../client/admin/availability.ts';

@@ -1,6 +1,7 @@
 /** Checks that consumer groups move on, and says how to get a stuck one going. */
+
+import { visibleText } from '../../base/text/visible-text.ts';
 import { type BrokerId, type Offset, partitionName } from '../../base/units.ts';
-import { visibleText } from '../../base/visible-text.ts';
 import { allGroups } from '../../client/admin/all-groups.ts';
 import { allOffsets } from '../../client/admin/all-offsets.ts';
 import { MAX_PREVIEW_BYTES, type RecordPreview } from '../../client/admin/next-record.ts';

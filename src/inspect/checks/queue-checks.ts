@@ -1,7 +1,7 @@
 /** Checks that the leaders of queues can write their dead letters and deliver their delayed records. */
-import { formatCounted } from '../../base/quantities.ts';
+import { formatCounted } from '../../base/text/quantities.ts';
+import { visibleText } from '../../base/text/visible-text.ts';
 import type { BrokerId } from '../../base/units.ts';
-import { visibleText } from '../../base/visible-text.ts';
 import { listedGroups } from '../../client/admin/all-groups.ts';
 import { formatPartitions } from '../../client/admin/availability.ts';
 import { countPartitions, sharePartitionsOf } from '../../client/admin/queue-counts.ts';

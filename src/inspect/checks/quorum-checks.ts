@@ -1,6 +1,6 @@
 /** Checks whether the cluster has an active controller, and whether each voter follows it. */
 import { formatEndpoint } from '../../base/endpoint.ts';
-import { formatCounted } from '../../base/quantities.ts';
+import { formatCounted } from '../../base/text/quantities.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Admin } from '../../client/admin/admin.ts';
 import {

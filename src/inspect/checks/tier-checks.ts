@@ -1,7 +1,7 @@
 /** Checks that the brokers keep up with their uploads to object storage, and can read what is there. */
-import { formatBytes, formatCounted } from '../../base/quantities.ts';
+import { formatBytes, formatCounted } from '../../base/text/quantities.ts';
+import { visibleText } from '../../base/text/visible-text.ts';
 import type { BrokerId } from '../../base/units.ts';
-import { visibleText } from '../../base/visible-text.ts';
 import { formatPartitions } from '../../client/admin/availability.ts';
 import {
   describeTieredStorage,

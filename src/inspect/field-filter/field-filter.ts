@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import type * as Cel from '@marcbachmann/cel-js';
 import type * as Re2 from 're2js';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { loadPackage } from '../../base/load-package.ts';
+import { loadPackage } from '../../base/process/load-package.ts';
 import { Decimal } from '../../schemas/decimal.ts';
 import { isJsonObject, type JsonValue, parseExactJson } from '../../schemas/exact-json.ts';
 import { calculate, compare, forLibrary, sizeOf } from './operators.ts';

@@ -5,7 +5,7 @@
 import type { ASTNode } from '@marcbachmann/cel-js';
 import type * as Re2 from 're2js';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { loadPackage } from '../../base/load-package.ts';
+import { loadPackage } from '../../base/process/load-package.ts';
 import { nearestName } from '../../config/suggest.ts';
 import { Decimal } from '../../schemas/decimal.ts';
 

@@ -4,9 +4,9 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { messageOf } from '../../base/errors.ts';
-import { wholeNumberFromJson } from '../../base/json-number.ts';
-import { parseDate } from '../../base/parse-date.ts';
-import { badEncoding, shownText } from '../../base/text-source.ts';
+import { wholeNumberFromJson } from '../../base/text/json-number.ts';
+import { parseDate } from '../../base/text/parse-date.ts';
+import { badEncoding, shownText } from '../../base/text/text-source.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { badInput, type InputRecord } from './input-record.ts';
 import { elementsOf, memberOf, membersOf } from './json-source.ts';

@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path';
 import { SluiceError } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { matchesChecksum, wholeBatchBytes } from '../../records/bounds.ts';

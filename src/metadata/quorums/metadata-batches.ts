@@ -4,8 +4,8 @@
  * BeginTransaction and EndTransaction, and count only if the end exists.
  */
 
+import { pushAll } from '../../base/collections/push-all.ts';
 import { SluiceError } from '../../base/errors.ts';
-import { pushAll } from '../../base/push-all.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { BatchWriter, buildBatch } from '../../records/builder.ts';

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { SluiceError } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import { partitionName } from '../../base/units.ts';
 import { METADATA_TOPIC_UUID } from '../../base/uuid.ts';

@@ -7,8 +7,8 @@
  */
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { suppressRepeats } from '../../base/limited-logger.ts';
-import type { Logger } from '../../base/logger.ts';
+import { suppressRepeats } from '../../base/logging/limited-logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
 import type { MetadataImage } from '../image.ts';
 import { imageDifference } from '../image-difference.ts';

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { BrokerId, LeaderEpoch } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 

@@ -5,10 +5,10 @@
  * a crash because the complete file is written under another name and then renamed.
  */
 import { dirname, join } from 'node:path';
+import { pushAll } from '../../base/collections/push-all.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
-import { pushAll } from '../../base/push-all.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { matchesChecksum, wholeBatchBytes } from '../../records/bounds.ts';

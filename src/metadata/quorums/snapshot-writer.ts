@@ -5,10 +5,10 @@
 import { join } from 'node:path';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { Sleeper } from '../../base/scheduling/waiting.ts';
 import type { Timestamp } from '../../base/units.ts';
-import { Sleeper } from '../../base/waiting.ts';
 import type { Log } from '../../storage/log/log.ts';
 import type { MetadataImage } from '../image.ts';
 import type { QuorumControlRecords } from './quorum-control-records.ts';

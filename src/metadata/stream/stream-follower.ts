@@ -5,12 +5,12 @@
  */
 
 import type { Clock } from '../../base/clock.ts';
+import { pushAll } from '../../base/collections/push-all.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
-import { pushAll } from '../../base/push-all.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { type Backoff, backoffMs, Sleeper } from '../../base/scheduling/waiting.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
 import { METADATA_TOPIC_UUID } from '../../base/uuid.ts';
-import { type Backoff, backoffMs, Sleeper } from '../../base/waiting.ts';
 import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { isRefused } from '../../network/nodes/node-connector.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
-import { withTimeout } from '../../base/waiting.ts';
+import { withTimeout } from '../../base/scheduling/waiting.ts';
 import type { Api, DecodedFields, Fields } from '../../protocol/schema.ts';
 import { LANES, type Lane } from './lanes.ts';
 import type { NodeConnection, PeerVersions, RequestBody } from './node-connection.ts';

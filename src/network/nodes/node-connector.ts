@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
-import { type Backoff, backoffMs, sleep } from '../../base/waiting.ts';
+import { type Backoff, backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import { type Channel, type ChannelOptions, connect } from '../channel.ts';
 import type { Transport } from '../transport.ts';
 import { agreeOnVersions, type NodeConnection } from './node-connection.ts';

@@ -1,5 +1,5 @@
 /** A node behind a transport in memory. It records the requests of a NodeClient, and answers as a test tells it. */
-import { silentLogger } from '../../base/logger.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { apiVersions } from '../../protocol/apis/api-versions.ts';
 import { joinParts } from '../../protocol/codec.ts';

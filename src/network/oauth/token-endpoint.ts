@@ -1,7 +1,7 @@
 /** Gets tokens from the token endpoint of an identity provider, with the client credentials grant (RFC 6749). */
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { sleep } from '../../base/waiting.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import { expiryOf } from '../../security/oauth/json-web-token.ts';
 import { type HttpResponse, type SendHttpRequest, shownUrl } from './http-request.ts';
 

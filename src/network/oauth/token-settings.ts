@@ -1,7 +1,7 @@
 /** Finds out from Kafka's options how a client or broker gets its tokens. */
 import { fileURLToPath } from 'node:url';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import { signAssertion } from '../../security/oauth/client-assertion.ts';
 import { createUnsecuredToken, prefixed } from '../../security/oauth/unsecured-tokens.ts';
 import type { BearerToken } from '../../security/sasl/oauthbearer.ts';

@@ -1,8 +1,8 @@
 /** Opens the HTTP listener of a node without delaying its start. */
 import { systemClock, type Timer } from '../../base/clock.ts';
-import { disk } from '../../base/disk.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import { disk } from '../../base/files/disk.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { HttpServer } from '../../http/listener.ts';
 import type { HttpRoute } from '../../http/routes.ts';

@@ -1,6 +1,6 @@
 /** The table of the routes that a node serves over HTTP. */
 import type { Clock } from '../../base/clock.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import { type Address, type HttpServer, openHttpServer } from '../../http/listener.ts';
 import { type HttpRoute, serveRoutes } from '../../http/routes.ts';
 import type { HttpSettings } from '../../http/settings.ts';

@@ -2,8 +2,8 @@
 import type { Clock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
-import { sleep } from '../../base/waiting.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import type { NodeAnswer } from '../../metadata/quorums/raft/ask-node.ts';
 import type { Address, Peer } from '../../metadata/quorums/raft/messages.ts';
 import type { Answer, Identity, WaitReason } from './identity.ts';

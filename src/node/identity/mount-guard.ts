@@ -3,11 +3,12 @@
  * in its volume as before, and without a disk it is deeper. The former depth must be stored outside the disk: on the machine,
  * because a single node has no other place, and in the broker's registration, because a container has no other place.
  */
-import { makeDurableDirectory } from '../../base/durable-directory.ts';
+
 import { messageOf, systemErrorCode } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
-import { missingMountPoint, placeInVolume } from '../../base/mounts.ts';
+import { makeDurableDirectory } from '../../base/files/durable-directory.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import { missingMountPoint, placeInVolume } from '../../base/files/mounts.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { BrokerImage } from '../../metadata/image.ts';

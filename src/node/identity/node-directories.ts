@@ -1,7 +1,8 @@
 /** The directories of a node: reads what they say about it, locks them, and writes the identity of the node to them. */
-import { makeDurableDirectory } from '../../base/durable-directory.ts';
+
 import { SluiceError, systemErrorCode } from '../../base/errors.ts';
-import type { DirectoryLock, FileSystem } from '../../base/file-system.ts';
+import { makeDurableDirectory } from '../../base/files/durable-directory.ts';
+import type { DirectoryLock, FileSystem } from '../../base/files/file-system.ts';
 import type { Random } from '../../base/random.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { newUuid, type Uuid } from '../../base/uuid.ts';

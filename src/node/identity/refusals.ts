@@ -1,6 +1,7 @@
 /** Why a node refuses to start, with a remedy for each reason. */
-import { diskErrorText, diskRemedy } from '../../base/disk-remedy.ts';
+
 import { SluiceError } from '../../base/errors.ts';
+import { diskErrorText, diskRemedy } from '../../base/files/disk-remedy.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../../base/units.ts';
 import { metadataLogDirectory } from '../../metadata/quorums/metadata-log.ts';
 

@@ -4,7 +4,7 @@
  * that has the metadata.
  */
 import { SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { BrokerId, LeaderEpoch } from '../../base/units.ts';
 import type { NodeAnswer } from '../../metadata/quorums/raft/ask-node.ts';
 import { OWN_KRAFT_VERSIONS } from '../../metadata/quorums/raft/leadership.ts';

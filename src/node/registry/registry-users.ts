@@ -1,10 +1,10 @@
 /** Finds out who sends a request to the schema registry. Clients prove that as they do at one of the broker's listeners. */
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { clipText } from '../../base/clip-text.ts';
-import { suppressRepeats } from '../../base/limited-logger.ts';
-import type { Logger } from '../../base/logger.ts';
-import { sleep } from '../../base/waiting.ts';
+import { suppressRepeats } from '../../base/logging/limited-logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { HttpCredentials, type HttpLogin } from '../../broker/authentication/http-credentials.ts';
 import { clientAddressOf, setPrincipal } from '../../broker/requests/connection-principal.ts';
 import type { BrokerServices } from '../../broker/services.ts';

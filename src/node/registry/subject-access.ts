@@ -1,5 +1,5 @@
 /** Turns rights on subjects into rights on topics and the cluster, so that Kafka's ACLs and tools serve the registry too. */
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { OPEN_ACCESS, type RegistryAccess, titleOf } from '../../registry/rights.ts';
 import { type Access, FULL_ACCESS } from '../../security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../security/acl-types.ts';

@@ -1,8 +1,8 @@
 /** Reads the files of AWS's tools: profiles, tokens and certificates. */
 import { X509Certificate } from 'node:crypto';
-import { disk } from '../../base/disk.ts';
 import { messageOf } from '../../base/errors.ts';
-import { decodeText } from '../../base/text-source.ts';
+import { disk } from '../../base/files/disk.ts';
+import { decodeText } from '../../base/text/text-source.ts';
 import { storeMisconfigured } from '../object-store.ts';
 
 export type Profiles = Map<string, Map<string, string>>;

@@ -1,7 +1,7 @@
 /** The variables and the profiles of AWS's tools. */
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { disk } from '../../base/disk.ts';
+import { disk } from '../../base/files/disk.ts';
 import { storeMisconfigured } from '../object-store.ts';
 import { type Profiles, parseProfiles, readAuthorities, unreadable } from './aws-files.ts';
 

@@ -1,8 +1,8 @@
 /** Asks STS, the agent of a container, the instance metadata service or a program for credentials. */
 import type * as ChildProcess from 'node:child_process';
-import { clipText } from '../../base/clip-text.ts';
 import type { Clock } from '../../base/clock.ts';
-import { loadPackage } from '../../base/load-package.ts';
+import { loadPackage } from '../../base/process/load-package.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { type HttpConnections, type HttpRequest, type HttpResponse, parseHttpUrl } from '../http-exchange.ts';
 import { storeMisconfigured, storeUnavailable } from '../object-store.ts';
 import { textOf } from '../xml.ts';

@@ -1,5 +1,5 @@
 import type * as Aws4 from 'aws4fetch';
-import { loadPackage } from '../../base/load-package.ts';
+import { loadPackage } from '../../base/process/load-package.ts';
 
 export interface Credentials {
   readonly accessKeyId: string;

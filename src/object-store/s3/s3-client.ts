@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
-import { backoffMs, sleep } from '../../base/waiting.ts';
+import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import { AwsSettings, awsHost, type Environment, type HostVariant } from '../credentials/aws-settings.ts';
 import { CredentialCache } from '../credentials/credential-cache.ts';
 import { findCredentials } from '../credentials/find-credentials.ts';

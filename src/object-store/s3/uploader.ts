@@ -1,8 +1,8 @@
 /** Writes objects. The store checks each request's body against its Content-MD5. */
 import { createHash } from 'node:crypto';
+import { SpareBuffers } from '../../base/bytes/spare-buffers.ts';
 import type { Clock } from '../../base/clock.ts';
-import { SpareBuffers } from '../../base/spare-buffers.ts';
-import { onAbort } from '../../base/waiting.ts';
+import { onAbort } from '../../base/scheduling/waiting.ts';
 import { type FileRange, type PutOptions, storeUnavailable } from '../object-store.ts';
 import { readPiece } from '../operations.ts';
 import { escapeXml, textOf } from '../xml.ts';

@@ -1,10 +1,10 @@
 /** The dead letters of all share partitions of this broker: their settings, and the way to the target's leader. */
 import type { Clock } from '../../base/clock.ts';
-import { Deadlines } from '../../base/deadlines.ts';
 import { SluiceError } from '../../base/errors.ts';
-import { limitLines, suppressRepeats } from '../../base/limited-logger.ts';
-import type { Logger } from '../../base/logger.ts';
+import { limitLines, suppressRepeats } from '../../base/logging/limited-logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
+import { Deadlines } from '../../base/scheduling/deadlines.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { plainGroupValue } from '../../config/group-config.ts';

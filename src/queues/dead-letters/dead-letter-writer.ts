@@ -4,10 +4,10 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
+import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import type { Offset } from '../../base/units.ts';
-import { backoffMs, sleep } from '../../base/waiting.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
 import type { DeadLetterProblem, DeadLetterWriter, DeadRange } from '../share/dead-letters.ts';

@@ -1,5 +1,5 @@
 import type { Timer } from '../../base/clock.ts';
-import { suppressRepeats } from '../../base/limited-logger.ts';
+import { suppressRepeats } from '../../base/logging/limited-logger.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
 import {

@@ -4,9 +4,9 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { Sleeper, sleep } from '../../base/scheduling/waiting.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
-import { Sleeper, sleep } from '../../base/waiting.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';
 import { ALL_REPLICAS } from '../../replication/acknowledgements.ts';
 import type { Partition } from '../../replication/partition.ts';

@@ -3,7 +3,7 @@
  * in one turn of the event loop, so nothing changes between the read and the locks.
  */
 import { systemErrorCode } from '../../base/errors.ts';
-import type { ReplyPart } from '../../base/file-region.ts';
+import type { ReplyPart } from '../../base/files/file-region.ts';
 import type { Offset } from '../../base/units.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';

@@ -1,5 +1,5 @@
 /** Steps through the batches that a read has found. Of a file, it reads only their headers, unless a caller asks for more. */
-import { type FileRegion, isFileRegion, type ReplyPart } from '../../base/file-region.ts';
+import { type FileRegion, isFileRegion, type ReplyPart } from '../../base/files/file-region.ts';
 import { BATCH_HEADER_BYTES, batchBytes, MAGIC_V2, magic } from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 

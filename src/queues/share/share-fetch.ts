@@ -1,5 +1,5 @@
 /** The part of a ShareFetch request that acquires records, and waits if there are none. */
-import { type Deadlines, type Expiring, NO_DEADLINE } from '../../base/deadlines.ts';
+import { type Deadlines, type Expiring, NO_DEADLINE } from '../../base/scheduling/deadlines.ts';
 import type { Cancellation } from '../../replication/fetch-partitions.ts';
 import { type ShareError, shareError } from './acknowledgement-batches.ts';
 import type { AcquiredRecords, Demand } from './acquisition.ts';

@@ -3,8 +3,8 @@
  * out records, and wakes the fetches that wait for them.
  */
 import type { Clock, Timer } from '../../base/clock.ts';
+import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
-import { WakeUp } from '../../base/wake-up.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import {
   NO_START_OFFSET,

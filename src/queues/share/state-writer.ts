@@ -3,8 +3,8 @@
  * share the next one.
  */
 import type { Clock, Timer } from '../../base/clock.ts';
+import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import type { Offset } from '../../base/units.ts';
-import { WakeUp } from '../../base/wake-up.ts';
 import {
   NO_START_OFFSET,
   type ShareStateFailure,

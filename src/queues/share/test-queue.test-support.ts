@@ -1,8 +1,8 @@
 /** Share partitions over real logs, with simulated time and a share coordinator in memory. */
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
-import { Deadlines } from '../../base/deadlines.ts';
-import { isFileRegion, type ReplyPart } from '../../base/file-region.ts';
+import { isFileRegion, type ReplyPart } from '../../base/files/file-region.ts';
+import { Deadlines } from '../../base/scheduling/deadlines.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import type { ShareStateStore } from '../../coordinator/share/share-state-store.ts';

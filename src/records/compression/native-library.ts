@@ -1,4 +1,4 @@
-import { loadPackage } from '../../base/load-package.ts';
+import { loadPackage } from '../../base/process/load-package.ts';
 
 /**
  * Returns a function that loads a native library on its first call. Most brokers never decompress a batch, and loading

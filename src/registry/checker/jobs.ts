@@ -1,7 +1,7 @@
 /** The slow work on schemas, as pure functions of plain data, so that another process can do it. */
 import { createHash } from 'node:crypto';
-import { compareText } from '../../base/compare-text.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { compareText } from '../../base/text/compare-text.ts';
 import { checkPayloads } from '../../schemas/check-payloads.ts';
 import { isJsonObject, type JsonValue, parseExactJson, stringifyExactJson } from '../../schemas/exact-json.ts';
 import type { Incompatibility, ParsedSchema, SchemaSource } from '../../schemas/format.ts';

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { systemClock } from '../../base/clock.ts';
-import { fileBeside } from '../../base/installation.ts';
-import { silentLogger } from '../../base/logger.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
+import { fileBeside } from '../../base/process/installation.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { record, TestRegistry } from '../registry.test-support.ts';
 import { POOL_LIMITS, ProcessPool } from './process-pool.ts';
 
 function openPool(t: TestContext, limits: Partial<typeof POOL_LIMITS> = {}, name = 'stubborn-worker.test-support') {
   const clock = new SimulatedClock();
-  const file = fileBeside(import.meta.url, `../../base/${name}`);
+  const file = fileBeside(import.meta.url, `../../base/workers/${name}`);
   const pool = new ProcessPool({ clock, logger: silentLogger, file, limits: { ...POOL_LIMITS, ...limits } });
   t.after(() => pool.close());
   return { clock, pool, run: (input: string, subject = 's') => pool.run({ name: 'spell', input }, subject) };

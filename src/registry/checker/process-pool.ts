@@ -2,12 +2,13 @@
  * Runs jobs in child processes, with a deadline and a limit of memory. The first job starts a process, and an idle one ends. A
  * second process starts only if the first is stuck. A subject uses one process at a time, so it cannot hold up the others.
  */
-import { clipText } from '../../base/clip-text.ts';
+
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { fileBeside } from '../../base/installation.ts';
-import { type Ending, LimitedProcess } from '../../base/limited-process.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { fileBeside } from '../../base/process/installation.ts';
+import { clipText } from '../../base/text/clip-text.ts';
+import { type Ending, LimitedProcess } from '../../base/workers/limited-process.ts';
 import { invalidSchema, RegistryCode, RegistryError } from '../errors.ts';
 import type { Job, JobResult } from './jobs.ts';
 

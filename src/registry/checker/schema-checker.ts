@@ -1,6 +1,6 @@
 /** Where schemas are parsed and compared. */
 import { type Clock, systemClock } from '../../base/clock.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import { invalidSchema } from '../errors.ts';
 import type { JobInput, JobName, JobOutput, TypedSource } from './jobs.ts';
 import { hasWorkerFile, type JobRunner, ProcessPool } from './process-pool.ts';

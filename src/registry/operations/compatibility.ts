@@ -1,5 +1,5 @@
 /** Compares a schema with earlier versions, and explains what it finds. */
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { MAX_INCOMPATIBILITIES } from '../../schemas/limits.ts';
 import type { Direction, Finding } from '../checker/jobs.ts';
 import { inBatches } from '../checker/schema-checker.ts';

@@ -1,5 +1,5 @@
 /** A soft deletion hides a version, but its id can still be read. A permanent deletion needs a soft one first. */
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { notPermitted, RegistryCode, RegistryError } from '../errors.ts';
 import type { RegistryState, SchemaVersion } from '../store/registry-state.ts';
 import type { Change } from '../store/schema-store.ts';

@@ -1,5 +1,5 @@
 /** Collects the texts that a schema refers to. They come only from the registry, never from the network. */
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import type { ResolvedReference } from '../../schemas/format.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
 import type { TypedSource } from '../checker/jobs.ts';

@@ -1,5 +1,5 @@
 /** Registers a schema. The preparation parses and compares; the decision gives out the id and the version. */
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import type { SchemaChecker } from '../checker/schema-checker.ts';
 import { invalidSchema, notPermitted, RegistryError } from '../errors.ts';
 import { guidOf } from '../store/guid.ts';

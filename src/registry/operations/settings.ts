@@ -1,5 +1,5 @@
 /** Configs and modes. A subject inherits them from its context, and a context from the registry, whose scope is null. */
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { notPermitted, subjectNotFound } from '../errors.ts';
 import type { OtherFields, RegistryState, StoredConfig } from '../store/registry-state.ts';
 import { contextOf, DEFAULT_CONTEXT } from '../store/subjects.ts';

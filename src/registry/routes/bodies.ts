@@ -1,6 +1,6 @@
 /** Reads and checks the bodies of requests. Unknown fields are ignored, because newer clients send more. */
 import type { IncomingMessage } from 'node:http';
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
 import { Operation } from '../../security/operations.ts';
 import { badRequest, invalidSchema, RegistryCode, RegistryError } from '../errors.ts';

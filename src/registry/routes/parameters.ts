@@ -1,5 +1,5 @@
 /** Reads the parameters of paths and queries. */
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { badRequest, RegistryCode, RegistryError } from '../errors.ts';
 import { GLOBAL_SCOPE, type Scope } from '../operations/settings.ts';
 import type { VersionName } from '../operations/versions.ts';

@@ -1,7 +1,7 @@
 /** What a route declares, and what it gets of a request. */
 
-import { clipText } from '../../base/clip-text.ts';
 import type { Clock } from '../../base/clock.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import type { Params, RoutePattern } from '../../http/router.ts';
 import type { Operation } from '../../security/operations.ts';
 import type { SchemaChecker } from '../checker/schema-checker.ts';

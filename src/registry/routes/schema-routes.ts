@@ -1,5 +1,5 @@
 /** `/schemas`. A client finds a schema if it may read one of the subjects that have it. */
-import { compareText } from '../../base/compare-text.ts';
+import { compareText } from '../../base/text/compare-text.ts';
 import { Download } from '../../http/responses.ts';
 import { Operation } from '../../security/operations.ts';
 import { RegistryCode, RegistryError, schemaNotFound } from '../errors.ts';

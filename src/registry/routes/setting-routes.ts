@@ -1,5 +1,5 @@
 /** `/config`, `/mode`, `/contexts`, and what tools ask to recognize a registry. */
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { Operation } from '../../security/operations.ts';
 import { sendCommand } from '../commands.ts';
 import { RegistryCode, RegistryError } from '../errors.ts';

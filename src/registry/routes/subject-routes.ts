@@ -1,5 +1,5 @@
 /** `/subjects` and `/compatibility`. */
-import { compareText } from '../../base/compare-text.ts';
+import { compareText } from '../../base/text/compare-text.ts';
 import { Operation } from '../../security/operations.ts';
 import { sendCommand } from '../commands.ts';
 import { invalidSchema, schemaNotFound } from '../errors.ts';

@@ -1,7 +1,7 @@
 /** The store of a broker: its copy, the way to the leader, and the retries while leaders change. */
 import { SluiceError } from '../../base/errors.ts';
+import { backoffMs, sleep, withTimeout } from '../../base/scheduling/waiting.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
-import { backoffMs, sleep, withTimeout } from '../../base/waiting.ts';
 import type { CoordinatorContext } from '../../coordinator/runtime/coordinator.ts';
 import type { CreateTopicsResponse } from '../../protocol/apis/create-topics.ts';
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts';

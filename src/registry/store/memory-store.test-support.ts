@@ -1,4 +1,4 @@
-import { createLogger } from '../../base/logger.ts';
+import { createLogger } from '../../base/logging/logger.ts';
 import { recordsOf } from './change-records.ts';
 import type { EncodedRecord } from './records.ts';
 import type { Change, PrepareCommand, SchemaStore } from './schema-store.ts';

@@ -6,10 +6,10 @@
  * of a former leader, and of another registry that writes to the topic.
  */
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { suppressRepeats } from '../../base/limited-logger.ts';
-import type { Logger } from '../../base/logger.ts';
+import { suppressRepeats } from '../../base/logging/limited-logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { sleep, withTimeout } from '../../base/scheduling/waiting.ts';
 import type { BrokerId, Offset } from '../../base/units.ts';
-import { sleep, withTimeout } from '../../base/waiting.ts';
 import { Coordinator } from '../../coordinator/runtime/coordinator.ts';
 import type { Shard, ShardOptions } from '../../coordinator/runtime/shard.ts';
 import type { ShardState } from '../../coordinator/runtime/shard-state.ts';

@@ -3,11 +3,11 @@
  * leader has a copy too and decides with it, so a new leader has nothing to load.
  */
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { limitLines, suppressRepeats } from '../../base/limited-logger.ts';
-import type { Logger } from '../../base/logger.ts';
+import { limitLines, suppressRepeats } from '../../base/logging/limited-logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { backoffMs, sleep } from '../../base/waiting.ts';
 import type { SluiceReadSchemasRequest, SluiceReadSchemasResponse } from '../../protocol/apis/sluice-read-schemas.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';

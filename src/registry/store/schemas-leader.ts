@@ -1,8 +1,8 @@
 /** The way from this broker to the leader of `_schemas`, which may be this broker itself. */
 import { SluiceError } from '../../base/errors.ts';
+import { onAbort } from '../../base/scheduling/waiting.ts';
 import type { BrokerId, LeaderEpoch } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { onAbort } from '../../base/waiting.ts';
 import type { CoordinatorContext } from '../../coordinator/runtime/coordinator.ts';
 import { NO_LEADER } from '../../metadata/image.ts';
 import type { Nodes } from '../../network/nodes/node-client.ts';

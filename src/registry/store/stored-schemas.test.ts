@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { jsonLogger } from '../../base/logger.ts';
+import { jsonLogger } from '../../base/logging/logger.ts';
 import { seededRandom } from '../../base/random.ts';
 import { atDepth, firstSeed } from '../../base/random-tests.test-support.ts';
 import { put } from './commands.test-support.ts';

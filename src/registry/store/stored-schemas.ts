@@ -1,5 +1,5 @@
 /** The state that the records of `_schemas` add up to. */
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Offset } from '../../base/units.ts';
 import { guidOf } from './guid.ts';
 import { BadRecord, decodeRecord, keyOf, type SchemaRecord } from './records.ts';

@@ -1,6 +1,7 @@
 /** Checks each record of a batch against what its topic demands. It is loaded by the first such batch. */
-import { clipText } from '../../base/clip-text.ts';
+
 import { SluiceError } from '../../base/errors.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import type { FieldDemand } from '../../config/schema-demand.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Clock, systemClock } from '../../base/clock.ts';
-import { silentLogger } from '../../base/logger.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { loadBrokerConfig } from '../../config/load-broker-config.ts';
 import { emptyImage } from '../../metadata/image.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';

@@ -4,9 +4,9 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { suppressRepeats } from '../../base/limited-logger.ts';
-import type { Logger } from '../../base/logger.ts';
-import { sleep, withTimeout } from '../../base/waiting.ts';
+import { suppressRepeats } from '../../base/logging/limited-logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { sleep, withTimeout } from '../../base/scheduling/waiting.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { schemaDemandsOf } from '../../config/schema-demand.ts';
 import { resolveTopicConfig } from '../../config/topic-config.ts';

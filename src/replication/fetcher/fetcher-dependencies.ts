@@ -1,6 +1,6 @@
 /** What a fetcher and its replication stream need from their broker. */
 import type { Clock } from '../../base/clock.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import type { FollowerFetchLimits } from './follower-session.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { silentLogger } from '../../base/logger.ts';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { seededRandom } from '../../base/random.ts';
 import { atDepth, fc } from '../../base/random-tests.test-support.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { buildBatch } from '../../records/builder.ts';
 import { Log } from '../../storage/log/log.ts';

@@ -1,8 +1,8 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { backoffMs, Sleeper } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
-import { backoffMs, Sleeper } from '../../base/waiting.ts';
 import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../../protocol/error-codes.ts';

@@ -4,8 +4,8 @@
  */
 import { dirname } from 'node:path';
 import type { Clock, Timer } from '../../base/clock.ts';
+import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import type { Offset } from '../../base/units.ts';
-import { WakeUp } from '../../base/wake-up.ts';
 import type { UpgradedConnection, UpgradeReceiver } from '../../network/upgrade.ts';
 import type { Log } from '../../storage/log/log.ts';
 import type { FollowedPartition } from '../fetcher/followed-partition.ts';

@@ -1,5 +1,5 @@
 /** The frames of a replication stream. docs/internals/replication.md has their format. */
-import { readInt32, readInt64, writeInt64 } from '../../base/big-endian.ts';
+import { readInt32, readInt64, writeInt64 } from '../../base/bytes/big-endian.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import { type Uuid, uuidFromBytes, uuidToBytes } from '../../base/uuid.ts';
 import { FRAME_PREFIX_BYTES, FrameReader, FrameRejected } from '../../network/frame-reader.ts';

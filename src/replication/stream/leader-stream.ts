@@ -3,9 +3,9 @@
  * only in-sync followers whose log matches. In every other case it removes the partition, and the follower fetches it again.
  */
 import type { Clock, Timer } from '../../base/clock.ts';
-import type { ReplyPart } from '../../base/file-region.ts';
+import type { ReplyPart } from '../../base/files/file-region.ts';
+import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
-import { WakeUp } from '../../base/wake-up.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { UpgradedConnection, UpgradeReceiver } from '../../network/upgrade.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';

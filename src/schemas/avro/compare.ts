@@ -3,7 +3,7 @@
  * names of the rules are those of Apache Avro's `SchemaCompatibility`, which ignores logical types.
  */
 
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { type CompareOptions, type Incompatibility, invalidSchema } from '../format.ts';
 import { MAX_INCOMPATIBILITIES, MAX_VALUE_DEPTH } from '../limits.ts';
 import {

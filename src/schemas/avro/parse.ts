@@ -3,8 +3,8 @@
  * defaults of the wrong type and with hyphens in namespaces, so those pass; such a default fails when it is needed.
  */
 
-import { clipText } from '../../base/clip-text.ts';
 import { messageOf, type SluiceError } from '../../base/errors.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { ExactNumber, isJsonObject, type JsonObject, type JsonValue, parseExactJson } from '../exact-json.ts';
 import { checkSourceSize, invalidSchema, type SchemaSource } from '../format.ts';
 import type { SchemaLimits } from '../limits.ts';

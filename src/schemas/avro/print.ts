@@ -3,7 +3,7 @@
  * is a hash of it.
  */
 
-import { compareText } from '../../base/compare-text.ts';
+import { compareText } from '../../base/text/compare-text.ts';
 import { ExactNumber, isJsonObject, type JsonObject, type JsonValue } from '../exact-json.ts';
 import { invalidSchema } from '../format.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';

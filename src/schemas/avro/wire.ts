@@ -7,7 +7,7 @@
  */
 
 import type avsc from 'avsc';
-import { loadPackage } from '../../base/load-package.ts';
+import { loadPackage } from '../../base/process/load-package.ts';
 import { invalidSchema } from '../format.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
 import type { AvroType, NamedType, UnionType } from './types.ts';

@@ -1,6 +1,6 @@
 /** Checks values of programs or JSON against a schema, and turns them into wire values. */
 
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { ExactNumber } from '../exact-json.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
 import { ValueError } from '../value-error.ts';

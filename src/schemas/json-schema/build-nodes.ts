@@ -1,5 +1,5 @@
 /** Checks the keywords of a schema and turns them into nodes. Keywords that its draft does not know are ignored. */
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { Decimal } from '../decimal.ts';
 import { isJsonObject, type JsonObject, type JsonValue } from '../exact-json.ts';
 import { invalidSchema } from '../format.ts';

@@ -1,7 +1,7 @@
 /** The payload of JSON Schema is JSON in UTF-8. Every conversion checks it against the schema. */
 import { isUtf8 } from 'node:buffer';
-import { clipText } from '../../base/clip-text.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { ExactNumber, exactNumberOf, type JsonValue, parseExactJson, stringifyExactJson } from '../exact-json.ts';
 import type { SchemaCodec } from '../format.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';

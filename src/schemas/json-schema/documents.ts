@@ -1,5 +1,5 @@
 /** Finds the target of a `$ref` in a schema and its registered references. A URL is only a name; nothing is fetched. */
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { isJsonObject, type JsonObject, type JsonValue } from '../exact-json.ts';
 import { invalidSchema } from '../format.ts';
 

@@ -1,5 +1,5 @@
 /** JSON Schema in the drafts 04, 06, 07, 2019-09 and 2020-12. */
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { Decimal } from '../decimal.ts';
 import { isJsonObject, type JsonObject, type JsonValue, parseExactJson, stringifyExactJson } from '../exact-json.ts';
 import {

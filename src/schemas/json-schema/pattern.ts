@@ -4,8 +4,8 @@
  * cannot run are valid, but cannot be tested.
  */
 import type * as Re2 from 're2js';
-import { clipText } from '../../base/clip-text.ts';
-import { loadPackage } from '../../base/load-package.ts';
+import { loadPackage } from '../../base/process/load-package.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { invalidSchema } from '../format.ts';
 
 /** Of one pattern, with its repetitions written out. */

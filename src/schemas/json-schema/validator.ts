@@ -3,7 +3,7 @@
  * counts its work. A validator that generates code, such as ajv, needs a second for a schema of a thousand properties,
  * and calculates with doubles, in which 19.99 is no multiple of 0.01.
  */
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { ExactNumber, isJsonObject, type JsonObject, type JsonValue } from '../exact-json.ts';
 import type { Pattern } from './pattern.ts';
 import { ANY_COUNT, type Bound, NEVER, type Range, type SchemaNode } from './schema-node.ts';

@@ -1,7 +1,7 @@
 /** Connects a file with its imports: resolves names, interprets options, and checks the result. */
 
-import { clipText } from '../../base/clip-text.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { invalidSchema } from '../format.ts';
 import { applyFeatures } from './features.ts';
 import { valueOfLiteral } from './literals.ts';

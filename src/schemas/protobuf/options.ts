@@ -1,6 +1,6 @@
 /** Gives options their meaning, so that two spellings of an option, and its bytes in a descriptor, become equal. */
 
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { invalidSchema } from '../format.ts';
 import { ValueError } from '../value-error.ts';
 import { valueOfLiteral } from './literals.ts';

@@ -3,7 +3,7 @@
  * numbers, so a text and its descriptor print the same. Messages keep their order, because message indexes count them.
  */
 
-import { compareText } from '../../base/compare-text.ts';
+import { compareText } from '../../base/text/compare-text.ts';
 import { invalidSchema } from '../format.ts';
 import { defaultText, literalText } from './literals.ts';
 import {

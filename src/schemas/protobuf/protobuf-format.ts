@@ -1,7 +1,7 @@
 /** Protobuf as a `SchemaFormat`. A schema is the text of a .proto file, or its FileDescriptorProto in base64. */
 
-import { clipText } from '../../base/clip-text.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import type { JsonValue } from '../exact-json.ts';
 import {
   type CodecOptions,

@@ -1,6 +1,6 @@
 /** What protoc refuses in a file whose names all resolve. */
 
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { invalidSchema } from '../format.ts';
 import { needsDistinctJsonNames, ownFeatures } from './features.ts';
 import {

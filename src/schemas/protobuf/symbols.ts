@@ -1,6 +1,6 @@
 /** The names that a schema and its imports declare, and Protobuf's rules for finding one from a scope. */
 
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { invalidSchema } from '../format.ts';
 import { type Declaration, type Enum, type Field, type Message, type ProtoFile, qualify, scopeOf } from './model.ts';
 

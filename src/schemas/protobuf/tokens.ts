@@ -1,6 +1,6 @@
 /** The words, numbers, strings and signs of a .proto text. */
 
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { invalidSchema } from '../format.ts';
 
 interface Token {

@@ -1,6 +1,6 @@
 /** The files that a schema can import without a reference, because serializers do not register them. */
 
-import { loadPackage } from '../../base/load-package.ts';
+import { loadPackage } from '../../base/process/load-package.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../limits.ts';
 import type { ProtoFile } from './model.ts';
 import { parseProtoText } from './parser.ts';

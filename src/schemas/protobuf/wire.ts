@@ -6,7 +6,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Long, Reader, Writer } from 'protobufjs';
 import { messageOf } from '../../base/errors.ts';
-import { loadPackage } from '../../base/load-package.ts';
+import { loadPackage } from '../../base/process/load-package.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
 import { ValueError } from '../value-error.ts';
 import {

@@ -1,6 +1,6 @@
 /** Checks a value of a program or of JSON, and turns it into the fields of a message. */
 
-import { clipText } from '../../base/clip-text.ts';
+import { clipText } from '../../base/text/clip-text.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
 import { ValueError } from '../value-error.ts';
 import {

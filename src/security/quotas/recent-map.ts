@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { heapLimitBytes } from '../../base/process-memory.ts';
+import { heapLimitBytes } from '../../base/process/process-memory.ts';
 import type { QuotaWindows } from './quota-windows.ts';
 
 /** As in Kafka, what a client has used is forgotten after an hour without requests. */

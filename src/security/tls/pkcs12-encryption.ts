@@ -1,7 +1,7 @@
 /** The checksums and ciphers of PKCS12 files, whose keys derive from a password (RFC 7292, 8018 and 9579). */
 import { createDecipheriv, createHash, createHmac, getCipherInfo, pbkdf2Sync } from 'node:crypto';
 import type Forge from 'node-forge';
-import { loadPackage } from '../../base/load-package.ts';
+import { loadPackage } from '../../base/process/load-package.ts';
 import { derValues, objectIdText, taggedValues } from './der.ts';
 import { WrongPassword } from './store-entries.ts';
 

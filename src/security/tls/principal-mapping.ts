@@ -1,5 +1,5 @@
 /** `ssl.principal.mapping.rules`: turns the distinguished name of a client certificate into the name of a user. */
-import { compileJavaPattern, type JavaPattern } from '../../base/java-pattern.ts';
+import { compileJavaPattern, type JavaPattern } from '../../base/text/java-pattern.ts';
 
 /** Text, and the numbers of groups. */
 type Replacement = readonly (string | number)[];

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, before, describe, it, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import fc from 'fast-check';
-import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../base/files/temporary-directory.ts';
 import { mapPrincipal, parseMappingRules } from './principal-mapping.ts';
 import { readKeyStore, readTrustStore } from './stores.ts';
 

@@ -3,8 +3,8 @@
  * producer fields, epoch and codec stay. Base timestamp and largest timestamp come from the records that stay.
  */
 
-import { writeInt64 } from '../../base/big-endian.ts';
-import { type Int64, nearestInt64, subtractInt64 } from '../../base/int64.ts';
+import { writeInt64 } from '../../base/bytes/big-endian.ts';
+import { type Int64, nearestInt64, subtractInt64 } from '../../base/bytes/int64.ts';
 import type { Timestamp } from '../../base/units.ts';
 import { sizeOfVarint, sizeOfVarlong, writeVarint, writeVarlong } from '../../protocol/varint.ts';
 import * as batch from '../../records/batch.ts';

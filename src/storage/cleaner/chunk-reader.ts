@@ -2,7 +2,7 @@
  * Reads a segment on the thread pool in large chunks of whole batches, one chunk ahead of the caller. A batch that is
  * larger than a chunk gets a chunk of its own.
  */
-import type { FileHandle } from '../../base/file-system.ts';
+import type { FileHandle } from '../../base/files/file-system.ts';
 import * as batch from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { Segment } from '../segment/segment.ts';

@@ -4,8 +4,8 @@
  * finds either all old segments or the new one (interrupted-swap.ts).
  */
 
+import type { JobResult } from '../../base/file-threads/write-thread.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
-import type { JobResult } from '../../base/write-thread.ts';
 import * as batch from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { isOutOfDescriptors, retryForDescriptors } from '../log/descriptor-shortage.ts';

@@ -4,7 +4,7 @@ import { setPriority } from 'node:os';
 import { parentPort } from 'node:worker_threads';
 import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
-import { keepInstallationInThread } from '../../base/installation.ts';
+import { keepInstallationInThread } from '../../base/process/installation.ts';
 import type { Offset } from '../../base/units.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { closeSync, openSync, readdirSync, rmSync, statSync, utimesSync, writeSync } from 'node:fs';
 import { test } from 'node:test';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
 import { seededRandom } from '../../base/random.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { until } from '../../base/until.test-support.ts';
 import { ControlType } from '../../records/control.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';

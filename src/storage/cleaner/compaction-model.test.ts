@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { type CrashMode, SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
 import { type Random, seededRandom } from '../../base/random.ts';
 import { forEachSeed } from '../../base/random-tests.test-support.ts';
-import { type CrashMode, SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { ManualClock, testDependencies } from '../log/log.test-support.ts';
 import { Log } from '../log/log.ts';

@@ -5,7 +5,7 @@
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
 import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 import { Log } from '../log/log.ts';

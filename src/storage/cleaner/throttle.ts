@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
-import { sleep } from '../../base/waiting.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 
 /** After an idle period, a burst may use the unused quota of at most this much time. */
 const BURST_MS = 100;

@@ -6,7 +6,7 @@
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { installedPath, openInstallation } from '../../base/installation.ts';
+import { installedPath, openInstallation } from '../../base/process/installation.ts';
 import type { Offset } from '../../base/units.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';

@@ -4,7 +4,7 @@
  * (`<epoch> <start offset>`).
  */
 import { SluiceError } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 
 const VERSION = 0;

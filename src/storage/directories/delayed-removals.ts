@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 
 const RETRY_MS = 1000;

@@ -3,15 +3,15 @@
  * their jobs, and notices if the disk hangs. A write on the event loop costs less, but nothing can interrupt it.
  */
 import type { Clock, Timer } from '../../base/clock.ts';
-import type { Logger } from '../../base/logger.ts';
-import { WakeUp } from '../../base/wake-up.ts';
 import {
   type FileJob,
   type JobResult,
   MAX_ROUND_JOBS,
   type StartWriteThread,
   type WriteThread,
-} from '../../base/write-thread.ts';
+} from '../../base/file-threads/write-thread.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import { DirectoryFile } from '../files/directory-file.ts';
 import type { DirectoryFiles } from '../files/directory-files.ts';
 import { MAX_QUEUED_BYTES, WriteBacklog } from './write-backlog.ts';

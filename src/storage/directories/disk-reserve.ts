@@ -6,9 +6,9 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, systemErrorCode } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
 import { type PathCall, performCall } from '../../base/file-threads/file-call.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { DirectoryFiles } from '../files/directory-files.ts';
 import type { DirectoryWriter } from './directory-writer.ts';
 

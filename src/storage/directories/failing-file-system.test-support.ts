@@ -1,6 +1,6 @@
 /** A file system for tests that throws errors from chosen operations on the real disk. */
-import { disk } from '../../base/disk.ts';
-import type { FileHandle, FileSystem } from '../../base/file-system.ts';
+import { disk } from '../../base/files/disk.ts';
+import type { FileHandle, FileSystem } from '../../base/files/file-system.ts';
 
 export type Operation =
   | 'open'

@@ -1,6 +1,7 @@
 /** Errors of log directories, with their remedies. */
-import { diskErrorText, diskRemedy } from '../../base/disk-remedy.ts';
+
 import { SluiceError } from '../../base/errors.ts';
+import { diskErrorText, diskRemedy } from '../../base/files/disk-remedy.ts';
 
 export function foreignDirectory(path: string, theirs: string, ours: string): SluiceError {
   return new SluiceError('FOREIGN_LOG_DIRECTORY', `${path} belongs to ${theirs}, not to ${ours}`, {

@@ -4,11 +4,11 @@
  */
 
 import type { Clock } from '../../base/clock.ts';
-import { makeDurableDirectory } from '../../base/durable-directory.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { DirectoryLock, FileSystem, Volume } from '../../base/file-system.ts';
 import type { FileThreads } from '../../base/file-threads/file-call.ts';
-import type { Logger } from '../../base/logger.ts';
+import { makeDurableDirectory } from '../../base/files/durable-directory.ts';
+import type { DirectoryLock, FileSystem, Volume } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { DirectoryFiles } from '../files/directory-files.ts';

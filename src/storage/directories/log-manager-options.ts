@@ -1,12 +1,12 @@
 /** Options and dependencies of `LogManager`. */
 import type { Clock } from '../../base/clock.ts';
-import type { FileSystem } from '../../base/file-system.ts';
 import type { FileThreads } from '../../base/file-threads/file-call.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { StartWriteThread } from '../../base/file-threads/write-thread.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
 import type { BrokerId, Offset, TopicPartition } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import type { StartWriteThread } from '../../base/write-thread.ts';
 import type { CleaningEngine } from '../cleaner/cleaning-engine.ts';
 import type { CleanerSettings } from '../cleaner/log-cleaner.ts';
 import type { Log } from '../log/log.ts';

@@ -6,8 +6,8 @@
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import { newUuid, type Uuid } from '../../base/uuid.ts';

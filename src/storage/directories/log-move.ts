@@ -4,8 +4,8 @@
  * `LogMoves` puts the copy in the log's place.
  */
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { FileRegion } from '../../base/file-region.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileRegion } from '../../base/files/file-region.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Offset } from '../../base/units.ts';
 import { Log } from '../log/log.ts';
 import type { WriteTime } from '../log/log-writes.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silentLogger } from '../../base/logger.ts';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { seededRandom } from '../../base/random.ts';
 import { atDepth } from '../../base/random-tests.test-support.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { appendEach, buildRecords, readAll } from '../log/log.test-support.ts';
 import { Log } from '../log/log.ts';

@@ -8,8 +8,8 @@
  *   t-0 in the new directory         The old files are removed, too.
  */
 import type { Clock } from '../../base/clock.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
 import { type Offset, partitionName } from '../../base/units.ts';
 import { Throttle } from '../cleaner/throttle.ts';

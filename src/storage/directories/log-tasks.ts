@@ -1,7 +1,7 @@
 /** The periodic tasks of a broker's logs: retention, flushes, checkpoints and the expiration of idle producers. */
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Offset } from '../../base/units.ts';
 import { Log } from '../log/log.ts';
 import { RetentionClock } from '../log/retention-clock.ts';

@@ -5,7 +5,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { SluiceError } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { BrokerId } from '../../base/units.ts';
 import { type Uuid, uuidToBytes } from '../../base/uuid.ts';
 import { copiedDirectory, foreignDirectory } from './log-directory-errors.ts';

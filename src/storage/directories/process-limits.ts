@@ -1,4 +1,4 @@
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 
 const LIMITS_FILE = '/proc/self/limits';
 /** Enough for 10,000 partitions and their indexes. Opening a file again costs as much as a small append. */

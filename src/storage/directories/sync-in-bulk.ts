@@ -4,7 +4,7 @@
  * such call or the disk is full, each log is flushed separately afterwards.
  */
 import type { Clock } from '../../base/clock.ts';
-import type { Volume } from '../../base/file-system.ts';
+import type { Volume } from '../../base/files/file-system.ts';
 import { isTransient } from '../log/log-health.ts';
 import type { LogState } from '../log/log-state.ts';
 

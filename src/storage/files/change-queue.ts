@@ -6,8 +6,8 @@
 import { dirname } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { systemErrorCode } from '../../base/errors.ts';
-import type { FileHandle } from '../../base/file-system.ts';
 import type { FileCall, FileThreads, HandleCall, PathCall, RunningCall } from '../../base/file-threads/file-call.ts';
+import type { FileHandle } from '../../base/files/file-system.ts';
 import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 import { changesToTree } from './pending-names.ts';
 

@@ -1,6 +1,7 @@
 /** An open file of `DirectoryFiles`. */
-import type { FileHandle } from '../../base/file-system.ts';
+
 import type { Edit, HandleCall } from '../../base/file-threads/file-call.ts';
+import type { FileHandle } from '../../base/files/file-system.ts';
 import type { BackgroundCalls } from './background-calls.ts';
 import type { Change } from './change-queue.ts';
 import type { KnownFile, KnownFiles } from './known-files.ts';

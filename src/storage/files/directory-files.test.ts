@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../base/clock.ts';
-import { disk } from '../../base/disk.ts';
-import type { FileHandle, FileSystem } from '../../base/file-system.ts';
 import { simulatedFileThreads } from '../../base/file-threads/simulated-file-threads.test-support.ts';
 import { workerFileThreads } from '../../base/file-threads/worker-file-threads.ts';
+import { disk } from '../../base/files/disk.ts';
+import type { FileHandle, FileSystem } from '../../base/files/file-system.ts';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
 import { seededRandom } from '../../base/random.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { withDirectory } from '../log/log.test-support.ts';
 import { DirectoryFiles, type DirectoryFilesDependencies } from './directory-files.ts';
 

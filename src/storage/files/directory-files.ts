@@ -6,8 +6,8 @@
 import { dirname, join, resolve } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { systemErrorCode } from '../../base/errors.ts';
-import type { DirectoryLock, FileEntry, FileHandle, FileSystem, Volume } from '../../base/file-system.ts';
 import { type FileThreads, type PathCall, performCall } from '../../base/file-threads/file-call.ts';
+import type { DirectoryLock, FileEntry, FileHandle, FileSystem, Volume } from '../../base/files/file-system.ts';
 import { BackgroundCalls } from './background-calls.ts';
 import { type Change, type ChangeListener, ChangeQueue } from './change-queue.ts';
 import { DirectoryFile, type FileOwner } from './directory-file.ts';

@@ -1,7 +1,7 @@
 /** The files of a directory that are open or have pending changes, by the paths that they have after those changes. */
 import { basename, dirname } from 'node:path';
-import type { FileHandle } from '../../base/file-system.ts';
 import type { Edit } from '../../base/file-threads/file-call.ts';
+import type { FileHandle } from '../../base/files/file-system.ts';
 import { isWithin } from './pending-names.ts';
 
 export class KnownFile {

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { DirectoryFiles } from './directory-files.ts';
 import { isWithin } from './pending-names.ts';
 

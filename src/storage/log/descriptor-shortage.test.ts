@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
 import { seededRandom } from '../../base/random.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { buildBatch } from '../../records/builder.ts';
 import { InlineEngine } from '../cleaner/cleaning-engine.ts';
 import { readEntries } from '../cleaner/compaction.test-support.ts';

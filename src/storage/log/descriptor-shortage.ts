@@ -1,8 +1,8 @@
 /** A process without free file descriptors cannot open a file. That says nothing about the disk, and nothing was changed. */
 import type { Clock } from '../../base/clock.ts';
 import { systemErrorCode } from '../../base/errors.ts';
-import type { FileHandle, FileSystem } from '../../base/file-system.ts';
-import { sleep } from '../../base/waiting.ts';
+import type { FileHandle, FileSystem } from '../../base/files/file-system.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 
 const RETRY_MS = 100;
 /** For a truncation: the last segments with their indexes, a producer snapshot and the directory. */

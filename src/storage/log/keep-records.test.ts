@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../base/files/temporary-directory.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
 import { appendEach, newLog, readAll, testDependencies } from './log.test-support.ts';
 import { Log } from './log.ts';

@@ -3,7 +3,7 @@
  * that their leader does not have (KIP-101, KIP-279). Batches have their epoch too, and recovery reads them from the
  * recovery point on, so the file need not be written at once, but before the recovery point moves.
  */
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import { type EpochStart, encodeEpochs, readEpochs } from '../directories/checkpoint-file.ts';
 import type { DirectoryPath } from '../segment/open-files.ts';

@@ -6,8 +6,8 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Offset } from '../../base/units.ts';
 import type { ProducerStates } from '../producers/producer-state.ts';
 import type { SnapshotFiles } from '../producers/snapshot-files.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';
 import { test } from 'node:test';
-import { type LogFields, type Logger, silentLogger } from '../../base/logger.ts';
+import { type LogFields, type Logger, silentLogger } from '../../base/logging/logger.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { type FailingDisk, failingDisk } from '../directories/failing-file-system.test-support.ts';

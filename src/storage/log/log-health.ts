@@ -6,7 +6,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import { type DiskSpace, isFullDisk } from '../directories/disk-reserve.ts';
 import { isSegmentMissing } from '../directories/log-directory-errors.ts';
 import type { DirectoryPath } from '../segment/open-files.ts';

@@ -3,8 +3,8 @@
  * no record from a file, and for readers at the end of the log it makes no system call. `warm` loads cold data on the thread
  * pool before a read, so that the read does not block the event loop.
  */
-import type { FileRegion } from '../../base/file-region.ts';
-import type { FileHandle } from '../../base/file-system.ts';
+import type { FileRegion } from '../../base/files/file-region.ts';
+import type { FileHandle } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { isSegmentMissing } from '../directories/log-directory-errors.ts';

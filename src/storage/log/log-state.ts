@@ -3,12 +3,12 @@
  * modules; recovery, compaction and searches work on them directly.
  */
 import type { Clock } from '../../base/clock.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
+import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import { type Offset, partitionName } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { WakeUp } from '../../base/wake-up.ts';
 import type { DirectoryWriter } from '../directories/directory-writer.ts';
 import type { DiskSpace } from '../directories/disk-reserve.ts';
 import { MissedBatches } from '../producers/missed-batches.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, statSync, truncateSync, utimesSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import type { Int64 } from '../../base/int64.ts';
+import type { Int64 } from '../../base/bytes/int64.ts';
 import { batchBytes } from '../../records/batch.ts';
 import { type BatchHeader, BatchWriter } from '../../records/builder.ts';
 import { CODECS } from '../../records/compression/codecs.ts';

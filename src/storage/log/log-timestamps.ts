@@ -1,7 +1,7 @@
 /**
  * Finds offsets by timestamp for ListOffsets: through the time index, then batch headers, then the records of a batch.
  */
-import type { Int64 } from '../../base/int64.ts';
+import type { Int64 } from '../../base/bytes/int64.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import { BATCH_HEADER_BYTES, batchBytes, exactMaxTimestamp, leaderEpoch } from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';

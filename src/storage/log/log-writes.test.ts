@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silentLogger } from '../../base/logger.ts';
+import { simulatedWriteThreads } from '../../base/file-threads/simulated-write-thread.test-support.ts';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { type Random, seededRandom } from '../../base/random.ts';
 import { forEachSeed } from '../../base/random-tests.test-support.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
-import { simulatedWriteThreads } from '../../base/simulated-write-thread.test-support.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { buildMarker } from '../../records/transaction-marker.ts';
 import { DirectoryWriter, type WriterThreadMode } from '../directories/directory-writer.ts';

@@ -9,9 +9,9 @@
  */
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
+import type { JobResult } from '../../base/file-threads/write-thread.ts';
+import { WakeUp } from '../../base/scheduling/wake-up.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
-import { WakeUp } from '../../base/wake-up.ts';
-import type { JobResult } from '../../base/write-thread.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import type { DirectoryWriter, QueuedJob } from '../directories/directory-writer.ts';

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { type Clock, systemClock } from '../../base/clock.ts';
-import { disk } from '../../base/disk.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import { silentLogger } from '../../base/logger.ts';
+import { disk } from '../../base/files/disk.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import { makeTemporaryDirectory } from '../../base/files/temporary-directory.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { seededRandom } from '../../base/random.ts';
-import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
 import type { Offset } from '../../base/units.ts';
 import { batchBytes, lastOffset } from '../../records/batch.ts';
 import { buildBatch } from '../../records/builder.ts';

@@ -5,8 +5,8 @@
  */
 
 import { assert } from '../../base/assert.ts';
+import type { Int64 } from '../../base/bytes/int64.ts';
 import { messageOf, systemErrorCode } from '../../base/errors.ts';
-import type { Int64 } from '../../base/int64.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';

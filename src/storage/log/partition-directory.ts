@@ -3,7 +3,7 @@
  * renamed and removed files are durable. A file name is durable only after a sync of the directory.
  */
 import { dirname } from 'node:path';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { DirectoryPath } from '../segment/open-files.ts';
 import { syncPartitionMetadata, writePartitionMetadata } from './partition-metadata.ts';

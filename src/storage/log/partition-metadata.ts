@@ -3,7 +3,7 @@
  * name.
  */
 import { SluiceError } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import { type Uuid, uuidToBytes, ZERO_UUID } from '../../base/uuid.ts';
 import { PARTITION_METADATA_FILE } from './log-files.ts';
 

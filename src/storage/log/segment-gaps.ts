@@ -7,7 +7,7 @@
  * A log that has never had to do with compaction has no such file.
  */
 
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { isOutOfDescriptors } from './descriptor-shortage.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { disk } from '../../base/disk.ts';
+import { disk } from '../../base/files/disk.ts';
 import { encodeOffsets, readOffsets } from '../directories/checkpoint-file.ts';
 import {
   encodeMetaProperties,

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { FileSystem } from '../../base/file-system.ts';
-import { silentLogger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { seededRandom } from '../../base/random.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { LogMove } from '../directories/log-move.ts';
 import { appendEach, buildRecords, ManualClock, newLog, testDependencies } from './log.test-support.ts';
 import { Log } from './log.ts';

@@ -5,7 +5,7 @@
  *   0 producer id int64 | 8 epoch int16 | 10 last sequence int32 | 14 last offset int64 | 22 offset delta int32
  *   26 timestamp int64 | 34 coordinator epoch int32 | 38 first offset of the open transaction int64, -1 for none
  */
-import { readInt64, writeInt64 } from '../../base/big-endian.ts';
+import { readInt64, writeInt64 } from '../../base/bytes/big-endian.ts';
 import { crc32c } from '../../records/crc32c.ts';
 import { NO_OFFSET, ProducerEntry } from './producer-entry.ts';
 

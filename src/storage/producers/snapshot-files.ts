@@ -2,7 +2,7 @@
  * The producer snapshot files of one partition: one for each segment, and the newest. A corrupt snapshot is removed,
  * because the producers can be rebuilt from an older one and the batches after it.
  */
-import type { FileHandle, FileSystem } from '../../base/file-system.ts';
+import type { FileHandle, FileSystem } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import { offsetFileName, offsetOfFileName, SNAPSHOT_SUFFIX } from '../log/log-files.ts';
 import type { DirectoryPath } from '../segment/open-files.ts';

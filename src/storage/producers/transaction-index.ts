@@ -7,8 +7,8 @@
  *   26 last stable offset once the transaction had ended int64
  */
 import { assert } from '../../base/assert.ts';
-import { readInt64, writeInt64 } from '../../base/big-endian.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import { readInt64, writeInt64 } from '../../base/bytes/big-endian.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Offset, ProducerId } from '../../base/units.ts';
 import { EntryFile } from '../segment/entry-file.ts';
 import type { IndexMemory } from '../segment/index-memory.ts';

@@ -2,7 +2,7 @@
  * `.kafka_cleanshutdown`: the file that a broker writes to a log directory at a clean shutdown. The next start removes
  * it before it writes anything else.
  */
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Uuid } from '../../base/uuid.ts';
 
 export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown';

@@ -3,8 +3,8 @@
  * replica was copied to another directory, and now the first one is back. The cluster's metadata has the directory of
  * the replica.
  */
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { TopicPartition } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { DirectoryContent, LogDirectory } from '../directories/log-directory.ts';

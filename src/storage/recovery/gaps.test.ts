@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
 import { seededRandom } from '../../base/random.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { append, compactOnce, readBatches } from '../cleaner/compaction.test-support.ts';
 import { buildRecords, FIRST_TIMESTAMP, ManualClock, testDependencies } from '../log/log.test-support.ts';
 import type { Log } from '../log/log.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../base/files/temporary-directory.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
 import { LogManager } from '../directories/log-manager.ts';

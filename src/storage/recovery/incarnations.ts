@@ -4,8 +4,8 @@
  * registered with the directory. If the file does not have that one, the directory is an older copy, and its replicas
  * may lack acknowledged records. It then gets a new directory id, so that the controller does not elect them.
  */
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
 import { newUuid, type Uuid } from '../../base/uuid.ts';
 import type { LogDirectory } from '../directories/log-directory.ts';

@@ -2,8 +2,8 @@
  * Handles moves between log directories that a shutdown or crash interrupted: completes them, or begins them
  * again. See log-moves.ts for the possible states.
  */
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import type { TopicPartition } from '../../base/units.ts';
 import type { DirectoryContent, LogDirectory } from '../directories/log-directory.ts';
 

@@ -4,7 +4,7 @@
  * to their final names. So a `.swap` at or above the offset of a remaining `.cleaned` is not complete and is removed;
  * any other one is completed.
  */
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import { lastOffset } from '../../records/batch.ts';
 import {

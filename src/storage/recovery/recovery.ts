@@ -5,7 +5,7 @@
  * that cannot stay are set aside.
  */
 import { messageOf } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { crc32c } from '../../records/crc32c.ts';

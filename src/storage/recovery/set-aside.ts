@@ -5,7 +5,7 @@
  */
 import { dirname } from 'node:path';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { FileHandle } from '../../base/file-system.ts';
+import type { FileHandle } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { matchesChecksum } from '../../records/bounds.ts';

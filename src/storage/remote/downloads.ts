@@ -2,10 +2,11 @@
  * Downloads indexes and ranges for all partitions of a broker. Readers never wait here: they get what is present, or the
  * download that brings it. Readers who wait go before downloads ahead of a reader, which take at most half of the places.
  */
+
+import { SpareBuffers } from '../../base/bytes/spare-buffers.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
-import { SpareBuffers } from '../../base/spare-buffers.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import { isObjectNotFound } from '../../object-store/object-store.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { CachedRange, RangeCache } from './range-cache.ts';

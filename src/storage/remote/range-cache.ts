@@ -5,8 +5,8 @@
  */
 import { dirname } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
-import type { FileRegion } from '../../base/file-region.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileRegion } from '../../base/files/file-region.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';
 import { type FileSlot, OpenFiles } from '../segment/open-files.ts';
 import type { RangeContent } from './range-check.ts';

@@ -1,5 +1,5 @@
 /** Finds batches and records in a file of the cache. All functions throw the system's error, or CorruptRecords. */
-import type { Int64 } from '../../base/int64.ts';
+import type { Int64 } from '../../base/bytes/int64.ts';
 import type { Offset } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';

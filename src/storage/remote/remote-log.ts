@@ -2,8 +2,9 @@
  * Reads the records of one partition that lie below its local log. A read is synchronous, like that of a log. If it lacks
  * something, it starts the download and says so, and `onLoaded` tells when to read again.
  */
+
+import type { Int64 } from '../../base/bytes/int64.ts';
 import { systemErrorCode } from '../../base/errors.ts';
-import type { Int64 } from '../../base/int64.ts';
 import type { Offset } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';

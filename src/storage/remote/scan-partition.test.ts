@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../base/files/temporary-directory.ts';
 import { openObjectStore } from '../../object-store/open-object-store.ts';
 import { type EpochStart, encodeEpochs } from '../directories/checkpoint-file.ts';
 import { encodeManifest, joinIndexes } from './manifest.ts';

@@ -2,8 +2,8 @@
  * The indexes of a remote segment, and the ranges of whole batches into which its offset index divides it. It keeps only some
  * entries: the whole indexes of a segment have up to 5 MiB, and readers of many partitions would evict each other's.
  */
-import { readExactInt64 } from '../../base/big-endian.ts';
-import type { Int64 } from '../../base/int64.ts';
+import { readExactInt64 } from '../../base/bytes/big-endian.ts';
+import type { Int64 } from '../../base/bytes/int64.ts';
 import type { Offset } from '../../base/units.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import {

@@ -1,7 +1,7 @@
 /** Writes, reads and deletes the three objects of a remote segment. Every function rejects with the store's errors. */
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import type { FileHandle } from '../../base/file-system.ts';
-import { visibleText } from '../../base/visible-text.ts';
+import type { FileHandle } from '../../base/files/file-system.ts';
+import { visibleText } from '../../base/text/visible-text.ts';
 import { isObjectNotFound, type ObjectStore, type PutOptions } from '../../object-store/object-store.ts';
 import { crc32c } from '../../records/crc32c.ts';
 import { decodeEpochs, type EpochStart } from '../directories/checkpoint-file.ts';

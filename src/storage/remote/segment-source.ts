@@ -1,5 +1,5 @@
 /** What a reader needs to know about the segments of one partition that are in an object store. */
-import type { Int64 } from '../../base/int64.ts';
+import type { Int64 } from '../../base/bytes/int64.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import type { EpochStart } from '../directories/checkpoint-file.ts';
 

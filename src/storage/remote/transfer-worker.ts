@@ -4,11 +4,11 @@
  */
 import { setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
+import { SpareBuffers } from '../../base/bytes/spare-buffers.ts';
 import { systemClock } from '../../base/clock.ts';
-import { disk } from '../../base/disk.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
-import { keepInstallationInThread } from '../../base/installation.ts';
-import { SpareBuffers } from '../../base/spare-buffers.ts';
+import { disk } from '../../base/files/disk.ts';
+import { keepInstallationInThread } from '../../base/process/installation.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import { type ObjectStoreOptions, openObjectStore } from '../../object-store/open-object-store.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';

@@ -2,7 +2,7 @@
  * Reads the batches of a segment file in order, through a window of bytes, up to the first one that is not whole. The
  * cursor does no I/O itself: `nextBatch` reads for it synchronously, `nextBatchAsync` on the thread pool.
  */
-import type { FileHandle } from '../../base/file-system.ts';
+import type { FileHandle } from '../../base/files/file-system.ts';
 import { BATCH_HEADER_BYTES, batchBytes, LOG_OVERHEAD, lengthField, MAGIC_V2, magic } from '../../records/batch.ts';
 
 /** No request can carry a larger batch, so the length field must be corrupt. */

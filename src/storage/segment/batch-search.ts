@@ -2,7 +2,7 @@
  * Finds the batch that holds an offset. An index entry gives a position to start from; from there the search reads
  * batch headers forward, synchronously, through one shared buffer.
  */
-import type { FileHandle } from '../../base/file-system.ts';
+import type { FileHandle } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import {
   BATCH_HEADER_BYTES,

@@ -6,8 +6,8 @@
  */
 
 import { assert } from '../../base/assert.ts';
-import { readExactInt64, readInt64 } from '../../base/big-endian.ts';
-import type { Int64 } from '../../base/int64.ts';
+import { readExactInt64, readInt64 } from '../../base/bytes/big-endian.ts';
+import type { Int64 } from '../../base/bytes/int64.ts';
 import type { IndexMemory } from './index-memory.ts';
 import type { FileSlot } from './open-files.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { disk } from '../../base/disk.ts';
-import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
+import { disk } from '../../base/files/disk.ts';
+import { makeTemporaryDirectory } from '../../base/files/temporary-directory.ts';
 import { IndexMemory } from './index-memory.ts';
 import { OffsetIndex } from './offset-index.ts';
 import { OpenFiles } from './open-files.ts';

@@ -1,4 +1,4 @@
-import type { FileHandle } from '../../base/file-system.ts';
+import type { FileHandle } from '../../base/files/file-system.ts';
 import { batchBytes } from '../../records/batch.ts';
 import { matchesChecksum } from '../../records/bounds.ts';
 import { BatchCursor, nextBatchAsync } from './batch-cursor.ts';

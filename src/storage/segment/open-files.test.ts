@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { disk } from '../../base/disk.ts';
-import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
+import { disk } from '../../base/files/disk.ts';
+import { makeTemporaryDirectory } from '../../base/files/temporary-directory.ts';
 import { OpenFiles } from './open-files.ts';
 
 function withFiles(limit: number, run: (files: OpenFiles, directory: { path: string }) => void): void {

@@ -5,7 +5,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import { systemErrorCode } from '../../base/errors.ts';
-import type { FileHandle, FileSystem } from '../../base/file-system.ts';
+import type { FileHandle, FileSystem } from '../../base/files/file-system.ts';
 import { segmentMissing } from '../directories/log-directory-errors.ts';
 
 /** The directory of a log. All its files share one object, so that a rename of the directory applies to all of them. */

@@ -2,7 +2,7 @@
  * What a log knows about its last writes, so that a reader at its end needs no system call: the bytes of small writes are
  * in memory, and those of all writes of the last seconds are in the page cache.
  */
-import type { WakeUp } from '../../base/wake-up.ts';
+import type { WakeUp } from '../../base/scheduling/wake-up.ts';
 import type { Segment } from './segment.ts';
 import type { TailMemory } from './tail-memory.ts';
 

@@ -2,7 +2,7 @@
  * Reads the timestamps of a segment from its batches. Earlier versions left batches without a maximum timestamp out of
  * the time index. The index then lacks the end of the segment, which a look at the last batches shows.
  */
-import type { FileHandle } from '../../base/file-system.ts';
+import type { FileHandle } from '../../base/files/file-system.ts';
 import { lastOffset, NO_TIMESTAMP } from '../../records/batch.ts';
 import { bytesForTimestamp, largestTimestamp } from '../../records/max-timestamp.ts';
 import { BatchCursor, nextBatch, nextBatchAsync } from './batch-cursor.ts';

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import { systemErrorCode } from '../../base/errors.ts';
-import type { FileHandle, FileSystem } from '../../base/file-system.ts';
+import type { FileHandle, FileSystem } from '../../base/files/file-system.ts';
 import type { Offset, Timestamp } from '../../base/units.ts';
 import { BATCH_HEADER_BYTES, batchBytes, lastOffset, NO_TIMESTAMP } from '../../records/batch.ts';
 import { bytesForTimestamp, headerTimestamp, largestTimestamp } from '../../records/max-timestamp.ts';

@@ -6,8 +6,8 @@
  *   8 last offset of the batch that has it, minus the segment's base   int32
  */
 
-import { readExactInt64, writeInt64 } from '../../base/big-endian.ts';
-import type { Int64 } from '../../base/int64.ts';
+import { readExactInt64, writeInt64 } from '../../base/bytes/big-endian.ts';
+import type { Int64 } from '../../base/bytes/int64.ts';
 import type { Offset } from '../../base/units.ts';
 import { NO_TIMESTAMP } from '../../records/batch.ts';
 import { EntryFile } from './entry-file.ts';

@@ -1,5 +1,5 @@
 /** Reads a file of fixed-size entries in order, with a small buffer. */
-import type { FileHandle, FileSystem } from '../../base/file-system.ts';
+import type { FileHandle, FileSystem } from '../../base/files/file-system.ts';
 
 const WINDOW_ENTRIES = 4096;
 

@@ -4,9 +4,9 @@
  * must have an abort marker.
  */
 
-import { readExactInt64 } from '../../base/big-endian.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Int64 } from '../../base/int64.ts';
+import { readExactInt64 } from '../../base/bytes/big-endian.ts';
+import type { Int64 } from '../../base/bytes/int64.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import { NO_TIMESTAMP } from '../../records/batch.ts';
 import { OFFSET_INDEX_SUFFIX, offsetFileName, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../log/log-files.ts';

@@ -1,5 +1,5 @@
 /** Checks the snapshots of the metadata log: whole batches, valid checksums, header and footer. */
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import * as batch from '../../records/batch.ts';
 import { matchesChecksum, wholeBatchBytes } from '../../records/bounds.ts';
 import { ControlType, controlTypeOf } from '../../records/control.ts';

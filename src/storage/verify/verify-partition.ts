@@ -2,7 +2,7 @@
  * Checks the directory of one partition: segments, producer snapshots, leader epochs, topic id and unfinished files.
  */
 import { messageOf } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { Offset } from '../../base/units.ts';
 import { readEpochs } from '../directories/checkpoint-file.ts';
 import {

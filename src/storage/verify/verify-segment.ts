@@ -1,6 +1,6 @@
 /** Checks the batches and indexes of one segment, and follows its producers. Reads each byte once. */
 
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import * as batch from '../../records/batch.ts';
 import { matchesChecksum } from '../../records/bounds.ts';

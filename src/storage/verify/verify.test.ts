@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { disk } from '../../base/disk.ts';
-import { makeTemporaryDirectory } from '../../base/temporary-directory.ts';
+import { disk } from '../../base/files/disk.ts';
+import { makeTemporaryDirectory } from '../../base/files/temporary-directory.ts';
 import { buildBatch } from '../../records/builder.ts';
 import { ControlType, controlKey, endTransactionValue } from '../../records/control.ts';
 import { LogManager } from '../directories/log-manager.ts';

@@ -5,7 +5,7 @@
  */
 
 import { messageOf } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
 import { partitionName } from '../../base/units.ts';
 import { readOffsets } from '../directories/checkpoint-file.ts';
 import { HIGH_WATERMARK_FILE, RECOVERY_POINT_FILE, START_OFFSET_FILE } from '../directories/log-directory.ts';

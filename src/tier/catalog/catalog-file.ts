@@ -3,7 +3,7 @@
  * Everything has a checksum. The topic can replace the file at any time, so damage costs only the time to read it again.
  */
 import { messageOf } from '../../base/errors.ts';
-import type { FileHandle, FileSystem } from '../../base/file-system.ts';
+import type { FileHandle, FileSystem } from '../../base/files/file-system.ts';
 import { crc32c } from '../../records/crc32c.ts';
 
 export interface Block {

@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
-import type { FileSystem } from '../../base/file-system.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { FileSystem } from '../../base/files/file-system.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import type { Offset } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { backoffMs, sleep } from '../../base/waiting.ts';
 import * as batch from '../../records/batch.ts';
 import { matchesChecksum, wholeBatchBytes } from '../../records/bounds.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';

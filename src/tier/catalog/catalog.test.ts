@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '../../base/clock.ts';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
 import { seededRandom } from '../../base/random.ts';
 import { fc } from '../../base/random-tests.test-support.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
 import { eventually, until } from '../../base/until.test-support.ts';
 import { newUuid } from '../../base/uuid.ts';
 import { buildBatch } from '../../records/builder.ts';

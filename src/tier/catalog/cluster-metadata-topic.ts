@@ -3,12 +3,12 @@
  * Apache Kafka. This broker's own partitions are used directly, because it may be unable to reach its advertised address.
  */
 import type { Clock } from '../../base/clock.ts';
-import { Deadlines } from '../../base/deadlines.ts';
 import { type SluiceError, systemErrorCode } from '../../base/errors.ts';
-import type { FileRegion } from '../../base/file-region.ts';
+import type { FileRegion } from '../../base/files/file-region.ts';
+import { Deadlines } from '../../base/scheduling/deadlines.ts';
+import { onAbort } from '../../base/scheduling/waiting.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { onAbort } from '../../base/waiting.ts';
 import { REMOTE_LOG_METADATA_TOPIC as TOPIC } from '../../config/remote-log-topic.ts';
 import type { Nodes } from '../../network/nodes/node-client.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';

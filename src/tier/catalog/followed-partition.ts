@@ -2,8 +2,8 @@
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
+import { backoffMs, onAbort, type StopSignals, sleep } from '../../base/scheduling/waiting.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../base/units.ts';
-import { backoffMs, onAbort, type StopSignals, sleep } from '../../base/waiting.ts';
 import { buildBatch } from '../../records/builder.ts';
 import {
   epochInSegment,

@@ -1,8 +1,8 @@
 /** Waits for new records in the metadata partitions of another broker, with one long fetch for all of them. */
 import type { Clock } from '../../base/clock.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { sleep } from '../../base/waiting.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../config/remote-log-topic.ts';
 import type { NodeConnection } from '../../network/nodes/node-connection.ts';
 import { fetch } from '../../protocol/apis/fetch.ts';

@@ -1,10 +1,10 @@
 /** The real catalog over a topic in memory. */
 import { systemClock } from '../../base/clock.ts';
-import { silentLogger } from '../../base/logger.ts';
+import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { systemRandom } from '../../base/random.ts';
-import { SimulatedDisk } from '../../base/simulated-disk.test-support.ts';
+import { onAbort } from '../../base/scheduling/waiting.ts';
 import type { Offset } from '../../base/units.ts';
-import { onAbort } from '../../base/waiting.ts';
 import { leaderEpoch, setOffsetAndEpoch } from '../../records/batch.ts';
 import type { Catalog } from './catalog.ts';
 import type { MetadataTopic, ReadPosition } from './metadata-topic.ts';

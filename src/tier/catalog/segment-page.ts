@@ -1,5 +1,5 @@
 /** A run of a partition's segments. Memory always has its summary, but its entries only while they are in use. */
-import { compareText } from '../../base/compare-text.ts';
+import { compareText } from '../../base/text/compare-text.ts';
 import type { Offset } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { type RemoteSegment, RemoteSegmentState, type TopicIdPartition } from '../../storage/remote/remote-segment.ts';

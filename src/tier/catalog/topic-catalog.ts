@@ -1,9 +1,9 @@
 /** The catalog of a broker: one shard for each partition of `__remote_log_metadata` that it has a use for. */
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { limitLines, suppressRepeats } from '../../base/limited-logger.ts';
+import { limitLines, suppressRepeats } from '../../base/logging/limited-logger.ts';
+import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import { backoffMs, sleep } from '../../base/waiting.ts';
 import type { TopicIdPartition } from '../../storage/remote/remote-segment.ts';
 import type { Catalog, PartitionCatalog } from './catalog.ts';
 import { CatalogShard, type ShardContext } from './catalog-shard.ts';

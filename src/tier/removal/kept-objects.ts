@@ -1,5 +1,5 @@
 /** Why this broker keeps objects that it would otherwise remove. A finding reports each reason. */
-import type { Logger } from '../../base/logger.ts';
+import type { Logger } from '../../base/logging/logger.ts';
 import { partitionName, type TopicPartition } from '../../base/units.ts';
 import { SOLE_CLUSTER_MARKER } from '../../config/remote-log-topic.ts';
 import type { ObjectInfo, ObjectStore } from '../../object-store/object-store.ts';

@@ -1,6 +1,7 @@
 /** Runs retention and all removal from the store, once in each `remote.log.manager.task.interval.ms`. */
+
+import { sleep } from '../../base/scheduling/waiting.ts';
 import { type LeaderEpoch, partitionName, type TopicPartition } from '../../base/units.ts';
-import { sleep } from '../../base/waiting.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../config/remote-log-topic.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { LogConfig } from '../../storage/log/log-config.ts';

@@ -2,7 +2,7 @@
  * While tiering is off, the leader removes all copies, also those of records that are still on the disks. If it is turned on
  * again, such a removal may be under way, and a replica must not delete its files because of that copy.
  */
-import { sleep } from '../../base/waiting.ts';
+import { sleep } from '../../base/scheduling/waiting.ts';
 import type { TieredReplica } from '../tiered-replica.ts';
 
 /** By default two minutes, which covers a leader whose metadata lags, and the retries of its last write to the catalog. */

@@ -1,7 +1,7 @@
 /** Adds random jobs to a queue: at once or for later, alone or in transactions, of which some are aborted. */
 import { SluiceError } from '../../../src/base/errors.ts';
 import type { Random } from '../../../src/base/random.ts';
-import { sleep } from '../../../src/base/waiting.ts';
+import { sleep } from '../../../src/base/scheduling/waiting.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { ClientProducer, type OutgoingRecord } from '../../../src/client/public/client-producer.ts';
 import { json, string } from '../../../src/client/public/serializers.ts';

@@ -1,5 +1,5 @@
 /** Two kinds of workers, which do to each job what its plan says. */
-import { sleep } from '../../../src/base/waiting.ts';
+import { sleep } from '../../../src/base/scheduling/waiting.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { json } from '../../../src/client/public/serializers.ts';
 import { JobQueue } from '../../../src/client/queue/job-queue.ts';

@@ -1,7 +1,7 @@
 /** One queue with its producer and workers, on a real or a simulated cluster. A worker that dies is replaced. */
 import type { Clock } from '../../../src/base/clock.ts';
 import type { Random } from '../../../src/base/random.ts';
-import { sleep } from '../../../src/base/waiting.ts';
+import { sleep } from '../../../src/base/scheduling/waiting.ts';
 import { shareGroupOffsets } from '../../../src/client/admin/groups.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { PartitionReader } from '../../../src/client/consumer/reader.ts';

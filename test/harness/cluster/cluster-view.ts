@@ -1,6 +1,6 @@
 /** The state of the cluster as its brokers report it: live brokers, leaders and in-sync replicas. */
 import { systemClock } from '../../../src/base/clock.ts';
-import { withTimeout } from '../../../src/base/waiting.ts';
+import { withTimeout } from '../../../src/base/scheduling/waiting.ts';
 import { createTopics } from '../../../src/protocol/apis/create-topics.ts';
 import { findCoordinator } from '../../../src/protocol/apis/find-coordinator.ts';
 import { metadata } from '../../../src/protocol/apis/metadata.ts';

@@ -3,8 +3,8 @@
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { type Clock, systemClock } from '../../../src/base/clock.ts';
-import { disk } from '../../../src/base/disk.ts';
-import { silentLogger } from '../../../src/base/logger.ts';
+import { disk } from '../../../src/base/files/disk.ts';
+import { silentLogger } from '../../../src/base/logging/logger.ts';
 import { systemDependencies } from '../../../src/client/dependencies.ts';
 import type { ClusterOptions } from '../../../src/client/options.ts';
 import { WebConsole, type WebConsoleOptions } from '../../../src/console/web-console.ts';

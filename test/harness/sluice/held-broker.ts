@@ -1,8 +1,8 @@
 /** A broker in this process that holds requests back, so that a test can look at an operation while it is in progress. */
 
 import { rmSync } from 'node:fs';
-import { silentLogger } from '../../../src/base/logger.ts';
-import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../../src/base/files/temporary-directory.ts';
+import { silentLogger } from '../../../src/base/logging/logger.ts';
 import { until } from '../../../src/base/until.test-support.ts';
 import { loadBrokerConfig } from '../../../src/config/load-broker-config.ts';
 import { startNode } from '../../../src/node/node.ts';

@@ -3,9 +3,9 @@
  */
 import { rmSync } from 'node:fs';
 import type { Clock } from '../../../src/base/clock.ts';
-import type { FileSystem } from '../../../src/base/file-system.ts';
-import type { LogFields, Logger } from '../../../src/base/logger.ts';
-import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
+import type { FileSystem } from '../../../src/base/files/file-system.ts';
+import { makeTemporaryDirectory } from '../../../src/base/files/temporary-directory.ts';
+import type { LogFields, Logger } from '../../../src/base/logging/logger.ts';
 import type { BrokerServices } from '../../../src/broker/services.ts';
 import { loadBrokerConfig } from '../../../src/config/load-broker-config.ts';
 import type { Transport } from '../../../src/network/transport.ts';

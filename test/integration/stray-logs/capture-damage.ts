@@ -9,7 +9,7 @@
 
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeTemporaryDirectory } from '../../../src/base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../../src/base/files/temporary-directory.ts';
 import { Client } from '../../../src/index.ts';
 import { startBrokerProcess } from '../../harness/sluice/sluice-process.ts';
 import { projectRoot } from '../../harness/system/paths.ts';

@@ -1,7 +1,7 @@
 /** Fetch (1), versions 4-18: sessions (KIP-227), topic ids from 13, isolation, byte limits and waiting. */
 
-import { partsLength } from '../../../base/file-region.ts';
-import { heapBytesOf } from '../../../base/heap-bytes.ts';
+import { heapBytesOf } from '../../../base/bytes/heap-bytes.ts';
+import { partsLength } from '../../../base/files/file-region.ts';
 import type { Connection } from '../../../network/connection.ts';
 import type { ReplySlot } from '../../../network/reply-queue.ts';
 import { type FetchRequest, type FetchResponse, fetch } from '../../../protocol/apis/fetch.ts';

@@ -1,6 +1,6 @@
 /** OffsetCommit (8), versions 2-10. Topics are identified by name, and from version 10 on by id. */
 
-import { heapBytesOf } from '../../../base/heap-bytes.ts';
+import { heapBytesOf } from '../../../base/bytes/heap-bytes.ts';
 import { type OffsetCommitResponse, offsetCommit } from '../../../protocol/apis/offset-commit.ts';
 import { Operation } from '../../../security/operations.ts';
 import { beginWait, WAITING_REQUEST_BYTES } from '../../admission/waiting-memory.ts';

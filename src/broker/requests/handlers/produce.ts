@@ -5,8 +5,8 @@
  * requests for a disk whose backlog is full. A connection that adds to the backlog of a saturated disk is paused.
  */
 
-import { Deadlines } from '../../../base/deadlines.ts';
-import type { ReplyRange } from '../../../base/file-region.ts';
+import type { ReplyRange } from '../../../base/files/file-region.ts';
+import { Deadlines } from '../../../base/scheduling/deadlines.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../../config/remote-log-topic.ts';
 import { isInternalTopic } from '../../../controller/topic-names.ts';
 import type { Connection } from '../../../network/connection.ts';

@@ -2,7 +2,7 @@
  * ShareFetch (78), versions 1-2: opens and changes share sessions, acknowledges records, and acquires others. Version 2 adds
  * the exact limit (KIP-1206) and renewal (KIP-1222).
  */
-import { NO_DEADLINE } from '../../../base/deadlines.ts';
+import { NO_DEADLINE } from '../../../base/scheduling/deadlines.ts';
 import { type ShareFetchRequest, type ShareFetchResponse, shareFetch } from '../../../protocol/apis/share-fetch.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { type ShareError, shareError } from '../../../queues/share/acknowledgement-batches.ts';

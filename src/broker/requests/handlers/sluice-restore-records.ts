@@ -1,5 +1,5 @@
 /** SluiceRestoreRecords (21326), version 0: appends the batches of a backup at their offsets. */
-import { Deadlines } from '../../../base/deadlines.ts';
+import { Deadlines } from '../../../base/scheduling/deadlines.ts';
 import { isInternalTopic } from '../../../controller/topic-names.ts';
 import {
   type SluiceRestoreRecordsResponse,

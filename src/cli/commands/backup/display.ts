@@ -2,7 +2,7 @@
 import type { ProgressListener } from '../../../backup/job.ts';
 import { type Manifest, recordFilesOf } from '../../../backup/manifest.ts';
 import { systemClock } from '../../../base/clock.ts';
-import { visibleText } from '../../../base/visible-text.ts';
+import { visibleText } from '../../../base/text/visible-text.ts';
 import { printMessage } from '../../output/output.ts';
 import { formatBytes, type Progress, startProgress } from '../../output/progress.ts';
 

@@ -3,9 +3,9 @@ import { X509Certificate } from 'node:crypto';
 import { hostname, networkInterfaces } from 'node:os';
 import { join, resolve } from 'node:path';
 import { systemClock } from '../../../base/clock.ts';
-import { disk } from '../../../base/disk.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import { writeNewFile } from '../../../base/new-file.ts';
+import { disk } from '../../../base/files/disk.ts';
+import { writeNewFile } from '../../../base/files/new-file.ts';
 import { systemRandom } from '../../../base/random.ts';
 import {
   type CertificatePair,

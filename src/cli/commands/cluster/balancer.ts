@@ -1,6 +1,6 @@
 /** `sluice cluster balancer` */
 import { SluiceError } from '../../../base/errors.ts';
-import { formatBytes, formatCount } from '../../../base/quantities.ts';
+import { formatBytes, formatCount } from '../../../base/text/quantities.ts';
 import { balancerReport } from '../../../client/admin/balancer.ts';
 import type { BalancerReport } from '../../../protocol/apis/sluice-query.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';

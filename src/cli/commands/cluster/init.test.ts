@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync 
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { SluiceCommand } from '../../../../test/harness/sluice/sluice-command.ts';
-import { makeTemporaryDirectory } from '../../../base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../../base/files/temporary-directory.ts';
 import { loadBrokerConfig } from '../../../config/load-broker-config.ts';
 
 function createHome(context: TestContext) {

@@ -1,9 +1,9 @@
 /** `sluice cluster init` */
 import { dirname, join, resolve } from 'node:path';
-import { disk } from '../../../base/disk.ts';
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import { makeNewDirectory, writeNewFile } from '../../../base/new-file.ts';
+import { disk } from '../../../base/files/disk.ts';
+import { makeNewDirectory, writeNewFile } from '../../../base/files/new-file.ts';
 import { systemRandom } from '../../../base/random.ts';
 import { MIN_ITERATIONS, saltPasswordSync } from '../../../security/sasl/scram-keys.ts';
 import { createAuthority, createCertificate } from '../../../security/tls/certificate-authority.ts';

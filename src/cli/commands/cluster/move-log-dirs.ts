@@ -1,8 +1,8 @@
 /** `sluice cluster move-log-dirs` */
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { sleep } from '../../../base/scheduling/waiting.ts';
 import { type BrokerId, partitionName } from '../../../base/units.ts';
-import { sleep } from '../../../base/waiting.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import type { LogDirectory, ReplicaMove } from '../../../client/admin/brokers.ts';
 import { availableBrokers } from '../../../client/admin/cluster-state.ts';

@@ -1,6 +1,6 @@
 /** Reads a reassignment in the format of kafka-reassign-partitions, or in that of `cluster rebalance --json`. */
 import { SluiceError } from '../../../base/errors.ts';
-import { wholeNumberFromJson } from '../../../base/json-number.ts';
+import { wholeNumberFromJson } from '../../../base/text/json-number.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../../../base/units.ts';
 import type { ReplicaMove } from '../../../client/admin/brokers.ts';
 import { availableBrokers, type ClusterState } from '../../../client/admin/cluster-state.ts';

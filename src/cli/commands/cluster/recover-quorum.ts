@@ -1,6 +1,6 @@
 /** `sluice cluster recover-quorum` */
 import { systemClock } from '../../../base/clock.ts';
-import { disk } from '../../../base/disk.ts';
+import { disk } from '../../../base/files/disk.ts';
 import { systemRandom } from '../../../base/random.ts';
 import {
   becomeOnlyVoter,

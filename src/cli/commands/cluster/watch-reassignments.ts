@@ -1,6 +1,6 @@
 import { systemClock } from '../../../base/clock.ts';
+import { sleep } from '../../../base/scheduling/waiting.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../../../base/units.ts';
-import { sleep } from '../../../base/waiting.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { printMessage } from '../../output/output.ts';
 import { startProgress } from '../../output/progress.ts';

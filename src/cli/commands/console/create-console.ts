@@ -1,5 +1,5 @@
 /** Creates the web console with the files of this package. */
-import { disk } from '../../../base/disk.ts';
+import { disk } from '../../../base/files/disk.ts';
 import { systemDependencies } from '../../../client/dependencies.ts';
 import { WebConsole, type WebConsoleDependencies, type WebConsoleOptions } from '../../../console/web-console.ts';
 import type { Access } from '../../../http/login/access.ts';

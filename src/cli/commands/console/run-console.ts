@@ -3,10 +3,10 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '../../../base/clock.ts';
-import { disk } from '../../../base/disk.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { disk } from '../../../base/files/disk.ts';
 import { isLoopback } from '../../../base/ip-address.ts';
-import { createLogger } from '../../../base/logger.ts';
+import { createLogger } from '../../../base/logging/logger.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import { Cluster } from '../../../client/cluster.ts';
 import { systemDependencies } from '../../../client/dependencies.ts';

@@ -1,6 +1,7 @@
 /** Decodes records for the output of `consume` and for --filter. */
+
+import { visibleText } from '../../../base/text/visible-text.ts';
 import { partitionName } from '../../../base/units.ts';
-import { visibleText } from '../../../base/visible-text.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
 import { type DecodedPart, type DecodedRecord, RecordDecoder } from '../../../client/schemas/record-decoder.ts';

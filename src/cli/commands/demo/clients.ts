@@ -1,9 +1,9 @@
 /** The producer and the consumers of the demo, each with its own connections. */
-import { readChunks, readLines } from '../../../base/byte-source.ts';
+import { readChunks, readLines } from '../../../base/bytes/byte-source.ts';
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { sleep } from '../../../base/scheduling/waiting.ts';
 import { partitionName } from '../../../base/units.ts';
-import { sleep } from '../../../base/waiting.ts';
 import { Cluster } from '../../../client/cluster.ts';
 import { Consumer } from '../../../client/consumer/consumer.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';

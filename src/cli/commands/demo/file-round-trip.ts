@@ -1,6 +1,6 @@
 /** The first part of the demo: sends the lines of a file, reads them back and compares them. */
 import { createHash, type Hash } from 'node:crypto';
-import { readChunks, readLines } from '../../../base/byte-source.ts';
+import { readChunks, readLines } from '../../../base/bytes/byte-source.ts';
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { Admin } from '../../../client/admin/admin.ts';

@@ -4,7 +4,7 @@
  */
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { sleep } from '../../../base/waiting.ts';
+import { sleep } from '../../../base/scheduling/waiting.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { colours } from '../../output/colours.ts';

@@ -1,8 +1,8 @@
 /** Starts a broker, sends a file through it, and shows consumer groups. The broker then runs until it is stopped. */
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { disk } from '../../../base/disk.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { disk } from '../../../base/files/disk.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { colours } from '../../output/colours.ts';
 import { printLine } from '../../output/output.ts';

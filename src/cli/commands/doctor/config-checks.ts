@@ -4,9 +4,9 @@
  */
 
 import { systemClock } from '../../../base/clock.ts';
-import { disk } from '../../../base/disk.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import { silentLogger } from '../../../base/logger.ts';
+import { disk } from '../../../base/files/disk.ts';
+import { silentLogger } from '../../../base/logging/logger.ts';
 import { systemRandom } from '../../../base/random.ts';
 import { outgoingSecurity } from '../../../broker/authentication/outgoing-security.ts';
 import { zooKeeperTls } from '../../../broker/authentication/tls-settings.ts';

@@ -1,7 +1,7 @@
 /** Checks whether this machine is suitable for a broker. */
-import { disk } from '../../../base/disk.ts';
-import { libc } from '../../../base/libc.ts';
-import { processMemoryBytes } from '../../../base/process-memory.ts';
+import { disk } from '../../../base/files/disk.ts';
+import { libc } from '../../../base/process/libc.ts';
+import { processMemoryBytes } from '../../../base/process/process-memory.ts';
 import type { Findings } from '../../../inspect/checks/findings.ts';
 import { formatBytes } from '../../output/progress.ts';
 

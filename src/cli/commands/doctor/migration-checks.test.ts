@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { disk } from '../../../base/disk.ts';
-import { makeTemporaryDirectory } from '../../../base/temporary-directory.ts';
+import { disk } from '../../../base/files/disk.ts';
+import { makeTemporaryDirectory } from '../../../base/files/temporary-directory.ts';
 import type { ClusterState } from '../../../client/admin/cluster-state.ts';
 import type { Feature } from '../../../client/admin/features.ts';
 import { Cluster } from '../../../client/cluster.ts';

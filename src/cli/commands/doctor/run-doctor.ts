@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { systemClock } from '../../../base/clock.ts';
-import { disk } from '../../../base/disk.ts';
+import { disk } from '../../../base/files/disk.ts';
 import { systemRandom } from '../../../base/random.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { tierLocation } from '../../../config/tiered-storage.ts';

@@ -1,6 +1,6 @@
 /** Finds logs that a broker has set aside. No Kafka API reports them, so this looks only at directories of this machine. */
 import { messageOf, systemErrorCode } from '../../../base/errors.ts';
-import type { FileSystem } from '../../../base/file-system.ts';
+import type { FileSystem } from '../../../base/files/file-system.ts';
 import type { BrokerId } from '../../../base/units.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import type { Findings } from '../../../inspect/checks/findings.ts';

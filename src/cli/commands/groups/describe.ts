@@ -2,7 +2,7 @@
 
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { sleep } from '../../../base/waiting.ts';
+import { sleep } from '../../../base/scheduling/waiting.ts';
 import { fromCoordinator } from '../../../client/admin/coordinators.ts';
 import { describeGroup, type GroupDescription, hasPartitions } from '../../../client/admin/describe-groups.ts';
 import { deletedLags, groupLag } from '../../../client/admin/group-lag.ts';

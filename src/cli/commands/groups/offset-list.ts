@@ -1,6 +1,7 @@
 /** Parses lists of offsets that `reset-offsets --export`, kafka-consumer-groups or a spreadsheet has written. */
-import { CsvRows } from '../../../base/csv-rows.ts';
+
 import { SluiceError } from '../../../base/errors.ts';
+import { CsvRows } from '../../../base/text/csv-rows.ts';
 import type { Offset, TopicPartition } from '../../../base/units.ts';
 
 export interface ListedOffset extends TopicPartition {

@@ -1,8 +1,8 @@
 /** `sluice groups skip`: shows the record that a group reads next and, with --execute, commits the offset after it. */
 import { SluiceError } from '../../../base/errors.ts';
+import { sleep } from '../../../base/scheduling/waiting.ts';
+import { visibleText } from '../../../base/text/visible-text.ts';
 import type { TopicPartition } from '../../../base/units.ts';
-import { visibleText } from '../../../base/visible-text.ts';
-import { sleep } from '../../../base/waiting.ts';
 import { fromCoordinator } from '../../../client/admin/coordinators.ts';
 import { commitSkip, planSkip } from '../../../client/admin/next-record.ts';
 import { checkResettable } from '../../../client/admin/reset-offsets.ts';

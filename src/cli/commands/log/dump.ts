@@ -1,9 +1,9 @@
 /** `sluice log dump`: reads single files, without opening the log that they belong to, so it is safe while a broker runs. */
 import { basename, dirname, join, resolve } from 'node:path';
-import { readInt64 } from '../../../base/big-endian.ts';
-import { disk } from '../../../base/disk.ts';
+import { readInt64 } from '../../../base/bytes/big-endian.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { realPath } from '../../../base/real-path.ts';
+import { disk } from '../../../base/files/disk.ts';
+import { realPath } from '../../../base/files/real-path.ts';
 import { HIDDEN, shownValue } from '../../../config/hidden-values.ts';
 import { decodeRecord, type MetadataRecord, opaqueRecordName } from '../../../metadata/records.ts';
 import * as batch from '../../../records/batch.ts';

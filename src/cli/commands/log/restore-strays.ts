@@ -1,7 +1,7 @@
 /** `sluice log restore-strays` */
 import { dirname } from 'node:path';
 import { systemClock } from '../../../base/clock.ts';
-import { disk } from '../../../base/disk.ts';
+import { disk } from '../../../base/files/disk.ts';
 import { systemRandom } from '../../../base/random.ts';
 import { planStrays, type RestoreOptions, restoreStrays, type StrayPlan } from '../../../repair/restore-strays.ts';
 import { type StoppedNode, withStoppedNode } from '../../../repair/stopped-node.ts';

@@ -1,9 +1,9 @@
 /** `sluice log verify` */
 import { dirname, resolve } from 'node:path';
 import { systemClock } from '../../../base/clock.ts';
-import { disk } from '../../../base/disk.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../../base/errors.ts';
-import type { DirectoryLock } from '../../../base/file-system.ts';
+import { disk } from '../../../base/files/disk.ts';
+import type { DirectoryLock } from '../../../base/files/file-system.ts';
 import { META_PROPERTIES_FILE } from '../../../storage/directories/meta-properties.ts';
 import { type Finding, type VerifySummary, verifyDirectory } from '../../../storage/verify/verify.ts';
 import { ExitCode } from '../../exit-codes.ts';

@@ -2,7 +2,7 @@
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { systemRandom } from '../../../base/random.ts';
-import { withTimeout } from '../../../base/waiting.ts';
+import { withTimeout } from '../../../base/scheduling/waiting.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { PartitionReader } from '../../../client/consumer/reader.ts';

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/clock.ts';
-import { sleep } from '../../../base/waiting.ts';
+import { sleep } from '../../../base/scheduling/waiting.ts';
 
 /** Shorter timers are inexact. */
 const MIN_TIMER_MS = 2;

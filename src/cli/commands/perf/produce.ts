@@ -2,7 +2,7 @@
 import { type Clock, systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { systemRandom } from '../../../base/random.ts';
-import { readTextLines } from '../../../base/text-source.ts';
+import { readTextLines } from '../../../base/text/text-source.ts';
 import { Producer } from '../../../client/producer/producer.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';

@@ -1,8 +1,8 @@
 /** Sends the lines of files as records, and reports how many were sent if it fails. */
-import { knownLength, readWhole, STANDARD_STREAM } from '../../../base/byte-source.ts';
+import { knownLength, readWhole, STANDARD_STREAM } from '../../../base/bytes/byte-source.ts';
 import { systemClock } from '../../../base/clock.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import { type LineOptions, readTextLines } from '../../../base/text-source.ts';
+import { type LineOptions, readTextLines } from '../../../base/text/text-source.ts';
 import type { Timestamp } from '../../../base/units.ts';
 import { Producer, type ProducerTotals, type Receipt } from '../../../client/producer/producer.ts';
 import type { ProducerRecord } from '../../../client/producer/producer-record.ts';

@@ -1,8 +1,8 @@
 /** `sluice queues dead-letters` and `sluice queues redrive` */
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { formatCounted } from '../../../base/quantities.ts';
-import { visibleText } from '../../../base/visible-text.ts';
+import { formatCounted } from '../../../base/text/quantities.ts';
+import { visibleText } from '../../../base/text/visible-text.ts';
 import { listDeadLetters, MAX_LISTED_DEAD_LETTERS } from '../../../client/admin/dead-letters.ts';
 import { type DeadLetterPosition, redriveDeadLetters } from '../../../client/admin/redrive.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';

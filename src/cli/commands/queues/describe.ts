@@ -1,7 +1,7 @@
 /** `sluice queues list` and `sluice queues describe` */
 import { systemClock } from '../../../base/clock.ts';
+import { visibleText } from '../../../base/text/visible-text.ts';
 import { partitionName } from '../../../base/units.ts';
-import { visibleText } from '../../../base/visible-text.ts';
 import { listAvailableGroups } from '../../../client/admin/groups.ts';
 import { describeQueue, describeQueues, type JobCounts, type QueueDescription } from '../../../client/admin/queues.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';

@@ -1,6 +1,6 @@
 /** `sluice schemas diff` */
 import { SluiceError } from '../../../base/errors.ts';
-import { visibleLines } from '../../../base/visible-text.ts';
+import { visibleLines } from '../../../base/text/visible-text.ts';
 import { LoadedSchema, resolveReferences } from '../../../client/schemas/load-schema.ts';
 import type { RegistryClient } from '../../../client/schemas/registry-client.ts';
 import type { SchemaText, SchemaVersion } from '../../../client/schemas/registry-types.ts';

@@ -1,6 +1,6 @@
 /** `sluice schemas get` and `types` */
 import { SluiceError } from '../../../base/errors.ts';
-import { visibleLines } from '../../../base/visible-text.ts';
+import { visibleLines } from '../../../base/text/visible-text.ts';
 import { loadSchema, loadSchemaFiles } from '../../../client/schemas/load-schema.ts';
 import type { SchemaText, SchemaVersion } from '../../../client/schemas/registry-types.ts';
 import { readableSchema } from '../../../client/schemas/schema-diff.ts';

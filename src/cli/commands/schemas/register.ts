@@ -1,6 +1,6 @@
 /** `sluice schemas register` and `check` */
 import { SluiceError } from '../../../base/errors.ts';
-import { visibleLines } from '../../../base/visible-text.ts';
+import { visibleLines } from '../../../base/text/visible-text.ts';
 import { inContextOf, loadSchema, schemaTypeOf } from '../../../client/schemas/load-schema.ts';
 import type { RegistryClient } from '../../../client/schemas/registry-client.ts';
 import { unlessNotFound } from '../../../client/schemas/registry-errors.ts';

@@ -1,8 +1,8 @@
 /** The web console of a broker. Its code loads on first use, because on most brokers nobody opens the console. */
 import { systemClock, type Timer } from '../../../base/clock.ts';
-import { disk } from '../../../base/disk.ts';
 import { messageOf } from '../../../base/errors.ts';
-import type { Logger } from '../../../base/logger.ts';
+import { disk } from '../../../base/files/disk.ts';
+import type { Logger } from '../../../base/logging/logger.ts';
 import { systemDependencies } from '../../../client/dependencies.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import type { History } from '../../../console/history/history.ts';

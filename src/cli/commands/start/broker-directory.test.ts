@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { makeTemporaryDirectory } from '../../../base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../../base/files/temporary-directory.ts';
 import { loadBrokerConfig } from '../../../config/load-broker-config.ts';
 import { brokerDirectory } from './broker-directory.ts';
 import { brokersOfHost } from './brokers-of-host.ts';

@@ -1,9 +1,9 @@
 /** Where the other brokers of `sluice start --brokers` store their data: beside the directory of the first one. */
 import { basename, join, resolve } from 'node:path';
-import { disk } from '../../../base/disk.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { disk } from '../../../base/files/disk.ts';
+import { isVolumeRoot } from '../../../base/files/volume-root.ts';
 import type { BrokerId } from '../../../base/units.ts';
-import { isVolumeRoot } from '../../../base/volume-root.ts';
 
 export function brokerDirectory(first: string, brokerId: BrokerId): string {
   const named = ['.', '..'].includes(basename(first)) ? resolve(first) : first.replace(/(?<=.)[\\/]+$/, '');

@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { SluiceError } from '../../../base/errors.ts';
-import type { LogLevel } from '../../../base/logger.ts';
+import type { LogLevel } from '../../../base/logging/logger.ts';
 import type { BrokerId } from '../../../base/units.ts';
 import { ownProgram } from '../../keep-package.ts';
 

@@ -3,7 +3,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { makeTemporaryDirectory } from '../../../base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../../base/files/temporary-directory.ts';
 import { loadBrokerConfig } from '../../../config/load-broker-config.ts';
 import { brokersOfHost } from './brokers-of-host.ts';
 

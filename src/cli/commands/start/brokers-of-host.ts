@@ -5,8 +5,8 @@
  * Everything depends only on the configuration and on the position of the broker, so that a broker finds its data again.
  */
 import { hostname } from 'node:os';
-import { disk } from '../../../base/disk.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { disk } from '../../../base/files/disk.ts';
 import type { BrokerId } from '../../../base/units.ts';
 import { logDirectories } from '../../../broker/log-options.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';

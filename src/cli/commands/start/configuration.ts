@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
-import { disk } from '../../../base/disk.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { isVolumeRoot } from '../../../base/volume-root.ts';
+import { disk } from '../../../base/files/disk.ts';
+import { isVolumeRoot } from '../../../base/files/volume-root.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { containerSources, MOUNTED_FILES } from '../../../config/container/container-sources.ts';
 import { type BrokerConfigSources, loadBrokerConfig, readBrokerConfig } from '../../../config/load-broker-config.ts';

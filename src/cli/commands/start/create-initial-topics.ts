@@ -1,8 +1,8 @@
 /** Creates the topics in KAFKA_CREATE_TOPICS. The broker asks the controller itself, so it needs no user and no address. */
 import { systemClock } from '../../../base/clock.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import type { Logger } from '../../../base/logger.ts';
-import { sleep } from '../../../base/waiting.ts';
+import type { Logger } from '../../../base/logging/logger.ts';
+import { sleep } from '../../../base/scheduling/waiting.ts';
 import type { InitialTopic } from '../../../config/container/initial-topics.ts';
 import type { CreateTopics } from '../../../controller/internal-topics.ts';
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts';

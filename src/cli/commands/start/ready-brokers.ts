@@ -1,4 +1,4 @@
-import type { LogLevel } from '../../../base/logger.ts';
+import type { LogLevel } from '../../../base/logging/logger.ts';
 import { printJsonLine, printLine } from '../../output/output.ts';
 import type { ConfigurationOptions } from './configuration.ts';
 

@@ -2,7 +2,7 @@
 
 import { setFlagsFromString } from 'node:v8';
 import { formatEndpoint } from '../../../base/endpoint.ts';
-import { createLogger, type Logger, type LogLevel } from '../../../base/logger.ts';
+import { createLogger, type Logger, type LogLevel } from '../../../base/logging/logger.ts';
 import { createTopicsThrough } from '../../../broker/membership/controller-requests.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { parseInitialTopics } from '../../../config/container/initial-topics.ts';

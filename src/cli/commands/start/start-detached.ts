@@ -1,10 +1,11 @@
 /** `sluice start --detach`: runs the same command in the background, and ends when that is ready. */
-import { type BackgroundProcess, startInBackground } from '../../../base/background-process.ts';
+
 import { systemClock } from '../../../base/clock.ts';
-import { disk } from '../../../base/disk.ts';
-import { makeDurableDirectory } from '../../../base/durable-directory.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import { withTimeout } from '../../../base/waiting.ts';
+import { disk } from '../../../base/files/disk.ts';
+import { makeDurableDirectory } from '../../../base/files/durable-directory.ts';
+import { type BackgroundProcess, startInBackground } from '../../../base/process/background-process.ts';
+import { withTimeout } from '../../../base/scheduling/waiting.ts';
 import { logDirectories } from '../../../broker/log-options.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { duration } from '../../input/times.ts';

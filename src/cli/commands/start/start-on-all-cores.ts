@@ -3,8 +3,8 @@
  * starts a broker again if its process ends.
  */
 
-import { availableCores } from '../../../base/cores.ts';
-import { createLogger } from '../../../base/logger.ts';
+import { createLogger } from '../../../base/logging/logger.ts';
+import { availableCores } from '../../../base/process/cores.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { keepPackage } from '../../keep-package.ts';
 import { reportError } from '../../output/output.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { test } from 'node:test';
-import { silentLogger } from '../../../base/logger.ts';
+import { silentLogger } from '../../../base/logging/logger.ts';
 import { SimulatedClock } from '../../../base/simulated-clock.test-support.ts';
 import type { BrokerProcess } from './broker-process.ts';
 import { SupervisedBroker } from './supervisor.ts';

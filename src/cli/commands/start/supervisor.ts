@@ -1,6 +1,6 @@
 /** Keeps the processes of brokers running: starts a process again if it ends, whatever the reason. */
 import { type Clock, systemClock, type Timer } from '../../../base/clock.ts';
-import type { Logger } from '../../../base/logger.ts';
+import type { Logger } from '../../../base/logging/logger.ts';
 import { type BrokerProcess, STOP_MESSAGE } from './broker-process.ts';
 
 const MIN_DELAY_MS = 100;

@@ -1,8 +1,8 @@
-import { backgroundProcessId, forgetBackgroundProcess } from '../../../base/background-process.ts';
 import { systemClock } from '../../../base/clock.ts';
-import { lockOwner } from '../../../base/directory-lock.ts';
 import { SluiceError, systemErrorCode } from '../../../base/errors.ts';
-import { sleep } from '../../../base/waiting.ts';
+import { lockOwner } from '../../../base/files/directory-lock.ts';
+import { backgroundProcessId, forgetBackgroundProcess } from '../../../base/process/background-process.ts';
+import { sleep } from '../../../base/scheduling/waiting.ts';
 import { logDirectories } from '../../../broker/log-options.ts';
 import { duration } from '../../input/times.ts';
 import { printJson, printLine } from '../../output/output.ts';

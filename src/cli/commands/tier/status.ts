@@ -1,6 +1,6 @@
 /** `sluice tier status` */
-import { formatBytes } from '../../../base/quantities.ts';
-import { visibleText } from '../../../base/visible-text.ts';
+import { formatBytes } from '../../../base/text/quantities.ts';
+import { visibleText } from '../../../base/text/visible-text.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import {

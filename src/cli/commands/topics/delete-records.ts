@@ -1,7 +1,7 @@
 /** `sluice topics delete-records` */
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { wholeNumberFromJson } from '../../../base/json-number.ts';
+import { wholeNumberFromJson } from '../../../base/text/json-number.ts';
 import { partitionName } from '../../../base/units.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import type { DeleteRecordsRequest } from '../../../client/admin/partitions.ts';

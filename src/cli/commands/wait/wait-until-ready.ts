@@ -1,6 +1,6 @@
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { sleep, withTimeout } from '../../../base/waiting.ts';
+import { sleep, withTimeout } from '../../../base/scheduling/waiting.ts';
 import { Cluster } from '../../../client/cluster.ts';
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts';
 import { type ClientOptions, clusterOptionsOf } from '../../connection/connection-options.ts';

@@ -2,7 +2,7 @@
  * Assignors of the classic protocol. The leader of a group uses one to assign partitions to all members. The same
  * members and topics always result in the same assignment.
  */
-import { compareText } from '../../../base/compare-text.ts';
+import { compareText } from '../../../base/text/compare-text.ts';
 import type { TopicPartition } from '../../../base/units.ts';
 
 /** A member with the subscription that it sent when it joined. */

@@ -3,7 +3,7 @@
  * members subscribe to the same topics, their numbers of partitions differ by at most one. Otherwise no single move
  * would improve the balance.
  */
-import { compareText } from '../../../base/compare-text.ts';
+import { compareText } from '../../../base/text/compare-text.ts';
 import { partitionName, type TopicPartition } from '../../../base/units.ts';
 import {
   type ClassicAssignment,

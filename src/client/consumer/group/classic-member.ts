@@ -8,8 +8,8 @@
 
 import type { Timer } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { backoffMs, sleep } from '../../../base/scheduling/waiting.ts';
 import type { TopicPartition } from '../../../base/units.ts';
-import { backoffMs, sleep } from '../../../base/waiting.ts';
 import { heartbeat } from '../../../protocol/apis/heartbeat.ts';
 import { joinGroup } from '../../../protocol/apis/join-group.ts';
 import { leaveGroup } from '../../../protocol/apis/leave-group.ts';

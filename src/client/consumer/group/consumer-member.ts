@@ -9,9 +9,9 @@
 
 import type { Timer } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
+import { backoffMs, sleep } from '../../../base/scheduling/waiting.ts';
 import type { TopicPartition } from '../../../base/units.ts';
 import { newUuid, type Uuid } from '../../../base/uuid.ts';
-import { backoffMs, sleep } from '../../../base/waiting.ts';
 import { consumerGroupHeartbeat } from '../../../protocol/apis/consumer-group-heartbeat.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type { RequestBody, ResponseBody } from '../../api-types.ts';

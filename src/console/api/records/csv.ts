@@ -6,9 +6,9 @@
  * that are not text, and `null` for a record without a value.
  */
 import { isUtf8 } from 'node:buffer';
-import { CsvRows } from '../../../base/csv-rows.ts';
-import { wholeNumberFromJson } from '../../../base/json-number.ts';
-import { parseDate } from '../../../base/parse-date.ts';
+import { CsvRows } from '../../../base/text/csv-rows.ts';
+import { wholeNumberFromJson } from '../../../base/text/json-number.ts';
+import { parseDate } from '../../../base/text/parse-date.ts';
 import type { Timestamp } from '../../../base/units.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetched-batch.ts';
 import { badInput, type InputRecord } from '../../../inspect/record-text/input-record.ts';

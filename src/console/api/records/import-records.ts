@@ -1,7 +1,7 @@
 /** Sends the records of a file: a value per line, JSON lines as `sluice consume --json` writes them, or CSV. */
 import { isUtf8 } from 'node:buffer';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import { badEncoding, textLines } from '../../../base/text-source.ts';
+import { badEncoding, textLines } from '../../../base/text/text-source.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { Producer } from '../../../client/producer/producer.ts';
 import { badInput, type InputRecord } from '../../../inspect/record-text/input-record.ts';

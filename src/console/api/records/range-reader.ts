@@ -3,8 +3,8 @@
  * for other clients after every MiB, and little is buffered.
  */
 import type { Clock } from '../../../base/clock.ts';
+import { onAbort } from '../../../base/scheduling/waiting.ts';
 import type { Offset } from '../../../base/units.ts';
-import { onAbort } from '../../../base/waiting.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AbortedBatch, type FetchedBatch } from '../../../client/consumer/fetched-batch.ts';
 import { Fetcher } from '../../../client/consumer/fetcher.ts';

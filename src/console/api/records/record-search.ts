@@ -10,8 +10,8 @@
 
 import type { Clock } from '../../../base/clock.ts';
 import type { SluiceError } from '../../../base/errors.ts';
+import { sleep } from '../../../base/scheduling/waiting.ts';
 import type { Offset } from '../../../base/units.ts';
-import { sleep } from '../../../base/waiting.ts';
 import { availablePartitions, incompleteResult } from '../../../client/admin/availability.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { type ConsumedRecord, consumedRecord, type FetchedBatch } from '../../../client/consumer/fetched-batch.ts';

@@ -1,6 +1,6 @@
 /** The process that decodes, filters, encodes and compares for the console. See schema-processes.ts. */
 import { SluiceError } from '../../../base/errors.ts';
-import { sendToParent, serveParent } from '../../../base/serve-parent.ts';
+import { sendToParent, serveParent } from '../../../base/workers/serve-parent.ts';
 import { BoundedCache } from '../../../client/schemas/bounded-cache.ts';
 import { loadSchema, loadSchemaFiles } from '../../../client/schemas/load-schema.ts';
 import { type DecodedPart, RecordDecoder } from '../../../client/schemas/record-decoder.ts';

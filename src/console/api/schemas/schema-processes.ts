@@ -4,8 +4,8 @@
  */
 import type { Clock, Timer } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { fileBeside } from '../../../base/installation.ts';
-import { type Ending, LimitedProcess } from '../../../base/limited-process.ts';
+import { fileBeside } from '../../../base/process/installation.ts';
+import { type Ending, LimitedProcess } from '../../../base/workers/limited-process.ts';
 import { aborted } from '../../../client/errors.ts';
 import { errorData, errorFrom, type FromWorker, type Job, type Lookup, type ToWorker } from './worker-messages.ts';
 

@@ -3,7 +3,7 @@
  * topics respond at once, and an unused console costs nothing.
  */
 import type { Clock, Timer } from '../../../base/clock.ts';
-import { Sleeper } from '../../../base/waiting.ts';
+import { Sleeper } from '../../../base/scheduling/waiting.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 

@@ -1,4 +1,4 @@
-import { parseBytes, parseDuration } from '../../../base/parse-units.ts';
+import { parseBytes, parseDuration } from '../../../base/text/parse-units.ts';
 import type { ConfigEntry, Retention } from '../../api/api-types.ts';
 import { formatBytes, formatExactDuration } from './format.ts';
 

@@ -1,4 +1,4 @@
-import { pushAll } from '../../../base/push-all.ts';
+import { pushAll } from '../../../base/collections/push-all.ts';
 
 /**
  * Selects the least loaded subscriber of a topic to receive a partition, and the most loaded one to give a partition

@@ -3,7 +3,7 @@
  * same number of partitions and the same subscribers are co-partitioned. The order of members is fixed, with static
  * members first by instance id and then the others by member id, so that most assignments stay the same.
  */
-import { compareText } from '../../../base/compare-text.ts';
+import { compareText } from '../../../base/text/compare-text.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { Assignor, GroupAssignment, GroupSpec, TopicPartitions } from './assignor.ts';
 

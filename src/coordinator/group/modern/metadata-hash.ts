@@ -3,9 +3,10 @@
  * It is the same as in Kafka 4.4 (Utils.computeTopicHash and computeGroupHash), so that a group does
  * not rebalance when its data moves between Kafka and this broker.
  */
-import { compareText } from '../../../base/compare-text.ts';
+
+import { xxh3 } from '../../../base/bytes/xxh3.ts';
+import { compareText } from '../../../base/text/compare-text.ts';
 import { uuidToBytes } from '../../../base/uuid.ts';
-import { xxh3 } from '../../../base/xxh3.ts';
 import type { MetadataImage, TopicImage } from '../../../metadata/image.ts';
 
 const MAGIC = 0;

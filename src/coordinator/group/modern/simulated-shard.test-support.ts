@@ -1,6 +1,6 @@
 /** A group shard for tests, with simulated time, a log in memory and metadata that tests can change. */
 
-import { silentLogger } from '../../../base/logger.ts';
+import { silentLogger } from '../../../base/logging/logger.ts';
 import { type Random, seededRandom } from '../../../base/random.ts';
 import { SimulatedClock } from '../../../base/simulated-clock.test-support.ts';
 import { newUuid } from '../../../base/uuid.ts';

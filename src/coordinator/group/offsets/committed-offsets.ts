@@ -2,7 +2,7 @@
  * Committed offsets of all groups of a shard. Offsets that a transaction commits stay pending until its marker commits
  * or aborts them. Only replayed records and markers change this state.
  */
-import type { Int64 } from '../../../base/int64.ts';
+import type { Int64 } from '../../../base/bytes/int64.ts';
 import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { Decoded } from '../../../protocol/schema.ts';

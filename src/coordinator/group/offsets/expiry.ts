@@ -1,6 +1,6 @@
 /** Expires old offsets and empty groups, and deletes the offsets of deleted groups. */
 
-import { pushAll } from '../../../base/push-all.ts';
+import { pushAll } from '../../../base/collections/push-all.ts';
 import type { Timestamp } from '../../../base/units.ts';
 import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
 import { canBeReplaced, type Group } from '../group.ts';

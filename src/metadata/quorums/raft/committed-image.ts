@@ -1,6 +1,6 @@
 /** The metadata image of a quorum node. Records change it when they are committed. */
 
-import { pushAll } from '../../../base/push-all.ts';
+import { pushAll } from '../../../base/collections/push-all.ts';
 import type { Offset, Timestamp } from '../../../base/units.ts';
 import * as batch from '../../../records/batch.ts';
 import type { MetadataDelta } from '../../delta.ts';

@@ -2,7 +2,7 @@
 import type { Clock, Timer } from '../../../base/clock.ts';
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { messageOf } from '../../../base/errors.ts';
-import type { Logger } from '../../../base/logger.ts';
+import type { Logger } from '../../../base/logging/logger.ts';
 import type { BrokerId } from '../../../base/units.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { REJOIN_REMEDY } from './log-comparison.ts';

@@ -1,7 +1,7 @@
 /** Sends the requests of a quorum node to others in Kafka's protocol. */
 
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import type { Logger } from '../../../base/logger.ts';
+import type { Logger } from '../../../base/logging/logger.ts';
 import type { BrokerId } from '../../../base/units.ts';
 import { METADATA_TOPIC_UUID, ZERO_UUID } from '../../../base/uuid.ts';
 import type { Lane } from '../../../network/nodes/lanes.ts';

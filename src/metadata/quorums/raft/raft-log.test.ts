@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { makeTemporaryDirectory } from '../../../base/temporary-directory.ts';
+import { makeTemporaryDirectory } from '../../../base/files/temporary-directory.ts';
 import { testDependencies } from '../../../storage/log/log.test-support.ts';
 import { emptyImage } from '../../image.ts';
 import { NO_CONTROL_RECORDS } from '../quorum-control-records.ts';

@@ -4,8 +4,8 @@
  */
 
 import { dirname, join } from 'node:path';
-import { makeDurableDirectory } from '../../../base/durable-directory.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
+import { makeDurableDirectory } from '../../../base/files/durable-directory.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import { ControlType, readQuorumControl } from '../../../records/control.ts';

@@ -5,8 +5,8 @@
 
 import type { Clock, Timer } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
-import { suppressRepeats } from '../../../base/limited-logger.ts';
-import type { Logger } from '../../../base/logger.ts';
+import { suppressRepeats } from '../../../base/logging/limited-logger.ts';
+import type { Logger } from '../../../base/logging/logger.ts';
 import type { Random } from '../../../base/random.ts';
 import type { Offset } from '../../../base/units.ts';
 import type { SnapshotId } from '../snapshot-file.ts';

@@ -4,9 +4,9 @@
  */
 
 import { assert } from '../../../base/assert.ts';
-import { diskErrorText, diskRemedy } from '../../../base/disk-remedy.ts';
+import { pushAll } from '../../../base/collections/push-all.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../../base/errors.ts';
-import { pushAll } from '../../../base/push-all.ts';
+import { diskErrorText, diskRemedy } from '../../../base/files/disk-remedy.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { Nodes } from '../../../network/nodes/node-client.ts';

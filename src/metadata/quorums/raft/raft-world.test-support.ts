@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { Clock } from '../../../base/clock.ts';
-import { silentLogger } from '../../../base/logger.ts';
+import { silentLogger } from '../../../base/logging/logger.ts';
 import { type Random, seededRandom } from '../../../base/random.ts';
 import { SimulatedClock } from '../../../base/simulated-clock.test-support.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';

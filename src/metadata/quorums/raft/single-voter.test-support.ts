@@ -1,9 +1,9 @@
 /** A quorum of one voter, with the files in a directory. */
 
 import { systemClock } from '../../../base/clock.ts';
-import { disk } from '../../../base/disk.ts';
-import type { FileSystem } from '../../../base/file-system.ts';
-import { silentLogger } from '../../../base/logger.ts';
+import { disk } from '../../../base/files/disk.ts';
+import type { FileSystem } from '../../../base/files/file-system.ts';
+import { silentLogger } from '../../../base/logging/logger.ts';
 import { seededRandom } from '../../../base/random.ts';
 import { newUuid, ZERO_UUID } from '../../../base/uuid.ts';
 import { NodeClient } from '../../../network/nodes/node-client.ts';

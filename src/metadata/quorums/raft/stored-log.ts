@@ -1,7 +1,7 @@
 /** The directory of a metadata log before it is opened: what it says about its node, and how a new one is prepared. */
 import { dirname, join } from 'node:path';
-import { makeDurableDirectory } from '../../../base/durable-directory.ts';
-import type { FileSystem } from '../../../base/file-system.ts';
+import { makeDurableDirectory } from '../../../base/files/durable-directory.ts';
+import type { FileSystem } from '../../../base/files/file-system.ts';
 import type { BrokerId, LeaderEpoch } from '../../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import * as batch from '../../../records/batch.ts';

@@ -7,8 +7,8 @@
 import type { Clock } from '../../../base/clock.ts';
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { suppressRepeats } from '../../../base/limited-logger.ts';
-import type { Logger } from '../../../base/logger.ts';
+import { suppressRepeats } from '../../../base/logging/limited-logger.ts';
+import type { Logger } from '../../../base/logging/logger.ts';
 import type { ConnectOptions } from '../../../network/nodes/node-client.ts';
 import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import { probe } from '../../../network/probe.ts';

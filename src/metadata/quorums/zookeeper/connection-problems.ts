@@ -1,6 +1,6 @@
 /** Logs why a broker has no connection to ZooKeeper: when the problem starts, and then once a minute. */
 import type { Clock } from '../../../base/clock.ts';
-import type { Logger } from '../../../base/logger.ts';
+import type { Logger } from '../../../base/logging/logger.ts';
 import type { ConnectionProblem, ZooKeeper } from '../../../zookeeper/zookeeper.ts';
 
 const CHECK_MS = 1000;

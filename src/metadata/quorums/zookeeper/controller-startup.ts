@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import type { Logger } from '../../../base/logger.ts';
+import type { Logger } from '../../../base/logging/logger.ts';
 import type { Random } from '../../../base/random.ts';
 import { newUuid } from '../../../base/uuid.ts';
 import type { MetadataImage } from '../../image.ts';

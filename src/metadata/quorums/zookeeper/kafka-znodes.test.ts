@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { silentLogger } from '../../../base/logger.ts';
+import { silentLogger } from '../../../base/logging/logger.ts';
 import { openSession } from '../../../zookeeper/session.ts';
 import type { ZooKeeper } from '../../../zookeeper/zookeeper.ts';
 import { brokerConfigsOf, configsOf, type PartitionImage, RESOURCE_TYPE, topicConfigsOf } from '../../image.ts';

@@ -4,8 +4,8 @@
  */
 import type { Clock, Timer } from '../../../base/clock.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import { suppressRepeats } from '../../../base/limited-logger.ts';
-import type { Logger } from '../../../base/logger.ts';
+import { suppressRepeats } from '../../../base/logging/limited-logger.ts';
+import type { Logger } from '../../../base/logging/logger.ts';
 import { failedWith } from '../../../zookeeper/errors.ts';
 import type { ZooKeeper } from '../../../zookeeper/zookeeper.ts';
 import type { LiveBroker } from '../../broker-registration.ts';

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import type { Clock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { type Logger, silentLogger } from '../../../base/logger.ts';
+import { type Logger, silentLogger } from '../../../base/logging/logger.ts';
 import { seededRandom } from '../../../base/random.ts';
 import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import { fetch } from '../../../protocol/apis/fetch.ts';

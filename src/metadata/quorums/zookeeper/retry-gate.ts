@@ -2,7 +2,7 @@
  * A backoff without a timer: the caller asks whether the pause is over. The pause returns to the minimum when no attempt has
  * failed for the longest pause.
  */
-import { type Backoff, backoffMs } from '../../../base/waiting.ts';
+import { type Backoff, backoffMs } from '../../../base/scheduling/waiting.ts';
 
 export class RetryGate {
   readonly #backoff: Backoff;

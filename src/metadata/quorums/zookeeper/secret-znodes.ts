@@ -1,5 +1,5 @@
 /** With zookeeper.set.acl, only brokers can read the znodes with SCRAM keys, delegation tokens and passwords. */
-import type { Logger } from '../../../base/logger.ts';
+import type { Logger } from '../../../base/logging/logger.ts';
 import { failedWith } from '../../../zookeeper/errors.ts';
 import { type Acl, CREATOR_AND_READERS, CREATOR_ONLY, type ZooKeeper } from '../../../zookeeper/zookeeper.ts';
 import { TOKENS, USERS } from './store/security-znodes.ts';

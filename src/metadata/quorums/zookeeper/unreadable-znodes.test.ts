@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SluiceError } from '../../../base/errors.ts';
-import type { LogFields, Logger } from '../../../base/logger.ts';
+import type { LogFields, Logger } from '../../../base/logging/logger.ts';
 import { PatternType, Permission, ResourceType } from '../../../security/acl-types.ts';
 import { Operation } from '../../../security/operations.ts';
 import { RESOURCE_TYPE, topicConfigsOf } from '../../image.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SluiceError } from '../../../base/errors.ts';
-import { type Logger, silentLogger } from '../../../base/logger.ts';
+import { type Logger, silentLogger } from '../../../base/logging/logger.ts';
 import { atDepth } from '../../../base/random-tests.test-support.ts';
 import type { LiveBroker } from '../../broker-registration.ts';
 import { RESOURCE_TYPE } from '../../image.ts';

@@ -8,12 +8,12 @@
 
 import type { Clock, Timer } from '../../../base/clock.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import { suppressRepeats } from '../../../base/limited-logger.ts';
-import type { Logger } from '../../../base/logger.ts';
+import { suppressRepeats } from '../../../base/logging/limited-logger.ts';
+import type { Logger } from '../../../base/logging/logger.ts';
 import type { Random } from '../../../base/random.ts';
+import { type Backoff, backoffMs, Sleeper } from '../../../base/scheduling/waiting.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import { newUuid } from '../../../base/uuid.ts';
-import { type Backoff, backoffMs, Sleeper } from '../../../base/waiting.ts';
 import type { ConnectOptions } from '../../../network/nodes/node-client.ts';
 import type { NodeConnection } from '../../../network/nodes/node-connection.ts';
 import type { Transport } from '../../../network/transport.ts';

@@ -2,8 +2,8 @@
 
 import type { Clock } from '../../../base/clock.ts';
 import { formatEndpoint } from '../../../base/endpoint.ts';
-import { eventLoopLoad } from '../../../base/event-loop.ts';
-import { readProcessStatistics } from '../../../base/process-statistics.ts';
+import { readProcessStatistics } from '../../../base/process/process-statistics.ts';
+import { eventLoopLoad } from '../../../base/scheduling/event-loop.ts';
 import type { BrokerServices } from '../../../broker/services.ts';
 import {
   type Family,

@@ -1,6 +1,6 @@
 /** Values that come from a disk or from another node. A scrape must respond even if those hang. */
 import type { Clock } from '../../../base/clock.ts';
-import { withTimeout } from '../../../base/waiting.ts';
+import { withTimeout } from '../../../base/scheduling/waiting.ts';
 
 /** Long enough for a healthy disk or node, so that the values belong to this scrape and not to the one before. */
 export const MAX_LOOKUP_WAIT_MS = 250;

@@ -2,7 +2,7 @@
  * Decides whether a reader accepts every value that a writer accepts. An exact answer is too costly for JSON Schema, so
  * the comparison looks for a proof, and reports where it finds none. Only LENIENT accepts a change without a proof.
  */
-import { clipText } from '../../../base/clip-text.ts';
+import { clipText } from '../../../base/text/clip-text.ts';
 import type { JsonValue } from '../../exact-json.ts';
 import type { CompareOptions, Incompatibility } from '../../format.ts';
 import { MAX_INCOMPATIBILITIES } from '../../limits.ts';

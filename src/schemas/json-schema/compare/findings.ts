@@ -1,5 +1,5 @@
 /** What a comparison finds, in words that fit whichever of the two schemas is the new one. */
-import { clipText } from '../../../base/clip-text.ts';
+import { clipText } from '../../../base/text/clip-text.ts';
 import type { Incompatibility } from '../../format.ts';
 
 export interface Finding {

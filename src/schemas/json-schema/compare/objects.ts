@@ -1,5 +1,5 @@
 /** The rules for objects. */
-import { clipText } from '../../../base/clip-text.ts';
+import { clipText } from '../../../base/text/clip-text.ts';
 import type { Pattern } from '../pattern.ts';
 import { ALWAYS, NEVER, type SchemaNode } from '../schema-node.ts';
 import { propertyStep } from '../values.ts';

@@ -1,5 +1,5 @@
 /** The rules for numbers, strings, and counts of all kinds. */
-import { clipText } from '../../../base/clip-text.ts';
+import { clipText } from '../../../base/text/clip-text.ts';
 import { Decimal } from '../../decimal.ts';
 import type { Bound, Range, SchemaNode } from '../schema-node.ts';
 import { describeBound } from '../validator.ts';

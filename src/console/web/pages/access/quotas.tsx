@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { parseBytes } from '../../../../base/parse-units.ts';
+import { parseBytes } from '../../../../base/text/parse-units.ts';
 import type { Quota, QuotaEntity } from '../../../api/api-types.ts';
 import { request } from '../../browser/api.ts';
 import { commands } from '../../browser/session.ts';

@@ -4,7 +4,7 @@
  * members use this.
  */
 
-import { pushAll } from '../../../../base/push-all.ts';
+import { pushAll } from '../../../../base/collections/push-all.ts';
 import type { CoordinatorRecord } from '../../../runtime/record-kind.ts';
 import type { GroupAssignment, MemberSpec, TopicPartitions } from '../../assignors/assignor.ts';
 import type { GroupClient } from '../../group-type.ts';

@@ -1,5 +1,5 @@
 /** StreamsGroupDescribe: a streams group with its topology, and the current and the target tasks of its members. */
-import { compareText } from '../../../../base/compare-text.ts';
+import { compareText } from '../../../../base/text/compare-text.ts';
 import type { MetadataImage } from '../../../../metadata/image.ts';
 import type { StreamsGroupDescribeResponse } from '../../../../protocol/apis/streams-group-describe.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';

@@ -3,7 +3,7 @@
  * computes the target assignment if the group epoch has increased, and reconciles the member with it.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { compareText } from '../../../../base/compare-text.ts';
+import { compareText } from '../../../../base/text/compare-text.ts';
 import type { StreamsGroupSettings } from '../../../../config/streams-group-settings.ts';
 import type {
   StreamsGroupHeartbeatRequest as Request,

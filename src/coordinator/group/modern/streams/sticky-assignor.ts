@@ -2,7 +2,7 @@
  * The assignor `sticky`. A task stays where its state is, as long as that member has no more than its share. All other
  * tasks go to the process with the fewest tasks per member. The steps are Kafka's, but ties can end differently.
  */
-import { pushAll } from '../../../../base/push-all.ts';
+import { pushAll } from '../../../../base/collections/push-all.ts';
 import type { TaskOffset } from './member.ts';
 import { type TaskId, type Tasks, taskId } from './tasks.ts';
 

@@ -1,5 +1,5 @@
 /** A task processes the partitions with one number of all source topics of one subtopology. */
-import { compareText } from '../../../../base/compare-text.ts';
+import { compareText } from '../../../../base/text/compare-text.ts';
 
 /** `subtopology_partition`, as Kafka Streams prints it. */
 export type TaskId = string;

@@ -1,6 +1,6 @@
 /** The topology of a streams group: which topics each of its parts reads and writes. */
 import { isDeepStrictEqual } from 'node:util';
-import { compareText } from '../../../../base/compare-text.ts';
+import { compareText } from '../../../../base/text/compare-text.ts';
 import type { MetadataImage } from '../../../../metadata/image.ts';
 import type { StreamsGroupTopologyValue } from '../../../../protocol/state/streams-group-records.ts';
 import { metadataHash } from '../metadata-hash.ts';

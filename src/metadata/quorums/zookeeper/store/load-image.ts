@@ -5,8 +5,9 @@
  *
  * Only the controller may load the image, because no other broker writes the znodes meanwhile.
  */
+
+import { pushAll } from '../../../../base/collections/push-all.ts';
 import { SluiceError } from '../../../../base/errors.ts';
-import { pushAll } from '../../../../base/push-all.ts';
 import type { BrokerId, LeaderEpoch } from '../../../../base/units.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import { failedWith } from '../../../../zookeeper/errors.ts';

@@ -1,6 +1,7 @@
 /** Loads ACLs, SCRAM credentials, client quotas and delegation tokens from their znodes. */
+
+import { pushAll } from '../../../../base/collections/push-all.ts';
 import type { SluiceError } from '../../../../base/errors.ts';
-import { pushAll } from '../../../../base/push-all.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import type { MetadataRecord } from '../../../records.ts';
 import {

@@ -1,6 +1,6 @@
 /** Plans the deletion of znodes. Reads the existing ones first, because other programs may have changed them. */
 
-import { pushAll } from '../../../../base/push-all.ts';
+import { pushAll } from '../../../../base/collections/push-all.ts';
 import { failedWith } from '../../../../zookeeper/errors.ts';
 import type { Operation, ZooKeeper } from '../../../../zookeeper/zookeeper.ts';
 import { RESOURCE_TYPE } from '../../../config-resource.ts';

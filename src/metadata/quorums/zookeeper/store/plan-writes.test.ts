@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SluiceError } from '../../../../base/errors.ts';
-import { silentLogger } from '../../../../base/logger.ts';
+import { silentLogger } from '../../../../base/logging/logger.ts';
 import { type Random, seededRandom } from '../../../../base/random.ts';
 import { atDepth } from '../../../../base/random-tests.test-support.ts';
 import { openSession } from '../../../../zookeeper/session.ts';

@@ -5,8 +5,9 @@
  * between is valid: a topic exists when its own znode exists, and no longer exists when it is marked for deletion. If
  * the controller stops in between, the next one completes the rest (load-image.ts).
  */
+
+import { pushAll } from '../../../../base/collections/push-all.ts';
 import { SluiceError } from '../../../../base/errors.ts';
-import { pushAll } from '../../../../base/push-all.ts';
 import type { LeaderEpoch, Offset } from '../../../../base/units.ts';
 import type { Operation } from '../../../../zookeeper/zookeeper.ts';
 import type { MetadataDelta, TopicChange } from '../../../delta.ts';

@@ -1,0 +1,105 @@
+/** A write thread on real disks. If its worker cannot start or ends, the event loop does the jobs. */
+
+import { fileURLToPath } from 'node:url';
+import { Worker } from 'node:worker_threads';
+import { installedPath } from '../process/installation.ts';
+import { alignedLength, Counter, WriteRound } from './write-round.ts';
+import type { FileJob, JobResult, StartWriteThread, WriteThread } from './write-thread.ts';
+
+const MIN_MEMORY_BYTES = 2 ** 20;
+
+/** Undefined in a CommonJS bundle of another program, which does not contain the file of the worker. */
+export const startWriteThread: StartWriteThread | undefined =
+  import.meta.url === undefined ? undefined : (directory, onProgress) => new WorkerWriteThread(directory, onProgress);
+
+class WorkerWriteThread implements WriteThread {
+  readonly #round: WriteRound;
+  readonly #onProgress: () => void;
+  #worker: Worker | undefined;
+  /** The value of the counters when this round began. */
+  #first = 0;
+  #count = 0;
+  #isClosed = false;
+
+  constructor(directory: string, onProgress: () => void) {
+    this.#round = new WriteRound(directory);
+    this.#onProgress = onProgress;
+    // The worker's file has the same extension as this one: `.ts` when run from source, `.js` when built.
+    const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'));
+    const workerData = { directory, table: this.#round.table };
+    try {
+      this.#worker = new Worker(installedPath(fileURLToPath(new URL(`./write-worker${extension}`, import.meta.url))), {
+        workerData,
+      });
+    } catch {
+      // The process may not start threads, or has too many.
+      return;
+    }
+    this.#worker.on('message', () => this.#report());
+    this.#worker.on('error', () => undefined);
+    this.#worker.on('exit', () => {
+      this.#worker = undefined;
+      this.#finishHere();
+      this.#report();
+    });
+  }
+
+  run(jobs: readonly FileJob[]): void {
+    const { counters } = this.#round;
+    this.#reserve(jobs.reduce((sum, job) => sum + (job.kind === 'write' ? alignedLength(job.bytes) : 0), 0));
+    this.#round.fill(jobs);
+    this.#first = Atomics.add(counters, Counter.submitted, jobs.length);
+    this.#count = jobs.length;
+    Atomics.notify(counters, Counter.submitted);
+    if (this.#worker !== undefined) this.#worker.ref();
+    else {
+      this.#finishHere();
+      queueMicrotask(this.#onProgress);
+    }
+  }
+
+  #reserve(bytes: number): void {
+    const round = this.#round;
+    if (bytes <= round.bytes.length) return;
+    const memory = new SharedArrayBuffer(Math.max(MIN_MEMORY_BYTES, 2 * round.bytes.length, bytes));
+    round.bytes = new Uint8Array(memory);
+    this.#worker?.postMessage(memory);
+    Atomics.store(round.counters, Counter.hasNewMemory, 1);
+  }
+
+  get #finishedCount(): number {
+    return (Atomics.load(this.#round.counters, Counter.finished) - this.#first) | 0;
+  }
+
+  #finishHere(): void {
+    for (let index = this.#finishedCount; index < this.#count; index++) {
+      this.#round.perform(index);
+      Atomics.add(this.#round.counters, Counter.finished, 1);
+    }
+  }
+
+  #report(): void {
+    const isFinished = this.#finishedCount === this.#count;
+    // An idle thread does not keep the process alive.
+    if (isFinished) this.#worker?.unref();
+    if (isFinished && this.#isClosed) void this.#worker?.terminate();
+    this.#onProgress();
+  }
+
+  resultOf(index: number): JobResult | undefined {
+    return index < this.#finishedCount ? this.#round.resultOf(index) : undefined;
+  }
+
+  wait(index: number, timeoutMs: number): void {
+    const { counters } = this.#round;
+    for (let finished = this.#finishedCount; finished <= index; finished = this.#finishedCount) {
+      if (Atomics.wait(counters, Counter.finished, (this.#first + finished) | 0, timeoutMs) === 'timed-out') return;
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#worker?.unref();
+    if (this.#finishedCount === this.#count) void this.#worker?.terminate();
+  }
+}

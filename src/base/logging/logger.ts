@@ -1,0 +1,127 @@
+import { writeSync } from 'node:fs';
+import { systemErrorCode } from '../errors.ts';
+import { visibleLines, visibleText } from '../text/visible-text.ts';
+import { type LevelName, type LoggerName, LogLevels } from './log-levels.ts';
+
+/** The data of a log line besides its message. */
+export type LogFields = Readonly<Record<string, unknown>>;
+
+/** Writes one line per call. The record path logs failures only. */
+export interface Logger {
+  debug(message: string, fields?: LogFields): void;
+  info(message: string, fields?: LogFields): void;
+  warn(message: string, fields?: LogFields): void;
+  error(message: string, fields?: LogFields): void;
+  /** A logger that adds `fields` to each line. */
+  with(fields: LogFields): Logger;
+  /** Shared with all loggers that are derived from this one. Undefined if the logger does not filter by level. */
+  readonly levels?: LogLevels | undefined;
+  /** A logger with the level of this name. */
+  named?(name: LoggerName): Logger;
+}
+
+export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent';
+
+const LEVELS: Readonly<Record<LogLevel, LevelName>> = {
+  debug: 'DEBUG',
+  info: 'INFO',
+  warn: 'WARN',
+  error: 'ERROR',
+  silent: 'OFF',
+};
+const STANDARD_ERROR = 2;
+const FULL_PIPE_PAUSE_MS = 10;
+
+/**
+ * Logs to standard error, because standard output is for data: plain text on a terminal, otherwise JSON lines. It uses no
+ * library, because loading one takes a noticeable part of a broker's start.
+ */
+export function createLogger(level: LogLevel): Logger {
+  return jsonLogger(level, process.stderr.isTTY === true ? (line) => writeLine(plainLine(line)) : writeLine);
+}
+
+/** Returns the dependencies of a part of a node that has a log level of its own. */
+export function loggingAs<T extends { readonly logger: Logger }>(name: LoggerName, dependencies: T): T {
+  return { ...dependencies, logger: dependencies.logger.named?.(name) ?? dependencies.logger };
+}
+
+export function jsonLogger(minLevel: LogLevel, write: (line: string) => void): Logger {
+  return namedLogger(new LogLevels(LEVELS[minLevel]), 'kafka', write, '');
+}
+
+/** `shared` is the encoded fields that each line has. */
+function namedLogger(levels: LogLevels, name: LoggerName, write: (line: string) => void, shared: string): Logger {
+  const at = (level: LogLevel): Logger['info'] => {
+    return (message, fields = {}) => {
+      if (!levels.isEnabled(name, LEVELS[level])) return;
+      const start = `"level":"${level}","time":"${new Date().toISOString()}"`;
+      write(`{${start}${shared}${encodeFields(fields)},"msg":${JSON.stringify(message)}}\n`);
+    };
+  };
+  return {
+    debug: at('debug'),
+    info: at('info'),
+    warn: at('warn'),
+    error: at('error'),
+    with: (fields) => namedLogger(levels, name, write, shared + encodeFields(fields)),
+    levels,
+    named: (other) => namedLogger(levels, other, write, shared),
+  };
+}
+
+/** Each field begins with a comma. */
+function encodeFields(fields: object, parents: readonly object[] = []): string {
+  let text = '';
+  for (const [name, value] of Object.entries(fields)) {
+    const encoded = encodeValue(value, parents);
+    if (encoded !== undefined) text += `,${JSON.stringify(name)}:${encoded}`;
+  }
+  return text;
+}
+
+/** Like `JSON.stringify`, which would throw for a bigint or a cycle. */
+function encodeValue(value: unknown, parents: readonly object[]): string | undefined {
+  if (typeof value === 'bigint') return String(value);
+  if (typeof value !== 'object' || value === null || 'toJSON' in value) return JSON.stringify(value);
+  if (parents.includes(value)) return '"[Circular]"';
+  const path = [...parents, value];
+  if (Array.isArray(value)) return `[${Array.from(value, (item) => encodeValue(item, path) ?? 'null').join(',')}]`;
+  return `{${encodeFields(value, path).slice(1)}}`;
+}
+
+/** Writes synchronously, so that a crash loses no line. Waits for a slow reader, and drops the line if the reader is gone. */
+function writeLine(line: string): void {
+  const bytes = Buffer.from(line);
+  for (let written = 0; written < bytes.length; ) {
+    try {
+      written += writeSync(STANDARD_ERROR, bytes, written);
+    } catch (error) {
+      const code = systemErrorCode(error);
+      if (code === 'EPIPE') return;
+      if (code !== 'EAGAIN' && code !== 'EBUSY') throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_PAUSE_MS);
+    }
+  }
+}
+
+/** `08:41:03.120 WARN  Cannot read a request  peer=127.0.0.1:1234` */
+export function plainLine(json: string): string {
+  const { level, time, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;
+  const details = Object.entries(fields).map(([name, value]) => {
+    const text = typeof value === 'string' ? value : JSON.stringify(value);
+    return `${name}=${name === 'stack' ? visibleLines(text) : visibleText(text)}`;
+  });
+  const clock = String(time).slice(11, 23);
+  return `${[clock, String(level).toUpperCase().padEnd(5), visibleText(String(msg)), ' ', ...details].join(' ').trimEnd()}\n`;
+}
+
+const ignore = (): void => undefined;
+
+/** Discards everything, for example in tests that do not check the log. */
+export const silentLogger: Logger = {
+  debug: ignore,
+  info: ignore,
+  warn: ignore,
+  error: ignore,
+  with: () => silentLogger,
+};

@@ -1,0 +1,51 @@
+/** A process that outlives the command that started it. Its log and its id are in files of its data directory. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { closeSync, fstatSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { liveOwner, ownerText } from '../files/directory-lock.ts';
+
+const PROCESS_FILE = 'sluice.pid';
+const LOG_FILE = 'sluice.out';
+const MAX_SHOWN_BYTES = 16 * 1024;
+
+export interface BackgroundProcess extends Disposable {
+  /** Its standard output is a pipe, and its standard error goes to the log. */
+  readonly child: ChildProcess;
+  readonly logPath: string;
+  /** The end of what this process has added to the log. */
+  logged(): string;
+  /** Lets `backgroundProcessId` find the process, and lets this one end without it. */
+  release(): void;
+}
+
+/** Runs Node with these arguments. The directory must exist. */
+export function startInBackground(args: readonly string[], directory: string): BackgroundProcess {
+  const logPath = join(directory, LOG_FILE);
+  const log = openSync(logPath, 'a+', 0o600);
+  const start = fstatSync(log).size;
+  const child = spawn(process.execPath, args, { detached: true, stdio: ['ignore', 'pipe', log] });
+  return {
+    child,
+    logPath,
+    logged: () => {
+      const bytes = Buffer.alloc(MAX_SHOWN_BYTES);
+      const position = Math.max(start, fstatSync(log).size - MAX_SHOWN_BYTES);
+      return bytes.toString('utf8', 0, readSync(log, bytes, 0, bytes.length, position));
+    },
+    release: () => {
+      writeFileSync(join(directory, PROCESS_FILE), ownerText(child.pid!, directory));
+      child.stdout!.destroy();
+      child.unref();
+    },
+    [Symbol.dispose]: () => closeSync(log),
+  };
+}
+
+/** Undefined if the process has ended, also if another one has its id now. */
+export function backgroundProcessId(directory: string): number | undefined {
+  return liveOwner(join(directory, PROCESS_FILE), directory);
+}
+
+export function forgetBackgroundProcess(directory: string): void {
+  rmSync(join(directory, PROCESS_FILE), { force: true });
+}

@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { makeTemporaryDirectory } from '../files/temporary-directory.ts';
+
+const MODULE = import.meta.url.replace('.test.', '.');
+const PROGRAM = `exports.name = 'grün';
+  Promise.resolve(require('node:path')).then(({ basename }) => console.log(require(__filename).name, basename(__filename)));`;
+
+test('a file runs the same without a code cache, with one, and with one that V8 rejects', (context) => {
+  const directory = makeTemporaryDirectory('sluice-code-cache');
+  context.after(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, 'program.js');
+  writeFileSync(path, PROGRAM);
+  const call = (name: string, ...flags: string[]): string => {
+    const script = `import(${JSON.stringify(MODULE)}).then((module) => console.log(String(module.${name}(process.argv[1]))))`;
+    return execFileSync(process.execPath, [...flags, '-e', script, path], { encoding: 'utf8' });
+  };
+  assert.equal(call('runWithCodeCache'), 'false\ngrün program.js\n');
+  call('writeCodeCache');
+  assert.equal(call('runWithCodeCache'), 'true\ngrün program.js\n');
+  assert.equal(call('runWithCodeCache', '--no-opt'), 'false\ngrün program.js\n');
+});

@@ -1,0 +1,120 @@
+/** The ways to wait: for some time, for work with a time limit, for an abort signal, and between attempts. */
+import type { Clock, Timer, TimerOptions } from '../clock.ts';
+import type { Random } from '../random.ts';
+
+/** Signals of which any can stop an operation, such as the caller's and the client's own. */
+export type StopSignals = readonly (AbortSignal | undefined)[];
+
+export interface SleepOptions extends TimerOptions {
+  readonly signals?: StopSignals;
+}
+
+/** Resolves after `delayMs`, or as soon as one of the signals fires. It never rejects. */
+export function sleep(clock: Clock, delayMs: number, options?: SleepOptions): Promise<void> {
+  return new Promise((resolve) => {
+    const detachers: (() => void)[] = [];
+    const end = (): void => {
+      timer.cancel();
+      for (const detach of detachers) detach();
+      resolve();
+    };
+    const timer = clock.after(delayMs, end, options);
+    for (const signal of options?.signals ?? []) {
+      if (signal?.aborted) return end();
+      if (signal) detachers.push(onAbort(signal, end));
+    }
+  });
+}
+
+/**
+ * Settles like `work`, unless that takes longer than `timeoutMs`: then with what `onTimeout` returns or throws. `work` itself
+ * continues, and its result is ignored.
+ */
+export function withTimeout<T, Late = undefined>(
+  clock: Clock,
+  timeoutMs: number,
+  work: Promise<T>,
+  onTimeout?: () => Late,
+): Promise<T | Late> {
+  if (timeoutMs === Number.POSITIVE_INFINITY) return work;
+  return new Promise((resolve, reject) => {
+    const timer = clock.after(timeoutMs, () => {
+      try {
+        resolve(onTimeout?.() as Late);
+      } catch (error) {
+        reject(error);
+      }
+    });
+    work.finally(() => timer.cancel()).then(resolve, reject);
+  });
+}
+
+/** The sleep of a loop that others can wake when it has work or must stop. */
+export class Sleeper {
+  #timer: Timer | undefined;
+  #resolve: (() => void) | undefined;
+
+  /** Without a delay, only `wake` ends the sleep. */
+  sleep(clock: Clock, delayMs: number | undefined, options?: TimerOptions): Promise<void> {
+    return new Promise((resolve) => {
+      this.#resolve = resolve;
+      if (delayMs !== undefined) this.#timer = clock.after(delayMs, this.wake, options);
+    });
+  }
+
+  /** Has no effect if the loop does not sleep. */
+  readonly wake = (): void => {
+    this.#timer?.cancel();
+    this.#resolve?.();
+    this.#timer = undefined;
+    this.#resolve = undefined;
+  };
+}
+
+export interface Backoff {
+  readonly firstMs: number;
+  readonly maxMs: number;
+}
+
+const JITTER = 0.2;
+
+/**
+ * The pause after this number of consecutive failures, which doubles up to its maximum. With `random` it varies by 20%, to
+ * spread the retries of clients that failed at the same time.
+ */
+export function backoffMs({ firstMs, maxMs }: Backoff, failures: number, random?: Random): number {
+  const grown = Math.min(maxMs, firstMs * 2 ** Math.min(failures - 1, 30));
+  return random === undefined ? grown : grown * (1 - JITTER + 2 * JITTER * random.fraction());
+}
+
+type Stop = (signal: AbortSignal) => void;
+
+const waiting = new WeakMap<AbortSignal, Set<Stop>>();
+
+/**
+ * Calls `stop` once when the signal fires, or at once if it has fired already. The returned function cancels this.
+ * However many operations wait for one signal, it has a single listener, because programs often use one signal for
+ * everything and Node.js warns about many listeners as a possible leak.
+ */
+export function onAbort(signal: AbortSignal, stop: Stop): () => void {
+  if (signal.aborted) {
+    stop(signal);
+    return () => undefined;
+  }
+  const stops = waiting.get(signal) ?? listenTo(signal);
+  // A separate function for each call, so that a caller that waits twice is called twice.
+  const entry: Stop = (fired) => stop(fired);
+  stops.add(entry);
+  return () => void stops.delete(entry);
+}
+
+function listenTo(signal: AbortSignal): Set<Stop> {
+  const stops = new Set<Stop>();
+  waiting.set(signal, stops);
+  const stopAll = (): void => {
+    waiting.delete(signal);
+    for (const stop of stops) stop(signal);
+  };
+  signal.addEventListener('abort', stopAll, { once: true });
+  return stops;
+}

@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fc } from '../random-tests.test-support.ts';
+import { CsvRows } from './csv-rows.ts';
+
+function parse(text: string): string[][] {
+  const rows = new CsvRows();
+  const parsed = text.split('\n').map((line) => rows.add(line));
+  rows.end();
+  return parsed.filter((row) => row !== undefined);
+}
+
+test('quoted cells keep their quotes, separators and line ends', () => {
+  const cell = fc.string({ unit: fc.constantFrom('"', ',', ';', '\r', '\n', 'a') });
+  const table = fc.array(fc.array(cell, { minLength: 1 }));
+  fc.assert(
+    fc.property(table, fc.constantFrom(',', ';', '\t'), fc.constantFrom('\n', '\r\n'), (rows, separator, end) => {
+      const all = [['key', 'value'], ...rows];
+      const lines = all.map((row) => row.map((text) => `"${text.replaceAll('"', '""')}"`).join(separator));
+      assert.deepEqual(parse(lines.join(end)), all);
+    }),
+  );
+});
+
+test('quotes inside cells do not join rows', () => {
+  assert.deepEqual(parse('a,12" pipe\nb,3" nail\n'), [
+    ['a', '12" pipe'],
+    ['b', '3" nail'],
+  ]);
+});
+
+test('the first row decides the separator', () => {
+  assert.deepEqual(parse('\n"a,b";c\n1,5;2\n;;\n'), [
+    ['a,b', 'c'],
+    ['1,5', '2'],
+  ]);
+  assert.deepEqual(parse('sep=|\r\na,b|c'), [['a,b', 'c']]);
+});
+
+test('malformed rows are refused', () => {
+  assert.throws(() => parse('a,"b\nc,d'), /no closing quote/);
+  assert.throws(() => parse('a,"b\nc,"d"'), /text after its closing quote/);
+  assert.throws(() => parse('a,b\nc,d\re,f'), /end with CR/);
+});
