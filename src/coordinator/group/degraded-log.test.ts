@@ -315,3 +315,46 @@ it('an offset with a retention time stays with its topic if the coordinator move
   await broker.reload();
   assert.deepEqual([await broker.offset(), await broker.offset({ topicId: TEST_TOPIC_ID })], [-1, 100]);
 });
+
+describe('offsets that were stored without a topic id', () => {
+  for (const isMissing of [false, true]) {
+    it(`do not pass to a new topic before their tombstones (theirs is missing at the load: ${isMissing})`, async () => {
+      const broker = await Broker.start();
+      const groups = Array.from({ length: 250 }, (_, index) => `g${index}`);
+      for (const group of groups) void broker.coordinator.commitOffsets(commitTo(ZERO_UUID, 100, group), 9);
+      broker.setReplicas('tooFew');
+      if (isMissing) broker.change(DELETE);
+      await broker.reload();
+      await broker.advance(1000);
+      broker.setReplicas('healthy');
+      await broker.advance(1000);
+      assert.equal(broker.partition.log.endOffset, 2 * groups.length);
+      await broker.reload();
+      await broker.advance(1000);
+      assert.equal(broker.partition.log.endOffset, 2 * groups.length, 'each is written again only once');
+      broker.setReplicas('tooFew');
+      broker.change(...(isMissing ? [CREATE] : [DELETE, CREATE]));
+      await broker.reload();
+      assert.deepEqual([await broker.offset({ groupId: 'g0' }), await broker.offset({ groupId: 'g249' })], [-1, -1]);
+    });
+  }
+
+  for (const committed of [true, false]) {
+    it(`get it after an open transaction, and keep its outcome (committed: ${committed})`, async () => {
+      const broker = await Broker.start();
+      void broker.coordinator.commitOffsets(commitTo(ZERO_UUID, 100), 9);
+      const transaction = { ...PRODUCER, verification: undefined };
+      void broker.coordinator.commitTransactionalOffsets(commitTo(ZERO_UUID, 200), 3, transaction);
+      await broker.advance(1500);
+      await broker.immediately(
+        broker.coordinator.endTransaction(0, { ...PRODUCER, committed, coordinatorEpoch: 0 }, 0),
+      );
+      await broker.advance(1500);
+      broker.setReplicas('tooFew');
+      broker.change(DELETE, CREATE);
+      await broker.reload();
+      assert.equal(await broker.offset(), -1);
+      assert.equal(await broker.offset({ topicId: TEST_TOPIC_ID }), committed ? 200 : 100);
+    });
+  }
+});

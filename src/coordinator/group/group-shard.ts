@@ -13,6 +13,7 @@ import { Groups } from './groups.ts';
 import { ConsumerGroups } from './modern/consumer/consumer-groups.ts';
 import { ShareGroups } from './modern/share/share-groups.ts';
 import { StreamsGroups } from './modern/streams/streams-groups.ts';
+import { AssumedTopicIds, topicIdOf } from './offsets/assumed-topic-ids.ts';
 import {
   CommittedOffsets,
   LEGACY_OFFSET_COMMIT,
@@ -20,7 +21,7 @@ import {
   type OffsetKey,
   type OffsetValue,
 } from './offsets/committed-offsets.ts';
-import { DeletedTopicCleaner, withTopicId } from './offsets/deleted-topics.ts';
+import { DeletedTopicCleaner } from './offsets/deleted-topics.ts';
 import { expireOffsets } from './offsets/expiry.ts';
 import { withTopicIdHeader } from './offsets/topic-id-header.ts';
 import { Rebalances } from './rebalances.ts';
@@ -40,6 +41,7 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
   readonly #managers = new Map<GroupType, GroupManager>();
   readonly #managerOfKind = new Map<RecordKind, GroupManager>();
   readonly #cleaner: DeletedTopicCleaner | undefined;
+  readonly #assumedIds: AssumedTopicIds | undefined;
 
   /** With `latest`, this is the committed state of that shard. */
   constructor(services: GroupServices, timers: ShardTimers<CoordinatorRecord>, latest?: GroupContext) {
@@ -47,6 +49,7 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
     const groups = new Groups(latest?.groups);
     this.context = { ...services, timers, rebalances, groups, offsets: new CommittedOffsets(latest?.offsets) };
     this.#cleaner = latest === undefined ? new DeletedTopicCleaner(this.context) : undefined;
+    this.#assumedIds = latest === undefined ? new AssumedTopicIds(this.context) : undefined;
     for (const type of GROUP_TYPES) {
       const manager = new type(this.context);
       this.#managers.set(type, manager);
@@ -86,6 +89,7 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
   }
 
   onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
+    this.#assumedIds?.onMetadataUpdate(delta);
     this.#cleaner?.onMetadataUpdate(delta);
     for (const manager of this.#managers.values()) manager.onMetadataUpdate?.(delta, image);
   }
@@ -94,9 +98,11 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
     const { groups, offsets } = this.context;
     // A group that only commits offsets has no group record: create it with its first offset.
     if (value !== null && groups.get(key.group) === undefined) groups.set(new ClassicGroup(key.group, 'empty'));
-    const offset = value && withTopicId(this.context, key.topic, value);
-    offsets.replay(key, offset, position);
-    if (offset !== null) this.#cleaner?.onOffsetReplayed(key.topic, offset.topicId);
+    const topicId = value === null ? undefined : topicIdOf(this.context, key.topic, value.topicId);
+    const assumedId = topicId === value?.topicId ? undefined : topicId;
+    offsets.replay(key, value, position, assumedId);
+    if (topicId !== undefined) this.#cleaner?.onOffsetReplayed(key.topic, topicId);
+    if (assumedId !== undefined) this.#assumedIds?.onAssumed(key.group);
   }
 
   #scheduleExpiry(): void {

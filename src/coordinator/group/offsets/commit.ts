@@ -13,7 +13,7 @@ import { ClassicGroup } from '../classic/classic-group.ts';
 import { renewSession } from '../classic/rebalance.ts';
 import type { CommitDecision, Group } from '../group.ts';
 import type { GroupContext, GroupResult } from '../group-type.ts';
-import { OFFSET_COMMIT } from './committed-offsets.ts';
+import { OFFSET_COMMIT, offsetRecord } from './committed-offsets.ts';
 
 type CommitTopic = OffsetCommitRequest['topics'][number];
 type CommitPartition = CommitTopic['partitions'][number];
@@ -24,9 +24,6 @@ export interface CommitMethod {
   /** Version of that API. */
   readonly apiVersion: number;
 }
-
-/** The last record version with an expiry time. It is used for old clients, which set a retention time per commit. */
-const EXPIRE_TIMESTAMP_VERSION = 1;
 
 /** Answers every partition of the request with the same error. */
 export function commitErrorResponse(request: OffsetCommitRequest, errorCode: Code): OffsetCommitResponse {
@@ -126,7 +123,7 @@ function commitRecord(
     expireTimestamp: hasRetention ? Math.min(commitTimestamp + retentionTimeMs, Number.MAX_SAFE_INTEGER) : -1,
     topicId: topic.topicId,
   };
-  return OFFSET_COMMIT.record(key, value, hasRetention ? EXPIRE_TIMESTAMP_VERSION : undefined);
+  return offsetRecord(key, value);
 }
 
 export function deleteOffsets(

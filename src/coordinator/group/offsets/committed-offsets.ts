@@ -8,7 +8,7 @@ import type { Uuid } from '../../../base/uuid.ts';
 import type { Decoded } from '../../../protocol/schema.ts';
 import * as schemas from '../../../protocol/state/group-records.ts';
 import * as batch from '../../../records/batch.ts';
-import { recordKind } from '../../runtime/record-kind.ts';
+import { type CoordinatorRecord, recordKind } from '../../runtime/record-kind.ts';
 import type { RecordPosition } from '../../runtime/shard-state.ts';
 import { PartitionMap } from './partition-map.ts';
 
@@ -23,8 +23,9 @@ export interface CommittedOffset {
   readonly unchangedSince: Timestamp;
   /** -1 unless an old client set a retention time. */
   readonly expireTimestamp: Timestamp;
-  /** See `withTopicId` for records without one. */
   readonly topicId: Uuid;
+  /** Whether the record lacks that id. See assumed-topic-ids.ts. */
+  readonly isTopicIdAssumed: boolean;
   /** Offset of the commit's own record in the log. The commit with the higher record offset wins. */
   readonly recordOffset: Offset;
 }
@@ -36,6 +37,13 @@ export const LEGACY_OFFSET_COMMIT = recordKind(schemas.legacyOffsetCommitKey, sc
 
 export type OffsetKey = Readonly<Decoded<typeof schemas.offsetCommitKey>>;
 export type OffsetValue = Readonly<Decoded<typeof schemas.offsetCommitValue>>;
+
+/** The last record version with an expiry time. It is used for old clients, which set a retention time per commit. */
+const EXPIRE_TIMESTAMP_VERSION = 1;
+
+export function offsetRecord(key: OffsetKey, value: OffsetValue): CoordinatorRecord {
+  return OFFSET_COMMIT.record(key, value, value.expireTimestamp === -1 ? undefined : EXPIRE_TIMESTAMP_VERSION);
+}
 
 export class CommittedOffsets {
   readonly #offsets = new PartitionMap<CommittedOffset>();
@@ -100,19 +108,23 @@ export class CommittedOffsets {
     return [this.#offsets, ...pending].flatMap((offsets) => offsets?.get(group, topic, partition)?.topicId ?? []);
   }
 
-  /** For records without a topic id, so nothing is written. The committed state of the shard changes too. */
-  replaceTopicId(topic: string, assumedId: Uuid, topicId: Uuid): void {
+  /** Changes the committed state of the shard too. Returns the groups whose offsets have changed. */
+  replaceTopicId(topic: string, assumedId: Uuid, topicId: Uuid): Set<string> {
+    const groups = new Set<string>();
     for (const offsets of [this.#offsets, ...this.#pending.values()]) {
       for (const group of offsets.groups()) {
         for (const [partition, committed] of offsets.topics(group)?.get(topic) ?? []) {
-          if (committed.topicId === assumedId) offsets.set(group, topic, partition, { ...committed, topicId });
+          if (committed.topicId !== assumedId) continue;
+          offsets.set(group, topic, partition, { ...committed, topicId, isTopicIdAssumed: true });
+          groups.add(group);
         }
       }
     }
     this.#ofCommittedState?.replaceTopicId(topic, assumedId, topicId);
+    return groups;
   }
 
-  replay(key: OffsetKey, value: OffsetValue | null, position: RecordPosition): void {
+  replay(key: OffsetKey, value: OffsetValue | null, position: RecordPosition, assumedId?: Uuid): void {
     const { group, topic, partition } = key;
     if (value === null) {
       this.#remove(group, topic, partition);
@@ -131,7 +143,8 @@ export class CommittedOffsets {
       commitTimestamp: value.commitTimestamp,
       unchangedSince: before?.offset === value.offset ? before.unchangedSince : value.commitTimestamp,
       expireTimestamp: value.expireTimestamp,
-      topicId: value.topicId,
+      topicId: assumedId ?? value.topicId,
+      isTopicIdAssumed: assumedId !== undefined,
       recordOffset: position.offset,
     };
     if (position.producerId === batch.NO_PRODUCER_ID) {

@@ -3,24 +3,16 @@
  * whether or not its tombstone can be written. A tombstone needs more than a missing topic, which a repair may bring back:
  * the shard has seen the deletion, or another topic has the name.
  */
-import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
+import type { Uuid } from '../../../base/uuid.ts';
 import type { MetadataDelta } from '../../../metadata/delta.ts';
 import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
 import type { GroupContext, GroupResult, GroupServices } from '../group-type.ts';
-import { OFFSET_COMMIT, type OffsetValue } from './committed-offsets.ts';
+import { OFFSET_COMMIT } from './committed-offsets.ts';
 
-/** Reserved for the metadata log, so no topic has it. */
-const ID_OF_NO_TOPIC: Uuid = 'AAAAAAAAAAAAAAAAAAAAAQ';
 const TASK_KEY = 'deleted-topics';
 
 export function isDeletedTopic({ image }: GroupServices, name: string, topicId: Uuid): boolean {
   return image().topics.byName.get(name)?.id !== topicId;
-}
-
-/** Old record versions have no topic id. They belong to the topic that has the name when they are replayed. */
-export function withTopicId({ image }: GroupServices, name: string, value: OffsetValue): OffsetValue {
-  if (value.topicId !== ZERO_UUID) return value;
-  return { ...value, topicId: image().topics.byName.get(name)?.id ?? ID_OF_NO_TOPIC };
 }
 
 export class DeletedTopicCleaner {
@@ -46,11 +38,6 @@ export class DeletedTopicCleaner {
 
   onMetadataUpdate({ createdTopics, deletedTopics }: MetadataDelta): void {
     const found = createdTopics.filter(({ name }) => this.#missing.delete(name));
-    for (const { name, id, partitions } of found) {
-      // A topic that appears with earlier leaders is not new: a repair has brought it back.
-      if (partitions.some(({ leaderEpoch }) => leaderEpoch > 0))
-        this.#context.offsets.replaceTopicId(name, ID_OF_NO_TOPIC, id);
-    }
     const topics = [...deletedTopics, ...found];
     if (topics.length === 0) return;
     this.#forgetFinished();
