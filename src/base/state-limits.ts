@@ -16,6 +16,7 @@ export const HEAP_PERCENT = {
   transactionalIds: 4,
   producers: 10,
   clientMetrics: 2,
+  schemas: 10,
 } as const;
 
 export type StateLimits = Readonly<Record<keyof typeof HEAP_PERCENT, StateLimit>>;

@@ -123,8 +123,14 @@ export function createServices(
     internalTopics,
   });
   const servingGate = new ServingGate({ clock });
-  const { entry: schemasEntry, ...schemas } = createSchemas(context, { quorum, servingGate, replicas, createTopics });
   const stateLimits = createStateLimits(heapLimitBytes(), { clock, logger });
+  const { entry: schemasEntry, ...schemas } = createSchemas(context, {
+    quorum,
+    servingGate,
+    replicas,
+    createTopics,
+    stateLimits,
+  });
   const services: BrokerServices = {
     brokerId,
     clock,

@@ -1,6 +1,7 @@
 /** Every broker can lead `_schemas` and keep a copy of it, because the registry may be on in only some of them. */
 
 import { SluiceError } from '../base/errors.ts';
+import type { StateLimit } from '../base/state-limits.ts';
 import type { CoordinatorEntry } from '../broker/coordinators.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import { type CreateTopics, newTopic } from '../controller/internal-topics.ts';
@@ -12,14 +13,14 @@ import type { PrepareCommand } from '../registry/store/schema-store.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { NodeContext } from './node-context.ts';
 
-interface Dependencies extends Pick<BrokerServices, 'quorum' | 'servingGate'> {
+interface Dependencies extends Pick<BrokerServices, 'quorum' | 'servingGate' | 'stateLimits'> {
   readonly replicas: Replicas;
   readonly createTopics: CreateTopics;
 }
 
 export function createSchemas(
   context: NodeContext,
-  { quorum, servingGate, replicas, createTopics }: Dependencies,
+  { quorum, servingGate, replicas, createTopics, stateLimits }: Dependencies,
 ): Pick<BrokerServices, 'schemas' | 'schemaCoordinator'> & { readonly entry: CoordinatorEntry } {
   const { nodeId: brokerId, config, clock, random, logger, nodes } = context;
   const image = () => quorum.image();
@@ -34,7 +35,8 @@ export function createSchemas(
     findPartition: (partition) => replicas.find(topic, partition),
     brokers: nodes.brokers,
     servingGate,
-    prepare: commandsOnFirstUse(context),
+    memory: stateLimits.schemas,
+    prepare: commandsOnFirstUse(context, stateLimits.schemas),
   });
   const createTopic = () => createTopics([newTopic(topic)]);
   return {
@@ -45,7 +47,7 @@ export function createSchemas(
 }
 
 /** A broker that gets no command does not load the registry. */
-function commandsOnFirstUse({ clock, logger, lifecycle }: NodeContext): PrepareCommand {
+function commandsOnFirstUse({ clock, logger, lifecycle }: NodeContext, memory: StateLimit): PrepareCommand {
   let commands: Promise<Commands> | undefined;
   let isStopped = false;
   lifecycle.onStop(async () => {
@@ -54,7 +56,9 @@ function commandsOnFirstUse({ clock, logger, lifecycle }: NodeContext): PrepareC
   });
   return async (command, state) => {
     if (isStopped) throw new SluiceError('COORDINATOR_NOT_AVAILABLE', 'the broker is stopping', { retriable: true });
-    commands ??= import('../registry/commands.ts').then(({ createCommands }) => createCommands({ clock, logger }));
+    commands ??= import('../registry/commands.ts').then(({ createCommands }) =>
+      createCommands({ clock, logger }, memory),
+    );
     return (await commands).prepare(command, state);
   };
 }

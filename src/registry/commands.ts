@@ -1,5 +1,6 @@
 /** The changes of the registry. Any broker sends them as JSON to the leader of `_schemas`, which decides. */
 
+import { noStateLimit, type StateLimit } from '../base/state-limits.ts';
 import { type CheckerOptions, SchemaChecker } from './checker/schema-checker.ts';
 import { RegistryCode, RegistryError } from './errors.ts';
 import { deleteContext, deleteSubject, deleteVersion } from './operations/deletion.ts';
@@ -8,6 +9,7 @@ import { prepareRegistration, type Registration } from './operations/registratio
 import { deleteConfig, deleteMode, type Scope, setMode, updateConfig } from './operations/settings.ts';
 import type { VersionName } from './operations/versions.ts';
 import type { OtherFields, RegistryState } from './store/registry-state.ts';
+import { checkRoom } from './store/schema-memory.ts';
 import type { Decision, PrepareCommand, SchemaStore } from './store/schema-store.ts';
 
 /** Brokers of different releases exchange these, so a field keeps its meaning. */
@@ -48,14 +50,14 @@ export interface Commands {
   close(): Promise<void>;
 }
 
-export function createCommands(options: CheckerOptions): Commands {
+export function createCommands(options: CheckerOptions, memory = noStateLimit(options.clock)): Commands {
   const checker = new SchemaChecker(options);
   return {
     prepare: async (text, state) => {
       const command: Command = JSON.parse(text);
-      if (command.type !== 'register') return (now) => decisionOf(() => decide(now, command));
+      if (command.type !== 'register') return (now) => decisionOf(() => decide(now, command), now, memory);
       const register = await prepareRegistration(state, checker, command);
-      return (now) => decisionOf(() => register(now));
+      return (now) => decisionOf(() => register(now), now, memory);
     },
     close: () => checker.close(),
   };
@@ -85,10 +87,11 @@ function decide(state: RegistryState, command: Exclude<Command, { type: 'registe
   }
 }
 
-function decisionOf(operation: () => Outcome | 'stale'): Decision | 'stale' {
+function decisionOf(operation: () => Outcome | 'stale', state: RegistryState, memory: StateLimit): Decision | 'stale' {
   try {
     const outcome = operation();
     if (outcome === 'stale') return outcome;
+    checkRoom(outcome.changes, state, memory);
     return { changes: outcome.changes, result: JSON.stringify({ value: outcome.value } satisfies Result) };
   } catch (error) {
     if (!(error instanceof RegistryError)) throw error;

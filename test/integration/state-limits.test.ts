@@ -6,6 +6,7 @@ import { until } from '../../src/base/until.test-support.ts';
 import type { BrokerServices } from '../../src/broker/services.ts';
 import { deleteGroups } from '../../src/protocol/apis/delete-groups.ts';
 import { ErrorCode } from '../../src/protocol/error-codes.ts';
+import { type Command, sendCommand } from '../../src/registry/commands.ts';
 import { STATE_CONFIG, StateRequests } from '../harness/protocol/state-requests.ts';
 import { startTestBroker } from '../harness/sluice/test-broker.ts';
 
@@ -14,7 +15,7 @@ const { NONE, COORDINATOR_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS } = ErrorC
 async function start(context: TestContext, kind: keyof StateLimits) {
   let services!: BrokerServices;
   const broker = await startTestBroker({
-    config: STATE_CONFIG,
+    config: { ...STATE_CONFIG, ...(kind === 'schemas' && { 'log.cleanup.policy': 'compact' }) },
     onServices: (each) => {
       services = each;
     },
@@ -118,4 +119,36 @@ test('the metrics of old clients make room for new ones', async (context) => {
   assert.equal(services.clientMetrics.clients().length, 5);
   client.connection.close();
   await until(() => limit.usedBytes === 0, 'the clients are forgotten');
+});
+
+test('a full registry refuses new subjects, then new versions, and deleting makes room', async (context) => {
+  const { setLimit, limit, services } = await start(context, 'schemas');
+  const send = (command: Command) => sendCommand(services.schemas, command);
+  const register = (subject: string, letter: string) => {
+    const schema = JSON.stringify({ type: 'record', name: 'Order', doc: letter.repeat(9000), fields: [] });
+    return send({
+      type: 'register',
+      subject,
+      content: { schemaType: 'AVRO', schema, references: [] },
+      normalize: false,
+    });
+  };
+  const full = { code: 42205, message: /The registry is full/ };
+  setLimit(24_000);
+  await register('first', 'a');
+  await assert.rejects(register('second', 'a'), full);
+  await register('first', 'b');
+  await assert.rejects(register('first', 'c'), full);
+  setLimit(1);
+  await assert.rejects(send({ type: 'updateConfig', subject: 'first', update: { normalize: true } }), full);
+  await assert.rejects(send({ type: 'setMode', subject: 'second', mode: 'IMPORT', force: false }), full);
+  await register('first', 'a');
+  await send({ type: 'setMode', subject: 'first', mode: 'READWRITE', force: false });
+  await send({ type: 'deleteVersion', subject: 'first', version: 1, permanent: false });
+  for (const permanent of [false, true]) await send({ type: 'deleteSubject', subject: 'first', permanent });
+  await services.schemas.catchUp();
+  assert.ok(limit.usedBytes > 0 && limit.usedBytes < 1000, 'only the context is left');
+  assert.equal(limit.shortages, 4);
+  setLimit(24_000);
+  await register('second', 'a');
 });

@@ -9,6 +9,7 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import { suppressRepeats } from '../../base/logging/limited-logger.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import { sleep, withTimeout } from '../../base/scheduling/waiting.ts';
+import type { StateLimit } from '../../base/state-limits.ts';
 import type { BrokerId, Offset } from '../../base/units.ts';
 import { Coordinator } from '../../coordinator/runtime/coordinator.ts';
 import type { Shard, ShardOptions } from '../../coordinator/runtime/shard.ts';
@@ -34,6 +35,7 @@ import { cancellationOf, type LeaderContext, SchemasLeader, type Term } from './
 
 export interface SchemaCoordinatorContext extends LeaderContext {
   readonly prepare: PrepareCommand;
+  readonly memory: StateLimit;
 }
 
 type SchemasShard = Shard<ShardState<EncodedRecord>, EncodedRecord>;
@@ -90,7 +92,7 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     this.prepare = context.prepare;
     this.#logger = suppressRepeats(context.logger, context.clock);
     this.leader = new SchemasLeader(context, this);
-    this.copy = new SchemaCopy(context, this.leader);
+    this.copy = new SchemaCopy(context, this.leader, context.memory);
   }
 
   override loadPartitions(image?: MetadataImage): void {

@@ -6,6 +6,7 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import { limitLines, suppressRepeats } from '../../base/logging/limited-logger.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
+import type { StateLimit } from '../../base/state-limits.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { SluiceReadSchemasRequest, SluiceReadSchemasResponse } from '../../protocol/apis/sluice-read-schemas.ts';
@@ -45,11 +46,11 @@ export class SchemaCopy {
   #isFollowing = false;
   #isLoading = false;
 
-  constructor(context: LeaderContext, leader: SchemasLeader) {
+  constructor(context: LeaderContext, leader: SchemasLeader, memory: StateLimit) {
     this.#context = context;
     this.#leader = leader;
     this.#logger = limitLines(context.logger.with({ topic: context.topic }), context.clock);
-    this.#state = new StoredSchemas(this.#logger);
+    this.#state = new StoredSchemas(this.#logger, memory);
   }
 
   /** The first use starts to follow the topic. */

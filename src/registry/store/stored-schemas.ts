@@ -1,9 +1,11 @@
 /** The state that the records of `_schemas` add up to. */
 import type { Logger } from '../../base/logging/logger.ts';
+import type { StateLimit } from '../../base/state-limits.ts';
 import type { Offset } from '../../base/units.ts';
 import { guidOf } from './guid.ts';
 import { BadRecord, decodeRecord, keyOf, type SchemaRecord } from './records.ts';
 import type { RegistryState, SchemaVersion, StoredConfig } from './registry-state.ts';
+import { entryBytes, versionBytes } from './schema-memory.ts';
 import { contextOf, DEFAULT_CONTEXT, qualify } from './subjects.ts';
 import { VersionIndex } from './version-index.ts';
 
@@ -27,6 +29,8 @@ export class StoredSchemas implements RegistryState {
   revision = 0;
   versionCount = 0;
   readonly #logger: Logger;
+  readonly #memory: StateLimit | undefined;
+  #bytes = 0;
   readonly #subjects = new Map<string, Subject>();
   readonly #contexts = new Map<string, Context>();
   readonly #configs = new Map<string | null, StoredConfig>();
@@ -40,7 +44,9 @@ export class StoredSchemas implements RegistryState {
   readonly #byReference = new VersionIndex(this.#all, referenceKeys);
   readonly #indexes = [this.#byId, this.#byGuid, this.#byText, this.#byReference];
 
-  constructor(logger: Logger) {
+  /** It counts its size in `memory`, but applies every record. */
+  constructor(logger: Logger, memory?: StateLimit) {
+    this.#memory = memory;
     this.#logger = logger;
   }
 
@@ -67,6 +73,7 @@ export class StoredSchemas implements RegistryState {
     const highestIds = keepsIds ? Array.from(this.#contexts, ([name, { highestId }]) => ({ name, highestId })) : [];
     for (const map of [this.#subjects, this.#contexts, this.#configs, this.#modes, this.#otherKeys]) map.clear();
     for (const index of this.#indexes) index.clear();
+    this.#grow(-this.#bytes);
     for (const { name, highestId } of highestIds) this.#context(name).highestId = highestId;
     this.versionCount = 0;
     this.revision++;
@@ -155,10 +162,10 @@ export class StoredSchemas implements RegistryState {
         this.#setVersion(record.subject, record.version, record.value ?? undefined);
         break;
       case 'config':
-        setOrDelete(this.#configs, record.subject, record.value);
+        this.#setSetting(this.#configs, record.subject, record.value);
         break;
       case 'mode':
-        setOrDelete(this.#modes, record.subject, record.value);
+        this.#setSetting(this.#modes, record.subject, record.value);
         break;
       case 'context':
         this.#context(record.context).hasRecord = record.value !== null;
@@ -182,6 +189,16 @@ export class StoredSchemas implements RegistryState {
     }
   }
 
+  #grow(bytes: number): void {
+    this.#bytes += bytes;
+    this.#memory?.take(bytes);
+  }
+
+  #setSetting<Value>(settings: Map<string | null, Value>, subject: string | null, value: Value | null): void {
+    this.#grow(entryBytes(subject, value) - entryBytes(subject, settings.get(subject)));
+    setOrDelete(settings, subject, value);
+  }
+
   #setVersion(name: string, version: number, after: SchemaVersion | undefined): void {
     const subject = this.#subjects.get(name) ?? { byVersion: new Map<number, SchemaVersion>(), sorted: undefined };
     const before = subject.byVersion.get(version);
@@ -190,6 +207,7 @@ export class StoredSchemas implements RegistryState {
     setOrDelete(subject.byVersion, version, after ?? null);
     setOrDelete(this.#subjects, name, subject.byVersion.size === 0 ? null : subject);
     subject.sorted = undefined;
+    this.#grow(versionBytes(after) - versionBytes(before));
     for (const index of this.#indexes) index.replace(before, after);
     const added = Number(after !== undefined) - Number(before !== undefined);
     const context = this.#context(contextOf(name));
@@ -227,6 +245,7 @@ export class StoredSchemas implements RegistryState {
     if (context === undefined) {
       context = { highestId: 0, recordedId: 0, versionCount: 0, hasRecord: false };
       this.#contexts.set(name, context);
+      this.#grow(entryBytes(name, context));
     }
     return context;
   }
