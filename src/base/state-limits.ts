@@ -12,6 +12,7 @@ export const HEAP_PERCENT = {
   waitingRequests: 8,
   shareSessions: 2,
   sharePartitions: 4,
+  shareWindows: 6,
   groups: 14,
   transactionalIds: 4,
   producers: 10,
@@ -72,7 +73,12 @@ export class StateLimit {
   }
 
   hasRoom(bytes: number, priority: Priority): boolean {
-    return this.usedBytes + bytes <= this.limitBytes * (priority === 'high' ? 1 : LOW_PRIORITY_SHARE);
+    return bytes <= this.freeBytes(priority);
+  }
+
+  /** Negative above the limit. */
+  freeBytes(priority: Priority): number {
+    return this.limitBytes * (priority === 'high' ? 1 : LOW_PRIORITY_SHARE) - this.usedBytes;
   }
 
   /** Takes the bytes if there is room, and reports the shortage if not. */

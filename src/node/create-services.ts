@@ -197,6 +197,7 @@ export function createServices(
       clock,
       replicas,
       memory: stateLimits.sharePartitions,
+      windowLimit: stateLimits.shareWindows,
       states: coordinators.shareStates,
       deadLetters,
       settingsOf: (groupId) => cachedShareGroupSettings(config(), configsOf(image(), RESOURCE_TYPE.GROUP, groupId)),

@@ -13,10 +13,11 @@ import type { Partition } from '../../replication/partition.ts';
 import type { AbortedTransaction, Log } from '../../storage/log/log.ts';
 import { mayHoldDelayed, passedOverIn } from '../delay/delayed-records.ts';
 import { InflationBudget } from '../delay/inflation-budget.ts';
-import { MAX_UNFINISHED_RECORDS, needsWholeMember, separateCount } from './delivery-rules.ts';
+import { needsWholeMember, separateCount } from './delivery-rules.ts';
 import type { KeyOrder } from './key-order.ts';
 import { ReadBatches } from './read-batches.ts';
 import { type OffsetRange, RecordState, type ShareWindow, sizeOf, type WindowRange } from './share-window.ts';
+import type { WindowMemory } from './window-memory.ts';
 
 /** What a fetch still asks for. An acquisition subtracts what it takes. */
 export interface Demand {
@@ -49,6 +50,7 @@ export interface AcquisitionSource {
   readonly log: Log;
   readonly partition: Pick<Partition, 'readRecords'>;
   readonly window: ShareWindow;
+  readonly memory: WindowMemory;
   readonly settings: ShareGroupSettings;
   readonly keys: KeyOrder | undefined;
   readonly delaysDelivery: boolean;
@@ -67,15 +69,15 @@ export function readableEndOffset(log: Log, { isReadCommitted }: ShareGroupSetti
 }
 
 /** Where the next acquisition begins to read. Infinity if the window is full. */
-export function nextReadOffset(window: ShareWindow, keys: KeyOrder | undefined, settings: ShareGroupSettings): Offset {
+export function nextReadOffset(
+  { window, memory }: Pick<AcquisitionSource, 'window' | 'memory'>,
+  keys: KeyOrder | undefined,
+  settings: ShareGroupSettings,
+): Offset {
   if (window.count(RecordState.acquired) >= settings.maxRecordLocks) return NOWHERE;
-  const offset = window.nextAvailable()?.firstOffset ?? (roomOf(window) > 0 ? window.endOffset : NOWHERE);
+  const offset = window.nextAvailable()?.firstOffset ?? (memory.room() > 0 ? window.endOffset : NOWHERE);
   // A record can be delivered only when the keys of all unfinished records before it are known.
   return keys === undefined || offset === NOWHERE ? offset : Math.min(offset, window.nextUnfinished(keys.knownTo));
-}
-
-function roomOf(window: ShareWindow): number {
-  return MAX_UNFINISHED_RECORDS - window.unfinishedCount;
 }
 
 export class Acquisition {
@@ -157,7 +159,7 @@ export class Acquisition {
   #visitBatch(batches: ReadBatches, aborted: readonly AbortedTransaction[]): boolean {
     const { bytes, at } = batches;
     const window = this.#window;
-    const { keys, delaysDelivery } = this.#source;
+    const { keys, memory, delaysDelivery } = this.#source;
     const baseOffset = batch.baseOffset(bytes, at);
     const batchEnd = batch.lastOffset(bytes, at);
     if (batchEnd < this.#offset) return true;
@@ -167,7 +169,7 @@ export class Acquisition {
       this.#passOver(batchEnd);
       return true;
     }
-    const lastOffset = Math.min(batchEnd, window.endOffset - 1 + Math.max(0, roomOf(window)));
+    const lastOffset = Math.min(batchEnd, window.endOffset - 1 + memory.room());
     if (lastOffset < this.#offset) return false;
     window.extend(lastOffset);
     if (delaysDelivery && mayHoldDelayed(bytes, at)) this.#passOverDelayed(batches.whole(), lastOffset);

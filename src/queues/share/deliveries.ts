@@ -4,6 +4,7 @@
  * the next record of a key.
  */
 import type { Clock, Timer } from '../../base/clock.ts';
+import type { StateLimit } from '../../base/state-limits.ts';
 import type { Offset } from '../../base/units.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { NO_DELIVERY_TIME, type StateBatch, type StoredShareState } from '../../coordinator/share/share-state-store.ts';
@@ -23,9 +24,11 @@ import { KeyOrder } from './key-order.ts';
 import { FailureHistory } from './queue-counts.ts';
 import { type OffsetRange, RecordState, ShareWindow, sizeOf, type WindowRange } from './share-window.ts';
 import { StateWriter, type StateWriterDependencies } from './state-writer.ts';
+import { WindowMemory } from './window-memory.ts';
 
 export interface DeliveriesDependencies extends StateWriterDependencies {
   readonly clock: Clock;
+  readonly windowLimit: StateLimit;
   readonly settings: () => ShareGroupSettings;
   readonly hasDeadLetters: () => boolean;
   readonly deadLetters: DeadLetterWriter;
@@ -52,6 +55,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 
 export class Deliveries {
   readonly window: ShareWindow;
+  readonly memory: WindowMemory;
   readonly writer: StateWriter;
   readonly stateEpoch: number;
   readonly history = new FailureHistory();
@@ -69,6 +73,7 @@ export class Deliveries {
     this.stateEpoch = stored.stateEpoch;
     this.deadLetters = dependencies.deadLetters;
     this.window = new ShareWindow(startOffset, stored.stateBatches, (batch) => this.#storedPause(batch));
+    this.memory = new WindowMemory(this.window, dependencies.windowLimit);
     this.writer = new StateWriter(this.window, stored.startOffset, dependencies);
     const { deliveryCountLimit } = dependencies.settings();
     for (const range of this.window.select(RecordState.archiving)) {
@@ -162,6 +167,7 @@ export class Deliveries {
   close(error: ShareError): void {
     this.#isClosed = true;
     this.#timer?.cancel();
+    this.memory.close();
     this.writer.close(error);
     this.deadLetters.close();
   }

@@ -16,6 +16,7 @@ import { AcknowledgeType } from './acknowledgement-batches.ts';
 import { MAX_UNFINISHED_RECORDS } from './delivery-rules.ts';
 import { StoredOffsets } from './stored-offsets.test-support.ts';
 import { type Job, LOCK_MS, TestQueue } from './test-queue.test-support.ts';
+import { MIN_WINDOW_RECORDS, RECORD_BYTES, SMALL_WINDOW_RECORDS } from './window-memory.ts';
 
 const { accept, release, reject, renew } = AcknowledgeType;
 const numbers = (count: number, from = 0): number[] => Array.from({ length: count }, (_, index) => from + index);
@@ -414,3 +415,35 @@ it('loses no record, repeats none that was accepted, and keeps each key in order
       assert.equal(queue.stored[0]!.startOffset, keys.length);
     });
   }));
+
+describe('the memory of windows', () => {
+  it('keeps its last quarter for small windows, and is free again after an unload', () =>
+    withQueue({ partitions: 2 }, async (queue) => {
+      const othersBytes = queue.windowLimit.freeBytes('low') - 300 * RECORD_BYTES;
+      queue.windowLimit.take(othersBytes);
+      queue.add(values(1000));
+      assert.equal((await queue.fetch('a')).length, 300);
+      queue.add(values(1000), 1);
+      assert.deepEqual(offsetsOf(await queue.fetch('b')), numbers(SMALL_WINDOW_RECORDS));
+      assert.deepEqual(await queue.fetch('c'), []);
+      assert.ok(queue.windowLimit.shortages > 0);
+      queue.raiseLeaderEpoch();
+      assert.equal(queue.windowLimit.usedBytes, othersBytes);
+    }));
+
+  for (const hasKeyOrder of [false, true]) {
+    it(`delivers every record while other groups hold all of it, ${hasKeyOrder ? 'with' : 'without'} key order`, () =>
+      withQueue({ hasKeyOrder }, async (queue) => {
+        queue.windowLimit.take(queue.windowLimit.limitBytes);
+        queue.add(numbers(30).map((index) => `${index % 2}:job`));
+        const done: number[] = [];
+        for (let jobs = await queue.fetch('a'); jobs.length > 0; jobs = await queue.fetch('a')) {
+          assert.ok(jobs.length <= MIN_WINDOW_RECORDS);
+          assert.deepEqual(await queue.acknowledge('a', jobs, accept), []);
+          done.push(...offsetsOf(jobs));
+        }
+        assert.deepEqual(done, numbers(30));
+        assert.equal(queue.windowLimit.freeBytes('high'), 0);
+      }));
+  }
+});

@@ -4,6 +4,7 @@
  */
 import type { Clock, Timer } from '../../base/clock.ts';
 import { WakeUp } from '../../base/scheduling/wake-up.ts';
+import type { StateLimit } from '../../base/state-limits.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../base/units.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import {
@@ -29,6 +30,7 @@ import { type UnreadCount, UnreadJobs } from './unread-jobs.ts';
 
 export interface SharePartitionDependencies {
   readonly clock: Clock;
+  readonly windowLimit: StateLimit;
   readonly states: Pick<ShareStateStore, 'initialize' | 'read' | 'write'>;
   /** Without it, records that fail for good are only archived. */
   readonly deadLetters: DeadLetters;
@@ -115,7 +117,7 @@ export class SharePartition {
     if (deliveries === undefined) return undefined;
     const settings = this.#settings();
     const { log, delaysDelivery } = this.source;
-    const { window, writer } = deliveries;
+    const { window, memory, writer } = deliveries;
     const keys = deliveries.keysFor(settings);
     let outcome: ReturnType<Acquisition['run']>;
     for (let reads = 0; reads === 0 || (outcome === 'again' && reads < MAX_READS_IN_TURN); reads++) {
@@ -128,7 +130,7 @@ export class SharePartition {
       else {
         const lockedUntilMs = deliveries.beginLock(settings);
         outcome = new Acquisition(
-          { log, partition: this.source, window, settings, keys, delaysDelivery, lockedUntilMs },
+          { log, partition: this.source, window, memory, settings, keys, delaysDelivery, lockedUntilMs },
           demand,
         ).run(offset);
       }
@@ -276,11 +278,11 @@ export class SharePartition {
 
   #nextReadOffset(deliveries: Deliveries, settings: ShareGroupSettings): Offset {
     const keys = deliveries.keysFor(settings);
-    const offset = nextReadOffset(deliveries.window, keys, settings);
+    const offset = nextReadOffset(deliveries, keys, settings);
     if (offset >= this.source.startOffset) return offset;
     this.#passOverDeleted(deliveries);
     if (keys !== undefined) keys.knownTo = Math.max(keys.knownTo, this.source.startOffset);
-    return nextReadOffset(deliveries.window, keys, settings);
+    return nextReadOffset(deliveries, keys, settings);
   }
 
   /** Records that a member holds or that wait to become dead letters stay, although the log no longer has them. */
@@ -413,11 +415,12 @@ export class SharePartition {
   }
 
   #createDeliveries(stored: StoredShareState, startOffset: Offset): Deliveries {
-    const { clock, states, deadLetters } = this.#dependencies;
+    const { clock, windowLimit, states, deadLetters } = this.#dependencies;
     const { key, source } = this;
     const { stateEpoch } = stored;
     return new Deliveries(stored, startOffset, {
       clock,
+      windowLimit,
       settings: () => this.#settings(),
       hasDeadLetters: () => deadLetters.isEnabled(key.groupId),
       deadLetters: deadLetters.open(key.groupId, source),

@@ -73,6 +73,8 @@ export class ShareWindow {
   #changedTo: Offset = -1;
   /** Called for offsets that become finished. It must not change the window. */
   onFinished: ((firstOffset: Offset, lastOffset: Offset) => void) | undefined;
+  /** Called when the counts may have changed. */
+  onChanged: (() => void) | undefined;
 
   /**
    * Offsets between the stored batches were acquired under an earlier leader, and are available again. `pausedUntilMs` returns
@@ -304,6 +306,7 @@ export class ShareWindow {
     }
     this.#merge(from - 1, index);
     this.#dropFinishedStart();
+    this.onChanged?.();
   }
 
   #split(index: number, offset: Offset): void {
@@ -317,6 +320,7 @@ export class ShareWindow {
     this.#count(range, 1);
     this.#endOffset = range.lastOffset + 1;
     this.#merge(this.#ranges.length - 2, this.#ranges.length - 1);
+    this.onChanged?.();
   }
 
   /** Joins equal neighbours between these indexes. */

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import { isFileRegion, type ReplyPart } from '../../base/files/file-region.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
 import { Deadlines } from '../../base/scheduling/deadlines.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
+import { StateLimit } from '../../base/state-limits.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import type { ShareStateStore } from '../../coordinator/share/share-state-store.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
@@ -57,6 +59,7 @@ export class TestQueue {
   readonly sources: Partition[];
   readonly stored: StoredOffsets[];
   readonly dead: (DeadRange & { readonly partition: number })[] = [];
+  readonly windowLimit = new StateLimit(64 * 2 ** 20, { clock: this.clock, logger: silentLogger });
   settings: ShareGroupSettings;
   stateEpoch = 1;
   writes = 0;
@@ -84,6 +87,7 @@ export class TestQueue {
     this.stored = this.sources.map(() => new StoredOffsets(-1));
     this.#partitions = new SharePartitions({
       clock,
+      windowLimit: this.windowLimit,
       replicas: { findById: (_, partition) => this.sources[partition]! },
       states: this.#store(),
       settingsOf: () => this.settings,
