@@ -101,6 +101,7 @@ export class RequestUsage {
   readonly #startedMs: number;
   #workMs: number | undefined;
   #isTimeCounted = false;
+  #isExempt = false;
   #throttledUntilMs = 0;
 
   constructor(client: QuotaClient, quotas: ClientQuotas) {
@@ -123,18 +124,18 @@ export class RequestUsage {
     return Math.max(0, Math.ceil(this.#throttledUntilMs - this.#quotas.clock.monotonicMs()));
   }
 
-  /** Counts the time of the event loop that the request has used, once. */
+  /** Counts the time of the event loop that the request has used, once. As in Kafka, a late response gets the throttle time of that moment. */
   countTime(): number {
-    if (this.#isTimeCounted) return 0;
-    this.#isTimeCounted = true;
+    if (this.#isExempt) return 0;
     this.endWork();
-    const percentOfSecond = this.#workMs! / 10;
+    const percentOfSecond = this.#isTimeCounted ? 0 : this.#workMs! / 10;
+    this.#isTimeCounted = true;
     return Math.min(this.#quotas.windows.sizeMs, this.#count(this.#quotas.requestTime, percentOfSecond));
   }
 
   /** The request comes from another broker, which has no quota. */
   exempt(): void {
-    this.#isTimeCounted = true;
+    this.#isExempt = true;
   }
 
   countProduced(bytes: number): number {
