@@ -6,13 +6,11 @@
 import type * as Re2 from 're2js';
 import { loadPackage } from '../../base/process/load-package.ts';
 import { clipText } from '../../base/text/clip-text.ts';
+import { patternSize, UNICODE_CLASS_COST } from '../../base/text/pattern-size.ts';
 import { invalidSchema } from '../format.ts';
 
 /** Of one pattern, with its repetitions written out. */
 const MAX_PATTERN_SIZE = 20_000;
-const MAX_RE2_REPETITIONS = 1000;
-/** Compiling a class such as `\p{L}` takes as long as so many instructions. */
-const UNICODE_CLASS_COST = 50;
 
 /** An escape, a class, a counted repetition, the start of a lookahead, or a character. */
 const TOKEN = /\\(?:[pPux]\{\w*(?:=\w+)?\}|.)|\[(?:\\.|[^\]\\])*\]|\{\d+(?:,\d*)?\}|\(\?[=!]|./gsu;
@@ -45,7 +43,7 @@ export class Pattern {
   constructor(source: string) {
     const tokens = source.match(TOKEN) ?? [];
     this.source = source;
-    this.size = sizeOf(tokens);
+    this.size = patternSize(tokens);
     this.cost = this.size + UNICODE_CLASS_COST * (source.match(/\\p/gi)?.length ?? 0);
     this.prefix = source.includes('|') ? '' : (/^\^((?:[\w-](?![?*{]))*)/.exec(source)?.[1] ?? '');
     if (this.cost > MAX_PATTERN_SIZE) {
@@ -113,21 +111,6 @@ function endOfGroup(tokens: readonly string[], from: number, wanted: string): nu
     if (token === ')') depth--;
   }
   return tokens.length;
-}
-
-/** Is known before compiling, which takes time in proportion to it. */
-function sizeOf(tokens: readonly string[]): number {
-  const groupStarts: number[] = [];
-  let size = 1;
-  let last = 0;
-  for (const token of tokens) {
-    const count = Number(/^\{(?:\d+,)?(\d+),?\}$/.exec(token)?.[1] ?? 0);
-    if (count > 0 && count <= MAX_RE2_REPETITIONS) size += last * count;
-    else size++;
-    if (token.startsWith('(')) groupStarts.push(size);
-    last = token === ')' ? size - (groupStarts.pop() ?? 0) : 1;
-  }
-  return size;
 }
 
 /** Only parses the pattern. */

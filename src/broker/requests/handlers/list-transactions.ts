@@ -1,5 +1,8 @@
 /** ListTransactions (66), versions 0-2: the transactional ids that this broker coordinates. */
-import { Pattern, PatternSyntaxError } from '../../../coordinator/pattern/pattern.ts';
+
+import type { Clock } from '../../../base/clock.ts';
+import { sleep } from '../../../base/scheduling/waiting.ts';
+import { Pattern, PatternSyntaxError, SLICE_WORK } from '../../../coordinator/pattern.ts';
 import { TRANSACTION_STATUSES, type Transaction } from '../../../coordinator/transaction/transaction.ts';
 import {
   type ListTransactionsRequest,
@@ -28,26 +31,37 @@ export const handleListTransactions = ({ transactions, clock }: BrokerServices) 
         if (!(error instanceof PatternSyntaxError)) throw error;
         return { errorCode: ErrorCode.INVALID_REGULAR_EXPRESSION, unknownStateFilters: [], transactionStates: [] };
       }
-      const found = await transactions.list(filterOf(request, idPattern, clock.wallMs()));
+      const found = await transactions.list(filterOf(request, clock.wallMs()));
       if (typeof found === 'number') return { errorCode: found, unknownStateFilters: [], transactionStates: [] };
       const visible = found.filter(({ transactionalId }) =>
         access.has(Operation.describe, ResourceType.transactionalId, transactionalId),
       );
-      const transactionStates = visible.map(({ transactionalId, producerId, status }) => {
+      const matching = idPattern === undefined ? visible : await matchInSlices(visible, idPattern, clock);
+      const transactionStates = matching.map(({ transactionalId, producerId, status }) => {
         return { transactionalId, producerId, transactionState: status };
       });
       return { errorCode: ErrorCode.NONE, unknownStateFilters, transactionStates };
     },
   );
 
+async function matchInSlices(all: readonly Transaction[], pattern: Pattern, clock: Clock): Promise<Transaction[]> {
+  const matching: Transaction[] = [];
+  let sliceEnd = SLICE_WORK;
+  for (const transaction of all) {
+    if (pattern.matches(transaction.transactionalId)) matching.push(transaction);
+    if (pattern.work < sliceEnd) continue;
+    sliceEnd = pattern.work + SLICE_WORK;
+    await sleep(clock, 0);
+  }
+  return matching;
+}
+
 function filterOf(
   { stateFilters, producerIdFilters, durationFilter }: ListTransactionsRequest,
-  idPattern: Pattern | undefined,
   nowMs: number,
 ): (transaction: Transaction) => boolean {
-  return ({ transactionalId, producerId, status, startMs }) =>
+  return ({ producerId, status, startMs }) =>
     (stateFilters.length === 0 || stateFilters.includes(status)) &&
     (producerIdFilters.length === 0 || producerIdFilters.includes(producerId)) &&
-    (durationFilter < 0 || nowMs - startMs > durationFilter) &&
-    (idPattern === undefined || idPattern.matches(transactionalId));
+    (durationFilter < 0 || nowMs - startMs > durationFilter);
 }

@@ -6,8 +6,7 @@
 
 import type { MetadataImage } from '../../../../metadata/image.ts';
 import { ErrorCode } from '../../../../protocol/error-codes.ts';
-import { Pattern } from '../../../pattern/pattern.ts';
-import { PatternSyntaxError } from '../../../pattern/syntax.ts';
+import { Pattern, PatternSyntaxError, SLICE_WORK } from '../../../pattern.ts';
 import type { CoordinatorRecord } from '../../../runtime/record-kind.ts';
 import { EMPTY_RESULT, type GroupClient, type GroupResult } from '../../group-type.ts';
 import { patternOf, sameTopics } from '../member.ts';
@@ -19,8 +18,6 @@ import type { ConsumerMember } from './member.ts';
 
 /** Members of a starting group bring new patterns one after the other. This delay lets them be resolved together. */
 const MIN_REFRESH_MS = 10_000;
-/** Matching steps in one slice, which take some milliseconds. */
-const SLICE_WORK = 200_000;
 
 /**
  * How a member's pattern changed. `changed`: its topics are not known yet. `resolved`: they are known, so that the

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atDepth, fc, freshSeed } from '../../base/random-tests.test-support.ts';
-import { Pattern } from './pattern.ts';
-import { PatternSyntaxError } from './syntax.ts';
+import { atDepth, fc, freshSeed } from '../base/random-tests.test-support.ts';
+import { Pattern, PatternSyntaxError } from './pattern.ts';
 
 const matching = (pattern: string, names: readonly string[]): string[] =>
   names.filter((name) => new Pattern(pattern).matches(name));
@@ -71,4 +70,18 @@ test('patterns match like the JavaScript engine if both have the same syntax', (
 test('nested repeats of empty groups are too large, although they need no steps', () => {
   assert.throws(() => new Pattern('((((){2}){1000}){1000}){1000}'), /too large/);
   assert.deepEqual(matching('((){2}){1000}a', ['', 'a']), ['a']);
+});
+
+test('nested repetitions may exceed a thousand in all, as in Kafka', () => {
+  assert.deepEqual(matching('(?P<part>[a-z]{1,100}\\.){2,20}?x', ['x', 'a.x', 'a.bc.x']), ['a.bc.x']);
+  assert.deepEqual(matching('([])]|\\Q(\\E){2,}', [')', '](', '()(']), ['](', '()(']);
+});
+
+test('patterns that are slow to compile are rejected before', () => {
+  const slow = ['a{1000}'.repeat(300), `([${'\\pL'.repeat(10)}]){1000}`, '(?i)[B-\\x{1E942}]'.repeat(50)];
+  for (const text of slow) assert.throws(() => new Pattern(text), /too large/);
+});
+
+test('names may have any character, as transactional ids do', () => {
+  assert.deepEqual(matching('b.ro-.*', ['büro-1', 'bro-1']), ['büro-1']);
 });
