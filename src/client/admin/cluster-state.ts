@@ -53,7 +53,3 @@ function partitionBytes(directories: readonly LogDirectory[]): ReadonlyMap<strin
 export function availableBrokers({ brokers }: Pick<ClusterDescription, 'brokers'>): BrokerId[] {
   return brokers.filter(({ fenced }) => !fenced).map(({ id }) => id);
 }
-
-export function isUnderReplicated({ replicas, inSync }: ClusterPartition): boolean {
-  return inSync.length < replicas.length;
-}

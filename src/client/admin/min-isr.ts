@@ -14,11 +14,3 @@ export async function readMinIsr(admin: Admin, topics: readonly string[]): Promi
     }),
   );
 }
-
-/** Brokers require no more in-sync replicas than the partition has replicas. */
-export function requiredIsrSize(
-  { topic, replicas }: { readonly topic: string; readonly replicas: readonly unknown[] },
-  minIsr: MinIsrByTopic,
-): number {
-  return Math.min(minIsr.get(topic) ?? 1, replicas.length);
-}

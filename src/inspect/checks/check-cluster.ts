@@ -7,6 +7,7 @@ import { availableBrokers, type ClusterState, readClusterState } from '../../cli
 import { readMinIsr } from '../../client/admin/min-isr.ts';
 import { describeQuorum } from '../../client/admin/quorum.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { readAddingReplicas } from '../partition-health.ts';
 import { checkClusterRights, checkOpenListeners, checkUsedResources, type UsedResources } from './access-checks.ts';
 import { checkCertificates } from './certificate-checks.ts';
 import { checkOffsetTimestamps } from './clock-checks.ts';
@@ -103,6 +104,8 @@ export async function checkCluster(
   const outage = { silent, isFrozen: !hasController };
   checkBrokers(state, findings, outage);
   const topics = [...new Set(state.partitions.map(({ topic }) => topic))];
+  const withAdding = await readAddingReplicas(cluster, hasController ? state.partitions : []);
+  state = { ...state, partitions: state.partitions.map((each) => withAdding(each.topic, each)) };
   const checks: Check[] = [
     ['quorum', async () => (quorum.kind === 'led' ? checkObservers(admin, quorum, nodes, findings) : undefined)],
     ['rights', () => checkClusterRights(cluster, findings)],

@@ -5,16 +5,12 @@ import type { BrokerId } from '../../base/units.ts';
 import type { Admin } from '../../client/admin/admin.ts';
 import { formatPartitions, isUnavailable } from '../../client/admin/availability.ts';
 import type { LogDirectory } from '../../client/admin/brokers.ts';
-import {
-  availableBrokers,
-  type ClusterPartition,
-  type ClusterState,
-  isUnderReplicated,
-} from '../../client/admin/cluster-state.ts';
+import { availableBrokers, type ClusterPartition, type ClusterState } from '../../client/admin/cluster-state.ts';
 import { COORDINATOR_TOPICS } from '../../client/admin/coordinators.ts';
-import { type MinIsrByTopic, requiredIsrSize } from '../../client/admin/min-isr.ts';
+import type { MinIsrByTopic } from '../../client/admin/min-isr.ts';
 import type { Outcome } from '../../client/admin/outcome.ts';
 import type { BrokerVersions } from '../../client/api-versions.ts';
+import { type PartitionHealth, partitionHealth } from '../partition-health.ts';
 import type { Advice, Findings } from './findings.ts';
 
 const RECOMMENDED_REPLICAS = 3;
@@ -85,11 +81,12 @@ export function checkPartitions(
   const { silent, isFrozen } = outage;
   const { partitions } = state;
   const unavailable = partitions.filter((partition) => isUnavailable(partition, silent));
-  const withLeader = partitions
-    .filter((partition) => !isUnavailable(partition, silent))
-    .map((each) => (isFrozen ? { ...each, inSync: each.inSync.filter((id) => !silent.has(id)) } : each));
-  const underReplicated = withLeader.filter(isUnderReplicated);
-  const underMinIsr = withLeader.filter((partition) => partition.inSync.length < requiredIsrSize(partition, minIsr));
+  const withLeader = partitions.filter((partition) => !isUnavailable(partition, silent));
+  // While there is a controller, a broker that stays in the ISR may be unreachable only from here.
+  const healthOf = (each: ClusterPartition): PartitionHealth =>
+    partitionHealth(each, { minIsr: minIsr.get(each.topic), silent: isFrozen ? silent : undefined });
+  const underReplicated = withLeader.filter((each) => healthOf(each).isUnderReplicated);
+  const underMinIsr = withLeader.filter((each) => healthOf(each).isUnderMinIsr);
   if (unavailable.length > 0) reportUnavailable(unavailable, state, outage, findings);
   if (underMinIsr.length > 0) {
     const remedy = 'Start the missing brokers. Until then, producers with acks=all cannot write to these partitions.';

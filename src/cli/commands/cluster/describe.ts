@@ -7,12 +7,13 @@ import {
   availableBrokers,
   type ClusterPartition,
   type ClusterState,
-  isUnderReplicated,
   readClusterState,
 } from '../../../client/admin/cluster-state.ts';
-import { readMinIsr, requiredIsrSize } from '../../../client/admin/min-isr.ts';
+import { readMinIsr } from '../../../client/admin/min-isr.ts';
 import { describeQuorum, quorumProblem } from '../../../client/admin/quorum.ts';
+import type { Cluster } from '../../../client/cluster.ts';
 import { silentBroker, silentBrokers } from '../../../client/silent-brokers.ts';
+import { partitionHealth, readAddingReplicas } from '../../../inspect/partition-health.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { controllerProblem } from '../../connection/controller-problem.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -37,8 +38,7 @@ export async function describeCluster(options: ClientOptions): Promise<void> {
   const unavailable = state.partitions.filter((partition) => isUnavailable(partition, silent)).length;
   const partitions = {
     total: state.partitions.length,
-    underReplicated: state.partitions.filter(isUnderReplicated).length,
-    underMinInSync: await countUnderMinIsr(admin, state),
+    ...(await countUnhealthy(cluster, state, silent)),
     leaderless: state.partitions.filter(({ leader }) => leader < 0).length,
     ...(unavailable > 0 && { unavailable }),
   };
@@ -109,10 +109,24 @@ function replicaCounts(id: BrokerId, partitions: readonly ClusterPartition[]) {
   };
 }
 
-async function countUnderMinIsr(admin: Admin, { partitions }: ClusterState): Promise<number> {
+async function countUnhealthy(
+  cluster: Cluster,
+  { partitions }: ClusterState,
+  silent: ReadonlySet<BrokerId>,
+): Promise<{ underReplicated: number; underMinInSync: number }> {
   // Only a partition that lacks a replica can be below the minimum, so most clusters need no request.
-  const candidates = partitions.filter((partition) => isUnderReplicated(partition) || partition.leader < 0);
-  if (candidates.length === 0) return 0;
-  const minIsr = await readMinIsr(admin, [...new Set(candidates.map(({ topic }) => topic))]);
-  return candidates.filter((partition) => partition.inSync.length < requiredIsrSize(partition, minIsr)).length;
+  const candidates = partitions.filter((each) => partitionHealth(each, { silent }).isUnderReplicated);
+  if (candidates.length === 0) return { underReplicated: 0, underMinInSync: 0 };
+  const topics = [...new Set(candidates.map(({ topic }) => topic))];
+  const [minIsr, withAdding] = await Promise.all([
+    readMinIsr(new Admin(cluster), topics),
+    readAddingReplicas(cluster, candidates),
+  ]);
+  const healths = candidates.map((each) =>
+    partitionHealth(withAdding(each.topic, each), { minIsr: minIsr.get(each.topic), silent }),
+  );
+  return {
+    underReplicated: healths.filter((each) => each.isUnderReplicated).length,
+    underMinInSync: healths.filter((each) => each.isUnderMinIsr).length,
+  };
 }

@@ -3,13 +3,14 @@
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import { fromLeaders, incompleteResult, isUnavailable } from '../../../client/admin/availability.ts';
-import { readMinIsr, requiredIsrSize } from '../../../client/admin/min-isr.ts';
+import { readMinIsr } from '../../../client/admin/min-isr.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import { describeTieredStorage, type TieredPartitionDescription } from '../../../client/admin/tiered-storage.ts';
 import type { TopicDescription } from '../../../client/admin/topics.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { listOffsets } from '../../../client/list-offsets.ts';
 import { silentBroker, silentBrokers } from '../../../client/silent-brokers.ts';
+import { partitionHealth, readAddingReplicas } from '../../../inspect/partition-health.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { formatTable, printJson, printLine, printMessage, printRows, type Row } from '../../output/output.ts';
@@ -43,22 +44,26 @@ async function printFilteredPartitions(
   const all = names.length > 0 ? names : (await admin.listTopics()).map(({ name }) => name);
   const topics = allOrThrow(await admin.describeTopics(all));
   const minIsr = options.underMinIsr || options.atMinIsr ? await readMinIsr(admin, all) : new Map<string, number>();
-  const silent = await silentBrokers(
-    cluster,
-    topics.flatMap(({ partitions }) => partitions.map(({ leader }) => leader)),
-  );
+  const listed = topics.flatMap(({ partitions }) => partitions);
+  const [silent, withAdding] = await Promise.all([
+    silentBrokers(
+      cluster,
+      listed.flatMap(({ leader, inSync }) => (leader < 0 ? [] : inSync)),
+    ),
+    readAddingReplicas(cluster, options.underReplicated ? listed : []),
+  ]);
   const partitions = topics
     .flatMap(({ name: topic, partitions: list }) =>
       list.map(({ partition, leader, replicas, inSync }) => ({ topic, partition, leader, replicas, inSync })),
     )
     .filter((partition) => {
-      const { replicas, inSync } = partition;
-      const required = requiredIsrSize(partition, minIsr);
+      const { topic } = partition;
+      const health = partitionHealth(withAdding(topic, partition), { minIsr: minIsr.get(topic), silent });
       return (
         (options.unavailable && isUnavailable(partition, silent)) ||
-        (options.underReplicated && inSync.length < replicas.length) ||
-        (options.underMinIsr && inSync.length < required) ||
-        (options.atMinIsr && inSync.length === required)
+        (options.underReplicated && health.isUnderReplicated) ||
+        (options.underMinIsr && health.isUnderMinIsr) ||
+        (options.atMinIsr && health.isAtMinIsr)
       );
     })
     .map((each) => (silent.has(each.leader) ? { ...each, unavailable: silentBroker(each.leader).message } : each));

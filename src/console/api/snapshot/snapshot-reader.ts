@@ -12,6 +12,7 @@ import { formatEndpoint } from '../../../client/bootstrap.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
 import { silentBrokers, unlessSilent } from '../../../client/silent-brokers.ts';
+import { readAddingReplicas } from '../../../inspect/partition-health.ts';
 import { type ClusterSnapshot, groupStates, type TopicState } from './cluster-snapshot.ts';
 import { NewestRecords } from './newest-records.ts';
 
@@ -37,8 +38,12 @@ export class SnapshotReader {
   /** Reads only the brokers and topics, which is quick, and takes everything else from the previous snapshot. */
   async readTopics(previous: ClusterSnapshot | undefined): Promise<ClusterSnapshot> {
     const [cluster, topics] = await Promise.all([this.#admin.describeCluster(), this.#admin.listTopics()]);
-    const silent = await silentBrokers(this.#cluster, availableBrokers(cluster));
-    const states = topics.map((info): [string, TopicState] => {
+    const [silent, withAdding] = await Promise.all([
+      silentBrokers(this.#cluster, availableBrokers(cluster)),
+      readAddingReplicas(this.#cluster, cluster.controllerId < 0 ? [] : topics.flatMap(({ partitions }) => partitions)),
+    ]);
+    const states = topics.map((listed): [string, TopicState] => {
+      const info = { ...listed, partitions: listed.partitions.map((each) => withAdding(listed.name, each)) };
       const before = previous?.topics.get(info.name);
       const isSame = before !== undefined && before.info.id === info.id;
       return [info.name, isSame ? { ...before, info } : unknownTopic(info)];

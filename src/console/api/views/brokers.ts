@@ -6,6 +6,7 @@ import { availableBrokers } from '../../../client/admin/cluster-state.ts';
 import { COORDINATOR_TOPICS } from '../../../client/admin/coordinators.ts';
 import { describeQuorum, quorumProblem } from '../../../client/admin/quorum.ts';
 import { RequestError } from '../../../http/request-error.ts';
+import { partitionHealth } from '../../../inspect/partition-health.ts';
 import type { Broker, BrokerDetails, BrokerDisk, BrokerReplica, Overview, Quorum } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type ClusterSnapshot, perSnapshot, sumOf } from '../snapshot/cluster-snapshot.ts';
@@ -37,9 +38,7 @@ const overviewOf = perSnapshot((snapshot): Overview => {
     offlinePartitions: partitions.filter(({ leader }) => leader < 0).length,
     unavailablePartitions: partitions.filter((partition) => isUnavailable(partition, snapshot.silent)).length,
     incomplete: incompleteLists(snapshot),
-    underReplicatedPartitions: partitions.filter(
-      ({ replicas, inSync }) => inSync.filter((id) => !snapshot.silent.has(id)).length < replicas.length,
-    ).length,
+    underReplicatedPartitions: partitions.filter((each) => partitionHealth(each, snapshot).isUnderReplicated).length,
   };
 });
 const brokerList = perSnapshot(brokersOf);

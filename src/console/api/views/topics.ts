@@ -11,6 +11,7 @@ import { permanentBrokerError } from '../../../client/errors.ts';
 import { type TopicInfo, topicInfo } from '../../../client/metadata-cache.ts';
 import { silentBrokers } from '../../../client/silent-brokers.ts';
 import { checkedBody } from '../../../http/validation.ts';
+import { partitionHealth, readAddingReplicas } from '../../../inspect/partition-health.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import type {
   AddPartitionsRequest,
@@ -67,12 +68,13 @@ export function topicsOf({
 function summaryOf(topic: TopicState, groups: number | undefined, silent: ReadonlySet<number>): TopicSummary {
   const { info, starts, ends, bytes, recordsPerSecond, bytesPerSecond, lastRecordAt } = topic;
   const unavailable = info.partitions.filter((partition) => isUnavailable(partition, silent)).length;
+  const healths = info.partitions.map((each) => partitionHealth(each, { silent }));
   return {
     name: info.name,
     isInternal: info.internal,
     partitions: info.partitions.length,
-    replicationFactor: info.partitions[0]?.replicas.length ?? 0,
-    underReplicated: info.partitions.filter(({ replicas, inSync }) => inSync.length < replicas.length).length,
+    replicationFactor: healths[0]?.replicationFactor ?? 0,
+    underReplicated: healths.filter((each) => each.isUnderReplicated).length,
     ...(unavailable > 0 && { unavailable }),
     records: sumOf(ends.map((end, index) => difference(end, starts[index]))) ?? null,
     bytes: sumOf(bytes) ?? null,
@@ -103,7 +105,7 @@ async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest):
     readTier(admin, info),
     silentBrokers(
       cluster,
-      info.partitions.map(({ leader }) => leader),
+      info.partitions.flatMap(({ leader, inSync }) => (leader < 0 ? [] : inSync)),
     ),
   ]);
   const bytes = info.partitions.map(({ partition, leader }) => {
@@ -113,8 +115,9 @@ async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest):
   const known = snapshot.topics.get(info.name);
   const timestamps = newest.get(info.name)!.map((each) => each?.timestamp ?? -1);
   const lastRecordAt = Math.max(-1, ...timestamps);
+  const withAdding = await readAddingReplicas(cluster, info.partitions);
   const state: TopicState = {
-    info,
+    info: { ...info, partitions: info.partitions.map((each) => withAdding(info.name, each)) },
     starts: starts.get(info.name)!.map((each) => each?.offset),
     ends: ends.get(info.name)!.map((each) => each?.offset),
     bytes,

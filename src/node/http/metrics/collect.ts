@@ -18,6 +18,7 @@ import { metricsRoute } from '../../../http/metrics/route.ts';
 import { RequestError } from '../../../http/request-error.ts';
 import type { HttpRoute } from '../../../http/routes.ts';
 import type { HttpSettings } from '../../../http/settings.ts';
+import { type PartitionHealth, partitionHealth } from '../../../inspect/partition-health.ts';
 import { changedPartitions } from '../../../metadata/delta.ts';
 import { LEADER_RECOVERY, NO_LEADER, type TopicImage } from '../../../metadata/image.ts';
 import type { Partition } from '../../../replication/partition.ts';
@@ -110,18 +111,16 @@ class MetricsCollector {
     const { brokerId, quorum, replicas } = this.#services;
     const idle = 1 - this.#eventLoopLoad();
     const led = [...replicas.partitions()].filter(({ isLeader }) => isLeader);
+    const healths = led.map((each) => this.#healthOf(each));
     const address = quorum.image().brokers.get(brokerId)?.endpoints[0];
     return [
       single(METRICS.brokerState, this.#status.kafkaState),
       single(METRICS.ready, this.#status.phase === 'ready' ? 1 : 0),
       single(METRICS.leaders, led.length),
       single(METRICS.partitions, replicas.count),
-      single(
-        METRICS.underReplicated,
-        led.filter((each) => each.state.inSyncReplicas.length < this.#replicationFactor(each)).length,
-      ),
-      single(METRICS.underMinIsrCount, led.filter(isUnderMinIsr).length),
-      single(METRICS.atMinIsrCount, led.filter(isAtMinIsr).length),
+      single(METRICS.underReplicated, healths.filter((each) => each.isUnderReplicated).length),
+      single(METRICS.underMinIsrCount, healths.filter((each) => each.isUnderMinIsr).length),
+      single(METRICS.atMinIsrCount, healths.filter((each) => each.isAtMinIsr).length),
       single(METRICS.streamedReplicas, countStreamedReplicas(led)),
       single(METRICS.isrShrinks, replicas.statistics.isrShrinks),
       single(METRICS.isrExpands, replicas.statistics.isrExpands),
@@ -135,10 +134,12 @@ class MetricsCollector {
     ];
   }
 
-  /** As in Kafka's own metrics (KIP-352), a replica that a reassignment still copies is not missing. */
-  #replicationFactor({ topic, partition, state }: Partition): number {
-    const adding = this.#services.quorum.image().topics.byName.get(topic)?.partitions[partition]?.addingReplicas ?? [];
-    return state.replicas.filter((id) => !adding.includes(id)).length;
+  #healthOf({ topic, partition, state, effectiveMinIsr }: Partition): PartitionHealth {
+    const adding = this.#services.quorum.image().topics.byName.get(topic)?.partitions[partition]?.addingReplicas;
+    return partitionHealth(
+      { replicas: state.replicas, inSync: state.inSyncReplicas, adding },
+      { minIsr: effectiveMinIsr },
+    );
   }
 
   #listenerFamilies(): Family[] {
@@ -217,16 +218,16 @@ class MetricsCollector {
     const inSync = ({ state }: Partition): number => state.inSyncReplicas.length;
     return [
       of(METRICS.logSize, all, ({ log }) => log.size),
-      flag(METRICS.underMinIsr, isUnderMinIsr),
-      flag(METRICS.atMinIsr, isAtMinIsr),
-      of(METRICS.replicas, led, (partition) => this.#replicationFactor(partition)),
+      flag(METRICS.underMinIsr, (each) => this.#healthOf(each).isUnderMinIsr),
+      flag(METRICS.atMinIsr, (each) => this.#healthOf(each).isAtMinIsr),
+      of(METRICS.replicas, led, (partition) => this.#healthOf(partition).replicationFactor),
       of(METRICS.endOffset, led, ({ highWatermark }) => highWatermark),
       of(METRICS.startOffset, led, ({ log }) => log.startOffset),
       of(METRICS.leader, led, ({ state }) => state.leader),
       of(METRICS.replicaCount, led, ({ state }) => state.replicas.length),
       of(METRICS.inSync, led, inSync),
       flag(METRICS.leaderIsPreferred, ({ state }) => state.leader === state.replicas[0]),
-      flag(METRICS.partitionUnderReplicated, isUnderReplicated),
+      flag(METRICS.partitionUnderReplicated, (each) => this.#healthOf(each).isUnderReplicated),
     ];
   }
 
@@ -238,18 +239,6 @@ class MetricsCollector {
       );
     return family(METRICS.clientMetric, values, ({ labels, value }) => [labels, value]);
   }
-}
-
-function isUnderReplicated({ state }: Partition): boolean {
-  return state.inSyncReplicas.length < state.replicas.length;
-}
-
-function isUnderMinIsr({ state, effectiveMinIsr }: Partition): boolean {
-  return state.inSyncReplicas.length < effectiveMinIsr;
-}
-
-function isAtMinIsr({ state, effectiveMinIsr }: Partition): boolean {
-  return state.inSyncReplicas.length === effectiveMinIsr;
 }
 
 function countStreamedReplicas(led: readonly Partition[]): number {
