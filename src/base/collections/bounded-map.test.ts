@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BoundedMap } from './bounded-map.ts';
+
+test('forgets the entries that were set longest ago', () => {
+  const map = new BoundedMap<string, number>(3);
+  for (const key of 'abcdecfg') map.set(key, 1);
+  assert.deepEqual([map.getOrCreate('c', () => 2), map.getOrCreate('h', () => 2)], [1, 2]);
+  assert.deepEqual([...map.keys()], ['f', 'g', 'h']);
+});
+
+test('limits the weight, but keeps the newest entry', () => {
+  const map = new BoundedMap<string, number>(9, { maxWeight: 10, weightOf: (value) => value });
+  map.set('a', 4).set('b', 4).set('a', 6).set('c', 1);
+  assert.deepEqual([...map.keys(), map.weight], ['a', 'c', 7]);
+  assert.deepEqual([...map.set('d', 11).keys()], ['d']);
+  map.clear();
+  assert.equal(map.weight, 0);
+});
