@@ -64,10 +64,6 @@ export interface PartitionOptions {
 
 const UNKNOWN_BYTES = Number.POSITIVE_INFINITY;
 const NO_BATCHES = Buffer.alloc(0);
-/** In an older partition, an unknown producer may just as well be one that the log has forgotten. */
-const YOUNG_MS = 5 * 60_000;
-/** Enough for a producer to send a refused batch to the new leader. */
-const FIRST_BATCHES_WAIT_MS = 5000;
 
 export class Partition implements ServedPartition {
   readonly topic: string;
@@ -106,8 +102,6 @@ export class Partition implements ServedPartition {
   #committedWhenWritten: Offset = 0;
   /** The leader's start offset that came with `#committedWhenWritten`. The leader sends it again only if it changes. */
   #startWhenWritten: Offset = 0;
-  readonly #youngToMs: number;
-  #awaitsFirstBatchesToMs: number | undefined;
   readonly #writeListener: WriteListener = {
     onWritten: (bytes) => this.#onWritten(bytes),
     onFlushed: () => this.#advanceHighWatermark(),
@@ -130,7 +124,6 @@ export class Partition implements ServedPartition {
     this.log.updateHighWatermark(Math.min(Math.max(committed, startOffset), endOffset));
     this.log.onTrim(this.#noteTrim);
     this.#state = options.state;
-    this.#youngToMs = endOffset === 0 ? environment.clock.monotonicMs() + YOUNG_MS : Number.NEGATIVE_INFINITY;
     if (this.#canLead(options.state)) this.#lead(options.state, { isNewEpoch: true });
   }
 
@@ -189,11 +182,8 @@ export class Partition implements ServedPartition {
     return this.log.config.delaysDelivery === true;
   }
 
-  get awaitsFirstBatches(): boolean {
-    if (this.#awaitsFirstBatchesToMs === undefined) return false;
-    if (this.#environment.clock.monotonicMs() < this.#awaitsFirstBatchesToMs) return true;
-    this.#awaitsFirstBatchesToMs = undefined;
-    return false;
+  get hasForgottenRefusals(): boolean {
+    return this.log.hasForgottenRefusals;
   }
 
   /** A new leader does not know the true high watermark until its followers have fetched up to the start of its epoch. */
@@ -221,10 +211,6 @@ export class Partition implements ServedPartition {
   #lead(state: PartitionState, { isNewEpoch }: { readonly isNewEpoch: boolean }): void {
     // If this broker missed an epoch, another broker led in it and followers may have truncated their logs.
     const isNewLeader = this.#leadership === undefined || state.leaderEpoch > this.#state.leaderEpoch + 1;
-    if (isNewLeader && state.leaderEpoch > 0 && state.replicas.length > 1) {
-      const nowMs = this.#environment.clock.monotonicMs();
-      if (nowMs < this.#youngToMs) this.#awaitsFirstBatchesToMs = nowMs + FIRST_BATCHES_WAIT_MS;
-    }
     this.#state = state;
     this.#committedWhenWritten = 0;
     this.#leadership ??= new Leadership(

@@ -26,8 +26,8 @@ export interface ServedPartition extends TopicPartition {
   readonly pressure: WritePressure;
   /** Whether the topic has `sluice.delayed.delivery.enable`. Share partitions then skip what `passedOverIn` returns. */
   readonly delaysDelivery: boolean;
-  /** The partition is young and has just changed its leader. The previous one may have refused the first batches of producers. */
-  readonly awaitsFirstBatches: boolean;
+  /** The log has refused the first batches of more producers than it remembers. */
+  readonly hasForgottenRefusals: boolean;
 
   /**
    * Checks the batches and assigns their offsets before it returns, so records are in the order of the calls. With

@@ -14,6 +14,8 @@ import { runAll } from '../harness/clients/client.ts';
 import { findClient } from '../harness/clients/clients.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';
 
+/** The broker keeps no note of the second, as if another one had sent it. The producer cannot tell whether the batch was written. */
+const ERRORS = ['NOT_LEADER_OR_FOLLOWER', 'REQUEST_TIMED_OUT'] as const;
 const topic = 'orders';
 const records = Array.from({ length: 60 }, () => ({
   partition: 0,
@@ -23,29 +25,31 @@ const records = Array.from({ length: 60 }, () => ({
 }));
 
 for (const name of ['java', 'confluent-kafka', 'franz-go', 'kafkajs', 'sluice'] as const) {
-  test(`${name} writes each record once and in order`, async (context) => {
-    const factory = requireToolchain(context, await findClient(name));
-    if (factory === undefined) return;
-    const directory = makeTemporaryDirectory('sluice-early');
-    const overrides = { 'log.dirs': directory, listeners: 'PLAINTEXT://127.0.0.1:0' };
-    const node = await startNode({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger });
-    context.after(() => node.close().then(() => disk.removeTree(directory)));
-    const appends = context.mock.method(Partition.prototype, 'append').mock;
-    appends.mockImplementationOnce(() => refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'not yet'));
-    const checks = context.mock.method(EarlyBatches.prototype, 'wouldOvertake').mock;
-    const settings = name === 'java' || name === 'confluent-kafka' ? { 'batch.size': '16384' } : undefined;
-    const [, { written }, end] = await runAll(factory(`127.0.0.1:${node.advertised[0]!.port}`, settings), [
-      { op: 'createTopics', topics: [{ name: topic, partitions: 1 }] },
-      { op: 'produce', topic, records, codec: 'none', acks: -1, idempotent: true },
-      { op: 'listOffsets', topic, partition: 0, at: 'latest' },
-    ]);
-    context.diagnostic(`${checks.calls.filter(({ result }) => result).length} batches were held back`);
-    // KafkaJS does not report the offsets of records.
-    if (name !== 'kafkajs')
-      assert.deepEqual(
-        written,
-        records.map((_, offset) => [0, offset]),
-      );
-    assert.equal(end.offset, records.length);
-  });
+  for (const error of ERRORS)
+    test(`${name} writes each record once and in order after ${error}`, async (context) => {
+      const factory = requireToolchain(context, await findClient(name));
+      if (factory === undefined) return;
+      const directory = makeTemporaryDirectory('sluice-early');
+      const overrides = { 'log.dirs': directory, listeners: 'PLAINTEXT://127.0.0.1:0' };
+      const node = await startNode({ config: loadBrokerConfig({ overrides }) }, { logger: silentLogger });
+      context.after(() => node.close().then(() => disk.removeTree(directory)));
+      const appends = context.mock.method(Partition.prototype, 'append').mock;
+      appends.mockImplementationOnce(() => refuseAppend(ErrorCode[error], 'not yet'));
+      context.mock.getter(Partition.prototype, 'hasForgottenRefusals', () => error === 'REQUEST_TIMED_OUT');
+      const checks = context.mock.method(EarlyBatches.prototype, 'wouldOvertake').mock;
+      const settings = name === 'java' || name === 'confluent-kafka' ? { 'batch.size': '16384' } : undefined;
+      const [, { written }, end] = await runAll(factory(`127.0.0.1:${node.advertised[0]!.port}`, settings), [
+        { op: 'createTopics', topics: [{ name: topic, partitions: 1 }] },
+        { op: 'produce', topic, records, codec: 'none', acks: -1, idempotent: true },
+        { op: 'listOffsets', topic, partition: 0, at: 'latest' },
+      ]);
+      context.diagnostic(`${checks.calls.filter(({ result }) => result).length} batches were held back`);
+      // KafkaJS does not report the offsets of records.
+      if (name !== 'kafkajs')
+        assert.deepEqual(
+          written,
+          records.map((_, offset) => [0, offset]),
+        );
+      assert.equal(end.offset, records.length);
+    });
 }

@@ -12,13 +12,13 @@ import { defaultLogConfig } from '../../storage/log/log-config.ts';
 import { createLog } from '../../storage/log/open-log.ts';
 import { EarlyBatches } from './early-batches.ts';
 
-const sent = (baseSequence: number, producerEpoch = 0): Buffer =>
-  buildRecords({ values: ['a'], producerId: 7, producerEpoch, baseSequence });
+const sent = (baseSequence: number, producerEpoch = 0, producerId = 7): Buffer =>
+  buildRecords({ values: ['a'], producerId, producerEpoch, baseSequence });
 const target = { partition: 0, wouldAddProducer: () => true };
 
 test('a batch that never comes back holds up its producer only for a while, and not in its next epoch', () => {
   const clock = new SimulatedClock();
-  const early = new EarlyBatches(clock);
+  const early = new EarlyBatches(clock, () => false);
   for (const topic of ['a', 'b']) early.recordRefusal(topic, 0, sent(0), ErrorCode.NOT_LEADER_OR_FOLLOWER);
   assert.equal(early.wouldOvertake('b', target, sent(1, 1)), false);
   clock.advance(20_000);
@@ -26,10 +26,12 @@ test('a batch that never comes back holds up its producer only for a while, and 
   assert.equal(early.wouldOvertake('a', target, sent(1)), true);
   early.recordRefusal('a', 0, sent(1), ErrorCode.NOT_LEADER_OR_FOLLOWER);
   clock.advance(10_000);
+  assert.equal(early.wouldOvertake('a', target, sent(1)), true);
+  early.recordRefusal('a', 0, sent(1), ErrorCode.NOT_LEADER_OR_FOLLOWER);
   assert.equal(early.wouldOvertake('a', target, sent(1)), false);
 });
 
-test('the next leader of a young partition waits a while for first batches that another broker may have refused', () => {
+function start({ hasOtherBrokers }: { hasOtherBrokers: boolean }) {
   const [clock, random, topicId] = [new SimulatedClock(), seededRandom(1), 'qqqqqqqqqqqqqqqqqqqqqg'];
   const log = createLog(
     { directory: '/a-0', topic: 'a', partition: 0, config: defaultLogConfig, topicId },
@@ -40,21 +42,45 @@ test('the next leader of a young partition waits a while for first batches that 
     { topicId, log, brokerId: 1, state, minInSyncReplicas: 1 },
     { ...SOLE_REPLICA, clock },
   );
-  const early = new EarlyBatches(clock);
-  const isHeld = (sequence: number) => early.wouldOvertake('a', partition, sent(sequence));
-  const takeOver = (): void => {
-    for (const leader of [2, 1]) partition.update({ ...state, leader, leaderEpoch: partition.state.leaderEpoch + 1 });
-  };
-  assert.equal(isHeld(1), false, 'the first leader takes any sequence');
-  takeOver();
-  assert.deepEqual([isHeld(1), isHeld(0)], [true, false]);
-  early.recordRefusal('a', 0, sent(1), ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  const early = new EarlyBatches(clock, () => hasOtherBrokers);
+  /** Returns the sequences that were appended. */
+  const send = (sequences: number[], producerId = 7): number[] =>
+    sequences.filter((sequence) => {
+      const records = sent(sequence, 0, producerId);
+      if (!early.wouldOvertake('a', partition, records)) return partition.append(records, { origin: 'client' }, 1).ok;
+      early.recordRefusal('a', 0, records, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+      return false;
+    });
+  return { clock, partition, early, send };
+}
+
+test('a first batch that went to another broker is not overtaken, however late it comes', () => {
+  const { clock, send } = start({ hasOtherBrokers: true });
+  for (const sequence of [1, 2]) {
+    clock.advance(3_600_000);
+    assert.deepEqual(send([sequence]), []);
+  }
+  assert.deepEqual(send([0, 1, 2]), [0, 1, 2]);
+});
+
+test('a producer that the log has forgotten continues with its oldest open batch, without a wait', () => {
+  const { send } = start({ hasOtherBrokers: true });
+  assert.deepEqual(send([41, 42, 41, 42]), [41, 42]);
+  assert.deepEqual(send([42, 41, 42, 41, 42], 8), [41, 42]);
+});
+
+test('the order holds for more refused producers than a log remembers', () => {
+  const { partition, send } = start({ hasOtherBrokers: false });
+  for (let id = 0; id < 20; id++) partition.expectRetry(sent(0, 0, id));
+  assert.ok(partition.hasForgottenRefusals);
+  for (let id = 0; id < 20; id++) assert.deepEqual(send([1, 0, 1], id), [0, 1]);
+});
+
+test('the order holds for more refused batches than a broker remembers', () => {
+  const { clock, early, send } = start({ hasOtherBrokers: false });
+  const first = sent(0);
+  for (let index = 10_000; index >= 0; index--) early.recordRefusal('a', index, first, ErrorCode.UNKNOWN_TOPIC_ID);
+  assert.deepEqual(send([1, 0, 1]), [0, 1]);
   clock.advance(5000);
-  assert.deepEqual([isHeld(2), isHeld(1)], [true, false], 'a producer that continues gets through, in order');
-  takeOver();
-  assert.ok(partition.append(sent(0), { origin: 'client' }, 1).ok);
-  assert.equal(isHeld(1), false);
-  clock.advance(300_000);
-  takeOver();
-  assert.equal(partition.awaitsFirstBatches, false);
+  assert.deepEqual(send([41, 41], 8), [41]);
 });

@@ -1,8 +1,10 @@
 /**
  * Batches that arrived before this broker knew that it leads their partition. A log lets an unknown producer begin with any
  * sequence number, so it would accept the next batch in flight, and refuse the retry of the first for ever (KAFKA-15591).
- * Therefore the later batches are refused like the first, until that one is back. If another broker may have refused the first
- * (`awaitsFirstBatches`), only sequence 0 passes.
+ * Therefore the later batches are refused like the first, until that one is back.
+ *
+ * This broker does not know what others have refused, but the producer does: it retries from its oldest open batch. So in case of
+ * doubt, an unknown producer begins with sequence 0, or with a batch that was refused here and has come back.
  *
  * Kafka's fix demands sequence 0 in an empty log instead. That protects only the first of several producers, and refuses those
  * that continue in a recreated topic.
@@ -24,8 +26,10 @@ const EARLY_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_ID,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
 ]);
-/** Beyond this, the oldest batch is forgotten. */
+/** At most 8 MB. Beyond this, the oldest batch is forgotten. */
 const MAX_BATCHES = 10_000;
+/** Time for a retry. Without it, more than MAX_BATCHES producers would displace each other for ever. */
+const MIN_AGE_MS = 5000;
 /** The producer may have given the batch up. Its requests that were in flight have timed out by then. */
 const MAX_AGE_MS = 30_000;
 const MAX_TOPIC_LENGTH = 249;
@@ -34,18 +38,27 @@ const MAX_TOPIC_LENGTH = 249;
 export class EarlyBatches {
   readonly #clock: Clock;
   readonly #batches = new Map<string, EarlyBatch>();
+  readonly #hasOtherBrokers: () => boolean;
+  #hasForgotten = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, hasOtherBrokers: () => boolean) {
     this.#clock = clock;
+    this.#hasOtherBrokers = hasOtherBrokers;
   }
 
   recordRefusal(topic: string, partition: number, records: Buffer | null, errorCode: number): void {
     if (!EARLY_ERRORS.has(errorCode) || !hasProducer(records) || topic.length > MAX_TOPIC_LENGTH) return;
     const key = keyOf(topic, partition, records);
-    if (this.#follows(key, records)) return;
+    if (this.#follows(key, records) || !this.#makeRoom()) return;
     const [epoch, sequence] = [batch.producerEpoch(records, 0), batch.baseSequence(records, 0)];
     this.#batches.set(key, { epoch, sequence, atMs: this.#clock.monotonicMs() });
-    if (this.#batches.size > MAX_BATCHES) this.#batches.delete(this.#batches.keys().next().value!);
+  }
+
+  #makeRoom(): boolean {
+    if (this.#batches.size < MAX_BATCHES) return true;
+    this.#hasForgotten = true;
+    const [key, { atMs }] = this.#batches.entries().next().value!;
+    return this.#clock.monotonicMs() - atMs >= MIN_AGE_MS && this.#batches.delete(key);
   }
 
   /** A log that knows the producer checks the order itself. */
@@ -53,16 +66,19 @@ export class EarlyBatches {
     topic: string,
     target: {
       readonly partition: number;
-      readonly awaitsFirstBatches?: boolean;
+      readonly hasForgottenRefusals?: boolean;
       wouldAddProducer(producerId: ProducerId): boolean;
     },
     records: Buffer | null,
   ): boolean {
-    const { awaitsFirstBatches = false } = target;
-    if ((this.#batches.size === 0 && !awaitsFirstBatches) || !hasProducer(records)) return false;
-    if (!target.wouldAddProducer(batch.producerId(records, 0))) return false;
-    if (awaitsFirstBatches && batch.baseSequence(records, 0) > 0) return true;
-    return this.#follows(keyOf(topic, target.partition, records), records);
+    if (!hasProducer(records) || !target.wouldAddProducer(batch.producerId(records, 0))) return false;
+    const key = keyOf(topic, target.partition, records);
+    const early = this.#batches.get(key);
+    if (this.#follows(key, records)) return true;
+    const sequence = batch.baseSequence(records, 0);
+    if (sequence === 0) return false;
+    if (early?.epoch === batch.producerEpoch(records, 0)) return early.sequence !== sequence;
+    return this.#hasForgotten || target.hasForgottenRefusals === true || this.#hasOtherBrokers();
   }
 
   /** Forgets the early batch unless `records` must wait for it. */

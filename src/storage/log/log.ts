@@ -702,6 +702,10 @@ export class Log {
     if (batches.length >= batch.BATCH_HEADER_BYTES) this.#parts.missedBatches.add(batches, 0);
   }
 
+  get hasForgottenRefusals(): boolean {
+    return this.#parts.missedBatches.hasForgotten;
+  }
+
   /** Including those that are being verified. */
   get producerCount(): number {
     return this.#parts.producers.entries.size + this.#parts.verifications.size;

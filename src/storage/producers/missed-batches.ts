@@ -8,10 +8,13 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
 import type { ProducerRefusal, ProducerStates } from './producer-state.ts';
 
-/** Beyond this, the oldest producer is forgotten. */
-const MAX_PRODUCERS = 1024;
+/** For each log, whatever clients do. */
+const MAX_BYTES = 1024;
+const PRODUCER_BYTES = 128;
 
 export class MissedBatches {
+  /** A batch did not fit. From then on, `EarlyBatches` keeps the order, at the cost of a retry. */
+  hasForgotten = false;
   readonly #written: ProducerStates;
   #first: Map<ProducerId, { readonly epoch: number; readonly sequence: number }> | undefined;
 
@@ -28,8 +31,8 @@ export class MissedBatches {
     this.#first ??= new Map();
     const known = this.#first.get(producerId);
     if (known !== undefined && (known.epoch > epoch || (known.epoch === epoch && known.sequence <= sequence))) return;
-    this.#first.set(producerId, { epoch, sequence });
-    if (this.#first.size > MAX_PRODUCERS) this.#first.delete(this.#first.keys().next().value!);
+    if (known === undefined && this.#first.size * PRODUCER_BYTES >= MAX_BYTES) this.hasForgotten = true;
+    else this.#first.set(producerId, { epoch, sequence });
   }
 
   /** Why the batch at `at` must wait for an earlier one, or undefined. `producers` includes the staged batches. */
@@ -60,5 +63,6 @@ export class MissedBatches {
   /** Continues from a log that this one is a copy of. */
   takeOver(other: MissedBatches): void {
     this.#first = other.#first;
+    this.hasForgotten = other.hasForgotten;
   }
 }

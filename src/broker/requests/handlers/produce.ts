@@ -66,7 +66,7 @@ const NO_LEADER = {};
 
 export const handleProduce = (services: BrokerServices) => {
   const deadlines = new Deadlines(services.clock);
-  const early = new EarlyBatches(services.clock);
+  const early = new EarlyBatches(services.clock, () => services.quorum.image().brokers.size > 1);
   const handle = (request: ProduceRequest, context: RequestContext): ProduceOutcome | Promise<ProduceOutcome> => {
     const append = (verifications?: Verifications): ProduceOutcome | Promise<ProduceOutcome> => {
       const produced = new Produced(services, early, request, context.header, context.connection, verifications);
