@@ -3,6 +3,7 @@
 import { Admin } from '../../../client/admin/admin.ts';
 import { isUnavailable } from '../../../client/admin/availability.ts';
 import { silentBrokers } from '../../../client/silent-brokers.ts';
+import { partitionHealth, readAddingReplicas } from '../../../inspect/partition-health.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { regularExpression } from '../../input/arguments.ts';
@@ -17,10 +18,14 @@ export async function listTopics(options: ListTopicsOptions): Promise<void> {
   const match = options.match === undefined ? undefined : regularExpression('--match', options.match);
   await using cluster = await openCluster(options, 'sluice-topics');
   const topics = await new Admin(cluster).listTopics();
-  const silent = await silentBrokers(
-    cluster,
-    topics.flatMap(({ partitions }) => partitions.map(({ leader }) => leader)),
-  );
+  const all = topics.flatMap(({ partitions }) => partitions);
+  const [silent, withAdding] = await Promise.all([
+    silentBrokers(
+      cluster,
+      all.map(({ leader }) => leader),
+    ),
+    readAddingReplicas(cluster, all),
+  ]);
   const rows = topics
     .filter(({ internal }) => options.internal || !internal)
     .filter(({ name }) => match === undefined || match.test(name))
@@ -28,7 +33,7 @@ export async function listTopics(options: ListTopicsOptions): Promise<void> {
       name,
       id,
       partitions: partitions.length,
-      replicas: partitions[0]?.replicas.length ?? 0,
+      replicas: partitions[0] === undefined ? 0 : partitionHealth(withAdding(name, partitions[0])).replicationFactor,
       unavailable: partitions.filter((partition) => isUnavailable(partition, silent)).length,
     }))
     .sort((left, right) => (left.name < right.name ? -1 : 1));
