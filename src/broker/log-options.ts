@@ -2,10 +2,11 @@
 import { systemClock } from '../base/clock.ts';
 import { eventLoopLoad } from '../base/scheduling/event-loop.ts';
 import type { BrokerId } from '../base/units.ts';
+import { hasWorkerFiles } from '../base/workers/worker-pool.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { InlineEngine } from '../storage/cleaner/cleaning-engine.ts';
 import type { CleanerSettings } from '../storage/cleaner/log-cleaner.ts';
-import { hasWorkerFile, WorkerEngine } from '../storage/cleaner/worker-engine.ts';
+import { WorkerEngine } from '../storage/cleaner/worker-engine.ts';
 import type { LogManagerOptions } from '../storage/directories/log-manager.ts';
 
 export function logDirectories(config: BrokerConfig): readonly string[] {
@@ -25,7 +26,7 @@ export function logManagerOptions(
     highWatermarkCheckpointMs: config.get('replica.high.watermark.checkpoint.interval.ms'),
     producerExpirationCheckMs: config.get('producer.id.expiration.check.interval.ms'),
     writerThread: config.get('sluice.log.writer.thread'),
-    cleaningEngine: () => (hasWorkerFile ? new WorkerEngine() : new InlineEngine({ clock: systemClock })),
+    cleaningEngine: () => (hasWorkerFiles ? new WorkerEngine() : new InlineEngine({ clock: systemClock })),
     busyShare: eventLoopLoad(),
   };
 }

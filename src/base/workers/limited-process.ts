@@ -1,15 +1,16 @@
 /**
  * A child process with a heap limit, for work that a client could make endless or huge. A thread is not enough: V8 aborts the
  * whole process if one allocation exceeds a thread's limit, and the heap options of the process override that limit.
- * The file that the child runs calls `serveParent`.
  */
-import { type ChildProcess, type Serializable, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import type { Socket } from 'node:net';
 import { parse } from 'node:path';
 import { messageOf } from '../errors.ts';
 import { installedPath, keptPackage, openInstallation, runningNode } from '../process/installation.ts';
-import type { ChildSettings } from './serve-parent.ts';
+import type { FromWorker, ToWorker } from './messages.ts';
+import type { ChildSettings } from './serve-jobs.ts';
+import type { Failure, WorkerEvents, WorkerHandle } from './worker-pool.ts';
 
 /** What Node needs to start, and what installation.ts needs to find its cache. Other variables may be secrets or options. */
 const PASSED_VARIABLES = ['LD_LIBRARY_PATH', 'NODE_PATH', 'TZ', 'HOME', 'XDG_CACHE_HOME', 'CACHE_DIRECTORY'];
@@ -19,41 +20,30 @@ const MAX_STDERR_CHARS = 8192;
 const OUT_OF_MEMORY = /out of memory|JavaScript (OOM|invalid (size|array length))/i;
 const SHELL = '/bin/sh';
 
-export interface Ending {
-  readonly kind: 'not-started' | 'out-of-memory' | 'crashed';
-  readonly reason: string;
-}
-
-/** No callback runs during the constructor or after `stop`. */
-export interface LimitedProcessOptions<Incoming> {
+export interface LimitedProcessOptions extends WorkerEvents {
   readonly file: string;
   readonly maxHeapMiB: number;
-  readonly onReady?: () => void;
-  readonly onMessage: (message: Incoming) => void;
-  readonly onEnd: (ending: Ending) => void;
 }
 
-export class LimitedProcess<Outgoing extends Serializable, Incoming> {
+export class LimitedProcess implements WorkerHandle {
   #child: ChildProcess | undefined;
   readonly #ended: Promise<void>;
   #isReady = false;
   #isStopped = false;
 
-  constructor(options: LimitedProcessOptions<Incoming>) {
+  constructor(options: LimitedProcessOptions) {
     this.#ended = this.#run(options)
-      .catch((error: unknown): Ending => ({ kind: 'not-started', reason: messageOf(error) }))
-      .then((ending) => {
+      .catch((error: unknown): Failure => ({ kind: 'not-started', reason: messageOf(error) }))
+      .then((failure) => {
         this.#child = undefined;
-        if (!this.#isStopped) options.onEnd(ending);
+        if (!this.#isStopped) options.onEnd(failure);
       });
   }
 
-  /** A message to a child that has ended is lost, and `onEnd` tells why. */
-  send(message: Outgoing): void {
+  send(message: ToWorker): void {
     this.#child?.send(message, () => undefined);
   }
 
-  /** Whether this program waits for the child before it exits. At first it does. */
   keepAlive(isNeeded: boolean): void {
     const child = this.#child;
     if (child === undefined) return;
@@ -67,7 +57,7 @@ export class LimitedProcess<Outgoing extends Serializable, Incoming> {
     return this.#ended;
   }
 
-  #run(options: LimitedProcessOptions<Incoming>): Promise<Ending> {
+  #run(options: LimitedProcessOptions): Promise<Failure> {
     return new Promise((resolve, reject) => {
       const child = startChild(options);
       child.on('error', (error) => child.pid === undefined && reject(error));
@@ -77,11 +67,11 @@ export class LimitedProcess<Outgoing extends Serializable, Incoming> {
       child.stderr!.setEncoding('utf8').on('data', (text) => (stderr = (stderr + text).slice(0, MAX_STDERR_CHARS)));
       child.on('message', (message) => {
         if (this.#isStopped) return;
-        if (this.#isReady) return options.onMessage(message as Incoming);
+        if (this.#isReady) return options.onMessage(message as FromWorker);
         this.#isReady = true;
         options.onReady?.();
       });
-      child.once('close', (code, signal) => resolve(endingOf(signal ?? `exit code ${code}`, stderr, this.#isReady)));
+      child.once('close', (code, signal) => resolve(failureOf(signal ?? `exit code ${code}`, stderr, this.#isReady)));
     });
   }
 }
@@ -132,7 +122,7 @@ function mayRun(program: string): boolean {
   }
 }
 
-function endingOf(status: string, stderr: string, wasReady: boolean): Ending {
+function failureOf(status: string, stderr: string, wasReady: boolean): Failure {
   const lines = stderr.trim().split('\n');
   const line = lines.find((each) => /^\w*error\b/i.test(each)) ?? lines[0];
   const reason = line ? `${status}, ${line}` : status;

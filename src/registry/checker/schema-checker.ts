@@ -1,9 +1,24 @@
 /** Where schemas are parsed and compared. */
 import { type Clock, systemClock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logging/logger.ts';
-import { invalidSchema } from '../errors.ts';
-import type { JobInput, JobName, JobOutput, TypedSource } from './jobs.ts';
-import { hasWorkerFile, type JobRunner, ProcessPool } from './process-pool.ts';
+import { fileBeside } from '../../base/process/installation.ts';
+import { clipText } from '../../base/text/clip-text.ts';
+import { LimitedProcess } from '../../base/workers/limited-process.ts';
+import { type Failure, hasWorkerFiles, WorkerPool } from '../../base/workers/worker-pool.ts';
+import { invalidSchema, RegistryCode, RegistryError } from '../errors.ts';
+import type { Job, JobInput, JobName, JobOutput, JobResult, TypedSource } from './jobs.ts';
+
+export const POOL_LIMITS = {
+  maxWorkers: 2,
+  jobsPerWorker: 1,
+  maxWaitingJobs: 1000,
+  maxHeapMiB: 256,
+  deadlineMs: 10_000,
+  startMs: 60_000,
+  slowMs: 250,
+  idleMs: 60_000,
+};
 
 /** A job has one deadline, and other subjects get their turn between jobs. */
 const MAX_BATCH_SCHEMAS = 32;
@@ -16,6 +31,12 @@ export interface CheckerOptions {
   readonly runner?: JobRunner | undefined;
 }
 
+export interface JobRunner {
+  /** Rejects with a RegistryError. */
+  run(job: Job, subject: string): Promise<JobResult>;
+  close(): Promise<void>;
+}
+
 /** Has no deadline and no limit of memory. */
 export const IN_PROCESS: JobRunner = {
   run: async (job) => (await import('./jobs.ts')).runJob(job),
@@ -26,7 +47,8 @@ export class SchemaChecker {
   readonly #runner: JobRunner;
 
   constructor({ clock, logger, runner }: CheckerOptions) {
-    this.#runner = runner ?? (hasWorkerFile && clock === systemClock ? new ProcessPool({ clock, logger }) : IN_PROCESS);
+    this.#runner =
+      runner ?? (hasWorkerFiles && clock === systemClock ? inChildProcesses({ clock, logger }) : IN_PROCESS);
   }
 
   /** Rejects with a RegistryError. */
@@ -39,6 +61,39 @@ export class SchemaChecker {
   close(): Promise<void> {
     return this.#runner.close();
   }
+}
+
+export function inChildProcesses(
+  { clock, logger }: CheckerOptions,
+  { maxHeapMiB, ...limits } = POOL_LIMITS,
+  file = fileBeside(import.meta.url, 'schema-worker'),
+): JobRunner {
+  const errorOf = ({ kind, reason }: Failure, subject = ''): RegistryError => {
+    if (kind === 'closed') return new RegistryError(RegistryCode.busy, 'The broker is stopping. Try again.');
+    if (kind === 'busy') return new RegistryError(RegistryCode.busy, 'Too many schemas wait to be checked. Try again.');
+    if (kind === 'timed-out' || kind === 'out-of-memory') {
+      const excess = kind === 'timed-out' ? `it takes ${reason}` : `it needs more than ${maxHeapMiB} MiB of memory`;
+      logger.warn('The check of a schema was stopped', { subject: clipText(subject), reason: excess });
+      return invalidSchema(`Checking ${excess}. Make it smaller or simpler.`);
+    }
+    const problem = `The process that checks schemas ${kind === 'not-started' ? 'cannot be started' : 'has failed'}`;
+    const remedy = 'Let the broker start child processes of Node, and check its limits of processes, files and memory.';
+    logger.error(problem, kind === 'not-started' ? { reason, remedy } : { reason });
+    return new RegistryError(RegistryCode.storeFailed, `${problem}. The broker's log has the reason.`);
+  };
+  const pool = new WorkerPool<Job>({
+    ...limits,
+    clock,
+    errorOf,
+    start: (events) => new LimitedProcess({ file, maxHeapMiB, ...events }),
+  });
+  return {
+    run: (job, key) =>
+      pool.run<JobResult>(job, { key }).catch((error: unknown) => {
+        throw error instanceof RegistryError ? error : errorOf({ kind: 'crashed', reason: messageOf(error) });
+      }),
+    close: () => pool.close(),
+  };
 }
 
 /** Splits the work on many schemas into jobs. It makes the sources of a batch when that is needed. */

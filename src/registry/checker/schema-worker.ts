@@ -1,5 +1,5 @@
-/** Entry point of the processes that process-pool.ts starts. */
-import { sendToParent, serveParent } from '../../base/workers/serve-parent.ts';
-import { type Job, runJob } from './jobs.ts';
+/** Entry point of the processes that schema-checker.ts starts. */
+import { serveJobs } from '../../base/workers/serve-jobs.ts';
+import { runJob } from './jobs.ts';
 
-serveParent((job: Job) => sendToParent(runJob(job)));
+serveJobs(runJob);

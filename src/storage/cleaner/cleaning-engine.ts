@@ -60,13 +60,15 @@ export interface CleaningEngine {
 /** How long compaction blocks the event loop at once. */
 const TURN_MS = 4;
 
+type Turns = Pick<Clock, 'monotonicMs' | 'afterTurn'>;
+
 /** Runs compaction in this thread. */
 export class InlineEngine implements CleaningEngine {
-  readonly #clock: Clock;
-  readonly #output = new BatchOutput(64 * 1024);
+  readonly output = new BatchOutput(64 * 1024);
+  readonly #clock: Turns;
   #pass: CleaningPass | undefined;
 
-  constructor(dependencies: { readonly clock: Clock }) {
+  constructor(dependencies: { readonly clock: Turns }) {
     this.#clock = dependencies.clock;
   }
 
@@ -96,7 +98,7 @@ export class InlineEngine implements CleaningEngine {
 
   async filter({ bytes, length }: Chunk): Promise<FilteredChunk> {
     const pass = this.#pass!;
-    const output = this.#output;
+    const { output } = this;
     output.length = 0;
     for (let at = 0; at < length; await this.#nextTurn()) {
       at = pass.filter(bytes, at, length, output, this.#turn());

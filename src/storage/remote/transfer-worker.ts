@@ -2,16 +2,13 @@
  * Entry point of the threads that transfer-threads.ts starts. Local reads and all writes block this thread, because Node's thread pool
  * would do them with normal priority.
  */
-import { setPriority } from 'node:os';
-import { parentPort, workerData } from 'node:worker_threads';
+import { workerData } from 'node:worker_threads';
 import { SpareBuffers } from '../../base/bytes/spare-buffers.ts';
 import { systemClock } from '../../base/clock.ts';
-import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import { disk } from '../../base/files/disk.ts';
-import { keepInstallationInThread } from '../../base/process/installation.ts';
+import { type RunningJob, serveJobs } from '../../base/workers/serve-jobs.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import { type ObjectStoreOptions, openObjectStore } from '../../object-store/open-object-store.ts';
-import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { EpochStart } from '../directories/checkpoint-file.ts';
 import { intactBytes } from '../segment/intact-bytes.ts';
 import { type CheckedRange, type CheckedSegment, checkAndWrite, downloadBytes, RangeCheck } from './range-check.ts';
@@ -44,76 +41,24 @@ export type TransferJob =
     }
   | ({ readonly kind: 'download' } & RangeDownload);
 
-export type TransferCall =
-  | { readonly kind: 'start'; readonly id: number; readonly job: TransferJob }
-  | { readonly kind: 'continue' | 'abort'; readonly id: number }
-  | { readonly kind: 'close' };
-
-/** Threads pass only the message of an error. */
-export interface TransferFailure {
-  readonly message: string;
-  readonly code: string | undefined;
-  readonly isCorrupt: boolean;
-  /** Undefined unless it is a SluiceError. */
-  readonly details: { readonly retriable: boolean; readonly remedy?: string } | undefined;
-}
-
-/** After `throttle`, the job waits for `continue`. */
-export type TransferReport = { readonly id: number } & (
-  | { readonly kind: 'throttle'; readonly bytes: number }
-  | { readonly kind: 'done'; readonly result: unknown }
-  | { readonly kind: 'failed'; readonly failure: TransferFailure }
-);
-
 /** On a busy processor the thread gets a tenth of the time of a normal thread, so other clients win and transfers go on. */
 const NICENESS = 10;
 /** The limit of the rate is asked for this much at once, because each message takes time from the event loop. */
 const THROTTLE_BYTES = 8 * 2 ** 20;
 
-const port = parentPort!;
 const address = workerData as StoreAddress;
-const running = new Map<number, { readonly aborted: AbortController; readonly throttled: (() => void)[] }>();
 /** The broker's store, and those of attached topics. */
 const stores = new Map<string, ObjectStore>();
 const buffers = new SpareBuffers();
 let hasObjects = false;
 
-keepInstallationInThread();
-lowerPriority();
+serveJobs(run, { niceness: NICENESS, onClose: closeStores });
 
-port.on('message', (call: TransferCall) => {
-  if (call.kind === 'start') void run(call.id, call.job);
-  else if (call.kind === 'close') close();
-  else if (call.kind === 'abort') running.get(call.id)?.aborted.abort();
-  else running.get(call.id)?.throttled.shift()?.();
-});
-
-async function run(id: number, job: TransferJob): Promise<void> {
-  const aborted = new AbortController();
-  const throttled: (() => void)[] = [];
-  const ask = async (bytes: number): Promise<void> => {
-    if (!running.has(id)) return;
-    report({ kind: 'throttle', id, bytes });
-    await new Promise<void>((resolve) => throttled.push(resolve));
-  };
-  running.set(id, { aborted, throttled });
-  try {
-    const result = await (job.kind === 'download' ? download(job, aborted.signal) : upload(job, aborted.signal, ask));
-    report({ kind: 'done', id, result });
-  } catch (error) {
-    report({ kind: 'failed', id, failure: describe(error) });
-  } finally {
-    running.delete(id);
-    // An aborted upload must go on to remove what it has written.
-    for (const resume of throttled) resume();
-  }
+function run(job: TransferJob, running: RunningJob): Promise<unknown> {
+  return job.kind === 'download' ? download(job, running.signal) : upload(job, running);
 }
 
-async function upload(
-  job: Exclude<TransferJob, RangeDownload>,
-  signal: AbortSignal,
-  ask: (bytes: number) => Promise<void>,
-) {
+async function upload(job: Exclude<TransferJob, RangeDownload>, { signal, ask }: RunningJob) {
   const { path, length } = job;
   let [sentBytes, allowedBytes] = [0, 0];
   const throttle = async (bytes: number): Promise<void> => {
@@ -165,35 +110,6 @@ function storeAt(url: string): ObjectStore {
   return store;
 }
 
-/** The thread ends when its aborted uploads have cleaned up. */
-function close(): void {
-  for (const { aborted } of running.values()) aborted.abort();
+function closeStores(): void {
   for (const store of stores.values()) store.close();
-  port.close();
-}
-
-function report(message: TransferReport): void {
-  port.postMessage(message);
-}
-
-function describe(error: unknown): TransferFailure {
-  const details =
-    error instanceof SluiceError
-      ? { retriable: error.retriable, ...(error.remedy !== undefined && { remedy: error.remedy }) }
-      : undefined;
-  return {
-    message: messageOf(error),
-    code: systemErrorCode(error),
-    isCorrupt: error instanceof CorruptRecords,
-    details,
-  };
-}
-
-function lowerPriority(): void {
-  try {
-    // Other systems would change the priority of the whole process.
-    if (process.platform === 'linux') setPriority(0, NICENESS);
-  } catch {
-    // The process has a lower priority already, or may not change it.
-  }
 }

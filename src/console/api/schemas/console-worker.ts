@@ -1,6 +1,6 @@
 /** The process that decodes, filters, encodes and compares for the console. See schema-processes.ts. */
 import { SluiceError } from '../../../base/errors.ts';
-import { sendToParent, serveParent } from '../../../base/workers/serve-parent.ts';
+import { serveJobs } from '../../../base/workers/serve-jobs.ts';
 import { BoundedCache } from '../../../client/schemas/bounded-cache.ts';
 import { loadSchema, loadSchemaFiles } from '../../../client/schemas/load-schema.ts';
 import { type DecodedPart, RecordDecoder } from '../../../client/schemas/record-decoder.ts';
@@ -12,20 +12,7 @@ import { stringifyExactJson } from '../../../schemas/exact-json.ts';
 import type { SchemaExample } from '../api-types.ts';
 import { matchesTexts } from '../records/record-filter.ts';
 import { exampleValue } from './example-value.ts';
-import {
-  type DecodedParts,
-  type DecodeJob,
-  errorData,
-  errorFrom,
-  type FromWorker,
-  type Job,
-  type Lookup,
-  type Outcome,
-  type Part,
-  type SchemaJob,
-  type SentRecord,
-  type ToWorker,
-} from './worker-messages.ts';
+import type { DecodedParts, DecodeJob, Job, Lookup, Part, SchemaJob, SentRecord } from './worker-messages.ts';
 
 const MAX_DECODERS = 16;
 const MAX_FILTERS = 16;
@@ -34,31 +21,13 @@ const MAX_RESULT_CHARS = 64 * 1024 * 1024;
 
 const decoders = new BoundedCache<RecordDecoder>(MAX_DECODERS);
 const filters = new BoundedCache<FieldFilter>(MAX_FILTERS);
-const openLookups = new Map<number, (outcome: Outcome) => void>();
-let lookups = 0;
+/** That of the current job, because a decoder outlasts the job that has made it. */
+let ask: <Result>(lookup: Lookup) => Promise<Result>;
 
-serveParent((message: ToWorker) => {
-  if ('job' in message) {
-    run(message.job).then(
-      (result) => send({ result }),
-      (error: unknown) => send({ error: errorData(error) }),
-    );
-    return;
-  }
-  openLookups.get(message.number)?.(message);
-  openLookups.delete(message.number);
+serveJobs((job: Job, running) => {
+  ask = running.ask;
+  return run(job);
 });
-
-function send(message: FromWorker): void {
-  sendToParent(message);
-}
-
-function ask<Result>(call: Lookup): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    openLookups.set(++lookups, ({ result, error }) => (error ? reject(errorFrom(error)) : resolve(result as Result)));
-    send({ lookup: call, number: lookups });
-  });
-}
 
 const lookup: SchemaLookup = {
   schemaById: (...parameters) => ask({ method: 'schemaById', parameters }),

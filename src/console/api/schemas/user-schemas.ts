@@ -155,7 +155,7 @@ export class UserSchemas {
   /** Runs a job in a worker. */
   run<Name extends keyof Jobs>(name: Name, input: Jobs[Name]['input'], signal?: AbortSignal) {
     const lookUp = (lookup: Lookup) => this.ask<unknown>((registry) => answer(registry, lookup), signal);
-    return this.#options.processes.run({ name, input } as Job, { lookUp, signal }) as Promise<Jobs[Name]['output']>;
+    return this.#options.processes.run({ name, input } as Job, lookUp, signal) as Promise<Jobs[Name]['output']>;
   }
 
   async #registryOptions(ended: Promise<void>): Promise<RegistryOptions> {

@@ -1,5 +1,4 @@
 /** What the console and its worker processes send to each other. Everything is plain data. */
-import { messageOf, SluiceError } from '../../../base/errors.ts';
 import type { FileSchema } from '../../../client/schemas/record-decoder.ts';
 import type { SchemaLookup, SchemaText } from '../../../client/schemas/registry-types.ts';
 import type { ChangedLine, DecodedData, SchemaChoice, SchemaExample } from '../api-types.ts';
@@ -66,22 +65,3 @@ export interface SchemaJob {
 export type Lookup = {
   [Method in keyof SchemaLookup]: { readonly method: Method; readonly parameters: Parameters<SchemaLookup[Method]> };
 }[keyof SchemaLookup];
-
-export interface Outcome {
-  readonly result?: unknown;
-  readonly error?: ErrorData;
-}
-
-export type ToWorker = { readonly job: Job } | (Outcome & { readonly number: number });
-export type FromWorker = { readonly lookup: Lookup; readonly number: number } | Outcome;
-
-type ErrorData = Pick<SluiceError, 'code' | 'message' | 'remedy' | 'retriable'>;
-
-export function errorData(error: unknown): ErrorData {
-  const known = error instanceof SluiceError ? error : new SluiceError('UNEXPECTED', messageOf(error));
-  return { code: known.code, message: known.message, remedy: known.remedy, retriable: known.retriable };
-}
-
-export function errorFrom({ code, message, remedy, retriable }: ErrorData): SluiceError {
-  return new SluiceError(code, message, { remedy, retriable });
-}

@@ -5,38 +5,34 @@ import { silentLogger } from '../../base/logging/logger.ts';
 import { fileBeside } from '../../base/process/installation.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
 import { record, TestRegistry } from '../registry.test-support.ts';
-import { POOL_LIMITS, ProcessPool } from './process-pool.ts';
+import { inChildProcesses, POOL_LIMITS } from './schema-checker.ts';
 
 function openPool(t: TestContext, limits: Partial<typeof POOL_LIMITS> = {}, name = 'stubborn-worker.test-support') {
   const clock = new SimulatedClock();
   const file = fileBeside(import.meta.url, `../../base/workers/${name}`);
-  const pool = new ProcessPool({ clock, logger: silentLogger, file, limits: { ...POOL_LIMITS, ...limits } });
+  const pool = inChildProcesses({ clock, logger: silentLogger }, { ...POOL_LIMITS, ...limits }, file);
   t.after(() => pool.close());
   return { clock, pool, run: (input: string, subject = 's') => pool.run({ name: 'spell', input }, subject) };
 }
 
 describe('the processes that check schemas', () => {
   it('parse and compare for the registry', async (t) => {
-    const registry = await TestRegistry.open(t, new ProcessPool({ clock: systemClock, logger: silentLogger }));
+    const registry = await TestRegistry.open(t, inChildProcesses({ clock: systemClock, logger: silentLogger }));
     await registry.register('s', record('a'));
     await registry.fails(409, 'POST /subjects/s/versions', record('b'));
     await registry.fails(42201, 'POST /subjects/s/versions', { schema: '{' });
   });
 
-  it('serve other subjects while one is stuck, stop it at the deadline, and end when idle', async (t) => {
-    const { clock, pool, run } = openPool(t);
-    assert.equal(pool.processCount, 0);
+  it('serve other subjects while one is stuck, and stop it at the deadline', async (t) => {
+    const { clock, run } = openPool(t);
     await run('first');
     const stuck = assert.rejects(run('hang'), { code: 42201, message: /takes more than 10 s/ });
     const [same, other] = [run('same'), run('other', 'other')];
-    assert.equal(pool.processCount, 1);
     clock.advance(POOL_LIMITS.slowMs);
-    assert.deepEqual(await Promise.race([same, other]), { output: 'other' });
+    assert.deepEqual(await Promise.race([same, other]), 'other');
     clock.advance(POOL_LIMITS.deadlineMs - POOL_LIMITS.slowMs);
     await stuck;
-    assert.deepEqual(await same, { output: 'same' });
-    clock.advance(POOL_LIMITS.idleMs);
-    assert.equal(pool.processCount, 0);
+    assert.deepEqual(await same, 'same');
   });
 
   it('go on after a job has used up the memory or ended its process', async (t) => {
@@ -44,7 +40,7 @@ describe('the processes that check schemas', () => {
     await assert.rejects(run('grow'), { code: 42201, message: /more than 16 MiB/ });
     await assert.rejects(run('allocate'), { code: 42201, message: /more than 16 MiB/ });
     await assert.rejects(run('throw'), { code: 50001, message: /has failed/ });
-    assert.deepEqual(await run('next'), { output: 'next' });
+    assert.deepEqual(await run('next'), 'next');
   });
 
   it('say that they cannot be started', async (t) => {
