@@ -15,7 +15,9 @@ export const HEAP_PERCENT = {
   shareWindows: 6,
   groups: 14,
   transactionalIds: 4,
+  transactionalOffsets: 5,
   producers: 10,
+  metadata: 20,
   clientMetrics: 2,
   schemas: 10,
 } as const;
@@ -58,6 +60,7 @@ export class StateLimit {
   readonly #clock: Clock;
   readonly #logger: Logger;
   #usedBytes = 0;
+  #count: (() => number) | undefined;
   #parts: (() => Iterator<number>) | undefined;
   #nextRecountMs = Number.NEGATIVE_INFINITY;
 
@@ -69,7 +72,11 @@ export class StateLimit {
 
   get usedBytes(): number {
     if (this.#parts !== undefined && this.#clock.monotonicMs() >= this.#nextRecountMs) this.#recount(this.#parts());
-    return this.#usedBytes;
+    return this.#usedBytes + (this.#count?.() ?? 0);
+  }
+
+  limitFor(priority: Priority): number {
+    return this.limitBytes * (priority === 'high' ? 1 : LOW_PRIORITY_SHARE);
   }
 
   hasRoom(bytes: number, priority: Priority): boolean {
@@ -78,7 +85,7 @@ export class StateLimit {
 
   /** Negative above the limit. */
   freeBytes(priority: Priority): number {
-    return this.limitBytes * (priority === 'high' ? 1 : LOW_PRIORITY_SHARE) - this.usedBytes;
+    return this.limitFor(priority) - this.usedBytes;
   }
 
   /** Takes the bytes if there is room, and reports the shortage if not. */
@@ -103,6 +110,11 @@ export class StateLimit {
       limitBytes: this.limitBytes,
       remedy: 'Find the clients that create it, or raise --max-old-space-size in NODE_OPTIONS.',
     });
+  }
+
+  /** For state that knows its own size. What is taken counts in addition. */
+  countWith(count: () => number): void {
+    this.#count = count;
   }
 
   /**

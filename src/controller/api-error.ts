@@ -20,7 +20,9 @@ export function isApiError(outcome: object): outcome is ApiError {
 /** The response to a client if the metadata could not be written. Any other exception is a bug and is thrown again. */
 export function apiErrorOf(error: unknown): ApiError {
   if (!(error instanceof SluiceError)) throw error;
-  const errorCode = error.code === 'NOT_CONTROLLER' ? ErrorCode.NOT_CONTROLLER : ErrorCode.UNKNOWN_SERVER_ERROR;
+  const { code } = error;
+  const errorCode =
+    code === 'NOT_CONTROLLER' || code === 'POLICY_VIOLATION' ? ErrorCode[code] : ErrorCode.UNKNOWN_SERVER_ERROR;
   return apiError(errorCode, messageOf(error));
 }
 

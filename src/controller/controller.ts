@@ -8,8 +8,10 @@ import { SluiceError } from '../base/errors.ts';
 import { suppressRepeats } from '../base/logging/limited-logger.ts';
 import type { Logger } from '../base/logging/logger.ts';
 import type { Random } from '../base/random.ts';
+import { noStateLimit, type Priority, type StateLimit } from '../base/state-limits.ts';
 import type { BrokerId, Offset } from '../base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { isSystemTopic } from '../config/topic-policy.ts';
 import type { BrokerReference, BrokerRegistration, LiveBroker } from '../metadata/broker-registration.ts';
 import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';
 import { supports } from '../metadata/metadata-version.ts';
@@ -88,6 +90,7 @@ import {
 import { assignReplicasErrorResponse, assignReplicasToDirectories } from './directory-changes.ts';
 import { electLeaders, electLeadersErrorResponse } from './elect-leaders.ts';
 import { updateFeatures, updateFeaturesErrorResponse } from './features.ts';
+import { configPriority, roomCheck } from './metadata-room.ts';
 import type { PartitionQuota } from './partition-quota.ts';
 import { createPartitions, createPartitionsErrorResponse } from './partitions.ts';
 import { type Decision, PendingImage } from './pending-image.ts';
@@ -136,6 +139,7 @@ export class Controller {
   readonly #pending: PendingImage;
   readonly #random: Random;
   readonly #clock: Clock;
+  #memory: StateLimit;
   readonly #logger: Logger;
   /** For errors that every retry of a client or broker repeats. */
   readonly #problemLogger: Logger;
@@ -160,6 +164,7 @@ export class Controller {
     });
     this.#random = random;
     this.#clock = clock;
+    this.#memory = noStateLimit(clock);
     this.#logger = logger;
     this.#problemLogger = suppressRepeats(logger, clock);
     this.#sessions = new BrokerSessions(clock);
@@ -174,6 +179,11 @@ export class Controller {
     this.#pending.roleChanged();
     if (active) this.#tasks.start();
     else this.#tasks.stop();
+  }
+
+  /** From now on, clients cannot make the metadata larger than this. */
+  limitMetadata(memory: StateLimit): void {
+    this.#memory = memory;
   }
 
   /** Stops the periodic tasks. */
@@ -192,6 +202,7 @@ export class Controller {
     return this.#respond(
       (image) => createTopics(image, request, policies),
       (error) => createTopicsErrorResponse(request, error),
+      request.topics.every(({ name }) => isSystemTopic(name)) ? undefined : 'high',
     );
   }
 
@@ -228,6 +239,7 @@ export class Controller {
     return this.#respond(
       (image) => createPartitions(image, request, policies),
       (error) => createPartitionsErrorResponse(request, error),
+      'high',
     );
   }
 
@@ -236,6 +248,7 @@ export class Controller {
     return this.#respond(
       (image) => alterConfigs(image, request, config),
       (error) => alterConfigsErrorResponse(request, error),
+      configPriority(request),
     );
   }
 
@@ -244,6 +257,7 @@ export class Controller {
     return this.#respond(
       (image) => incrementalAlterConfigs(image, request, config),
       (error) => alterConfigsErrorResponse(request, error),
+      configPriority(request),
     );
   }
 
@@ -251,6 +265,7 @@ export class Controller {
     return this.#respond(
       (image) => createAcls(image, request, { random: this.#random }),
       (error) => createAclsErrorResponse(request, error),
+      'high',
     );
   }
 
@@ -258,6 +273,7 @@ export class Controller {
     return this.#respond(
       (image) => alterScramCredentials(image, request),
       (error) => alterScramCredentialsErrorResponse(request, error),
+      'high',
     );
   }
 
@@ -265,6 +281,7 @@ export class Controller {
     return this.#respond(
       (image) => importScramCredentials(image, request),
       (error) => ({ ...error, keptUsers: [] }),
+      'high',
     );
   }
 
@@ -272,6 +289,7 @@ export class Controller {
     return this.#respond(
       (image) => alterClientQuotas(image, request, names),
       (error) => alterClientQuotasErrorResponse(request, error),
+      'high',
     );
   }
 
@@ -294,6 +312,7 @@ export class Controller {
           ? createDelegationToken(request, owner, context, { random: this.#random })
           : { records: [], result: tokenNotCreated(ErrorCode.UNSUPPORTED_VERSION, { owner, requester }, 0) },
       ({ errorCode }) => tokenNotCreated(errorCode, { owner, requester }, -1),
+      'low',
     );
   }
 
@@ -554,12 +573,14 @@ export class Controller {
     );
   }
 
+  /** A decision with a `priority` is refused if the heap has no room for what it adds. */
   async #respond<Response>(
     decide: (image: MetadataImage) => Decision<Response>,
     errorResponse: (error: ApiError) => Response,
+    priority?: Priority,
   ): Promise<Response> {
     try {
-      return await this.#pending.run(decide);
+      return await this.#pending.run(decide, priority && roomCheck(this.#memory, priority));
     } catch (cause) {
       const error = apiErrorOf(cause);
       this.#problemLogger.warn('Cannot change the cluster metadata', { reason: error.errorMessage });

@@ -25,6 +25,9 @@ export type DecisionQuorum = Pick<MetadataQuorum, 'image' | 'isActiveController'
 /** The records that must precede the first decision of a controller. */
 type Activation = (image: MetadataImage) => readonly MetadataRecord[];
 
+/** Throws if a decision must not lead from one image to the other. */
+export type ChangeCheck = (before: MetadataImage, after: MetadataImage) => void;
+
 export class PendingImage {
   readonly #quorum: DecisionQuorum;
   /** The committed image with all records in flight applied. Undefined if there are none. */
@@ -50,14 +53,14 @@ export class PendingImage {
    * Calls `decide` at once. Rejects with SluiceError NOT_CONTROLLER or METADATA_WRITE_FAILED. The records may then have
    * been written or not.
    */
-  async run<Result>(decide: (image: MetadataImage) => Decision<Result>): Promise<Result> {
+  async run<Result>(decide: (image: MetadataImage) => Decision<Result>, check?: ChangeCheck): Promise<Result> {
     if (!this.#quorum.isActiveController()) {
       throw new SluiceError('NOT_CONTROLLER', 'this broker is not the active controller', { retriable: true });
     }
     if (!this.#isActivated) this.#activate();
     const image = this.#image ?? this.#quorum.image();
     const { records, result } = decide(image);
-    if (records.length > 0) this.#write(image, recordsFor(image, records));
+    if (records.length > 0) this.#write(image, recordsFor(image, records), check);
     await this.#lastCommit;
     return result;
   }
@@ -69,8 +72,9 @@ export class PendingImage {
     this.#isActivated = true;
   }
 
-  #write(image: MetadataImage, records: readonly MetadataRecord[]): void {
+  #write(image: MetadataImage, records: readonly MetadataRecord[], check?: ChangeCheck): void {
     const next = applyRecords(image, records, image.offset + records.length, image.epoch);
+    check?.(image, next.image);
     assertInvariants(next.image, next.delta);
     this.#image = next.image;
     this.#inFlight++;

@@ -13,6 +13,7 @@ import type {
 import { configKey, RESOURCE_TYPE, resourceOfConfigKey } from './config-resource.ts';
 import type { MetadataDelta, TopicChange } from './delta.ts';
 import type { BrokerImage, ControllerImage, LayeredImage, MetadataImage, PartitionImage, TopicImage } from './image.ts';
+import { configBytes, topicBytes } from './image-memory.ts';
 import { recordAtLevel, supports, writtenLevel } from './metadata-version.ts';
 import { metricName } from './metric-name.ts';
 import type { MetadataRecord } from './records.ts';
@@ -295,6 +296,11 @@ class ImageBuilder {
       if (previous === undefined) created.push(topic);
       else changed.push({ previous, topic, partitions: [...numbers].sort((left, right) => left - right) });
     }
+    const configs = this.#finishConfigs();
+    let heapBytes = from.heapBytes + this.#security.addedBytes;
+    for (const [id, topic] of byId) heapBytes += topicBytes(topic) - topicBytes(from.topics.byId.get(id));
+    for (const [key, values] of configs)
+      heapBytes += configBytes(key, values) - configBytes(key, from.configs.get(key));
     const image: LayeredImage = {
       offset,
       epoch,
@@ -302,11 +308,12 @@ class ImageBuilder {
       topics: this.#finishTopics(byId),
       brokers: this.#brokers ?? from.brokers,
       controllers: this.#controllers ?? from.controllers,
-      configs: from.configs.with(this.#finishConfigs()),
+      configs: from.configs.with(configs),
       producerIds: this.#nextProducerId === undefined ? from.producerIds : { next: this.#nextProducerId },
       features: this.#features ?? from.features,
       security: this.#security.finish(),
       replicaCounts: this.#replicaCounts ?? from.replicaCounts,
+      heapBytes,
     };
     const delta: MetadataDelta = {
       createdTopics: created,

@@ -111,6 +111,8 @@ export interface MetadataImage {
   readonly security: SecurityImage;
   /** The number of replicas of each broker. */
   readonly replicaCounts: ReadonlyMap<BrokerId, number>;
+  /** The estimated size of what clients can create: topics, configs and the `security` part. */
+  readonly heapBytes: number;
 }
 
 /** An image with the types that `applyRecords` needs to share its parts. */
@@ -136,6 +138,7 @@ export function emptyImage(clusterId: string): MetadataImage {
     features: new Map(),
     security: EMPTY_SECURITY,
     replicaCounts: new Map(),
+    heapBytes: 0,
   };
   return image;
 }

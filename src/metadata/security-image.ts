@@ -6,6 +6,7 @@ import type {
   DelegationTokenRecord,
   UserScramCredentialRecord,
 } from '../protocol/state/metadata-records.ts';
+import { securityBytes } from './image-memory.ts';
 import { type MetadataRecord, newRecord } from './records.ts';
 
 export type AccessControlEntry = Readonly<AccessControlEntryRecord>;
@@ -58,6 +59,7 @@ export function isSecurityRecord(record: MetadataRecord): record is SecurityReco
 
 /** Applies records to a SecurityImage. Copies only the maps that change. */
 export class SecurityImageBuilder {
+  addedBytes = 0;
   readonly #from: SecurityImage;
   readonly #changed: { -readonly [K in keyof SecurityImage]?: Map<string, unknown> } = {};
 
@@ -68,37 +70,37 @@ export class SecurityImageBuilder {
   apply({ kind, value }: SecurityRecord): void {
     switch (kind) {
       case 'accessControlEntry':
-        this.#change('acls').set(value.id, value);
+        this.#put('acls', value.id, value);
         break;
       case 'removeAccessControlEntry':
-        this.#change('acls').delete(value.id);
+        this.#put('acls', value.id, undefined);
         break;
       case 'userScramCredential':
-        this.#change('scramCredentials').set(scramKey(value), value);
+        this.#put('scramCredentials', scramKey(value), value);
         break;
       case 'removeUserScramCredential':
-        this.#change('scramCredentials').delete(scramKey(value));
+        this.#put('scramCredentials', scramKey(value), undefined);
         break;
       case 'clientQuota': {
         const { remove, ...quota } = value;
-        const quotas = this.#change('clientQuotas');
-        if (remove) quotas.delete(quotaKey(quota));
-        else quotas.set(quotaKey(quota), quota);
+        this.#put('clientQuotas', quotaKey(quota), remove ? undefined : quota);
         break;
       }
       case 'delegationToken':
-        this.#change('delegationTokens').set(value.tokenId, value);
+        this.#put('delegationTokens', value.tokenId, value);
         break;
       case 'removeDelegationToken':
-        this.#change('delegationTokens').delete(value.tokenId);
+        this.#put('delegationTokens', value.tokenId, undefined);
         break;
     }
   }
 
-  #change(part: keyof SecurityImage): Map<string, unknown> {
+  #put(part: keyof SecurityImage, key: string, entry: object | undefined): void {
     const changed = this.#changed[part] ?? new Map<string, unknown>(this.#from[part]);
     this.#changed[part] = changed;
-    return changed;
+    this.addedBytes += securityBytes(key, entry) - securityBytes(key, changed.get(key));
+    if (entry === undefined) changed.delete(key);
+    else changed.set(key, entry);
   }
 
   /** Returns the same object if nothing has changed. */

@@ -13,7 +13,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import { errorResponse } from '../requests/error-response.ts';
 import type { Handler } from '../requests/handler.ts';
 import type { BrokerServices } from '../services.ts';
-import { admitsMember, admitsOffsets, admitsToGroup, groupSizes } from './group-memory.ts';
+import { admitsMember, admitsOffsets, admitsToGroup, groupSizes, pendingOffsetBytes } from './group-memory.ts';
 import { producerSizes, transactionSizes } from './producer-memory.ts';
 
 type Check = (services: BrokerServices, request: never, clientId: string | null) => boolean;
@@ -44,7 +44,10 @@ export function withAdmission(services: BrokerServices, handler: Handler): Handl
 }
 
 export function countDurableState(services: BrokerServices): void {
-  const { groups, transactionalIds, producers } = services.stateLimits;
+  const { groups, transactionalIds, producers, transactionalOffsets, metadata } = services.stateLimits;
+  services.controller.limitMetadata(metadata);
+  metadata.countWith(() => services.quorum.image().heapBytes);
+  transactionalOffsets.countWith(() => pendingOffsetBytes(services));
   groups.recountWith(() => groupSizes(services));
   transactionalIds.recountWith(() => transactionSizes(services));
   producers.recountWith(() => producerSizes(services));

@@ -1,10 +1,12 @@
 /** Estimates the memory of groups, their members and their offsets, and decides whether a request may add to it. */
 import { heapBytesOf } from '../../base/bytes/heap-bytes.ts';
+import type { ProducerId } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { ClassicGroup } from '../../coordinator/group/classic/classic-group.ts';
 import type { Group } from '../../coordinator/group/group.ts';
 import { ModernGroup } from '../../coordinator/group/modern/modern-group.ts';
 import { StreamsGroup } from '../../coordinator/group/modern/streams/streams-group.ts';
+import { bytesWhilePending } from '../../coordinator/group/offsets/committed-offsets.ts';
 import { ShareCoordinator } from '../../coordinator/share/share-coordinator.ts';
 import { coordinatorOf } from '../coordinators.ts';
 import type { BrokerServices } from '../services.ts';
@@ -62,6 +64,27 @@ export function admitsOffsets(services: BrokerServices, { groupId, topics }: Com
     }
   }
   return bytes === 0 || admitsToGroup(services, groupId, bytes);
+}
+
+/** Runs `commit` if there is room for the offsets. Transactions that have offsets already go first, because their end frees room. */
+export async function withRoomInTransaction<Response>(
+  { groups, stateLimits: { transactionalOffsets } }: BrokerServices,
+  { groupId, topics, producerId }: CommitRequest & { readonly producerId: ProducerId },
+  commit: () => Promise<Response>,
+): Promise<Response | undefined> {
+  let bytes = 0;
+  for (const { partitions } of topics) {
+    for (const { committedMetadata } of partitions) bytes += bytesWhilePending(groupId, committedMetadata ?? '');
+  }
+  const hasBegun = groups.activeStateOf(groupId)?.context.offsets.hasTransactionOf(producerId) === true;
+  if (!transactionalOffsets.tryTake(bytes, hasBegun ? 'high' : 'low')) return undefined;
+  return commit().finally(() => transactionalOffsets.release(bytes));
+}
+
+export function pendingOffsetBytes({ groups }: BrokerServices): number {
+  let bytes = 0;
+  for (const { context } of groups.states()) bytes += context.offsets.pendingBytes;
+  return bytes;
 }
 
 export function admitsToGroup({ groups, stateLimits }: BrokerServices, groupId: string, bytes: number): boolean {

@@ -8,6 +8,7 @@ import { type TxnOffsetCommitResponse, txnOffsetCommit } from '../../../protocol
 import { type ErrorCode as Code, ErrorCode } from '../../../protocol/error-codes.ts';
 import { NO_SEQUENCE } from '../../../records/batch.ts';
 import { Operation } from '../../../security/operations.ts';
+import { withRoomInTransaction } from '../../admission/group-memory.ts';
 import type { BrokerServices } from '../../services.ts';
 import { commitExistingTopics } from '../commit-existing-topics.ts';
 import { handler } from '../handler.ts';
@@ -47,7 +48,10 @@ export const handleTxnOffsetCommit = (services: BrokerServices) =>
           }
           const transaction = { producerId, producerEpoch, verification };
           const commit = { retentionTimeMs: NO_RETENTION, ...request, topics };
-          return groups.commitTransactionalOffsets(commit, apiVersion, transaction);
+          const committed = await withRoomInTransaction(services, commit, () =>
+            groups.commitTransactionalOffsets(commit, apiVersion, transaction),
+          );
+          return committed ?? failAll(topics, ErrorCode.COORDINATOR_NOT_AVAILABLE);
         },
       );
       return apiVersion >= txnOffsetCommit.since.loadingError ? response : withoutLoadingError(response);

@@ -45,7 +45,16 @@ export function offsetRecord(key: OffsetKey, value: OffsetValue): CoordinatorRec
   return OFFSET_COMMIT.record(key, value, value.expireTimestamp === -1 ? undefined : EXPIRE_TIMESTAMP_VERSION);
 }
 
+/** Both states of a shard have the offset, each in two maps. */
+const PENDING_OFFSET_BYTES = 900;
+
+/** The estimated heap of an offset in an open transaction. */
+export function bytesWhilePending(group: string, metadata: string): number {
+  return PENDING_OFFSET_BYTES + 2 * (group.length + metadata.length);
+}
+
 export class CommittedOffsets {
+  #pendingBytes = 0;
   readonly #offsets = new PartitionMap<CommittedOffset>();
   readonly #pending = new Map<ProducerId, PartitionMap<CommittedOffset>>();
   /** Producers whose open transaction has committed an offset of the partition. */
@@ -63,6 +72,14 @@ export class CommittedOffsets {
   /** Number of committed offsets, without those of open transactions. */
   get size(): number {
     return this.#offsets.size;
+  }
+
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
+  hasTransactionOf(producerId: ProducerId): boolean {
+    return this.#pending.has(producerId);
   }
 
   get(group: string, topic: string, partition: number): CommittedOffset | undefined {
@@ -153,6 +170,7 @@ export class CommittedOffsets {
     }
     const pending = this.#pending.get(position.producerId) ?? new PartitionMap<CommittedOffset>();
     this.#pending.set(position.producerId, pending);
+    this.#countPending(group, pending.get(group, topic, partition), committed);
     pending.set(group, topic, partition, committed);
     const producers = this.#openTransactions.get(group, topic, partition) ?? new Set<ProducerId>();
     this.#openTransactions.set(group, topic, partition, producers.add(position.producerId));
@@ -163,6 +181,7 @@ export class CommittedOffsets {
     if (pending === undefined) return;
     this.#pending.delete(producerId);
     pending.forEachValue((group, topic, partition, offset) => {
+      this.#countPending(group, offset, undefined);
       const producers = this.#openTransactions.get(group, topic, partition);
       producers?.delete(producerId);
       if (producers?.size === 0) this.#openTransactions.delete(group, topic, partition);
@@ -173,10 +192,17 @@ export class CommittedOffsets {
     });
   }
 
+  #countPending(group: string, before: CommittedOffset | undefined, after: CommittedOffset | undefined): void {
+    if (before !== undefined) this.#pendingBytes -= bytesWhilePending(group, before.metadata);
+    if (after !== undefined) this.#pendingBytes += bytesWhilePending(group, after.metadata);
+  }
+
   #remove(group: string, topic: string, partition: number): void {
     this.#offsets.delete(group, topic, partition);
     for (const producerId of this.#openTransactions.get(group, topic, partition) ?? []) {
-      this.#pending.get(producerId)?.delete(group, topic, partition);
+      const pending = this.#pending.get(producerId);
+      this.#countPending(group, pending?.get(group, topic, partition), undefined);
+      pending?.delete(group, topic, partition);
     }
     this.#openTransactions.delete(group, topic, partition);
   }
