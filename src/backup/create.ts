@@ -4,6 +4,8 @@
  */
 
 import { SluiceError } from '../base/errors.ts';
+import { retry } from '../base/scheduling/retry.ts';
+import { inParallel } from '../base/scheduling/semaphore.ts';
 import { sleep } from '../base/scheduling/waiting.ts';
 import { partitionName, type TopicPartition } from '../base/units.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
@@ -14,7 +16,7 @@ import type { TopicInfo } from '../client/metadata-cache.ts';
 import { isOutage, OUTAGE_REMEDY } from '../client/silent-brokers.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
 import { SCHEMAS_TOPIC } from '../config/topic-policy.ts';
-import { inChunks, inParallel, type Job, someOf } from './job.ts';
+import { inChunks, type Job, MAX_PARALLEL, someOf } from './job.ts';
 import {
   backupId,
   isDamage,
@@ -175,40 +177,37 @@ async function planCopies(
   options: CreateOptions,
   earlier: ReadonlyMap<string, SavedTopic>,
 ): Promise<TopicCopy[]> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      const topics = await findTopics(job, options.topics);
-      const plannedAt = job.cluster.dependencies.clock.wallMs();
-      const all = topics.flatMap(({ name: topic, partitions }) =>
-        partitions.map(({ partition }) => ({ topic, partition })),
-      );
-      await waitForMarkers(job, all);
-      const starts = await offsetsAt(job, all, 'earliest');
-      const ends = await offsetsAt(job, all, 'latest');
-      // Last, so that the backup has the schema of each of its records. A missing id would be given out again.
-      const schemas = all.findIndex(({ topic }) => topic === SCHEMAS_TOPIC);
-      if (schemas >= 0) ends[schemas] = (await offsetsAt(job, [all[schemas]!], 'latest'))[0]!;
-      let index = 0;
-      return topics.map((topic) => {
-        const usable = usablePartitions(job, topic, earlier.get(topic.name));
-        const partitions = topic.partitions.map(({ partition }) => {
-          const { offset: endOffset, leaderEpoch } = ends[index]!;
-          const log = { startOffset: starts[index++]!.offset, endOffset, leaderEpoch, plannedAt };
-          return new PartitionCopy(job, {
-            topic: topic.name,
-            topicId: topic.id,
-            partition,
-            ...log,
-            isCompacted: isCompacted(topic),
-            ...usable[partition],
-          });
+  const { clock } = job.cluster.dependencies;
+  return retry({ clock, backoff: 0, maxAttempts: MAX_PLANS, shouldRetry: isUnknownTopic }, async () => {
+    const topics = await findTopics(job, options.topics);
+    const plannedAt = clock.wallMs();
+    const all = topics.flatMap(({ name: topic, partitions }) =>
+      partitions.map(({ partition }) => ({ topic, partition })),
+    );
+    await waitForMarkers(job, all);
+    const starts = await offsetsAt(job, all, 'earliest');
+    const ends = await offsetsAt(job, all, 'latest');
+    // Last, so that the backup has the schema of each of its records. A missing id would be given out again.
+    const schemas = all.findIndex(({ topic }) => topic === SCHEMAS_TOPIC);
+    if (schemas >= 0) ends[schemas] = (await offsetsAt(job, [all[schemas]!], 'latest'))[0]!;
+    let index = 0;
+    return topics.map((topic) => {
+      const usable = usablePartitions(job, topic, earlier.get(topic.name));
+      const partitions = topic.partitions.map(({ partition }) => {
+        const { offset: endOffset, leaderEpoch } = ends[index]!;
+        const log = { startOffset: starts[index++]!.offset, endOffset, leaderEpoch, plannedAt };
+        return new PartitionCopy(job, {
+          topic: topic.name,
+          topicId: topic.id,
+          partition,
+          ...log,
+          isCompacted: isCompacted(topic),
+          ...usable[partition],
         });
-        return { ...topic, partitions };
       });
-    } catch (error) {
-      if (!isUnknownTopic(error) || attempt === MAX_PLANS) throw error;
-    }
-  }
+      return { ...topic, partitions };
+    });
+  });
 }
 
 async function findTopics(job: Job, wanted: readonly string[]): Promise<Topic[]> {
@@ -325,7 +324,7 @@ async function copyAll(job: Job, copies: readonly TopicCopy[], checkpoint: (topi
     if (clock.monotonicMs() - checkpointMs >= CHECKPOINT_MS) writeCheckpoint();
   };
   try {
-    await inParallel(all, job.signal, async ({ topic, copy }, signal) => {
+    await inParallel(all, { limit: MAX_PARALLEL, signal: job.signal }, async ({ topic, copy }, signal) => {
       if (deleted.has(topic)) return;
       await copy.run(signal, onFetched).catch(async (error: unknown) => {
         if (!isUnknownTopic(error)) throw error;

@@ -24,23 +24,7 @@ export type ProgressListener = (progress: {
 }) => void;
 
 /** Each holds a file of records in memory. */
-const MAX_PARALLEL = 4;
-
-/** After a failure no more items begin. Rejects when the running ones have ended, so that nothing writes afterwards. */
-export async function inParallel<T>(
-  items: readonly T[],
-  signal: AbortSignal,
-  work: (item: T, signal: AbortSignal) => Promise<void>,
-): Promise<void> {
-  const failed = new AbortController();
-  const stop = AbortSignal.any([signal, failed.signal]);
-  let next = 0;
-  const run = async (): Promise<void> => {
-    while (next < items.length && !stop.aborted) await work(items[next++]!, stop);
-  };
-  await Promise.all(Array.from({ length: MAX_PARALLEL }, () => run().catch((error: unknown) => failed.abort(error))));
-  stop.throwIfAborted();
-}
+export const MAX_PARALLEL = 4;
 
 export function inChunks<T>(items: readonly T[], size: number): T[][] {
   return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));

@@ -3,6 +3,7 @@
  * continue. Every step can be repeated.
  */
 import { SluiceError } from '../base/errors.ts';
+import { inParallel } from '../base/scheduling/semaphore.ts';
 import { partitionName } from '../base/units.ts';
 import { createAcls } from '../client/admin/acls.ts';
 import { alterConfigs, type ConfigChange } from '../client/admin/configs.ts';
@@ -14,7 +15,7 @@ import { brokerError } from '../client/errors.ts';
 import { isTopicOption } from '../config/topic-options.ts';
 import { sluiceImportUsers } from '../protocol/apis/sluice-import-users.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import { type ClusterJob, inChunks, inParallel, type Job, someOf } from './job.ts';
+import { type ClusterJob, inChunks, type Job, MAX_PARALLEL, someOf } from './job.ts';
 import { type Manifest, RESTORE_ID_CONFIG, recordFileName, recordFilesOf } from './manifest.ts';
 import { type ReadFile, type RestorePlan, restorePartition } from './restore-partition.ts';
 import { MAX_TOPICS_PER_REQUEST, planRestore, type RestoreOptions } from './restore-plan.ts';
@@ -163,7 +164,7 @@ async function restoreRecords(
 ): Promise<number> {
   const progress = { step: 'restoring' as const, done: 0, total, bytes: 0 };
   const aborted: string[] = [];
-  await inParallel(plans, job.signal, async (plan, signal) => {
+  await inParallel(plans, { limit: MAX_PARALLEL, signal: job.signal }, async (plan, signal) => {
     const hasAborted = await restorePartition({ ...job, signal }, plan, read, (bytes, sentBytes) => {
       progress.done += bytes;
       progress.bytes += sentBytes;
@@ -180,8 +181,8 @@ async function restoreRecords(
 }
 
 /** The offsets have no leader epochs: those of the old cluster would look like a truncation to consumers. */
-function restoreGroups({ cluster, signal }: ClusterJob, { groups }: Manifest): Promise<void> {
-  return inParallel(groups, signal, ({ id, offsets }, stop) =>
+async function restoreGroups({ cluster, signal }: ClusterJob, { groups }: Manifest): Promise<void> {
+  await inParallel(groups, { limit: MAX_PARALLEL, signal }, ({ id, offsets }, stop) =>
     cluster.retrying(
       stop,
       async () => void allOrThrow(await commitGroupOffsets(cluster, id, offsets, { signal: stop })),

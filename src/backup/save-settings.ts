@@ -1,5 +1,6 @@
 /** Reads all that a backup contains besides records. What the cluster or the user's rights do not offer becomes a note. */
 import { SluiceError } from '../base/errors.ts';
+import { inParallel } from '../base/scheduling/semaphore.ts';
 import { describeAcls } from '../client/admin/acls.ts';
 import { fromBrokers } from '../client/admin/availability.ts';
 import {
@@ -16,7 +17,7 @@ import { listUsers } from '../client/admin/scram-users.ts';
 import { brokerError } from '../client/errors.ts';
 import { sluiceExportUsers } from '../protocol/apis/sluice-export-users.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import { type ClusterJob, inChunks, inParallel, type Job, someOf } from './job.ts';
+import { type ClusterJob, inChunks, type Job, MAX_PARALLEL, someOf } from './job.ts';
 import type { Configs, Manifest, SavedConfigs, SavedCredential, SavedGroup } from './manifest.ts';
 
 export type Settings = Pick<Manifest, 'configs' | 'quotas' | 'credentials' | 'acls'>;
@@ -149,7 +150,7 @@ export async function saveGroups(job: Job, earlier: readonly SavedGroup[]): Prom
   if (shareGroups.length > 0) job.note(`Share groups are not saved: ${someOf(shareGroups.map(({ id }) => id))}`);
   const ids = new Set([...listed, ...earlier].map(({ id }) => id));
   for (const { id } of shareGroups) ids.delete(id);
-  await inParallel([...ids], job.signal, async (id, signal) => {
+  await inParallel([...ids], { limit: MAX_PARALLEL, signal: job.signal }, async (id, signal) => {
     const found = await unlessRefused(job, `The offsets of group ${id}`, () =>
       groupOffsets(job.cluster, id, { signal }),
     );

@@ -1,6 +1,7 @@
 /** Checks the files of backups against their manifests. It needs no cluster. */
 import { messageOf } from '../base/errors.ts';
-import { inParallel, type Job } from './job.ts';
+import { inParallel } from '../base/scheduling/semaphore.ts';
+import { type Job, MAX_PARALLEL } from './job.ts';
 import { isDamage, manifestName, type RecordFile, readManifest, recordFilesOf, sha256Of } from './manifest.ts';
 import type { BackupStore } from './store.ts';
 
@@ -36,7 +37,7 @@ export async function verifyFiles(
   const total = files.reduce((sum, [, { bytes }]) => sum + bytes, 0);
   const problems: Verification['problems'][number][] = [];
   let done = 0;
-  await inParallel(files, signal, async ([name, file]) => {
+  await inParallel(files, { limit: MAX_PARALLEL, signal }, async ([name, file]) => {
     const content = await readRecordFile(store, name, file).catch(messageOf);
     if (typeof content === 'string') problems.push({ file: name, problem: content });
     done += file.bytes;

@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { BoundedMap } from '../base/collections/bounded-map.ts';
 import { SluiceError } from '../base/errors.ts';
 import { ATTACHMENT_CONFIG } from '../config/attachment.ts';
 import type { CreateTopics } from '../controller/internal-topics.ts';
@@ -16,7 +17,9 @@ export class StreamsTopicCreation {
   readonly #clock: Clock;
   readonly #inProgress = new Set<string>();
   /** By topic, oldest first. */
-  readonly #failures = new Map<string, { readonly reason: string; readonly retryAtMs: number }>();
+  readonly #failures = new BoundedMap<string, { readonly reason: string; readonly retryAtMs: number }>(
+    MAX_REMEMBERED_FAILURES,
+  );
 
   constructor({ createTopics, clock }: { readonly createTopics: CreateTopics; readonly clock: Clock }) {
     this.#createTopics = createTopics;
@@ -49,10 +52,6 @@ export class StreamsTopicCreation {
       this.#failures.delete(name);
       const reason = reasons.get(name);
       if (reason !== undefined) this.#failures.set(name, { reason, retryAtMs: this.#clock.monotonicMs() + backoffMs });
-    }
-    for (const name of this.#failures.keys()) {
-      if (this.#failures.size <= MAX_REMEMBERED_FAILURES) break;
-      this.#failures.delete(name);
     }
   }
 

@@ -24,7 +24,7 @@ import {
   type TopicInfo,
 } from './metadata-cache.ts';
 import { type ClusterOptions, type ResolvedOptions, resolveClusterOptions } from './options.ts';
-import { retry } from './retry.ts';
+import { retryInTime } from './retry.ts';
 import { advertisedAddressUnreachable, type FailedAttempt, isUnreachable, noBrokerReachable } from './unreachable.ts';
 
 /** Destination of a request: a broker by id, the controller, or any broker. */
@@ -219,7 +219,7 @@ export class Cluster implements AsyncDisposable {
     let unreachable = 0;
     const limits = { timeoutMs: timeoutMs ?? this.options.operationTimeoutMs, backoff: this.options.backoff };
     const pendingAddresses = (): readonly string[] => this.#pool.pendingAddresses(MAIN_CONNECTION);
-    const work = retry(
+    const work = retryInTime(
       this.dependencies,
       { ...limits, signals: [signal, this.closing], pendingAddresses },
       async (failures) => {

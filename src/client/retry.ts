@@ -1,7 +1,8 @@
 /** Retries with exponential backoff and a time limit. */
 import type { Clock, Timer } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
-import { type Backoff, backoffMs, type StopSignals, sleep } from '../base/scheduling/waiting.ts';
+import { retry } from '../base/scheduling/retry.ts';
+import type { Backoff, StopSignals } from '../base/scheduling/waiting.ts';
 import { unlessAborted } from './abort.ts';
 import { aborted, mayRetry, timedOut } from './errors.ts';
 
@@ -17,12 +18,11 @@ export interface RetryOptions {
  * Calls `attempt` until it succeeds, fails with an error that is not retriable, or `timeoutMs` have passed, even if
  * an attempt hangs. After a timeout it rejects with the last failure, which says more than the timeout itself.
  */
-export async function retry<T>(
+export async function retryInTime<T>(
   { clock, random }: { readonly clock: Clock; readonly random: Random },
   { timeoutMs, backoff, signals = [], pendingAddresses = () => [] }: RetryOptions,
   attempt: (failures: number) => Promise<T>,
 ): Promise<T> {
-  const deadline = clock.monotonicMs() + timeoutMs;
   let lastFailure: unknown;
   let timer: Timer | undefined;
   const late = new Promise<never>((_, reject) => {
@@ -32,18 +32,13 @@ export async function retry<T>(
   // The timeout may occur between two attempts, when nothing handles the rejection.
   late.catch(() => undefined);
   try {
-    for (let failures = 0; ; failures++) {
-      for (const signal of signals) if (signal?.aborted) throw aborted(signal);
-      try {
-        return await unlessAborted(Promise.race([attempt(failures), late]), signals);
-      } catch (error) {
-        if (!mayRetry(error)) throw error;
-        lastFailure = error;
-        const delayMs = backoffMs(backoff, failures + 1, random);
-        if (clock.monotonicMs() + delayMs >= deadline) throw error;
-        await sleep(clock, delayMs, { signals });
-      }
-    }
+    const shouldRetry = (error: unknown): boolean => {
+      lastFailure = error;
+      return mayRetry(error);
+    };
+    return await retry({ clock, random, backoff, timeoutMs, signals, shouldRetry, abortError: aborted }, (failures) =>
+      unlessAborted(Promise.race([attempt(failures), late]), signals),
+    );
   } finally {
     timer?.cancel();
   }

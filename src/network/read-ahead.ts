@@ -3,6 +3,7 @@
  * few reads run at a time, because the log needs the thread pool for fsync.
  */
 import type { FileHandle } from '../base/files/file-system.ts';
+import { Semaphore } from '../base/scheduling/semaphore.ts';
 
 const MAX_BYTES = 1024 * 1024;
 /** Half of libuv's default pool. */
@@ -10,20 +11,12 @@ const MAX_CONCURRENT_READS = 2;
 
 /** All reads write to this buffer, which is never read: only the page cache matters. */
 let discarded: Buffer | undefined;
-let running = 0;
-const waiting: (() => void)[] = [];
+const reads = new Semaphore(MAX_CONCURRENT_READS);
 
 /** Reads up to 1 MiB at `position`. Rejects with the system's error. */
-export async function readAhead(file: FileHandle, position: number, length: number): Promise<void> {
-  if (running >= MAX_CONCURRENT_READS) await new Promise<void>((resolve) => waiting.push(resolve));
-  else running++;
-  try {
+export function readAhead(file: FileHandle, position: number, length: number): Promise<void> {
+  return reads.run(async () => {
     discarded ??= Buffer.allocUnsafeSlow(MAX_BYTES);
     await file.read(discarded.subarray(0, Math.min(length, MAX_BYTES)), position);
-  } finally {
-    // The next waiting read takes over this place, so `running` does not change.
-    const next = waiting.shift();
-    if (next === undefined) running--;
-    else next();
-  }
+  });
 }

@@ -1,4 +1,6 @@
 /** Checks payloads against a schema. It takes and returns plain data, so that another process can do it. */
+
+import { BoundedMap } from '../base/collections/bounded-map.ts';
 import type { ParsedSchema, SchemaCodec, SchemaSource } from './format.ts';
 import { formatOf } from './formats.ts';
 
@@ -23,7 +25,7 @@ export interface PayloadVerdicts {
 
 interface Entry {
   readonly parsed: ParsedSchema;
-  readonly codecs: Map<string, SchemaCodec>;
+  readonly codecs: BoundedMap<string, SchemaCodec>;
   readonly textLength: number;
 }
 
@@ -32,15 +34,17 @@ const MAX_TEXT_LENGTH = 4 * 1024 * 1024;
 const MAX_CODECS_PER_SCHEMA = 256;
 
 /** The least recently used comes first. */
-const entries = new Map<number, Entry>();
+const entries = new BoundedMap<number, Entry>(MAX_SCHEMAS, {
+  maxWeight: MAX_TEXT_LENGTH,
+  weightOf: ({ textLength }) => textLength,
+});
 
 /** Throws INVALID_SCHEMA if the schema or the indexes are invalid. */
 export function checkPayloads(job: PayloadJob): PayloadVerdicts {
   const { message, bytes, lengths } = job;
   const { parsed, codecs } = entryOf(job);
   const key = message?.join() ?? '';
-  const codec = codecs.get(key) ?? parsed.codec(message === undefined ? {} : { message });
-  if (codecs.size < MAX_CODECS_PER_SCHEMA) codecs.set(key, codec);
+  const codec = codecs.getOrCreate(key, () => parsed.codec(message === undefined ? {} : { message }));
   let end = bytes.byteOffset;
   const reasons = lengths.map((length) => {
     end += length;
@@ -54,18 +58,11 @@ export function textLengthOf({ text, references = [] }: SchemaSource): number {
 }
 
 function entryOf({ key, type, source }: PayloadJob): Entry {
-  let entry = entries.get(key);
-  if (entry === undefined) {
-    const textLength = textLengthOf(source);
-    let total = [...entries.values()].reduce((sum, each) => sum + each.textLength, textLength);
-    for (const [oldest, kept] of entries) {
-      if (entries.size < MAX_SCHEMAS && total <= MAX_TEXT_LENGTH) break;
-      entries.delete(oldest);
-      total -= kept.textLength;
-    }
-    entry = { parsed: formatOf(type).parse(source), codecs: new Map(), textLength };
-  }
-  entries.delete(key);
+  const entry: Entry = entries.get(key) ?? {
+    parsed: formatOf(type).parse(source),
+    codecs: new BoundedMap(MAX_CODECS_PER_SCHEMA),
+    textLength: textLengthOf(source),
+  };
   entries.set(key, entry);
   return entry;
 }

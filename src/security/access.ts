@@ -1,5 +1,6 @@
 /** What the client of a request may do. */
 
+import { BoundedMap } from '../base/collections/bounded-map.ts';
 import type { AclAuthorizer, Requester } from './acl-authorizer.ts';
 import { CLUSTER_NAME, ResourceType } from './acl-types.ts';
 import { CLUSTER_OPERATIONS, Operation, operationBits } from './operations.ts';
@@ -49,7 +50,7 @@ export class AclAccess implements Access {
   readonly #requester: Requester;
   readonly #onDenied: (denial: Denial) => void;
   /** By name, then by operation and resource type. A key of all three would be a new string for each request. */
-  readonly #decisions = new Map<string, Map<number, boolean>>();
+  readonly #decisions = new BoundedMap<string, Map<number, boolean>>(MAX_REMEMBERED_NAMES);
 
   constructor(authorizer: AclAuthorizer, requester: Requester, onDenied: (denial: Denial) => void) {
     this.authorizer = authorizer;
@@ -69,7 +70,6 @@ export class AclAccess implements Access {
     if (known !== undefined) return known;
     const { isAllowed } = this.authorizer.decide(this.#requester, operation, resourceType, resourceName);
     if (resourceName.length > MAX_REMEMBERED_NAME_LENGTH) return isAllowed;
-    if (this.#decisions.size >= MAX_REMEMBERED_NAMES) this.#decisions.clear();
     this.#decisions.set(resourceName, (this.#decisions.get(resourceName) ?? new Map()).set(key, isAllowed));
     return isAllowed;
   }

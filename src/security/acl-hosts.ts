@@ -1,4 +1,6 @@
 /** The host of an ACL: `*`, an address, or a subnet such as `10.0.0.0/8`. */
+
+import { BoundedMap } from '../base/collections/bounded-map.ts';
 import { addressBytes, plainAddressBytes } from '../base/ip-address.ts';
 import { WILDCARD } from './acl-types.ts';
 
@@ -26,18 +28,14 @@ interface AddressRange {
   readonly zone: string | undefined;
 }
 
-const ranges = new Map<string, AddressRange | undefined>();
 const MAX_KNOWN_RANGES = 10_000;
+const ranges = new BoundedMap<string, AddressRange | undefined>(MAX_KNOWN_RANGES);
 const MAX_HOST_LENGTH = 100;
 const MAPPED_PREFIX_BITS = 96;
 
 function rangeOf(text: string): AddressRange | undefined {
   if (text.length > MAX_HOST_LENGTH) return undefined;
-  if (!ranges.has(text)) {
-    if (ranges.size >= MAX_KNOWN_RANGES) ranges.clear();
-    ranges.set(text, parseRange(text));
-  }
-  return ranges.get(text);
+  return ranges.getOrCreate(text, parseRange);
 }
 
 function parseRange(text: string): AddressRange | undefined {

@@ -1,4 +1,6 @@
 /** Creates read-only topics whose records stay in a store. Their config says where; brokers find the segments themselves. */
+
+import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { describeConfigs } from '../../client/admin/configs.ts';
 import { allOrThrow } from '../../client/admin/outcome.ts';
 import { describeTieredStorage } from '../../client/admin/tiered-storage.ts';
@@ -9,7 +11,7 @@ import { isSameStore } from '../../object-store/store-url.ts';
 import type { ResolvedLog } from '../../storage/remote/resolve-segments.ts';
 import { endOf } from '../../storage/remote/scan-partition.ts';
 import { loadManifest, loadOpenTransactions } from '../../storage/remote/segment-objects.ts';
-import { type ClusterJob, inChunks, inParallel, someOf } from '../job.ts';
+import { type ClusterJob, inChunks, MAX_PARALLEL, someOf } from '../job.ts';
 import { MAX_TOPICS_PER_REQUEST } from '../restore-plan.ts';
 import { listTopicNames, readStoredTopic, refusal, type StoredTopic, selectTopics } from './stored-topics.ts';
 
@@ -108,12 +110,16 @@ async function readAttachable(
   }
   const partitions = topic.partitions.map(afterLastGap);
   const open: string[] = [];
-  await inParallel([...partitions.entries()], job.signal, async ([at, { parts }], signal) => {
-    const last = parts.at(-1)?.segment;
-    if (last === undefined) return;
-    const transactions = await loadOpenTransactions(store, await loadManifest(store, last, signal), signal);
-    if (transactions.length > 0) open.push(`${topic.topic}-${at}`);
-  });
+  await inParallel(
+    [...partitions.entries()],
+    { limit: MAX_PARALLEL, signal: job.signal },
+    async ([at, { parts }], signal) => {
+      const last = parts.at(-1)?.segment;
+      if (last === undefined) return;
+      const transactions = await loadOpenTransactions(store, await loadManifest(store, last, signal), signal);
+      if (transactions.length > 0) open.push(`${topic.topic}-${at}`);
+    },
+  );
   if (open.length > 0) job.note(`Transactions whose end was not uploaded count as aborted in ${someOf(open.sort())}.`);
   return { ...topic, partitions };
 }

@@ -1,12 +1,13 @@
 /** Finds the tiered topics in a store, by the names of their objects and their manifests. */
 import { SluiceError } from '../../base/errors.ts';
+import { inParallel } from '../../base/scheduling/semaphore.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { listFolders, listObjects, type ObjectStore } from '../../object-store/object-store.ts';
 import { topicPrefix } from '../../storage/remote/object-names.ts';
 import { MAX_PARTITIONS, type PartitionDescription } from '../../storage/remote/partition-description.ts';
 import { type ResolvedLog, resolveSegments } from '../../storage/remote/resolve-segments.ts';
 import { type LogEnd, scanPartition } from '../../storage/remote/scan-partition.ts';
-import { inParallel, someOf } from '../job.ts';
+import { MAX_PARALLEL, someOf } from '../job.ts';
 
 export interface TopicName {
   readonly topic: string;
@@ -78,7 +79,7 @@ export async function readStoredTopic(
   const found = new Map<number, { log: ResolvedLog; problems: readonly string[] }>();
   let description: PartitionDescription | undefined;
   let count = 0;
-  await inParallel(numbers, signal, async (partition, stop) => {
+  await inParallel(numbers, { limit: MAX_PARALLEL, signal }, async (partition, stop) => {
     const options = { signal: stop, end: ends?.[partition], wantsLostLog };
     const { description: described, log, problems } = await scanPartition(store, { ...name, partition }, options);
     if (described !== undefined && described.partitions > (description?.partitions ?? 0)) description = described;

@@ -35,6 +35,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { systemErrorCode } from '../errors.ts';
 import { libc } from '../process/libc.ts';
+import { Semaphore } from '../scheduling/semaphore.ts';
 import { openDirectoryLocks } from './directory-lock.ts';
 import type { FileEntry, FileHandle, FileSystem, Volume } from './file-system.ts';
 
@@ -207,12 +208,9 @@ function replaceFileAsync(path: string, content: Uint8Array): Promise<void> {
   state.pending++;
   const run = async (): Promise<void> => {
     try {
-      await acquireReplacementSlot();
-      try {
+      await replacing.run(async () => {
         if (number === state.latest) await replaceOnThreadPool(path, content, () => number === state.latest);
-      } finally {
-        releaseReplacementSlot();
-      }
+      });
     } finally {
       if (--state.pending === 0) replacements.delete(path);
     }
@@ -228,22 +226,7 @@ function replaceFileAsync(path: string, content: Uint8Array): Promise<void> {
  * of partitions at once would block all other asynchronous file operations.
  */
 const MAX_CONCURRENT_REPLACEMENTS = 3;
-const waitingReplacements: (() => void)[] = [];
-let runningReplacements = 0;
-
-function acquireReplacementSlot(): Promise<void> | undefined {
-  if (runningReplacements < MAX_CONCURRENT_REPLACEMENTS) {
-    runningReplacements++;
-    return undefined;
-  }
-  return new Promise((resolve) => waitingReplacements.push(resolve));
-}
-
-function releaseReplacementSlot(): void {
-  const next = waitingReplacements.shift();
-  if (next === undefined) runningReplacements--;
-  else next();
-}
+const replacing = new Semaphore(MAX_CONCURRENT_REPLACEMENTS);
 
 /** Keeps the existing file if `isLatest` returns false after the write, because a newer replacement has begun. */
 async function replaceOnThreadPool(path: string, content: Uint8Array, isLatest: () => boolean): Promise<void> {
@@ -275,13 +258,11 @@ async function syncDirectoryAsync(path: string): Promise<void> {
   }
 }
 
-let lastRemoval: Promise<void> = Promise.resolve();
+const removing = new Semaphore(1);
 
 /** Removes files one at a time: retention may delete hundreds at once, and reads and syncs need the thread pool too. */
 function removeAsync(path: string): Promise<void> {
-  const done = lastRemoval.then(() => unlinkIfPresent(path));
-  lastRemoval = done.catch(() => undefined);
-  return done;
+  return removing.run(() => unlinkIfPresent(path));
 }
 
 async function unlinkIfPresent(path: string): Promise<void> {

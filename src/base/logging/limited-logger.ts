@@ -4,6 +4,7 @@
  * would flood the log.
  */
 import type { Clock } from '../clock.ts';
+import { BoundedMap } from '../collections/bounded-map.ts';
 import type { LogFields, Logger } from './logger.ts';
 
 export interface LineLimit {
@@ -23,14 +24,14 @@ interface Tally {
 }
 
 export function limitLines(logger: Logger, clock: Clock, limit: LineLimit = DEFAULT_LIMIT): Logger {
-  return wrap(logger, new Map(), (tallies, text) => pass(tallies, text, clock.monotonicMs(), limit));
+  return wrap(logger, new BoundedMap(MAX_TEXTS), (tallies, text) => pass(tallies, text, clock.monotonicMs(), limit));
 }
 
 const ONCE_A_MINUTE: LineLimit = { burst: 1, periodMs: 60_000 };
 
 /** Logs a warning or error once a minute while its text and fields stay the same, for an operation that is retried. */
 export function suppressRepeats(logger: Logger, clock: Clock): Logger {
-  return wrap(logger, new Map(), (tallies, text, fields) => {
+  return wrap(logger, new BoundedMap(MAX_TEXTS), (tallies, text, fields) => {
     const line = [text, ...Object.entries(fields ?? {}).flat()].join('\0');
     return pass(tallies, line, clock.monotonicMs(), ONCE_A_MINUTE);
   });
@@ -44,7 +45,6 @@ function pass(tallies: Tallies, text: string, nowMs: number, limit: LineLimit): 
   let tally = tallies.get(text);
   if (tally === undefined || nowMs - tally.startedMs >= limit.periodMs) {
     const leftOut = tally?.leftOut ?? 0;
-    if (tallies.size >= MAX_TEXTS) tallies.clear();
     tally = { startedMs: nowMs, lines: 1, leftOut: 0 };
     tallies.set(text, tally);
     return leftOut;

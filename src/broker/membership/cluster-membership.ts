@@ -1,6 +1,7 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logging/logger.ts';
+import { retry } from '../../base/scheduling/retry.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
 import type { BrokerId } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
@@ -177,21 +178,20 @@ export class ClusterMembership {
   async #registerWithRetries(): Promise<void> {
     const { registrar, logger, clock } = this.#dependencies;
     let duplicateSinceMs: number | undefined;
-    while (this.#state === 'joined' || this.#state === 'leaving') {
-      try {
-        const { brokerEpoch } = await registrar.register(this.#registration!);
-        this.#brokerEpoch = brokerEpoch;
-        return;
-      } catch (error) {
-        if (error instanceof SluiceError && !error.retriable) throw error;
-        const isDuplicate = error instanceof SluiceError && error.code === 'DUPLICATE_BROKER_REGISTRATION';
-        duplicateSinceMs = isDuplicate ? (duplicateSinceMs ?? clock.monotonicMs()) : undefined;
-        const waitedMs = clock.monotonicMs() - (duplicateSinceMs ?? Number.POSITIVE_INFINITY);
-        if (waitedMs >= this.#options.maxDuplicateWaitMs) throw this.#idInUse('is used by another broker');
-        logger.warn('Registration failed and is retried', { reason: messageOf(error) });
-      }
-      await sleep(this.#dependencies.clock, RETRY_MS);
-    }
+    const shouldRetry = (error: unknown): boolean => {
+      if (error instanceof SluiceError && !error.retriable) return false;
+      const isDuplicate = error instanceof SluiceError && error.code === 'DUPLICATE_BROKER_REGISTRATION';
+      duplicateSinceMs = isDuplicate ? (duplicateSinceMs ?? clock.monotonicMs()) : undefined;
+      const waitedMs = clock.monotonicMs() - (duplicateSinceMs ?? Number.POSITIVE_INFINITY);
+      if (waitedMs >= this.#options.maxDuplicateWaitMs) throw this.#idInUse('is used by another broker');
+      logger.warn('Registration failed and is retried', { reason: messageOf(error) });
+      return true;
+    };
+    await retry({ clock, backoff: RETRY_MS, shouldRetry }, async () => {
+      if (this.#state !== 'joined' && this.#state !== 'leaving') return;
+      const { brokerEpoch } = await registrar.register(this.#registration!);
+      this.#brokerEpoch = brokerEpoch;
+    });
   }
 
   #idInUse(what: string): SluiceError {
@@ -320,15 +320,13 @@ export class ClusterMembership {
   }
 
   async #reportDirectories(): Promise<void> {
-    while (this.#state === 'joined') {
-      try {
-        await this.#sendHeartbeat(false);
-        return;
-      } catch (error) {
-        this.#dependencies.logger.debug('Reporting the state of log directories failed', { reason: messageOf(error) });
-      }
-      await sleep(this.#dependencies.clock, RETRY_MS);
-    }
+    const shouldRetry = (error: unknown): boolean => {
+      this.#dependencies.logger.debug('Reporting the state of log directories failed', { reason: messageOf(error) });
+      return true;
+    };
+    await retry({ clock: this.#dependencies.clock, backoff: RETRY_MS, shouldRetry }, async () => {
+      if (this.#state === 'joined') await this.#sendHeartbeat(false);
+    });
   }
 
   /** Makes `leave` resolve without waiting for other brokers, even if it is already waiting. */

@@ -8,6 +8,7 @@ import { formatEndpoint } from '../../base/endpoint.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { addressBytes } from '../../base/ip-address.ts';
 import type { Logger } from '../../base/logging/logger.ts';
+import { retry } from '../../base/scheduling/retry.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
 import type { MetadataQuorum } from '../../metadata/quorum.ts';
 import type { Connection } from '../../network/connection.ts';
@@ -117,15 +118,11 @@ export class ControllerGateway {
     const lane = LANE_BY_API.get(api.key) ?? 'controller';
     const endMs = this.#nowMs() + timeoutMs;
     const deadlineMs = this.#nowMs() + Math.min(timeoutMs, this.#options.maxControllerWaitMs);
-    for (;;) {
+    const shouldRetry = (error: unknown) => wasNeverSent(error) && !this.#isStopping && this.#nowMs() < deadlineMs;
+    return retry({ clock: this.#dependencies.clock, backoff: RETRY_MS, shouldRetry }, () => {
       if (this.isActiveController) return this.#handleHere(api, body);
-      try {
-        return await this.#send(api, body, { lane, timeoutMs: Math.max(1, Math.round(endMs - this.#nowMs())) });
-      } catch (error) {
-        if (!wasNeverSent(error) || this.#isStopping || this.#nowMs() >= deadlineMs) throw error;
-      }
-      await sleep(this.#dependencies.clock, RETRY_MS);
-    }
+      return this.#send(api, body, { lane, timeoutMs: Math.max(1, Math.round(endMs - this.#nowMs())) });
+    });
   }
 
   async #handleHere<Req extends Fields, Res extends Fields>(

@@ -10,6 +10,7 @@
  * that continue in a recreated topic.
  */
 import type { Clock } from '../../base/clock.ts';
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import type { ProducerId } from '../../base/units.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import * as batch from '../../records/batch.ts';
@@ -37,7 +38,7 @@ const MAX_TOPIC_LENGTH = 249;
 /** `topic` is the name or the id, whichever the request has. */
 export class EarlyBatches {
   readonly #clock: Clock;
-  readonly #batches = new Map<string, EarlyBatch>();
+  readonly #batches = new BoundedMap<string, EarlyBatch>(MAX_BATCHES);
   readonly #hasOtherBrokers: () => boolean;
   #hasForgotten = false;
 

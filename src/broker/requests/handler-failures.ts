@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import type { Reply } from '../../network/reply-queue.ts';
@@ -27,7 +28,7 @@ export class HandlerFailures {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #errors: RequestErrors | undefined;
-  readonly #failures = new Map<string, Failure>();
+  readonly #failures = new BoundedMap<string, Failure>(MAX_FAILURES);
 
   constructor(dependencies: { readonly clock: Clock; readonly logger: Logger; readonly errors?: RequestErrors }) {
     this.#errors = dependencies.errors;
@@ -54,7 +55,6 @@ export class HandlerFailures {
       failure.countSince++;
       return;
     }
-    if (this.#failures.size >= MAX_FAILURES) this.#failures.clear();
     this.#failures.set(key, { loggedMs: nowMs, countSince: 0 });
     // A SluiceError is an operational error. Only a bug needs a stack trace.
     const stack = error instanceof Error && !(error instanceof SluiceError) ? { stack: error.stack } : {};

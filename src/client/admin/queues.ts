@@ -1,5 +1,6 @@
 /** Describes share groups as queues. Whatever is unavailable, or unknown to Apache Kafka, is null. */
 import { SluiceError } from '../../base/errors.ts';
+import { Semaphore } from '../../base/scheduling/semaphore.ts';
 import type { Timestamp, TopicPartition } from '../../base/units.ts';
 import type { LeaderCounts } from '../../protocol/apis/sluice-describe-queues.ts';
 import { unlessAborted } from '../abort.ts';
@@ -121,12 +122,11 @@ export async function forGroups<G, T>(
   read: (group: G) => Promise<T>,
 ): Promise<T[]> {
   const results: T[] = [];
-  for (let from = 0; from < groups.length; from += MAX_CONCURRENT_GROUPS) {
-    for (const result of await Promise.allSettled(groups.slice(from, from + MAX_CONCURRENT_GROUPS).map(read))) {
-      if (result.status === 'fulfilled') results.push(result.value);
-      else if (result.reason instanceof SluiceError) errors.push(result.reason);
-      else throw result.reason;
-    }
+  const reads = new Semaphore(MAX_CONCURRENT_GROUPS);
+  for (const result of await Promise.allSettled(groups.map((group) => reads.run(() => read(group))))) {
+    if (result.status === 'fulfilled') results.push(result.value);
+    else if (result.reason instanceof SluiceError) errors.push(result.reason);
+    else throw result.reason;
   }
   return results;
 }

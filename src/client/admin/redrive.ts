@@ -1,4 +1,6 @@
 /** Sends the dead letters of a share group again, to the partitions that their records came from. */
+
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../base/units.ts';
 import { type DeadLetter, isKeptHeader, parseDeadLetter } from '../../records/dead-letter.ts';
@@ -144,7 +146,7 @@ class Redrive {
   readonly #request: RedriveRequest;
   /** Whoever may write dead letters could name any topic in them. Only the partitions of the group count. */
   readonly #sources: ReadonlySet<string>;
-  readonly #sentRecords = new Set<string>();
+  readonly #sentRecords = new BoundedMap<string, true>(MAX_REMEMBERED);
   readonly #skipped: RedriveResult['skipped'][number][] = [];
   #sent = 0;
   #skippedCount = 0;
@@ -220,8 +222,7 @@ class Redrive {
   #remember({ letter: { topic, partition, offset, timestamp } }: FoundLetter): boolean {
     const key = `${partitionName(topic, partition)} ${offset} ${timestamp}`;
     if (this.#sentRecords.has(key)) return false;
-    if (this.#sentRecords.size >= MAX_REMEMBERED) this.#sentRecords.delete(this.#sentRecords.values().next().value!);
-    this.#sentRecords.add(key);
+    this.#sentRecords.set(key, true);
     return true;
   }
 

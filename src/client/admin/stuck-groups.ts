@@ -3,6 +3,7 @@
  * of the record alone says nothing, because a group that works through a backlog also reads old records.
  */
 
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../base/units.ts';
 import type { Cluster } from '../cluster.ts';
@@ -113,12 +114,11 @@ function waitingPartitions(
 type Waiting = ReturnType<typeof waitingPartitions>[number];
 
 function observe(cluster: Cluster, { group, topic, partition, offset }: Waiting, nowMs: Timestamp): Observation {
-  const all = observed.get(cluster) ?? new Map<string, Observation>();
+  const all = observed.get(cluster) ?? new BoundedMap<string, Observation>(MAX_REMEMBERED);
   observed.set(cluster, all);
   const key = `${partition} ${topic} ${group}`;
   const known = all.get(key);
   if (known?.offset === offset) return known;
-  if (all.size >= MAX_REMEMBERED) all.clear();
   const seen = { offset, firstSeen: nowMs };
   all.set(key, seen);
   return seen;

@@ -5,12 +5,12 @@
  * deleted and created again.
  */
 import { SluiceError } from '../../base/errors.ts';
-import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
+import { retry } from '../../base/scheduling/retry.ts';
 import type { TopicPartition } from '../../base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { Cluster } from '../cluster.ts';
-import { brokerError, mayRetry } from '../errors.ts';
+import { aborted, brokerError, mayRetry } from '../errors.ts';
 import type { MetadataResponse } from '../metadata-cache.ts';
 import { publish, warn } from './consumer-events.ts';
 import type { Subscription } from './group/membership.ts';
@@ -80,18 +80,16 @@ export class InitialPartitions {
     return partition >= first.partitions || (first.id !== ZERO_UUID && id !== ZERO_UUID && id !== first.id);
   }
 
-  async #requestMetadata(names: readonly string[] | undefined, signal: AbortSignal): Promise<MetadataResponse> {
+  #requestMetadata(names: readonly string[] | undefined, signal: AbortSignal): Promise<MetadataResponse> {
     const { options, dependencies } = this.#cluster;
-    for (let failures = 1; ; failures++) {
-      try {
-        return await this.#cluster.retrying(signal, () => this.#cluster.fetchMetadata(names));
-      } catch (error) {
-        if (!mayRetry(error)) throw error;
-        await sleep(dependencies.clock, backoffMs(options.backoff, failures, dependencies.random), {
-          signals: [signal],
-        });
-      }
-    }
+    const rules = {
+      ...dependencies,
+      backoff: options.backoff,
+      shouldRetry: mayRetry,
+      signals: [signal],
+      abortError: aborted,
+    };
+    return retry(rules, () => this.#cluster.retrying(signal, () => this.#cluster.fetchMetadata(names)));
   }
 
   async #onMissingTopics(topics: readonly string[], signal: AbortSignal): Promise<void> {

@@ -1,4 +1,6 @@
 /** Parses schemas from a registry or from files, together with what they refer to. */
+
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { SluiceError } from '../../base/errors.ts';
 import {
   type CodecOptions,
@@ -11,7 +13,6 @@ import {
 } from '../../schemas/format.ts';
 import { formatOf } from '../../schemas/formats.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../../schemas/limits.ts';
-import { BoundedCache } from './bounded-cache.ts';
 import type { SchemaFile, SchemaLookup, SchemaReference, SchemaText, SchemaTypeName } from './registry-types.ts';
 
 const MAX_CODECS = 1000;
@@ -21,7 +22,7 @@ export class LoadedSchema {
   readonly parsed: ParsedSchema;
   /** The length of all its texts. */
   readonly size: number;
-  readonly #codecs = new BoundedCache<SchemaCodec>(MAX_CODECS);
+  readonly #codecs = new BoundedMap<string, SchemaCodec>(MAX_CODECS);
 
   /** Throws INVALID_SCHEMA. */
   constructor(type: SchemaTypeName, source: SchemaSource) {

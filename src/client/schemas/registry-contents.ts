@@ -1,4 +1,6 @@
 /** Reads everything that a registry has, with the requests that all registries know. */
+
+import { inParallel } from '../../base/scheduling/semaphore.ts';
 import type { RegistryClient } from './registry-client.ts';
 import { RegistryResponseError, unlessNotFound } from './registry-errors.ts';
 import type { RegistryConfig, SchemaVersion } from './registry-types.ts';
@@ -15,7 +17,7 @@ export interface RegistryContents {
   readonly modes: ReadonlyMap<string | undefined, string>;
 }
 
-const MAX_PARALLEL_REQUESTS = 8;
+export const PARALLEL_REQUESTS = { limit: 8 };
 
 /** `otherScopes` are subjects and contexts that may have a config or a mode here although they have no versions. */
 export async function readContents(
@@ -23,20 +25,28 @@ export async function readContents(
   otherScopes: readonly string[] = [],
 ): Promise<RegistryContents> {
   const contexts = (await registry.contexts()).filter((name) => name !== '.').map((name) => `:${name}:`);
-  const lists = await inParallel([undefined, ...contexts], (prefix) => registry.subjects({ prefix, deleted: true }));
+  const lists = await inParallel([undefined, ...contexts], PARALLEL_REQUESTS, (prefix) =>
+    registry.subjects({ prefix, deleted: true }),
+  );
   const subjects = [...new Set(lists.flat())];
-  const versions = (await inParallel(subjects, (subject) => readVersions(registry, subject, { deleted: true }))).flat();
+  const versions = (
+    await inParallel(subjects, PARALLEL_REQUESTS, (subject) => readVersions(registry, subject, { deleted: true }))
+  ).flat();
   const configs = new Map<string | undefined, RegistryConfig>();
   const modes = new Map<string | undefined, string>();
-  await inParallel([...new Set([undefined, ...contexts, ...subjects, ...otherScopes])], async (scope) => {
-    const config = await registry.config(scope);
-    if (config !== undefined) configs.set(scope, config);
-    const mode = await registry.mode(scope).catch((error: unknown) => {
-      // The oldest registries have no modes.
-      if (!(error instanceof RegistryResponseError && error.status === 404)) throw error;
-    });
-    if (typeof mode === 'string') modes.set(scope, mode);
-  });
+  await inParallel(
+    [...new Set([undefined, ...contexts, ...subjects, ...otherScopes])],
+    PARALLEL_REQUESTS,
+    async (scope) => {
+      const config = await registry.config(scope);
+      if (config !== undefined) configs.set(scope, config);
+      const mode = await registry.mode(scope).catch((error: unknown) => {
+        // The oldest registries have no modes.
+        if (!(error instanceof RegistryResponseError && error.status === 404)) throw error;
+      });
+      if (typeof mode === 'string') modes.set(scope, mode);
+    },
+  );
   return { versions, configs, modes };
 }
 
@@ -48,25 +58,7 @@ export async function readVersions(
 ): Promise<StoredVersion[]> {
   const numbers = (await registry.versions(subject, { deleted })).sort((one, other) => one - other);
   const live = new Set(deleted ? await registry.versions(subject).catch(unlessNotFound) : numbers);
-  return inParallel(numbers, async (number) => {
+  return inParallel(numbers, PARALLEL_REQUESTS, async (number) => {
     return { ...(await registry.version(subject, number, { deleted })), subject, deleted: !live.has(number) };
   });
-}
-
-/** Like `Promise.all` over `map`, with a limited number of calls at a time. Starts no more after a failure. */
-export async function inParallel<Item, Result>(
-  items: readonly Item[],
-  read: (item: Item) => Promise<Result>,
-): Promise<Result[]> {
-  const results: Result[] = [];
-  let next = 0;
-  const work = async (): Promise<void> => {
-    try {
-      for (let at = next++; at < items.length; at = next++) results[at] = await read(items[at]!);
-    } finally {
-      next = items.length;
-    }
-  };
-  await Promise.all(Array.from({ length: MAX_PARALLEL_REQUESTS }, work));
-  return results;
 }

@@ -1,9 +1,9 @@
 /** The schemas that records name, each fetched and parsed once. */
 import { type Clock, systemClock } from '../../base/clock.ts';
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { SchemaId } from '../../schemas/framing.ts';
 import { asSluiceError } from '../errors.ts';
-import { BoundedCache } from './bounded-cache.ts';
 import { contextPrefix, type LoadedSchema, loadSchema } from './load-schema.ts';
 import { isNotFound, unlessNotFound } from './registry-errors.ts';
 import type { SchemaLookup, SchemaText } from './registry-types.ts';
@@ -27,8 +27,11 @@ export function isFaultOfRecord({ code }: SluiceError): boolean {
 export class SchemaCache {
   readonly #lookup: SchemaLookup;
   readonly #clock: Clock;
-  readonly #schemas = new BoundedCache<CachedSchema>(MAX_SCHEMAS, MAX_SCHEMA_CHARS);
-  readonly #misses = new BoundedCache<CachedSchema & { readonly expiresMs: number }>(MAX_MISSES);
+  readonly #schemas = new BoundedMap<string, CachedSchema>(MAX_SCHEMAS, {
+    maxWeight: MAX_SCHEMA_CHARS,
+    weightOf: ({ schema }) => schema?.size ?? 0,
+  });
+  readonly #misses = new BoundedMap<string, CachedSchema & { readonly expiresMs: number }>(MAX_MISSES);
   readonly #loading = new Map<string, Promise<CachedSchema>>();
 
   constructor(lookup: SchemaLookup, clock: Clock = systemClock) {
@@ -56,7 +59,7 @@ export class SchemaCache {
     try {
       const inContext = { ...(await this.#fetch(schemaId, subject).catch(explainMiss)), subject };
       const schema = await loadSchema(this.#lookup, inContext);
-      this.#schemas.set(key, { schema }, schema.size);
+      this.#schemas.set(key, { schema });
       return { schema };
     } catch (thrown) {
       const error = asSluiceError(thrown);

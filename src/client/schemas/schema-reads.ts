@@ -3,14 +3,14 @@
  * While the registry is away, the batch is held back: its records are neither skipped nor reported as invalid.
  */
 import type { SluiceError } from '../../base/errors.ts';
-import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
+import { retry } from '../../base/scheduling/retry.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { type RecordHeader, viewHeaders } from '../../records/reader.ts';
 import { type Frame, readFrame, SCHEMA_ID_HEADERS, type SchemaId } from '../../schemas/framing.ts';
 import type { Cluster } from '../cluster.ts';
 import { warn } from '../consumer/consumer-events.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
-import { asSluiceError, mayRetry } from '../errors.ts';
+import { aborted, asSluiceError, mayRetry } from '../errors.ts';
 import type { Deserializers } from '../public/received-record.ts';
 import type { ContentPlace, Deserializer, HeaderDeserializer } from '../public/serializers.ts';
 import { LazySchemas } from './lazy-schemas.ts';
@@ -87,23 +87,23 @@ export class SchemaReads<K, V> {
   async #load(topic: string, parts: readonly BatchDeserializer[], schemas: BatchSchemas<K, V>): Promise<void> {
     const { dependencies, options } = this.#cluster;
     const { signal } = this.#stop;
-    for (let failures = 1; ; failures++) {
-      try {
-        for (const part of parts) await part.load(topic);
-        this.#hasWarned = false;
-        break;
-      } catch (thrown) {
-        const error = asSluiceError(thrown);
-        if (!mayRetry(error) || signal.aborted) {
-          schemas.failure = error;
-          break;
-        }
-        if (!this.#hasWarned) warn(`records of topic ${topic} wait for their schema: ${error.message}`);
-        this.#hasWarned = true;
-        await sleep(dependencies.clock, backoffMs(options.backoff, failures, dependencies.random), {
-          signals: [signal],
-        });
-      }
+    const shouldRetry = (thrown: unknown): boolean => {
+      const error = asSluiceError(thrown);
+      if (!mayRetry(error) || signal.aborted) return false;
+      if (!this.#hasWarned) warn(`records of topic ${topic} wait for their schema: ${error.message}`);
+      this.#hasWarned = true;
+      return true;
+    };
+    try {
+      await retry(
+        { ...dependencies, backoff: options.backoff, shouldRetry, signals: [signal], abortError: aborted },
+        async () => {
+          for (const part of parts) await part.load(topic);
+        },
+      );
+      this.#hasWarned = false;
+    } catch (error) {
+      schemas.failure = asSluiceError(error);
     }
     schemas.isLoading = false;
     this.#onLoaded();

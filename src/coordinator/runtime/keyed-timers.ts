@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../base/clock.ts';
+import { backoffMs } from '../../base/scheduling/waiting.ts';
 import type { ShardTask, ShardTimers } from './shard-state.ts';
 
 /** `refused`: the log did not take the records. `postponed`: the task did not run, because the log would refuse them. */
@@ -50,7 +51,7 @@ export class KeyedTimers<Rec> implements ShardTimers<Rec> {
     const outcome = this.#run(task, refusals > 0);
     if (outcome === 'postponed') this.schedule(key, POSTPONE_MS, task, refusals);
     if (outcome === 'refused')
-      this.schedule(key, Math.min(MIN_RETRY_MS * 2 ** refusals, MAX_RETRY_MS), task, refusals + 1);
+      this.schedule(key, backoffMs({ firstMs: MIN_RETRY_MS, maxMs: MAX_RETRY_MS }, refusals + 1), task, refusals + 1);
   }
 
   cancel(key: string): void {

@@ -1,5 +1,6 @@
 /** Delays logins after failures, to prevent password guessing. */
 import type { Clock } from '../../base/clock.ts';
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 
 interface Failures {
   count: number;
@@ -19,7 +20,7 @@ const MAX_ADDRESSES = 10_000;
 export class LoginLimits {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** By address of the client; the latest failure comes last. */
-  readonly #failures = new Map<string, Failures>();
+  readonly #failures = new BoundedMap<string, Failures>(MAX_ADDRESSES);
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
@@ -37,10 +38,8 @@ export class LoginLimits {
     const before = this.#failures.get(address);
     const count = before === undefined || nowMs - before.blockedUntilMs > FORGET_MS ? 1 : before.count + 1;
     const waitMs = count < FREE_ATTEMPTS ? 0 : Math.min(MAX_WAIT_MS, 1000 * 2 ** (count - FREE_ATTEMPTS));
-    this.#failures.delete(address);
     const isOneUser = (count === 1 || before?.user === user) && user.length <= MAX_USER_LENGTH;
     this.#failures.set(address, { count, user: isOneUser ? user : undefined, blockedUntilMs: nowMs + waitMs });
-    if (this.#failures.size > MAX_ADDRESSES) this.#failures.delete(this.#failures.keys().next().value!);
   }
 
   /** Keeps the failures with other users. Otherwise a user could guess their passwords between logins of its own. */

@@ -5,6 +5,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import type { LeaderEpoch, Offset } from '../../base/units.ts';
 import type { MetadataImage } from '../image.ts';
 import { NO_CONTROL_RECORDS } from '../quorums/quorum-control-records.ts';
@@ -41,7 +42,7 @@ export class RecordStream {
   readonly #clock: Clock;
   readonly #maxBytes: number;
   readonly #listeners = new Set<() => void>();
-  readonly #snapshots = new Map<string, Snapshot>();
+  readonly #snapshots = new BoundedMap<string, Snapshot>(MAX_SNAPSHOTS);
   #groups: Group[] = [];
   #bytes = 0;
   #image: MetadataImage | undefined;
@@ -133,13 +134,7 @@ export class RecordStream {
   #offerSnapshot(image: MetadataImage): StreamRead {
     const id = { offset: image.offset + 1, epoch: this.#epoch };
     const key = keyOf(id);
-    if (!this.#snapshots.has(key)) {
-      for (const oldest of this.#snapshots.keys()) {
-        if (this.#snapshots.size < MAX_SNAPSHOTS) break;
-        this.#snapshots.delete(oldest);
-      }
-      this.#snapshots.set(key, { image, content: undefined });
-    }
+    this.#snapshots.getOrCreate(key, () => ({ image, content: undefined }));
     return { kind: 'snapshot', id };
   }
 

@@ -1,5 +1,6 @@
 /** Opens connections to other nodes: TCP, TLS, login and ApiVersions within one time limit. Remembers what went wrong. */
 import type { Clock } from '../../base/clock.ts';
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
 import { type Backoff, backoffMs, sleep } from '../../base/scheduling/waiting.ts';
@@ -55,7 +56,7 @@ export class NodeConnector {
   readonly #attempts = new Set<AbortController>();
   readonly #channels = new Set<Channel>();
   /** By address, the oldest first. */
-  readonly #problems = new Map<string, Problem>();
+  readonly #problems = new BoundedMap<string, Problem>(MAX_PROBLEMS);
   #isClosed = false;
 
   constructor(options: NodeConnectorOptions, dependencies: NodeConnectorDependencies) {
@@ -141,9 +142,7 @@ export class NodeConnector {
 
   #remember(to: Address, problem: Problem): void {
     const key = formatEndpoint(to);
-    this.#problems.delete(key);
     this.#problems.set(key, problem);
-    if (this.#problems.size > MAX_PROBLEMS) this.#problems.delete(this.#problems.keys().next().value!);
   }
 
   recordResponse(from: Address): void {

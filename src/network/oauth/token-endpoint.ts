@@ -1,7 +1,7 @@
 /** Gets tokens from the token endpoint of an identity provider, with the client credentials grant (RFC 6749). */
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
-import { sleep } from '../../base/scheduling/waiting.ts';
+import { retry } from '../../base/scheduling/retry.ts';
 import { expiryOf } from '../../security/oauth/json-web-token.ts';
 import { type HttpResponse, type SendHttpRequest, shownUrl } from './http-request.ts';
 
@@ -60,19 +60,12 @@ export class TokenEndpoint {
     return this.#request;
   }
 
-  async #getWithRetries(): Promise<string> {
+  #getWithRetries(): Promise<string> {
     const { clock } = this.#dependencies;
     const { retryBackoffMs = RETRY_BACKOFF_MS, retryBackoffMaxMs = RETRY_BACKOFF_MAX_MS } = this.#options;
-    const deadlineMs = clock.monotonicMs() + retryBackoffMaxMs;
-    for (let pauseMs = retryBackoffMs; ; pauseMs *= 2) {
-      try {
-        return await this.#get();
-      } catch (error) {
-        const isPermanent = error instanceof SluiceError && !error.retriable;
-        if (isPermanent || clock.monotonicMs() + pauseMs >= deadlineMs) throw error;
-      }
-      await sleep(clock, pauseMs);
-    }
+    const backoff = { firstMs: retryBackoffMs, maxMs: retryBackoffMaxMs };
+    const shouldRetry = (error: unknown) => !(error instanceof SluiceError) || error.retriable;
+    return retry({ clock, backoff, timeoutMs: retryBackoffMaxMs, shouldRetry }, () => this.#get());
   }
 
   async #get(): Promise<string> {

@@ -3,6 +3,8 @@
  * after the other: the threads that derive keys also read and write logs.
  */
 import { createHmac } from 'node:crypto';
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
+import { Semaphore } from '../../base/scheduling/semaphore.ts';
 import type { HttpLogin } from '../../broker/authentication/http-credentials.ts';
 import { RegistryCode, RegistryError } from '../../registry/errors.ts';
 
@@ -15,10 +17,10 @@ export class LoginCache {
   readonly #verify: (authorization: string) => Promise<HttpLogin>;
   readonly #secret: Buffer;
   /** By a hash of the header, so that no password stays in memory. The oldest comes first. */
-  readonly #logins = new Map<string, HttpLogin>();
+  readonly #logins = new BoundedMap<string, HttpLogin>(MAX_CACHED_LOGINS);
   readonly #checks = new Map<string, Promise<HttpLogin>>();
   readonly #checksByAddress = new Map<string, number>();
-  #lastCheck: Promise<unknown> = Promise.resolve();
+  readonly #passwordChecks = new Semaphore(1);
 
   constructor(verify: (authorization: string) => Promise<HttpLogin>, secret: Buffer) {
     this.#verify = verify;
@@ -40,18 +42,16 @@ export class LoginCache {
       throw new RegistryError(RegistryCode.busy, 'Too many logins are being checked. Try again.');
     // A token needs no thread, but it may wait for the keys of its provider.
     const isQueued = !/^bearer /i.test(authorization);
-    const check = (isQueued ? this.#lastCheck : Promise.resolve())
-      .then(() => this.#verify(authorization))
+    const verify = async () => this.#verify(authorization);
+    const check = (isQueued ? this.#passwordChecks.run(verify) : verify())
       .then((login) => this.#remember(key, login))
       .finally(() => this.#leave(key, address));
-    if (isQueued) this.#lastCheck = check.catch(() => undefined);
     this.#checks.set(key, check);
     this.#checksByAddress.set(address, waiting + 1);
     return check;
   }
 
   #remember(key: string, login: HttpLogin): HttpLogin {
-    if (this.#logins.size >= MAX_CACHED_LOGINS) this.#logins.delete(this.#logins.keys().next().value!);
     this.#logins.set(key, login);
     return login;
   }

@@ -1,4 +1,5 @@
 import type * as Aws4 from 'aws4fetch';
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { loadPackage } from '../../base/process/load-package.ts';
 
 export interface Credentials {
@@ -20,7 +21,7 @@ export interface UnsignedRequest {
 }
 
 const MAX_SIGNING_KEYS = 16;
-const signingKeys = new Map<string, ArrayBuffer>();
+const signingKeys = new BoundedMap<string, ArrayBuffer>(MAX_SIGNING_KEYS);
 let library: typeof Aws4 | undefined;
 
 /** Returns the headers with those of AWS's Signature Version 4. */
@@ -30,7 +31,6 @@ export async function signRequest(
   nowMs: number,
 ): Promise<Record<string, string>> {
   library ??= loadPackage('aws4fetch') as typeof Aws4;
-  if (signingKeys.size > MAX_SIGNING_KEYS) signingKeys.clear();
   const signer = new library.AwsV4Signer({
     ...request,
     url: request.url.href,

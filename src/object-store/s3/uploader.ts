@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { SpareBuffers } from '../../base/bytes/spare-buffers.ts';
 import type { Clock } from '../../base/clock.ts';
-import { onAbort } from '../../base/scheduling/waiting.ts';
+import { inParallel, Semaphore } from '../../base/scheduling/semaphore.ts';
 import { type FileRange, type PutOptions, storeUnavailable } from '../object-store.ts';
 import { readPiece } from '../operations.ts';
 import { escapeXml, textOf } from '../xml.ts';
@@ -29,8 +29,7 @@ export class Uploader {
   readonly #client: S3Client;
   readonly #clock: Clock;
   readonly #buffers = new SpareBuffers();
-  readonly #waiting: (() => void)[] = [];
-  #partsInUse = 0;
+  readonly #parts = new Semaphore(MAX_PARTS_AT_ONCE);
 
   constructor(client: S3Client, clock: Clock) {
     this.#client = client;
@@ -85,27 +84,15 @@ export class Uploader {
   }
 
   /** Returns the ETags. The first failure stops the other parts, and is thrown once they have ended. */
-  async #sendParts(upload: Upload, uploadId: string): Promise<string[]> {
+  #sendParts(upload: Upload, uploadId: string): Promise<string[]> {
     const { length } = upload.source;
     const partBytes = Math.max(PART_BYTES, Math.ceil(length / MAX_PARTS));
-    const tags: string[] = [];
-    const stop = new AbortController();
-    const detach = onAbort(upload.signal, ({ reason }) => stop.abort(reason));
-    const stoppable = { ...upload, signal: stop.signal };
-    let next = 0;
-    const sendRest = async (): Promise<void> => {
-      for (let index = next++; index * partBytes < length; index = next++) {
-        const offset = index * partBytes;
-        const query = { partNumber: String(index + 1), uploadId };
-        tags[index] = await this.#sendPiece(stoppable, offset, Math.min(partBytes, length - offset), query);
-      }
-    };
-    await Promise.all(
-      Array.from({ length: MAX_PARTS_PER_UPLOAD_AT_ONCE }, () => sendRest().catch((error) => stop.abort(error))),
-    );
-    detach();
-    stop.signal.throwIfAborted();
-    return tags;
+    const indexes = Array.from({ length: Math.ceil(length / partBytes) }, (_, index) => index);
+    return inParallel(indexes, { limit: MAX_PARTS_PER_UPLOAD_AT_ONCE, signal: upload.signal }, (index, signal) => {
+      const offset = index * partBytes;
+      const query = { partNumber: String(index + 1), uploadId };
+      return this.#sendPiece({ ...upload, signal }, offset, Math.min(partBytes, length - offset), query);
+    });
   }
 
   async #sendPiece(
@@ -115,18 +102,12 @@ export class Uploader {
     query: S3Request['query'] = {},
   ): Promise<string> {
     await throttle?.(length);
-    if (this.#partsInUse < MAX_PARTS_AT_ONCE) this.#partsInUse++;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    try {
+    return this.#parts.run(async () => {
       const body = await readPiece(source, offset, this.#buffers.take(length), signal);
       const tag = await this.#send({ key, query, body, signal });
       this.#buffers.giveBack(body);
       return tag;
-    } finally {
-      const waiting = this.#waiting.shift();
-      if (waiting === undefined) this.#partsInUse--;
-      else waiting();
-    }
+    });
   }
 
   async #send(request: Pick<S3Request, 'key' | 'query' | 'signal'> & { readonly body: Uint8Array }): Promise<string> {

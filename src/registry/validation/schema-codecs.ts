@@ -1,4 +1,6 @@
 /** Parses the schemas that records name, and keeps them. A worker process parses those that would hold up the event loop. */
+
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { type PayloadJob, type PayloadVerdicts, textLengthOf } from '../../schemas/check-payloads.ts';
 import {
@@ -54,9 +56,10 @@ let nextKey = 0;
 export class SchemaCodecs {
   readonly #state: () => RegistryState;
   readonly #checkInWorker: CheckInWorker;
-  /** The oldest comes first. */
-  readonly #entries = new Map<SchemaVersion, Entry>();
-  #textLength = 0;
+  readonly #entries = new BoundedMap<SchemaVersion, Entry>(MAX_SCHEMAS, {
+    maxWeight: MAX_TEXT_LENGTH,
+    weightOf: ({ textLength }) => textLength,
+  });
 
   constructor(state: () => RegistryState, checkInWorker: CheckInWorker) {
     this.#state = state;
@@ -76,7 +79,6 @@ export class SchemaCodecs {
     // `recordName` throws the same.
     if (entry instanceof SluiceError) return;
     const result = await this.checkInWorker(version, message, []);
-    if (entry.names.size >= MAX_CODECS_PER_SCHEMA) entry.names.clear();
     entry.names.set(message?.join() ?? '', result instanceof SluiceError ? result : result.name);
   }
 
@@ -108,7 +110,6 @@ export class SchemaCodecs {
     let codec = codecs.get(key);
     if (codec === undefined) {
       codec = attempt(() => orThrow(parsed!).codec(message === undefined ? {} : { message }));
-      if (codecs.size >= MAX_CODECS_PER_SCHEMA) codecs.delete(codecs.keys().next().value!);
       codecs.set(key, codec);
     }
     return orThrow(codec);
@@ -120,20 +121,14 @@ export class SchemaCodecs {
     const source = { text: version.schema, references: this.#referencesOf(version) };
     const textLength = textLengthOf(source);
     const isSlow = textLength > MAX_LOOP_SCHEMA_LENGTH || (version.schemaType === 'JSON' && mayHavePattern(source));
-    const entry = {
+    const entry: Entry = {
       key: nextKey++,
       source,
       parsed: isSlow ? undefined : attempt(() => formatOf(version.schemaType).parse(source)),
-      codecs: new Map(),
-      names: new Map(),
+      codecs: new BoundedMap(MAX_CODECS_PER_SCHEMA),
+      names: new BoundedMap(MAX_CODECS_PER_SCHEMA),
       textLength,
     };
-    this.#textLength += entry.textLength;
-    for (const [oldest, kept] of this.#entries) {
-      if (this.#entries.size < MAX_SCHEMAS && this.#textLength <= MAX_TEXT_LENGTH) break;
-      this.#entries.delete(oldest);
-      this.#textLength -= kept.textLength;
-    }
     this.#entries.set(version, entry);
     return entry;
   }

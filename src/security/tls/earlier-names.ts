@@ -3,11 +3,12 @@
  * quotas still have that spelling. It follows from the name alone, so it also applies to forwarded requests and tokens.
  */
 import { X509Certificate } from 'node:crypto';
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { bitString, der, objectId, sequence, utcTime } from './der.ts';
 import { parseName } from './distinguished-name.ts';
 
-const spellings = new Map<string, readonly string[]>();
 const MAX_KNOWN_NAMES = 4096;
+const spellings = new BoundedMap<string, readonly string[]>(MAX_KNOWN_NAMES);
 const MAX_NAME_LENGTH = 2048;
 
 /** The name of a user, followed by its earlier spelling if it has one. */
@@ -18,7 +19,6 @@ export function spellingsOf(name: string): readonly string[] {
     const earlier = earlierSpelling(name);
     // A text that is Java's form of another subject belongs to that subject alone.
     known = earlier === undefined || parseName(earlier) !== undefined ? [name] : [name, earlier];
-    if (spellings.size >= MAX_KNOWN_NAMES) spellings.clear();
     spellings.set(name, known);
   }
   return known;

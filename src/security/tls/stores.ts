@@ -3,6 +3,7 @@
  * any `ssl.keystore.type`. Everything becomes PEM, so that only a trust store decides who is trusted.
  */
 import { createHash, X509Certificate } from 'node:crypto';
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { SluiceError } from '../../base/errors.ts';
 import { JKS_MAGIC, readJks } from './jks.ts';
 import { readPkcs12 } from './pkcs12.ts';
@@ -58,16 +59,14 @@ function isPem({ content }: StoreFile): boolean {
   return content.includes(PEM_BEGIN);
 }
 
-/** Listeners read their stores every minute, and decrypting one stops the event loop for up to some 100 ms. */
-const decrypted = new Map<string, StoreEntries>();
 const MAX_DECRYPTED_STORES = 16;
+/** Listeners read their stores every minute, and decrypting one stops the event loop for up to some 100 ms. */
+const decrypted = new BoundedMap<string, StoreEntries>(MAX_DECRYPTED_STORES);
 
 function entriesOf(file: StoreFile): StoreEntries {
   const id = `${createHash('sha256').update(file.content).digest('hex')} ${JSON.stringify(file.password)}`;
   const entries = decrypted.get(id) ?? decrypt(file);
-  decrypted.delete(id);
   decrypted.set(id, entries);
-  if (decrypted.size > MAX_DECRYPTED_STORES) decrypted.delete(decrypted.keys().next().value!);
   return entries;
 }
 

@@ -5,8 +5,10 @@
 
 import { SpareBuffers } from '../../base/bytes/spare-buffers.ts';
 import type { Clock } from '../../base/clock.ts';
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logging/logger.ts';
+import { Semaphore } from '../../base/scheduling/semaphore.ts';
 import { isObjectNotFound } from '../../object-store/object-store.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import type { CachedRange, RangeCache } from './range-cache.ts';
@@ -76,12 +78,6 @@ function isDamage(error: unknown): boolean {
 
 const timedOut = () => new SluiceError('REQUEST_TIMED_OUT', 'the object store has not delivered the records in time');
 
-/** Limits how many downloads run at once. */
-interface Places {
-  running: number;
-  readonly waiting: (() => void)[];
-}
-
 export class Downloads {
   readonly cache: RangeCache;
   readonly options: DownloadOptions;
@@ -93,10 +89,10 @@ export class Downloads {
   readonly #usedLayouts = new WeakSet<SegmentLayout>();
   #layoutBytes = 0;
   /** The downloads whose last attempts found their object damaged or missing. The oldest comes first. */
-  readonly #suspects = new Map<string, { readonly reason: string; readonly count: number }>();
-  readonly #forRanges: Places = { running: 0, waiting: [] };
+  readonly #suspects = new BoundedMap<string, { readonly reason: string; readonly count: number }>(MAX_SUSPECTS);
+  readonly #forRanges = new Semaphore(() => this.options.maxConcurrent());
   /** Apart, because a range keeps its place while it waits for room, and the readers who have that room may need an index first. */
-  readonly #forIndexes: Places = { running: 0, waiting: [] };
+  readonly #forIndexes = new Semaphore(() => this.options.maxConcurrent());
   readonly #waits = new Set<AbortController>();
   readonly #buffers = new SpareBuffers();
   #pause: Download | undefined;
@@ -187,13 +183,17 @@ export class Downloads {
     this.cache.close();
   }
 
-  #start(places: Places, key: string, segment: StoredSegment, load: () => Promise<void>): Download {
+  #start(places: Semaphore, key: string, segment: StoredSegment, load: () => Promise<void>): Download {
     const running = this.#downloads.get(key);
     if (running !== undefined) return running;
-    if (this.isClosed || places.waiting.length >= MAX_WAITING) return this.pause();
+    if (this.isClosed || places.waiting >= MAX_WAITING) return this.pause();
     const download = new Download();
     this.#downloads.set(key, download);
-    void this.#inPlace(places, load)
+    void places
+      .run(() => {
+        this.#abort.signal.throwIfAborted();
+        return load();
+      })
       .then(
         () => void this.#suspects.delete(key),
         (error: unknown) => this.#fail(download, segment, key, error),
@@ -203,19 +203,6 @@ export class Downloads {
         download.finish();
       });
     return download;
-  }
-
-  async #inPlace(places: Places, load: () => Promise<void>): Promise<void> {
-    if (places.running < this.options.maxConcurrent()) places.running++;
-    else await new Promise<void>((resolve) => places.waiting.push(resolve));
-    try {
-      this.#abort.signal.throwIfAborted();
-      await load();
-    } finally {
-      const next = places.waiting.shift();
-      if (next === undefined) places.running--;
-      else next();
-    }
   }
 
   async #fail(download: Download, { name }: StoredSegment, key: string, error: unknown): Promise<void> {
@@ -249,8 +236,6 @@ export class Downloads {
   #suspect(key: string, reason: string): number {
     const previous = this.#suspects.get(key);
     const count = previous?.reason === reason ? previous.count + 1 : 1;
-    this.#suspects.delete(key);
-    if (this.#suspects.size === MAX_SUSPECTS) this.#suspects.delete(this.#suspects.keys().next().value!);
     this.#suspects.set(key, { reason, count });
     return count;
   }

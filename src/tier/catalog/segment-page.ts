@@ -1,4 +1,6 @@
 /** A run of a partition's segments. Memory always has its summary, but its entries only while they are in use. */
+
+import { BoundedMap } from '../../base/collections/bounded-map.ts';
 import { compareText } from '../../base/text/compare-text.ts';
 import type { Offset } from '../../base/units.ts';
 import type { Uuid } from '../../base/uuid.ts';
@@ -41,30 +43,13 @@ export interface SavedPage {
 const MAX_CACHED_SEGMENTS = 16_384;
 
 /** The entries of the saved pages that were used last. A broker has one. */
-export class PageCache {
-  readonly #pages = new Map<Page, readonly Entry[]>();
-  readonly #maxSegments: number;
-  #segments = 0;
-
+export class PageCache extends BoundedMap<Page, readonly Entry[]> {
   constructor(maxSegments = MAX_CACHED_SEGMENTS) {
-    this.#maxSegments = maxSegments;
+    super(Infinity, { maxWeight: maxSegments, weightOf: ({ length }) => length });
   }
 
   get segments(): number {
-    return this.#segments;
-  }
-
-  take(page: Page): readonly Entry[] | undefined {
-    const entries = this.#pages.get(page);
-    this.#pages.delete(page);
-    this.#segments -= entries?.length ?? 0;
-    return entries;
-  }
-
-  put(page: Page, entries: readonly Entry[]): void {
-    this.#pages.set(page, entries);
-    this.#segments += entries.length;
-    while (this.#segments > this.#maxSegments) this.take(this.#pages.keys().next().value!);
+    return this.weight;
   }
 }
 
@@ -103,8 +88,8 @@ export class Page {
   entries(): readonly Entry[] {
     if (this.#unsavedEntries !== undefined) return this.#unsavedEntries;
     const { cache, file } = this.#storage;
-    const entries = cache.take(this) ?? decodeEntries(this.#partition, file.read(this.block!));
-    cache.put(this, entries);
+    const entries = cache.get(this) ?? decodeEntries(this.#partition, file.read(this.block!));
+    cache.set(this, entries);
     return entries;
   }
 
@@ -123,12 +108,12 @@ export class Page {
     this.block = this.#storage.file.append(encodeEntries(entries));
     this.#unsavedEntries = undefined;
     this.#storage.unsaved.delete(this);
-    this.#storage.cache.put(this, entries);
+    this.#storage.cache.set(this, entries);
   }
 
   discard(): void {
     this.#storage.unsaved.delete(this);
-    this.#storage.cache.take(this);
+    this.#storage.cache.delete(this);
   }
 }
 

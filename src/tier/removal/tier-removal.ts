@@ -1,5 +1,6 @@
 /** Runs retention and all removal from the store, once in each `remote.log.manager.task.interval.ms`. */
 
+import { inParallel } from '../../base/scheduling/semaphore.ts';
 import { sleep } from '../../base/scheduling/waiting.ts';
 import { type LeaderEpoch, partitionName, type TopicPartition } from '../../base/units.ts';
 import { REMOTE_LOG_METADATA_TOPIC } from '../../config/remote-log-topic.ts';
@@ -123,15 +124,10 @@ export class TierRemoval {
 
   async #runAll(tasks: readonly Task[]): Promise<void> {
     const { config, signal } = this.#context;
-    const queue = tasks.values();
-    const work = async (): Promise<void> => {
-      for (const [{ topic, partition }, run] of queue) {
-        if (!signal.aborted)
-          await run().catch((error: unknown) => this.#report(partitionName(topic, partition), error));
-      }
-    };
-    const length = Math.min(tasks.length, config().get('remote.log.manager.expiration.thread.pool.size'));
-    await Promise.all(Array.from({ length }, work));
+    const limit = config().get('remote.log.manager.expiration.thread.pool.size');
+    await inParallel(tasks, { limit }, async ([{ topic, partition }, run]) => {
+      if (!signal.aborted) await run().catch((error: unknown) => this.#report(partitionName(topic, partition), error));
+    });
   }
 
   #report(subject: string, error: unknown): undefined {

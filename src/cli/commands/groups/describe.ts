@@ -7,6 +7,7 @@ import { fromCoordinator } from '../../../client/admin/coordinators.ts';
 import { describeGroup, type GroupDescription, hasPartitions } from '../../../client/admin/describe-groups.ts';
 import { deletedLags, groupLag } from '../../../client/admin/group-lag.ts';
 import { listAvailableGroups } from '../../../client/admin/groups.ts';
+import { forGroups } from '../../../client/admin/queues.ts';
 import { type StuckPartition, stuckPartitionsOf } from '../../../client/admin/stuck-groups.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { Findings } from '../../../inspect/checks/findings.ts';
@@ -52,8 +53,6 @@ const OFFSET_COLUMNS = [
 ];
 /** Shown only if a row has them. */
 const MARK_COLUMNS = ['unavailable', 'deleted', 'stuckSeconds'];
-/** Groups that wait for the same missing broker wait together. */
-const MAX_CONCURRENT_GROUPS = 32;
 const MEMBER_COLUMNS = ['group', 'consumerId', 'instanceId', 'host', 'clientId', 'partitions', 'assignment'];
 const STATE_COLUMNS = ['group', 'type', 'state', 'coordinator', 'assignor', 'members', 'protocolType'];
 
@@ -92,12 +91,9 @@ async function printGroups(cluster: Cluster, names: readonly string[], options: 
     }
     return groupRows(cluster, group, options, findings);
   };
-  for (let from = 0; from < ids.length; from += MAX_CONCURRENT_GROUPS) {
-    for (const result of await Promise.allSettled(ids.slice(from, from + MAX_CONCURRENT_GROUPS).map(describe))) {
-      if (result.status === 'fulfilled') rows.push(...result.value);
-      else reportError(result.reason);
-    }
-  }
+  const errors: SluiceError[] = [];
+  for (const each of await forGroups(ids, errors, describe)) rows.push(...each);
+  for (const error of errors) reportError(error);
   if (options.json && options.watch !== undefined) printJsonLine({ time: systemClock.wallMs(), groups: rows });
   else if (options.json) printJson(rows);
   else if (rows.length > 0) {

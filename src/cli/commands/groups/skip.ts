@@ -1,6 +1,6 @@
 /** `sluice groups skip`: shows the record that a group reads next and, with --execute, commits the offset after it. */
 import { SluiceError } from '../../../base/errors.ts';
-import { sleep } from '../../../base/scheduling/waiting.ts';
+import { retry } from '../../../base/scheduling/retry.ts';
 import { visibleText } from '../../../base/text/visible-text.ts';
 import type { TopicPartition } from '../../../base/units.ts';
 import { fromCoordinator } from '../../../client/admin/coordinators.ts';
@@ -60,15 +60,10 @@ function onePartition(text: string): TopicPartition {
 
 async function untilEmpty(cluster: Cluster, group: string, waitMs: number): Promise<void> {
   const { clock } = cluster.dependencies;
-  const deadlineMs = clock.monotonicMs() + waitMs;
-  for (let isFirst = true; ; isFirst = false) {
-    try {
-      return await checkResettable(cluster, group);
-    } catch (error) {
-      if (!(error instanceof SluiceError) || error.code !== 'NON_EMPTY_GROUP' || clock.monotonicMs() >= deadlineMs)
-        throw error;
-      if (isFirst) printMessage(`${error.message}. Stop its consumers now; waiting for that.`);
-    }
-    await sleep(clock, POLL_MS);
-  }
+  const shouldRetry = (error: unknown, failures: number): boolean => {
+    if (!(error instanceof SluiceError) || error.code !== 'NON_EMPTY_GROUP') return false;
+    if (failures === 1 && waitMs > POLL_MS) printMessage(`${error.message}. Stop its consumers now; waiting for that.`);
+    return true;
+  };
+  await retry({ clock, backoff: POLL_MS, timeoutMs: waitMs, shouldRetry }, () => checkResettable(cluster, group));
 }

@@ -1,5 +1,7 @@
 /** `sluice schemas list` and `versions` */
-import { inParallel, readVersions } from '../../../client/schemas/registry-contents.ts';
+
+import { inParallel } from '../../../base/scheduling/semaphore.ts';
+import { PARALLEL_REQUESTS, readVersions } from '../../../client/schemas/registry-contents.ts';
 import { unlessNotFound } from '../../../client/schemas/registry-errors.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { withRegistry } from '../../connection/open-registry.ts';
@@ -20,7 +22,7 @@ export async function listSubjects(options: ListOptions): Promise<void> {
   const qualified = context === undefined ? prefix : `:.${context.replace(/^\./, '')}:${prefix}`;
   const rows = await withRegistry(options, async (registry) => {
     const subjects = await registry.subjects({ prefix: qualified || undefined, deleted });
-    return inParallel(subjects.sort(), async (subject) => {
+    return inParallel(subjects.sort(), PARALLEL_REQUESTS, async (subject) => {
       const live = await registry.version(subject, 'latest').catch(unlessNotFound);
       if (live !== undefined) return [{ ...versionRow(live), deleted: false }];
       if (!deleted) return [];

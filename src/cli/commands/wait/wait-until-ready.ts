@@ -1,6 +1,7 @@
 import { systemClock } from '../../../base/clock.ts';
 import { SluiceError } from '../../../base/errors.ts';
-import { sleep, withTimeout } from '../../../base/scheduling/waiting.ts';
+import { retry } from '../../../base/scheduling/retry.ts';
+import { withTimeout } from '../../../base/scheduling/waiting.ts';
 import { Cluster } from '../../../client/cluster.ts';
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts';
 import { type ClientOptions, clusterOptionsOf } from '../../connection/connection-options.ts';
@@ -30,20 +31,13 @@ export async function waitUntilReady(options: WaitOptions): Promise<void> {
   const startedMs = systemClock.monotonicMs();
   const end = new AbortController();
   let reason = new SluiceError('CLUSTER_UNREACHABLE', 'no broker responds');
-  const poll = async (): Promise<boolean> => {
-    while (!end.signal.aborted) {
-      try {
-        await check(end.signal);
-        return true;
-      } catch (error) {
-        if (!isTemporary(error)) throw error;
-        reason = error;
-      }
-      await sleep(systemClock, POLL_MS, { signals: [end.signal] });
-    }
-    return false;
+  const shouldRetry = (error: unknown): boolean => {
+    if (isTemporary(error)) reason = error;
+    return isTemporary(error);
   };
-  const isReady = await withTimeout(systemClock, timeoutMs, poll()).finally(() => end.abort());
+  const rules = { clock: systemClock, backoff: POLL_MS, shouldRetry, signals: [end.signal] };
+  const ready = retry(rules, () => check(end.signal)).then(() => true);
+  const isReady = await withTimeout(systemClock, timeoutMs, ready).finally(() => end.abort());
   if (isReady !== true) {
     throw new SluiceError(reason.code, `not ready after ${timeout}: ${reason.message}`, {
       remedy: 'Check the address and the log of the broker, or raise --timeout.',

@@ -1,7 +1,8 @@
 /** The process that decodes, filters, encodes and compares for the console. See schema-processes.ts. */
+
+import { BoundedMap } from '../../../base/collections/bounded-map.ts';
 import { SluiceError } from '../../../base/errors.ts';
 import { serveJobs } from '../../../base/workers/serve-jobs.ts';
-import { BoundedCache } from '../../../client/schemas/bounded-cache.ts';
 import { loadSchema, loadSchemaFiles } from '../../../client/schemas/load-schema.ts';
 import { type DecodedPart, RecordDecoder } from '../../../client/schemas/record-decoder.ts';
 import { PartEncoder } from '../../../client/schemas/record-encoder.ts';
@@ -19,8 +20,8 @@ const MAX_FILTERS = 16;
 /** A few bytes can decode to much JSON, which the console's own process would have to hold. */
 const MAX_RESULT_CHARS = 64 * 1024 * 1024;
 
-const decoders = new BoundedCache<RecordDecoder>(MAX_DECODERS);
-const filters = new BoundedCache<FieldFilter>(MAX_FILTERS);
+const decoders = new BoundedMap<string, RecordDecoder>(MAX_DECODERS);
+const filters = new BoundedMap<string, FieldFilter>(MAX_FILTERS);
 /** That of the current job, because a decoder outlasts the job that has made it. */
 let ask: <Result>(lookup: Lookup) => Promise<Result>;
 
@@ -48,7 +49,7 @@ async function run({ name, input }: Job): Promise<unknown> {
   }
 }
 
-function cached<Value>(cache: BoundedCache<Value>, key: string, create: () => Value): Value {
+function cached<Value>(cache: BoundedMap<string, Value>, key: string, create: () => Value): Value {
   const value = cache.get(key) ?? create();
   cache.set(key, value);
   return value;

@@ -1,5 +1,6 @@
 /** The routes of subjects and their versions. Each asks the registry as the user, so the registry checks the rights. */
 import { SluiceError } from '../../../base/errors.ts';
+import { inParallel } from '../../../base/scheduling/semaphore.ts';
 import { fields, flag, listOf, oneOf, text, wholeNumber } from '../../../client/arguments.ts';
 import type { RegistryClient } from '../../../client/schemas/registry-client.ts';
 import { unlessNotFound } from '../../../client/schemas/registry-errors.ts';
@@ -53,8 +54,10 @@ async function listSubjects({ schemas, query }: ApiRequest): Promise<SubjectList
   if (!(await schemas.hasRegistry())) return { hasRegistry: false, subjects: [], matching: 0, pageSize: PAGE_SIZE };
   const live = await schemas.subjectNames({ deleted: false });
   const names = matching(query.get('deleted') === '1' ? await schemas.subjectNames({ deleted: true }) : live, query);
-  const subjects = await mapInTurns(names.slice(first, first + PAGE_SIZE), async (name) =>
-    live.includes(name) ? summaryOf(schemas, name) : { name, isDeleted: true, latest: null },
+  const subjects = await inParallel(
+    names.slice(first, first + PAGE_SIZE),
+    { limit: CONCURRENT_REQUESTS },
+    async (name) => (live.includes(name) ? summaryOf(schemas, name) : { name, isDeleted: true, latest: null }),
   );
   return { hasRegistry: true, subjects, matching: names.length, pageSize: PAGE_SIZE };
 }
@@ -77,14 +80,6 @@ async function summaryOf(schemas: UserSchemas, name: string): Promise<SubjectSum
 /** For `catch`: what is missing, or not for this user, leaves a gap in the page. */
 function unlessHidden(error: unknown): undefined {
   return error instanceof SluiceError && error.code === 'REGISTRY_ACCESS_DENIED' ? undefined : unlessNotFound(error);
-}
-
-async function mapInTurns<Item, Result>(items: readonly Item[], map: (item: Item) => Promise<Result>) {
-  const results: Result[] = [];
-  for (let at = 0; at < items.length; at += CONCURRENT_REQUESTS) {
-    results.push(...(await Promise.all(items.slice(at, at + CONCURRENT_REQUESTS).map(map))));
-  }
-  return results;
 }
 
 function readSubject({ schemas, params }: ApiRequest): Promise<SubjectDetails> {
@@ -174,7 +169,7 @@ function readVersion({ schemas, params }: ApiRequest): Promise<SchemaVersion> {
   return schemas.ask(async (registry) => {
     const { version, id, schemaType: type, schema, references } = await anyVersion(registry, name, params['version']);
     const ids = (await registry.referencedBy(name, version).catch(unlessHidden)) ?? [];
-    const users = await mapInTurns(ids.slice(0, MAX_REFERRING_SCHEMAS), (each) =>
+    const users = await inParallel(ids.slice(0, MAX_REFERRING_SCHEMAS), { limit: CONCURRENT_REQUESTS }, (each) =>
       registry.versionsOfId(each, { subject: name }).catch(unlessHidden),
     );
     const referencedBy = users.flatMap((each) => each ?? []).slice(0, MAX_REFERRING_SCHEMAS);
@@ -206,7 +201,7 @@ async function readTopicSchemas({ schemas, params, admin }: ApiRequest): Promise
     const checksPayload = configOf(`sluice.${part}.schema.payload.validation`) === 'true';
     const checksId = configOf(`confluent.${part}.schema.validation`) === 'true';
     return {
-      subjects: await mapInTurns(own, (name) => summaryOf(schemas, name)),
+      subjects: await inParallel(own, { limit: CONCURRENT_REQUESTS }, (name) => summaryOf(schemas, name)),
       file: schemas.fileOf(topic, part)?.name ?? null,
       validation: configs === undefined ? null : checksPayload ? 'payload' : checksId ? 'id' : 'none',
     };

@@ -1,6 +1,7 @@
 /** The schemas as one user sees them. The registry is asked as this user, and nothing that it answers is shared with another. */
+
+import { BoundedMap } from '../../../base/collections/bounded-map.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
-import { BoundedCache } from '../../../client/schemas/bounded-cache.ts';
 import { withClusterLogin } from '../../../client/schemas/cluster-login.ts';
 import { findSchemaRegistry } from '../../../client/schemas/find-registry.ts';
 import type { FileSchema } from '../../../client/schemas/record-decoder.ts';
@@ -194,7 +195,7 @@ export class UserSchemas {
   }
 
   #emptyCache(expiresMs: number) {
-    return { expiresMs, scope: String(++scopes), answers: new BoundedCache<Promise<unknown>>(MAX_CACHED) };
+    return { expiresMs, scope: String(++scopes), answers: new BoundedMap<string, Promise<unknown>>(MAX_CACHED) };
   }
 }
 

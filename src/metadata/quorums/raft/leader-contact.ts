@@ -1,5 +1,6 @@
 /** Whether this node follows a leader or leads. If not, it knows since when, and what stands in the way. */
 import type { Clock, Timer } from '../../../base/clock.ts';
+import { BoundedMap } from '../../../base/collections/bounded-map.ts';
 import { formatEndpoint } from '../../../base/endpoint.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logging/logger.ts';
@@ -31,7 +32,7 @@ export class LeaderContact {
   readonly #self: ReplicaKey;
   readonly #dependencies: LeaderContactDependencies;
   /** The error of the last request, by node id or else by address. */
-  readonly #failures = new Map<BrokerId | string, { readonly peer: Peer; readonly error: unknown }>();
+  readonly #failures = new BoundedMap<BrokerId | string, { readonly peer: Peer; readonly error: unknown }>(MAX_PEERS);
   readonly #timer: Timer;
   #lostMs: number | undefined;
   #fetchedMs: number;
@@ -50,7 +51,6 @@ export class LeaderContact {
     this.#failures.delete(key);
     const error = outcome.kind === 'failure' ? outcome.error : this.#mistakeIn(outcome.response, peer);
     if (outcome.kind === 'failure' || error !== undefined) {
-      if (this.#failures.size >= MAX_PEERS) this.#failures.clear();
       this.#failures.set(key, { peer, error });
     }
     if (outcome.kind === 'failure') return;

@@ -8,6 +8,7 @@
 
 import { pushAll } from '../../../../base/collections/push-all.ts';
 import { SluiceError } from '../../../../base/errors.ts';
+import { Semaphore } from '../../../../base/scheduling/semaphore.ts';
 import type { BrokerId, LeaderEpoch } from '../../../../base/units.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import { failedWith } from '../../../../zookeeper/errors.ts';
@@ -118,8 +119,7 @@ class ImageLoader {
   readonly #recovery: ZnodeRecovery;
   readonly #repairs: Operation[][] = [];
   readonly #versions = new ZnodeVersions();
-  #reads = 0;
-  readonly #waiting: (() => void)[] = [];
+  readonly #reads = new Semaphore(MAX_PARALLEL_READS);
 
   constructor(zooKeeper: ZooKeeper, options: LoadOptions) {
     this.#zooKeeper = zooKeeper;
@@ -464,12 +464,12 @@ class ImageLoader {
   /** Calls `onRepaired` when another program changes the znode. */
   async #watchForRepair(path: string): Promise<void> {
     const { onRepaired } = this.#options;
-    if (onRepaired !== undefined) await this.#read(() => this.#zooKeeper.exists(path, onRepaired));
+    if (onRepaired !== undefined) await this.#reads.run(() => this.#zooKeeper.exists(path, onRepaired));
   }
 
   /** Undefined if there is no such znode. */
   #data(path: string): Promise<Znode | undefined> {
-    return this.#read(async () => {
+    return this.#reads.run(async () => {
       try {
         const znode = await this.#zooKeeper.getData(path);
         this.#versions.set(path, znode.stat.version);
@@ -482,22 +482,11 @@ class ImageLoader {
   }
 
   #exists(path: string): Promise<boolean> {
-    return this.#read(async () => (await this.#zooKeeper.exists(path)) !== undefined);
+    return this.#reads.run(async () => (await this.#zooKeeper.exists(path)) !== undefined);
   }
 
   #children(path: string): Promise<readonly string[]> {
-    return this.#read(async () => (await this.#zooKeeper.getChildren(path)).children);
-  }
-
-  async #read<T>(read: () => Promise<T>): Promise<T> {
-    while (this.#reads >= MAX_PARALLEL_READS) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    this.#reads++;
-    try {
-      return await read();
-    } finally {
-      this.#reads--;
-      this.#waiting.shift()?.();
-    }
+    return this.#reads.run(async () => (await this.#zooKeeper.getChildren(path)).children);
   }
 }
 

@@ -1,6 +1,6 @@
 /** Plans the deletion of znodes. Reads the existing ones first, because other programs may have changed them. */
 
-import { pushAll } from '../../../../base/collections/push-all.ts';
+import { inParallel } from '../../../../base/scheduling/semaphore.ts';
 import { failedWith } from '../../../../zookeeper/errors.ts';
 import type { Operation, ZooKeeper } from '../../../../zookeeper/zookeeper.ts';
 import { RESOURCE_TYPE } from '../../../config-resource.ts';
@@ -12,13 +12,10 @@ const MAX_PARALLEL_READS = 200;
 export async function planDeletion(zooKeeper: ZooKeeper, path: string): Promise<Operation[]> {
   const names = await childrenOf(zooKeeper, path);
   if (names === undefined) return [];
-  const operations: Operation[] = [];
-  for (let from = 0; from < names.length; from += MAX_PARALLEL_READS) {
-    const batch = names.slice(from, from + MAX_PARALLEL_READS);
-    const deletions = await Promise.all(batch.map((name) => planDeletion(zooKeeper, `${path}/${name}`)));
-    pushAll(operations, deletions.flat());
-  }
-  return [...operations, { kind: 'delete', path }];
+  const below = await inParallel(names, { limit: MAX_PARALLEL_READS }, (name) =>
+    planDeletion(zooKeeper, `${path}/${name}`),
+  );
+  return [...below.flat(), { kind: 'delete', path }];
 }
 
 /** Deletes the znodes of a topic and its configs. */
