@@ -1,7 +1,7 @@
 /** Sends requests to a schema registry: tries its URLs in turn, logs in, and turns failures into errors. */
-import type { RequestOptions } from 'node:https';
 import { type Clock, systemClock } from '../../base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../base/errors.ts';
+import { HttpFailure, type HttpResponse, sharedHttpClient } from '../../base/http-client/http-client.ts';
 import { systemRandom } from '../../base/random.ts';
 import { backoffMs, onAbort, sleep, withTimeout } from '../../base/scheduling/waiting.ts';
 import { unlessAborted } from '../abort.ts';
@@ -21,14 +21,9 @@ export interface ConnectionSettings {
   readonly signal?: AbortSignal;
   /** Gives up once every URL has refused the connection, for a user who waits. */
   readonly failsFast?: boolean;
-  /** Asked for other URLs when all have failed. */
+  /** Set if the brokers serve the registry, which then is reached without a proxy. Asked for other URLs when all have failed. */
   readonly findAgain?: () => Promise<RegistryOptions | undefined>;
   readonly clock?: Clock;
-}
-
-interface HttpResponse {
-  readonly status: number;
-  readonly body: string;
 }
 
 /** Holds the list of half a million subjects. */
@@ -108,17 +103,29 @@ export class RegistryConnection {
     let response: HttpResponse;
     try {
       const headers = await unlessAborted(this.#headers(auth, request.text !== undefined), [stop.signal]);
-      const options = { ...this.#options.tls, method: request.method, headers, signal: stop.signal };
-      response = await send(url, request.path, options as RequestOptions, request.text);
+      const base = new URL(url);
+      response = await sharedHttpClient.send({
+        url: base,
+        path: base.pathname.replace(/\/$/, '') + request.path,
+        method: request.method,
+        headers,
+        body: request.text,
+        tls: this.#options.tls,
+        isDirect: this.#settings.findAgain !== undefined,
+        maxTextBytes: MAX_RESPONSE_BYTES,
+        signal: stop.signal,
+      });
     } catch (cause) {
       if (signal?.aborted) throw aborted(signal);
       if (stop.signal.aborted) throw unreachable(url, new Error(`no response within ${request.timeoutMs} ms`));
+      if (cause instanceof HttpFailure && cause.kind === 'too-large')
+        throw malformedResponse(url, `it has more than ${MAX_RESPONSE_BYTES} bytes`);
       throw cause instanceof SluiceError ? cause : unreachable(url, cause);
     } finally {
       timer.cancel();
       detach?.();
     }
-    const parsed = parsedBody(response.body);
+    const parsed = parsedBody(response.text);
     if (response.status >= 300) throw responseError(url, response.status, parsed);
     if (parsed === undefined && response.status !== 204) throw malformedResponse(url, 'it is not JSON');
     return parsed;
@@ -146,30 +153,6 @@ interface Attempt {
 async function authorization(auth: RegistryAuth): Promise<string> {
   if ('token' in auth) return `Bearer ${typeof auth.token === 'string' ? auth.token : await auth.token()}`;
   return `Basic ${Buffer.from(`${auth.username}:${auth.password}`).toString('base64')}`;
-}
-
-/** Follows no redirect, so that credentials reach only the address that they are meant for. */
-async function send(url: string, path: string, options: RequestOptions, body?: string): Promise<HttpResponse> {
-  const base = new URL(url);
-  const { request } = base.protocol === 'https:' ? await import('node:https') : await import('node:http');
-  return new Promise((resolve, reject) => {
-    // As a part of the URL, a subject named `..` would be resolved as a step in the path.
-    const sent = request(base, { ...options, path: base.pathname.replace(/\/$/, '') + path }, (response) => {
-      const chunks: Buffer[] = [];
-      let bytes = 0;
-      response.on('data', (chunk: Buffer) => {
-        chunks.push(chunk);
-        bytes += chunk.length;
-        if (bytes <= MAX_RESPONSE_BYTES) return;
-        reject(malformedResponse(url, `it has more than ${MAX_RESPONSE_BYTES} bytes`));
-        sent.destroy();
-      });
-      response.on('error', reject);
-      response.on('end', () => resolve({ status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() }));
-    });
-    sent.on('error', reject);
-    sent.end(body);
-  });
 }
 
 function parsedBody(body: string): unknown {

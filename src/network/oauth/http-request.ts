@@ -1,4 +1,5 @@
 /** Sends requests to an identity provider, whose answers are small. */
+import { sharedHttpClient } from '../../base/http-client/http-client.ts';
 
 export interface HttpRequest {
   readonly url: URL;
@@ -27,14 +28,22 @@ export function shownUrl({ protocol, host, pathname }: URL): string {
 }
 
 /** Follows redirects of GET requests, but not to another scheme. */
-export const sendHttpRequest: SendHttpRequest = async (request) => {
-  const signal = AbortSignal.timeout(request.timeoutMs);
-  let { url } = request;
+export const sendHttpRequest: SendHttpRequest = async ({ url, body, headers, timeoutMs, ca }) => {
+  const request = {
+    method: body === undefined ? 'GET' : 'POST',
+    headers: { accept: 'application/json', ...headers },
+    body,
+    tls: ca && { ca: [...ca] },
+    maxTextBytes: MAX_RESPONSE_BYTES,
+    signal: AbortSignal.timeout(timeoutMs),
+  };
   for (let redirects = 0; ; redirects++) {
-    const { location, ...response } = await send({ ...request, url }, signal).catch((error: unknown) => {
-      throw signal.aborted ? new Error(`no response from ${shownUrl(url)} within ${request.timeoutMs} ms`) : error;
+    const response = await sharedHttpClient.send({ ...request, url }).catch((error: unknown) => {
+      throw request.signal.aborted ? new Error(`no response from ${shownUrl(url)} within ${timeoutMs} ms`) : error;
     });
-    if (location === undefined || request.body !== undefined) return response;
+    const { status, text } = response;
+    const location = status >= 300 && status < 400 ? response.headers.location : undefined;
+    if (location === undefined || body !== undefined) return { status, body: text };
     const next = new URL(location, url);
     if (next.protocol !== url.protocol || redirects === MAX_REDIRECTS) {
       throw new Error(`${shownUrl(url)} redirects to ${shownUrl(next)}`);
@@ -42,37 +51,3 @@ export const sendHttpRequest: SendHttpRequest = async (request) => {
     url = next;
   }
 };
-
-async function send(
-  { url, body, headers, ca }: HttpRequest,
-  signal: AbortSignal,
-): Promise<HttpResponse & { readonly location?: string | undefined }> {
-  const { request } = url.protocol === 'https:' ? await import('node:https') : await import('node:http');
-  return new Promise((resolve, reject) => {
-    const options = {
-      method: body === undefined ? 'GET' : 'POST',
-      headers: { accept: 'application/json', ...headers },
-      signal,
-      ...(ca === undefined ? {} : { ca: [...ca] }),
-    };
-    const sent = request(url, options, (response) => {
-      const { statusCode: status = 0, headers: received } = response;
-      const chunks: Buffer[] = [];
-      let bytes = 0;
-      response.on('data', (chunk: Buffer) => {
-        bytes += chunk.length;
-        chunks.push(chunk);
-        if (bytes > MAX_RESPONSE_BYTES) {
-          sent.destroy(new Error(`the response from ${shownUrl(url)} has more than ${MAX_RESPONSE_BYTES} bytes`));
-        }
-      });
-      response.on('error', reject);
-      response.on('end', () => {
-        const location = status >= 300 && status < 400 ? received.location : undefined;
-        resolve({ status, body: Buffer.concat(chunks).toString(), location });
-      });
-    });
-    sent.on('error', reject);
-    sent.end(body);
-  });
-}

@@ -1,9 +1,10 @@
 /** Asks STS, the agent of a container, the instance metadata service or a program for credentials. */
 import type * as ChildProcess from 'node:child_process';
 import type { Clock } from '../../base/clock.ts';
+import type { HttpResponse } from '../../base/http-client/http-client.ts';
 import { loadPackage } from '../../base/process/load-package.ts';
 import { clipText } from '../../base/text/clip-text.ts';
-import { type HttpConnections, type HttpRequest, type HttpResponse, parseHttpUrl } from '../http-exchange.ts';
+import { type HttpConnections, parseHttpUrl, type StoreRequest } from '../http-exchange.ts';
 import { storeMisconfigured, storeUnavailable } from '../object-store.ts';
 import { textOf } from '../xml.ts';
 import { readToken } from './aws-files.ts';
@@ -79,7 +80,7 @@ export async function containerCredentials(context: CredentialContext, url: URL)
   const source = "the container's agent";
   return fromJson(
     source,
-    await ask(context, source, { url, method: 'GET', headers: authorization ? { authorization } : {} }),
+    await ask(context, source, { url, method: 'GET', headers: authorization ? { authorization } : {}, isDirect: true }),
   );
 }
 
@@ -97,7 +98,12 @@ export function instanceUrl(settings: AwsSettings): URL | undefined {
 export async function instanceCredentials(context: CredentialContext, base: URL): Promise<Credentials> {
   const source = 'the instance metadata service';
   const send = (method: string, path: string, headers: Record<string, string>): Promise<string> =>
-    ask(context, source, { url: new URL(`/latest/${path}`, base), method, headers }, INSTANCE_TIMEOUT_MS);
+    ask(
+      context,
+      source,
+      { url: new URL(`/latest/${path}`, base), method, headers, isDirect: true },
+      INSTANCE_TIMEOUT_MS,
+    );
   const token = await send('PUT', 'api/token', { 'x-aws-ec2-metadata-token-ttl-seconds': '60' });
   const headers = { 'x-aws-ec2-metadata-token': token.trim() };
   const roles = 'meta-data/iam/security-credentials/';
@@ -120,7 +126,7 @@ export function processCredentials({ settings, signal }: CredentialContext, comm
 async function ask(
   { connections, signal }: CredentialContext,
   source: string,
-  request: Omit<HttpRequest, 'signal' | 'stallTimeoutMs'>,
+  request: Omit<StoreRequest, 'signal' | 'stallTimeoutMs'>,
   stallTimeoutMs = SERVICE_TIMEOUT_MS,
 ): Promise<string> {
   const response = await connections.exchange({ ...request, signal, stallTimeoutMs });

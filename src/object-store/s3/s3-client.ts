@@ -1,13 +1,14 @@
 /** Sends requests to one bucket: finds its address, signs each attempt and retries. */
 import type { Clock } from '../../base/clock.ts';
 import { SluiceError } from '../../base/errors.ts';
+import type { HttpResponse } from '../../base/http-client/http-client.ts';
 import type { Random } from '../../base/random.ts';
 import { backoffMs, sleep } from '../../base/scheduling/waiting.ts';
 import { AwsSettings, awsHost, type Environment, type HostVariant } from '../credentials/aws-settings.ts';
 import { CredentialCache } from '../credentials/credential-cache.ts';
 import { findCredentials } from '../credentials/find-credentials.ts';
 import { type Credentials, signRequest } from '../credentials/sign-request.ts';
-import { HttpConnections, type HttpRequest, type HttpResponse, parseHttpUrl } from '../http-exchange.ts';
+import { HttpConnections, parseHttpUrl, type StoreRequest } from '../http-exchange.ts';
 import { storeMisconfigured } from '../object-store.ts';
 import { type Action, errorCodeOf, expectedRegion, failureOf, isRegion, refusesCredentials } from './s3-errors.ts';
 
@@ -23,7 +24,7 @@ export interface S3Options {
   readonly random: Random;
 }
 
-export interface S3Request extends Pick<HttpRequest, 'method' | 'headers' | 'body' | 'receive' | 'signal'> {
+export interface S3Request extends Pick<StoreRequest, 'method' | 'headers' | 'body' | 'receive' | 'signal'> {
   readonly action: Action;
   /** With the store's prefix. Undefined for a request to the bucket. */
   readonly key?: string;
@@ -152,7 +153,7 @@ export class S3Client {
     const text = this.#options.endpoint || settings.endpoint('S3');
     const endpoint = text === undefined ? undefined : parseHttpUrl(text, 'the endpoint of the object store');
     const style = settings.profile().get('s3.addressing_style') ?? 'auto';
-    const connections = new HttpConnections(clock, settings.authorities);
+    const connections = new HttpConnections(clock, env, settings.authorities);
     const find = async (): Promise<Credentials> =>
       credentials ??
       findCredentials({ settings: new AwsSettings(env), region, connections, clock, signal: this.closed });

@@ -1,8 +1,8 @@
 /** Turns the error responses of S3 and compatible stores into errors that name what is wrong. */
 
 import { SluiceError } from '../../base/errors.ts';
+import type { HttpResponse } from '../../base/http-client/http-client.ts';
 import { clipText } from '../../base/text/clip-text.ts';
-import type { HttpResponse } from '../http-exchange.ts';
 import { storeMisconfigured, storeUnavailable } from '../object-store.ts';
 import { textOf } from '../xml.ts';
 

@@ -1,5 +1,5 @@
 /** A bucket of S3 or of a compatible store. */
-import type { ResponseHead } from '../http-exchange.ts';
+import type { ResponseHead } from '../../base/http-client/http-client.ts';
 import {
   type ByteRange,
   type FilePosition,

@@ -1,13 +1,15 @@
 /** The health check of a container. It needs no login, and does not use the advertised addresses, which are for others. */
 import { once } from 'node:events';
-import { get as httpGet, type IncomingMessage } from 'node:http';
-import { get as httpsGet } from 'node:https';
 import { connect } from 'node:net';
+import { formatEndpoint } from '../../../base/endpoint.ts';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
+import { sharedHttpClient } from '../../../base/http-client/http-client.ts';
 import { endpointsOf } from '../../../broker/served-endpoints.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { isWildcard, parseListeners } from '../../../config/listeners.ts';
 import { httpAddress } from '../../../node/http/http-address.ts';
+
+const MAX_RESPONSE_BYTES = 2 ** 20;
 
 interface Address {
   readonly host: string;
@@ -30,20 +32,12 @@ export async function checkOwnNode(config: BrokerConfig, signal: AbortSignal): P
 }
 
 async function askIfReady(config: BrokerConfig, address: Address, signal: AbortSignal): Promise<void> {
-  const options = { ...reachable(address), path: '/health/ready', agent: false, signal };
+  const scheme = config.get('sluice.http.ssl.keystore.location') === null ? 'http' : 'https';
+  const url = new URL(`${scheme}://${formatEndpoint(reachable(address))}/health/ready`);
   // The certificate is for the name that others use. The request has no secret, and stays in the container.
-  const request =
-    config.get('sluice.http.ssl.keystore.location') === null
-      ? httpGet(options)
-      : httpsGet({ ...options, rejectUnauthorized: false });
-  const [response] = (await once(request, 'response')) as [IncomingMessage];
-  try {
-    if (response.statusCode === 200) return;
-    const [text] = await once(response, 'data', { signal });
-    throw new SluiceError('NOT_READY', String(text).trim(), { retriable: true });
-  } finally {
-    request.on('error', () => undefined).destroy();
-  }
+  const request = { url, method: 'GET', tls: { rejectUnauthorized: false }, isDirect: true, signal };
+  const { status, text } = await sharedHttpClient.send({ ...request, maxTextBytes: MAX_RESPONSE_BYTES });
+  if (status !== 200) throw new SluiceError('NOT_READY', text.trim(), { retriable: true });
 }
 
 function reachable({ host, port }: Address): Address {

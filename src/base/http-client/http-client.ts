@@ -1,0 +1,210 @@
+/** Sends every HTTP request of Sluice. It neither retries nor follows redirects, so credentials reach only their own address. */
+import type { ClientRequest, IncomingHttpHeaders } from 'node:http';
+import type { ConnectionOptions as TlsOptions } from 'node:tls';
+import { type Clock, systemClock } from '../clock.ts';
+import { messageOf, systemErrorCode } from '../errors.ts';
+import { onAbort } from '../scheduling/waiting.ts';
+import { Connections, type OpenOptions } from './connections.ts';
+import { type Environment, proxyFor, usesProxies } from './proxy-for.ts';
+
+export interface HttpRequest {
+  readonly url: URL;
+  /** Replaces the path of `url`, in which `..` would be resolved. */
+  readonly path?: string;
+  readonly method: string;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+  readonly body?: Uint8Array | string | undefined;
+  readonly tls?: TlsOptions | undefined;
+  /** Never through a proxy: for brokers, and for services that respond by who connects. */
+  readonly isDirect?: boolean;
+  /** Takes the body of a successful response. What it or its result throws ends the request. */
+  readonly receive?: ((response: ResponseHead) => (chunk: Buffer) => void) | undefined;
+  /** Whether the server may refuse the request before the body is sent (`Expect: 100-continue`). */
+  readonly asksFirst?: boolean;
+  readonly maxTextBytes: number;
+  /** How long no byte may be sent or received. */
+  readonly stallTimeoutMs?: number;
+  /** The caller's deadline. The request rejects with its reason. */
+  readonly signal: AbortSignal;
+}
+
+export interface ResponseHead {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+}
+
+export interface HttpResponse extends ResponseHead {
+  /** Empty if `receive` took the body. */
+  readonly text: string;
+}
+
+export class HttpFailure extends Error {
+  readonly kind: 'connection' | 'stalled' | 'cut-short' | 'too-large';
+  /** That of the system or of TLS. */
+  readonly code: string | undefined;
+
+  constructor(kind: HttpFailure['kind'], message: string, cause?: unknown) {
+    super(message, { cause });
+    this.kind = kind;
+    this.code = systemErrorCode(cause);
+  }
+}
+
+/** A body is written in pieces, to see its progress and to encrypt little at a time. */
+const WRITE_BYTES = 512 * 1024;
+/** Several checks in a row must see no progress, so that a pause of this process is not taken for a stall. */
+const STALL_CHECKS = 4;
+/** As in AWS's tools. Some servers ignore the question. */
+const CONTINUE_TIMEOUT_MS = 1000;
+
+export class HttpClient {
+  readonly #clock: Clock;
+  readonly #env: Environment;
+  readonly #connections: Connections;
+
+  /** `authorities` replace the certificates that Node trusts. */
+  constructor(clock: Clock, env: Environment = {}, authorities?: Buffer) {
+    this.#connections = new Connections(authorities);
+    this.#clock = clock;
+    this.#env = env;
+  }
+
+  /** Resolves with the response, whatever its status, once its body is whole. Rejects with an HttpFailure. */
+  async send(request: HttpRequest): Promise<HttpResponse> {
+    const { url, path, method, tls, asksFirst, signal } = request;
+    signal.throwIfAborted();
+    const body = typeof request.body === 'string' ? Buffer.from(request.body) : request.body;
+    const headers = {
+      'user-agent': 'sluice',
+      ...request.headers,
+      ...(body && { 'content-length': body.length }),
+      ...(asksFirst && { expect: '100-continue' }),
+    };
+    const proxy = request.isDirect ? undefined : proxyFor(url, this.#env);
+    const mayUseProxy = usesProxies(this.#env);
+    const failureOf = (cause: unknown): HttpFailure => {
+      const variable = `${url.protocol.slice(0, -1).toUpperCase()}_PROXY`;
+      const hint = mayUseProxy ? ` (through ${variable})` : ` (${variable} applies only with NODE_USE_ENV_PROXY=1)`;
+      const reason = messageOf(cause).trim().split('\n')[0] || systemErrorCode(cause);
+      return new HttpFailure('connection', `${reason}${proxy ? hint : ''}`, cause);
+    };
+    const failed = new AbortController();
+    const options = { ...tls, method, headers, failed: failed.signal, ...(path && { path }) } as OpenOptions;
+    // Node's global agent, which the program that uses this package may have set up.
+    if (this === sharedHttpClient && !mayUseProxy) options.agent ??= undefined;
+    let sent: ClientRequest | undefined;
+    try {
+      sent = this.#connections.open(url, options, mayUseProxy ? proxy : undefined);
+      return await this.#exchange(sent, { ...request, body }, failureOf);
+    } catch (error) {
+      failed.abort();
+      throw sent === undefined ? failureOf(error) : error;
+    }
+  }
+
+  close(): void {
+    this.#connections.close();
+  }
+
+  #exchange(
+    sent: ClientRequest,
+    {
+      url,
+      body,
+      receive,
+      asksFirst,
+      maxTextBytes,
+      stallTimeoutMs,
+      signal,
+    }: HttpRequest & { body: Uint8Array | undefined },
+    failureOf: (cause: unknown) => HttpFailure,
+  ): Promise<HttpResponse> {
+    return new Promise((resolve, reject) => {
+      let idleChecks = 0;
+      let hasFailed = false;
+      const fail = (error: unknown): void => {
+        hasFailed = true;
+        release();
+        sent.destroy();
+        reject(error);
+      };
+      const progress = (step?: () => unknown): void => {
+        idleChecks = 0;
+        try {
+          if (!hasFailed) step?.();
+        } catch (error) {
+          fail(error);
+        }
+      };
+      const checkStall = (): void => {
+        if (++idleChecks > STALL_CHECKS)
+          fail(new HttpFailure('stalled', `${url.origin} did not respond for ${stallTimeoutMs} ms`));
+      };
+      const timer = stallTimeoutMs ? this.#clock.every(stallTimeoutMs / STALL_CHECKS, checkStall) : undefined;
+      const detach = onAbort(signal, () => fail(signal.reason));
+      const release = (): void => {
+        timer?.cancel();
+        detach();
+      };
+      sent.on('error', (cause) => fail(failureOf(cause)));
+      sent.on('response', (response) => {
+        const head = { status: response.statusCode ?? 0, headers: response.headers };
+        const chunks: Buffer[] = [];
+        let take = collectInto(chunks, url, maxTextBytes);
+        response.on('error', (cause) =>
+          fail(new HttpFailure('cut-short', `${url.origin} cut its response short`, cause)),
+        );
+        progress(() => {
+          if (receive !== undefined && head.status < 300) take = receive(head);
+        });
+        response.on('data', (chunk: Buffer) => progress(() => take(chunk)));
+        response.on('end', () => {
+          release();
+          // A server may refuse a request before it has read the body.
+          if (!sent.writableEnded) sent.destroy();
+          resolve({ ...head, text: Buffer.concat(chunks).toString() });
+        });
+      });
+      const write = (): void => writeBody(sent, body ?? new Uint8Array(), progress);
+      if (asksFirst) whenAllowed(sent, this.#clock, write);
+      else write();
+    });
+  }
+}
+
+/** For callers that have nothing to close. Its idle connections do not keep a program alive. */
+export const sharedHttpClient: HttpClient = new HttpClient(systemClock, process.env);
+
+function collectInto(chunks: Buffer[], url: URL, maxBytes: number): (chunk: Buffer) => void {
+  let bytes = 0;
+  return (chunk) => {
+    bytes += chunk.length;
+    if (bytes > maxBytes) throw new HttpFailure('too-large', `${url.origin} sent more than ${maxBytes} bytes`);
+    chunks.push(chunk);
+  };
+}
+
+function whenAllowed(request: ClientRequest, clock: Clock, write: () => void): void {
+  const start = (): void => {
+    cancel();
+    write();
+  };
+  const timer = clock.after(CONTINUE_TIMEOUT_MS, start);
+  const cancel = (): void => {
+    timer.cancel();
+    request.off('continue', start);
+  };
+  request.on('continue', start).on('response', cancel).on('close', cancel);
+}
+
+function writeBody(request: ClientRequest, rest: Uint8Array, onProgress: () => void): void {
+  if (rest.length <= WRITE_BYTES) {
+    request.end(rest.length === 0 ? undefined : rest);
+    return;
+  }
+  request.write(rest.subarray(0, WRITE_BYTES), (error) => {
+    if (error || request.destroyed) return;
+    onProgress();
+    writeBody(request, rest.subarray(WRITE_BYTES), onProgress);
+  });
+}
