@@ -2,6 +2,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logging/logger.ts';
 import type { SchemaChecker } from '../registry/checker/schema-checker.ts';
+import { RegistryCode, RegistryError } from '../registry/errors.ts';
 import type { CheckInWorker } from '../registry/validation/schema-codecs.ts';
 
 export class PayloadWorkers {
@@ -15,7 +16,6 @@ export class PayloadWorkers {
 
   readonly check: CheckInWorker = async (job, subject) => {
     const { SchemaChecker } = await import('../registry/checker/schema-checker.ts');
-    const { RegistryCode, RegistryError } = await import('../registry/errors.ts');
     if (this.#isClosed) return undefined;
     this.#checker ??= new SchemaChecker(this.#options);
     try {
