@@ -84,6 +84,10 @@ export class Balancer {
     this.#problemLogger = suppressRepeats(dependencies.logger, dependencies.clock);
   }
 
+  start(): void {
+    this.onMetadataUpdate();
+  }
+
   onMetadataUpdate(): void {
     const image = this.#dependencies.image();
     const { isEnabled } = this.#settings();
@@ -95,7 +99,7 @@ export class Balancer {
     else this.#endTerm();
   }
 
-  close(): void {
+  stopServing(): void {
     this.#isClosed = true;
     this.#endTerm();
   }

@@ -19,12 +19,15 @@ import type { Replicas, TopicLookup } from '../replication/replicas.ts';
 import type { ServedPartitions } from '../replication/served-partition.ts';
 import type { LogManager } from '../storage/directories/log-manager.ts';
 import type { Tier } from '../tier/tier.ts';
+import type { TierFigures } from '../tier/tier-figures.ts';
 import type { AccessControl } from './access-control.ts';
 import type { AuditLog } from './audit/audit-log.ts';
 import type { AddressTickets } from './authentication/address-tickets.ts';
 import type { SaslAuthenticator } from './authentication/sasl-authenticator.ts';
 import type { ClientMetrics } from './client-metrics/client-metrics.ts';
 import type { CoordinatorEntry } from './coordinators.ts';
+import type { Feature } from './features/feature.ts';
+import type { ProblemMonitor } from './features/problem-monitor.ts';
 import type { InternalTopics } from './internal-topics.ts';
 import type { BrokerLiveness } from './membership/broker-liveness.ts';
 import type { ClusterNodes } from './membership/cluster-nodes.ts';
@@ -44,7 +47,7 @@ import type { MarkerWriter } from './transactions/marker-writer.ts';
 import type { TransactionVerifier } from './transactions/transaction-verifier.ts';
 
 /** The services that request handlers use. `node/create-services.ts` builds them. */
-export interface BrokerServices {
+export interface BrokerServices extends FeatureServices {
   readonly brokerId: BrokerId;
   readonly clock: Clock;
   /** The current configuration, including dynamic values. */
@@ -59,11 +62,8 @@ export interface BrokerServices {
   readonly clientMetrics: ClientMetrics;
   readonly saslAuthenticator: SaslAuthenticator;
   readonly addressTickets: AddressTickets;
-  readonly registryEndpoint: RegistryEndpoint;
-  readonly topicSchemas: TopicSchemas;
   readonly quorum: MetadataQuorum;
   readonly controller: Controller;
-  readonly balancer: Balancer;
   readonly topics: TopicLookup;
   readonly topicCreation: TopicCreation;
   readonly streamsTopicCreation: StreamsTopicCreation;
@@ -73,22 +73,14 @@ export interface BrokerServices {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   readonly shareStates: ShareStateClient;
-  /** On every broker, also if its registry is off. It reads nothing before its first use. */
-  readonly schemas: SchemaStore;
-  readonly schemaCoordinator: Pick<SchemaCoordinator, 'readLog' | 'run' | 'prepare'>;
   readonly transactionVerifier: TransactionVerifier;
   readonly markerWriter: MarkerWriter;
-  readonly delayedDelivery: Pick<DelayedDelivery, 'waiting'>;
-  /** Undefined without tiered storage. */
-  readonly tier: Tier | undefined;
   readonly logs: LogManager;
   /** Handlers find partitions behind their interface. The rest is for metrics and checkpoints. */
   readonly replicas: ServedPartitions &
     Pick<Replicas, 'busyFollowers' | 'count' | 'highWatermarkOf' | 'partitions' | 'statistics'>;
   readonly stateLimits: StateLimits;
   readonly fetchSessions: FetchSessions;
-  readonly shareSessions: ShareSessions;
-  readonly sharePartitions: SharePartitions;
   readonly controllerGateway: ControllerGateway;
   readonly nodes: ClusterNodes;
   readonly requestStatistics: RequestStatistics;
@@ -99,4 +91,26 @@ export interface BrokerServices {
   readonly servingGate: ServingGate;
   /** Responds to a request that another broker has forwarded in an envelope. */
   readonly handleEnveloped: FrameHandler;
+}
+
+/** What handlers use of the features. `node/features.ts` builds it. */
+export interface FeatureServices {
+  readonly features: readonly Feature[];
+  readonly problems: ProblemMonitor;
+  readonly topicSchemas: TopicSchemas;
+  readonly balancer: Balancer;
+  /** Undefined without a store. */
+  readonly tier: Tier | undefined;
+  readonly tierFigures: () => TierFigures | undefined;
+  readonly queues: {
+    readonly sessions: ShareSessions;
+    readonly partitions: SharePartitions;
+    readonly delays: Pick<DelayedDelivery, 'waiting'>;
+  };
+  /** On every broker, also if its registry is off. It reads nothing before its first use. */
+  readonly registry: {
+    readonly store: SchemaStore;
+    readonly coordinator: Pick<SchemaCoordinator, 'readLog' | 'run' | 'prepare'>;
+    readonly endpoint: RegistryEndpoint;
+  };
 }

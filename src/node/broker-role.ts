@@ -18,7 +18,6 @@ import {
   SECURITY_PROTOCOL_IDS,
 } from '../config/listeners.ts';
 import { TIER_FEATURE } from '../config/remote-log-topic.ts';
-import { registryAddress } from '../config/schema-registry.ts';
 import { supportedFeatures } from '../controller/registration.ts';
 import { withHostFeature } from '../controller/replica-hosts.ts';
 import { type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
@@ -27,7 +26,6 @@ import { assignReplicasToDirs } from '../protocol/apis/assign-replicas-to-dirs.t
 import type { Log } from '../storage/log/log.ts';
 import { newIncarnationId } from '../storage/recovery/incarnations.ts';
 import type { CreatedServices } from './create-services.ts';
-import { refuseTieredTopics } from './create-tier.ts';
 import { refuseOlderMetadata } from './identity/older-metadata.ts';
 import { refuseRunningTwin } from './identity/running-twin.ts';
 import type { NodeContext } from './node-context.ts';
@@ -61,13 +59,12 @@ export class BrokerRole {
   async start(): Promise<void> {
     const { nodeId, lifecycle, logs, mounts } = this.#node;
     mounts.checkRegistration(logs.directories(), this.#services.quorum.image().brokers.get(nodeId));
-    refuseTieredTopics(this.#node, this.#services.quorum.image());
     await this.#refuseTwin();
     lifecycle.check();
     // Listen before the recovery of logs, which may take minutes. Other brokers may need this node as their controller.
     await this.#listen();
     lifecycle.check();
-    await this.#openRegistry();
+    for (const feature of this.#services.features) await feature.open?.(this.#services.quorum.image());
     lifecycle.check();
     lifecycle.onCancel(() => logs.cancelLoad());
     await logs.load();
@@ -83,14 +80,8 @@ export class BrokerRole {
     this.#services.producerIds.start();
     this.#monitorIsolation();
     this.#monitorController();
-    this.#startBalancer();
-  }
-
-  #startBalancer(): void {
-    const { balancer, quorum } = this.#services;
-    this.#node.lifecycle.onStop(() => balancer.close());
-    quorum.subscribe(() => balancer.onMetadataUpdate());
-    balancer.onMetadataUpdate();
+    this.#services.problems.start();
+    lifecycle.onStop(() => this.#services.problems.close());
   }
 
   #createMembership(): ClusterMembership {
@@ -145,7 +136,7 @@ export class BrokerRole {
 
   async #listen(): Promise<void> {
     const { config, lifecycle } = this.#node;
-    const { quorum, saslAuthenticator, coordinators } = this.#services;
+    const { quorum, saslAuthenticator } = this.#services;
     const endpoints = endpointsOf(brokerListeners(config()));
     saslAuthenticator.prepare(endpoints);
     const currentQuotas = () => quorum.image().security.clientQuotas;
@@ -155,31 +146,20 @@ export class BrokerRole {
     const listeners = await openListeners({ ...options, logFiles: this.#node.logs.files }, this.#node);
     this.#listeners = listeners;
     lifecycle.onStop(() => this.#closeListeners(listeners));
-    // This runs before the listeners close. Group members that wait for a rebalance would delay them.
-    for (const { coordinator } of coordinators) lifecycle.onStop(() => coordinator.close());
     this.advertised = endpointsOf(advertisedListeners(config(), hostname(), listeners.ports));
-  }
-
-  /** A broker without a registry loads none of its code. */
-  async #openRegistry(): Promise<void> {
-    const address = registryAddress(this.#node.staticConfig);
-    if (address === undefined) return;
-    const { openRegistryListener } = await import('./registry/registry-listener.ts');
-    await openRegistryListener(address, this.#node, this.#services);
   }
 
   /** The URL for programs on this machine. */
   get schemaRegistryUrl(): string | undefined {
-    return this.#services.registryEndpoint.urlFor(this.advertised[0]?.listener ?? '');
+    return this.#services.registry.endpoint.urlFor(this.advertised[0]?.listener ?? '');
   }
 
   /** Ends the wait of requests in flight, so that they do not delay the shutdown. */
   #closeListeners(listeners: OpenListeners): Promise<void> {
-    this.#services.sharePartitions.close();
+    for (const feature of this.#services.features.toReversed()) feature.stopServing?.();
     const closed = listeners.close({ graceMs: this.#node.config().get('sluice.shutdown.grace.ms') });
     this.#services.servingGate.shut();
     this.#services.controllerGateway.stopRetries();
-    this.#services.shareStates.stopRetries();
     this.#created.replication.failWaits();
     return closed;
   }
@@ -220,36 +200,28 @@ export class BrokerRole {
 
   /** Applies the current metadata, and every later change. */
   #followMetadata(): void {
-    const { replication, tier } = this.#created;
-    const { quorum } = this.#services;
-    const coordinators = this.#services.coordinators.map(({ coordinator }) => coordinator);
+    const { replication } = this.#created;
+    const { quorum, features } = this.#services;
     const directoryReporter = this.#createDirectoryReporter();
     // Strays can be identified only now: the image has this broker's registration, so it is not a stale image from a
     // former controller.
     this.#node.logs.setAsideStrays();
     replication.hostAll(quorum.image());
     replication.start(() => {
-      for (const coordinator of coordinators) coordinator.loadPartitions();
+      for (const feature of features) feature.onLogsCreated?.();
       directoryReporter.schedule();
-      tier?.onMetadataUpdate();
     });
-    this.#created.startFeatures();
-    for (const coordinator of coordinators) coordinator.start();
+    for (const feature of features) feature.start?.();
     directoryReporter.schedule();
     if (quorum.image().security.clientQuotas !== this.#listenerQuotas) this.#configureListeners();
-    // The order matters: coordinators need the partitions that replication has just opened.
+    // The order matters: features need the partitions that replication has just opened.
     const listeners: MetadataListener[] = [
       (delta, image) => {
         const isConfigChanged = delta.changedConfigs.some(({ resourceType }) => resourceType === RESOURCE_TYPE.BROKER);
         if (isConfigChanged || image.security.clientQuotas !== this.#listenerQuotas) this.#configureListeners();
       },
       (delta, image) => replication.follow(delta, image),
-      () => tier?.onMetadataUpdate(),
-      ...coordinators.map(
-        (coordinator): MetadataListener =>
-          (delta, image) =>
-            coordinator.onMetadataUpdate(delta, image),
-      ),
+      ...features.flatMap((feature) => feature.onMetadataUpdate?.bind(feature) ?? []),
       (delta) => {
         const hasChangedTopics = delta.createdTopics.length > 0 || delta.changedTopics.length > 0;
         if (hasChangedTopics || delta.featuresChanged) directoryReporter.schedule();
@@ -343,7 +315,7 @@ export class BrokerRole {
 
   certificateExpiries(): ReadonlyMap<string, number> {
     const expiries = new Map(this.#listeners?.certificateExpiries());
-    const ofRegistry = this.#services.registryEndpoint.open?.certificateExpiry?.();
+    const ofRegistry = this.#services.registry.endpoint.open?.certificateExpiry?.();
     return ofRegistry === undefined ? expiries : expiries.set('registry', ofRegistry);
   }
 

@@ -1,7 +1,5 @@
 /** Builds the services that request handlers use, and connects them. */
 
-import { Balancer } from '../balancer/balancer.ts';
-import { localLoad } from '../balancer/local-load.ts';
 import { LogLevels } from '../base/logging/log-levels.ts';
 import { loggingAs } from '../base/logging/logger.ts';
 import { heapLimitBytes } from '../base/process/process-memory.ts';
@@ -29,35 +27,22 @@ import { RequestErrors } from '../broker/requests/request-errors.ts';
 import { withRequestLog } from '../broker/requests/request-log.ts';
 import { RequestStatistics } from '../broker/requests/request-statistics.ts';
 import { ServingGate } from '../broker/requests/serving-gate.ts';
-import { ShareSessions } from '../broker/requests/share-sessions.ts';
-import type { BrokerServices } from '../broker/services.ts';
+import type { BrokerServices, FeatureServices } from '../broker/services.ts';
 import { StreamsTopicCreation } from '../broker/streams-topic-creation.ts';
 import { TopicCreation } from '../broker/topic-creation.ts';
 import { TransactionVerifier } from '../broker/transactions/transaction-verifier.ts';
 import { securityProtocols } from '../config/listeners.ts';
-import { cachedShareGroupSettings } from '../config/share-group-settings.ts';
-import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
+import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { RequestHandler } from '../network/connection.ts';
 import { alterPartition } from '../protocol/apis/alter-partition.ts';
-import { sluiceMove } from '../protocol/apis/sluice-move.ts';
-import { BrokerDeadLetters } from '../queues/dead-letters/broker-dead-letters.ts';
-import { DelayedDelivery } from '../queues/delay/delayed-delivery.ts';
-import { SharePartitions } from '../queues/share/share-partitions.ts';
-import { RegistryEndpoint } from '../registry/validation/registry-endpoint.ts';
-import { TopicSchemas } from '../registry/validation/topic-schemas.ts';
 import type { AlterPartition } from '../replication/isr-proposals.ts';
 import type { TopicLookup } from '../replication/replicas.ts';
 import { Replication } from '../replication/replication.ts';
-import { controllerChecks } from '../tier/removal/controller-checks.ts';
-import type { Tier } from '../tier/tier.ts';
 import { createCoordinators } from './coordinators.ts';
-import { createTier } from './create-tier.ts';
+import { createFeatures } from './features.ts';
 import type { NodeContext } from './node-context.ts';
-import { PayloadWorkers } from './payload-workers.ts';
 import type { NodeQuorum } from './quorum/node-quorum.ts';
-import { createSchemas } from './schemas.ts';
-import { createCatalog } from './tier-catalog.ts';
 
 /** The controller must be available within this time. An election takes a few seconds. */
 const MAX_CONTROLLER_WAIT_MS = 8000;
@@ -67,9 +52,6 @@ type ControllerServices = Pick<BrokerServices, 'controller' | 'brokerLiveness'>;
 export interface CreatedServices {
   readonly services: BrokerServices;
   readonly replication: Replication;
-  readonly tier: Tier | undefined;
-  /** Call it when the replicas have applied the metadata for the first time. */
-  startFeatures(): void;
   /** Handles requests from the listeners. */
   readonly handleRequest: RequestHandler;
 }
@@ -93,28 +75,7 @@ export function createServices(
   };
   const replication = createReplication(loggingAs('state.change.logger', context), nodeQuorum, topics, gateway);
   const { replicas } = replication;
-  const delayedDelivery = new DelayedDelivery(context);
-  context.lifecycle.onStop(() => delayedDelivery.close());
-  const tier = createTier(context, {
-    image,
-    replicas,
-    createCatalog: () => createCatalog(context, { quorum, replicas, createTopics }),
-  });
   const producerIds = createProducerIds(context, gateway);
-  const deadLetters = new BrokerDeadLetters({
-    brokerId,
-    clock,
-    random,
-    logger,
-    config,
-    image,
-    replicas,
-    brokers: nodes.brokers,
-    createTopics,
-  });
-  context.lifecycle.onStop(() => deadLetters.close());
-  const payloadWorkers = new PayloadWorkers(clock, logger);
-  context.lifecycle.onStop(() => payloadWorkers.close());
   const internalTopics = new InternalTopics({ createTopics, quorum });
   const coordinators = createCoordinators(loggingAs('org.apache.kafka.coordinator', context), {
     quorum,
@@ -124,14 +85,7 @@ export function createServices(
   });
   const servingGate = new ServingGate({ clock });
   const stateLimits = createStateLimits(heapLimitBytes(), { clock, logger });
-  const { entry: schemasEntry, ...schemas } = createSchemas(context, {
-    quorum,
-    servingGate,
-    replicas,
-    createTopics,
-    stateLimits,
-  });
-  const services: BrokerServices = {
+  const core: Omit<BrokerServices, keyof FeatureServices> = {
     brokerId,
     clock,
     config,
@@ -148,18 +102,8 @@ export function createServices(
     clientMetrics: new ClientMetrics({ clock, random, config, image, memory: stateLimits.clientMetrics }),
     saslAuthenticator: createSaslAuthenticator(context, nodeQuorum),
     addressTickets: new AddressTickets(brokerId, { random, brokers: nodes.brokers }),
-    registryEndpoint: new RegistryEndpoint(brokerId, context.staticConfig, { image }),
-    topicSchemas: new TopicSchemas({
-      clock,
-      logger,
-      config,
-      image,
-      store: () => services.schemas,
-      checkInWorker: payloadWorkers.check,
-    }),
     quorum,
     controller: role.controller,
-    balancer: createBalancer(context, quorum, replication, gateway),
     topics,
     streamsTopicCreation: new StreamsTopicCreation({ createTopics, clock }),
     topicCreation: new TopicCreation({ config }, { createTopics }),
@@ -168,10 +112,6 @@ export function createServices(
     replicas,
     internalTopics,
     ...coordinators,
-    ...schemas,
-    coordinators: [...coordinators.coordinators, schemasEntry],
-    tier,
-    delayedDelivery,
     transactionVerifier: new TransactionVerifier(
       { brokerId },
       {
@@ -188,20 +128,6 @@ export function createServices(
       { maxSessions: config().get('max.incremental.fetch.session.cache.slots'), memory: stateLimits.fetchSessions },
       { clock, random },
     ),
-    shareSessions: new ShareSessions({
-      clock,
-      maxSessions: () => config().get('group.share.max.share.sessions'),
-      memory: stateLimits.shareSessions,
-    }),
-    sharePartitions: new SharePartitions({
-      clock,
-      replicas,
-      memory: stateLimits.sharePartitions,
-      windowLimit: stateLimits.shareWindows,
-      states: coordinators.shareStates,
-      deadLetters,
-      settingsOf: (groupId) => cachedShareGroupSettings(config(), configsOf(image(), RESOURCE_TYPE.GROUP, groupId)),
-    }),
     controllerGateway: gateway,
     nodes,
     requestStatistics: new RequestStatistics({ clock }),
@@ -210,16 +136,13 @@ export function createServices(
     brokerLiveness: role.brokerLiveness,
     handleEnveloped: (frame, connection) => internal.handleEnveloped(frame, connection),
   };
+  const requests = { createTopics, alterPartition: alterPartitionThrough(gateway, context) };
+  const features = createFeatures(context, { ...core, ...requests, replicas, image, services: () => services });
+  const services: BrokerServices = { ...core, ...features };
   countDurableState(services);
   return {
     services,
     replication,
-    tier,
-    startFeatures: () => {
-      delayedDelivery.start(replicas);
-      const controller = { brokerEpoch: context.brokerEpoch, alterPartition: alterPartitionThrough(gateway, context) };
-      tier?.start(replicas, controllerChecks(brokerId, controller));
-    },
     handleRequest: createRequestHandlers(context, services, { internal, interceptor }),
   };
 }
@@ -339,31 +262,6 @@ function alterPartitionThrough(gateway: ControllerGateway, { staticConfig }: Nod
   // Over a dead connection there is no response. The request is then repeated over a new one, which is safe.
   const timeoutMs = staticConfig.get('broker.session.timeout.ms') / 2;
   return (request) => gateway.request(alterPartition, request, { timeoutMs });
-}
-
-function createBalancer(
-  { nodeId: brokerId, brokerEpoch, config, clock, logger, auditLog, logs, nodes }: NodeContext,
-  quorum: MetadataQuorum,
-  { replicas }: Replication,
-  gateway: ControllerGateway,
-): Balancer {
-  const actor = { user: null, host: 'itself', listener: 'itself', clientId: 'balancer' };
-  return new Balancer(
-    { brokerId },
-    {
-      clock,
-      logger,
-      config,
-      image: () => quorum.image(),
-      brokers: nodes.brokers,
-      ownLoad: () => localLoad(logs, replicas, config()),
-      sendMoves: (moves) => gateway.request(sluiceMove, { brokerId, brokerEpoch: brokerEpoch(), moves }),
-      audit: (resourceName, details) => {
-        const event = { action: 'Balance', outcome: 'done', resourceType: 'topic', resourceName } as const;
-        auditLog.record(actor, { ...event, details: () => details });
-      },
-    },
-  );
 }
 
 function createProducerIds(context: NodeContext, gateway: ControllerGateway): ProducerIds {

@@ -1,26 +1,30 @@
-/** Builds tiered storage, and refuses a start without it if the broker has tiered partitions. */
+/** Builds tiered storage. */
 
-import { SluiceError } from '../base/errors.ts';
 import { availableCores } from '../base/process/cores.ts';
 import { tierLocation } from '../config/tiered-storage.ts';
-import { resolveTopicConfig } from '../config/topic-config.ts';
-import { type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
+import type { MetadataImage } from '../metadata/image.ts';
 import { openObjectStore } from '../object-store/open-object-store.ts';
+import type { AlterPartition } from '../replication/isr-proposals.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import { TransferThreads } from '../storage/remote/transfer-threads.ts';
 import type { Catalog } from '../tier/catalog/catalog.ts';
+import { controllerChecks } from '../tier/removal/controller-checks.ts';
 import { Tier } from '../tier/tier.ts';
 import type { NodeContext } from './node-context.ts';
 
 export interface TierParts {
   readonly image: () => MetadataImage;
   readonly replicas: Replicas;
+  readonly alterPartition: AlterPartition;
   readonly createCatalog: () => Catalog;
 }
 
 /** Undefined without a store. It does no I/O, so a store in trouble delays no start. */
-export function createTier(context: NodeContext, { image, replicas, createCatalog }: TierParts): Tier | undefined {
-  const { nodeId: brokerId, staticConfig, config, clock, random, logger, fileSystem, lifecycle } = context;
+export function createTier(
+  context: NodeContext,
+  { image, replicas, alterPartition, createCatalog }: TierParts,
+): Tier | undefined {
+  const { nodeId: brokerId, staticConfig, config, clock, random, logger, fileSystem, brokerEpoch } = context;
   const location = tierLocation(staticConfig);
   const roles = staticConfig.get('process.roles') ?? [];
   if (location === undefined || (roles.length > 0 && !roles.includes('broker'))) return undefined;
@@ -40,6 +44,8 @@ export function createTier(context: NodeContext, { image, replicas, createCatalo
     uploadThreads: createThreads(),
     downloadThreads: createThreads(),
     catalog,
+    replicas,
+    controller: controllerChecks(brokerId, { brokerEpoch, alterPartition }),
     logDirectories: () => context.logs.onlineDirectories,
     config,
     image,
@@ -48,20 +54,5 @@ export function createTier(context: NodeContext, { image, replicas, createCatalo
     logger,
     fileSystem,
   });
-  replicas.observer = tier;
-  lifecycle.onStop(() => tier.close());
   return tier;
-}
-
-/** Without its store, a broker could not serve the older records of these partitions. */
-export function refuseTieredTopics({ nodeId, staticConfig }: NodeContext, image: MetadataImage): void {
-  if (tierLocation(staticConfig) !== undefined) return;
-  for (const { name, partitions } of image.topics.byName.values()) {
-    const config = resolveTopicConfig(staticConfig, topicConfigsOf(image, name));
-    if (!config.get('remote.storage.enable') && config.get('sluice.attachment') === null) continue;
-    if (!partitions.some((partition) => partition?.replicas.includes(nodeId))) continue;
-    throw new SluiceError('INVALID_CONFIG', `the topic ${name} uses tiered storage, but this broker has no store`, {
-      remedy: 'Set sluice.remote.storage.url. Remove it only after no topic has remote.storage.enable or is attached.',
-    });
-  }
 }

@@ -209,7 +209,7 @@ class EmbeddedBrokerProcess {
       { config: loaded },
       { logger, auditLogger, interceptor: this.#faults, http, onServices },
     );
-    const registry = services?.registryEndpoint.open;
+    const registry = services?.registry.endpoint.open;
     this.#registryListener = registry && formatEndpoint(registry);
     this.#httpUrl = http?.url;
     this.#running = new AbortController();

@@ -2,7 +2,6 @@
 
 import { SluiceError } from '../base/errors.ts';
 import type { StateLimit } from '../base/state-limits.ts';
-import type { CoordinatorEntry } from '../broker/coordinators.ts';
 import type { BrokerServices } from '../broker/services.ts';
 import { type CreateTopics, newTopic } from '../controller/internal-topics.ts';
 import { SCHEMAS_TOPIC as topic } from '../controller/topic-names.ts';
@@ -21,7 +20,7 @@ interface Dependencies extends Pick<BrokerServices, 'quorum' | 'servingGate' | '
 export function createSchemas(
   context: NodeContext,
   { quorum, servingGate, replicas, createTopics, stateLimits }: Dependencies,
-): Pick<BrokerServices, 'schemas' | 'schemaCoordinator'> & { readonly entry: CoordinatorEntry } {
+): { readonly store: ClusterStore; readonly coordinator: SchemaCoordinator } {
   const { nodeId: brokerId, config, clock, random, logger, nodes } = context;
   const image = () => quorum.image();
   const coordinator = new SchemaCoordinator({
@@ -40,9 +39,8 @@ export function createSchemas(
   });
   const createTopic = () => createTopics([newTopic(topic)]);
   return {
-    schemas: new ClusterStore(coordinator, { clock, image, config, createTopic }),
-    schemaCoordinator: coordinator,
-    entry: { topic, coordinator },
+    store: new ClusterStore(coordinator, { clock, image, config, createTopic }),
+    coordinator,
   };
 }
 

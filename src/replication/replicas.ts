@@ -32,10 +32,10 @@ export interface Fetchers {
 }
 
 /** Hears of the partitions that have a log, before any request uses them. */
-export interface ReplicaObserver {
-  /** The partition is new, or has another state or configuration. */
-  onChanged(partition: Partition): void;
-  onRemoved(partition: Partition): void;
+export interface PartitionListener {
+  /** The partition is new, or has another state, configuration or log. */
+  onPartitionChanged?(partition: Partition): void;
+  onPartitionRemoved?(partition: Partition): void;
 }
 
 /** Finds any topic of the cluster. */
@@ -95,8 +95,7 @@ const MAX_LOGGED_NAMES = 20;
 export class Replicas implements ServedPartitions {
   readonly statistics: ReplicaStatistics;
   readonly busyFollowers: BusyFollowers;
-  /** Tiered storage, if the broker has it. */
-  observer: ReplicaObserver | undefined;
+  readonly #listeners: PartitionListener[] = [];
   readonly #brokerId: BrokerId;
   readonly #logs: LogManager;
   readonly #topicLookup: TopicLookup;
@@ -129,6 +128,10 @@ export class Replicas implements ServedPartitions {
     this.#balancerThrottle = dependencies.balancerThrottle;
     this.#throttle = dependencies.throttle;
     this.statistics = dependencies.statistics;
+  }
+
+  addListener(listener: PartitionListener): void {
+    this.#listeners.push(listener);
   }
 
   get count(): number {
@@ -194,32 +197,21 @@ export class Replicas implements ServedPartitions {
   }
 
   #updateFetching(partition: Partition): void {
-    this.#notifyObserver(partition);
+    this.#notifyChanged(partition);
     if (partition.isLeader || partition.log.failure !== undefined) this.#fetchers.unfollow(partition);
     else this.#fetchers.follow(partition);
   }
 
-  #notifyObserver(partition: Partition): void {
-    if (this.observer !== undefined) this.observer.onChanged(partition);
-    else if (partition.log.isAttached) {
-      this.#logger.error('The topic is attached, but this broker has no store and cannot serve it', {
-        topic: partition.topic,
-        remedy: 'Set sluice.remote.storage.url, and restart the broker.',
-      });
-    } else if (partition.log.config.tier !== undefined) {
-      this.#logger.error(
-        'The topic uses tiered storage, but this broker has no store; it keeps all records on its disk',
-        {
-          topic: partition.topic,
-          partition: partition.partition,
-          remedy: 'Set sluice.remote.storage.url, and restart the broker.',
-        },
-      );
-    }
+  #notifyChanged(partition: Partition): void {
+    for (const listener of this.#listeners) listener.onPartitionChanged?.(partition);
+  }
+
+  #notifyRemoved(partition: Partition): void {
+    for (const listener of this.#listeners) listener.onPartitionRemoved?.(partition);
   }
 
   #stopPartition(partition: Partition): void {
-    this.observer?.onRemoved(partition);
+    this.#notifyRemoved(partition);
     this.#fetchers.unfollow(partition);
     partition.markRemoved();
   }
@@ -361,7 +353,9 @@ export class Replicas implements ServedPartitions {
   /** A log was moved to another directory. */
   logMoved(log: Log): void {
     const hosted = this.#topics.get(log.topic)?.get(log.partition);
-    if (hosted instanceof Partition) hosted.replaceLog(log);
+    if (!(hosted instanceof Partition)) return;
+    hosted.replaceLog(log);
+    this.#notifyChanged(hosted);
   }
 
   /** Applies a new configuration to all partitions of a topic. */
@@ -374,7 +368,7 @@ export class Replicas implements ServedPartitions {
       partition.log.setConfig(config.log);
       partition.throttle = this.#throttleOf(partition, config);
       partition.setMinInSyncReplicas(config.minInSyncReplicas);
-      this.#notifyObserver(partition);
+      this.#notifyChanged(partition);
     }
   }
 
@@ -401,7 +395,7 @@ export class Replicas implements ServedPartitions {
     for (const partition of this.partitions()) {
       if (partition.log.failure === undefined) continue;
       this.#fetchers.unfollow(partition);
-      this.observer?.onRemoved(partition);
+      this.#notifyRemoved(partition);
       partition.markOffline();
     }
   }

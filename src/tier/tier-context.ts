@@ -7,9 +7,11 @@ import type { Uuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { ObjectStore } from '../object-store/object-store.ts';
+import type { Replicas } from '../replication/replicas.ts';
 import type { TransferThreads } from '../storage/remote/transfer-threads.ts';
 import type { Catalog } from './catalog/catalog.ts';
 import type { CopyLimits } from './copy-limits.ts';
+import type { ControllerChecks } from './removal/controller-checks.ts';
 import type { TierCounters } from './tier-figures.ts';
 
 export interface TierDependencies {
@@ -22,6 +24,8 @@ export interface TierDependencies {
   /** Others than for uploads, because a write to a directory that hangs blocks its thread. */
   readonly downloadThreads?: TransferThreads | undefined;
   readonly catalog: Catalog;
+  readonly replicas: Pick<Replicas, 'partitions'>;
+  readonly controller: ControllerChecks;
   /** Those that are online. */
   readonly logDirectories: () => readonly string[];
   /** The current configuration, including dynamic values. */

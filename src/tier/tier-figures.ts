@@ -1,6 +1,5 @@
 /** What a broker reports about its part of tiered storage, for metrics, `sluice tier status` and findings. */
 import { messageOf, SluiceError } from '../base/errors.ts';
-import type { Log } from '../storage/log/log.ts';
 
 export interface Problem {
   readonly message: string;
@@ -108,22 +107,4 @@ export interface TierFigures {
   readonly lostLogs: readonly { readonly topic: string; readonly partition: number }[];
   /** One reason for each follower that keeps local segments which should leave its disk. */
   readonly blockedFollowers: readonly Problem[];
-}
-
-/** For a broker without a store. Undefined unless it has got replicas of tiered topics, whose records it must all keep. */
-export function figuresWithoutStore(replicas: Iterable<{ readonly log: Log }>): TierFigures | undefined {
-  const problem = { message: 'it has no store', remedy: 'Set sluice.remote.storage.url, and restart the broker.' };
-  const blockedFollowers: Problem[] = [];
-  for (const { log } of replicas) if (log.config.tier !== undefined) blockedFollowers.push(problem);
-  if (blockedFollowers.length === 0) return undefined;
-  const cache = { cacheBytes: 0, maxCacheBytes: 0, isCacheDiskFull: false };
-  return {
-    url: '',
-    ...cache,
-    counters: new TierCounters(),
-    partitions: [],
-    blockedFollowers,
-    foreignObject: null,
-    lostLogs: [],
-  };
 }

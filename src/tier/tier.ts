@@ -2,7 +2,6 @@
 import type { Timer } from '../base/clock.ts';
 import { suppressRepeats } from '../base/logging/limited-logger.ts';
 import type { Partition } from '../replication/partition.ts';
-import type { ReplicaObserver } from '../replication/replicas.ts';
 import type { Downloads } from '../storage/remote/downloads.ts';
 import { RemoteLog } from '../storage/remote/remote-log.ts';
 import { AttachedPartitions } from './attached/attached-partitions.ts';
@@ -10,7 +9,6 @@ import { CatalogSource } from './catalog-source.ts';
 import { newestCopies } from './check-store.ts';
 import { CopyLimits } from './copy-limits.ts';
 import { createDownloads } from './create-downloads.ts';
-import type { ControllerChecks } from './removal/controller-checks.ts';
 import { KeptObjects } from './removal/kept-objects.ts';
 import { TierRemoval } from './removal/tier-removal.ts';
 import type { TierContext, TierDependencies } from './tier-context.ts';
@@ -23,7 +21,7 @@ const MIN_INDEX_TTL_MS = 1000;
 /** The limit of a timer. */
 const MAX_INDEX_TTL_MS = 2 ** 31 - 1;
 
-export class Tier implements ReplicaObserver {
+export class Tier {
   readonly context: TierContext;
   readonly counters = new TierCounters();
   readonly downloads: Downloads;
@@ -49,11 +47,10 @@ export class Tier implements ReplicaObserver {
     this.#attached = new AttachedPartitions(this.context, this.downloads);
   }
 
-  /** Call it when the broker has applied the metadata for the first time. */
-  start(replicas: { partitions(): Iterable<Partition> }, controller: ControllerChecks): void {
+  start(): void {
     const liveCopies = () => newestCopies(this.partitions());
-    const context = { ...this.context, liveCopies, kept: this.#kept, controller };
-    this.#removal = new TierRemoval(context, () => replicas.partitions());
+    const context = { ...this.context, liveCopies, kept: this.#kept };
+    this.#removal = new TierRemoval(context, () => context.replicas.partitions());
     void this.#removal.run();
     const { clock, catalog, config } = this.context;
     catalog.onMetadataChange();
@@ -65,10 +62,13 @@ export class Tier implements ReplicaObserver {
       every(Math.max(ttlMs, MIN_INDEX_TTL_MS), () => this.downloads.dropIdleLayouts());
   }
 
-  /** Call it after the replicas have applied a change of the metadata. */
   onMetadataUpdate(): void {
     this.context.catalog.onMetadataChange();
     this.#forgetDeletedTopics();
+  }
+
+  onLogsCreated(): void {
+    this.context.catalog.onMetadataChange();
   }
 
   #forgetDeletedTopics(): void {
@@ -83,12 +83,12 @@ export class Tier implements ReplicaObserver {
     return this.#partitions.get(partition);
   }
 
-  onChanged(partition: Partition): void {
+  onPartitionChanged(partition: Partition): void {
     this.#removal?.onChanged(partition);
     if (partition.log.config.tier === undefined) this.#wasOff.add(partition);
     const tiered = this.#partitions.get(partition);
     if (partition.log.isAttached && !partition.log.offline) this.#attached.add(partition);
-    else if (partition.log.config.tier === undefined || partition.log.offline) this.onRemoved(partition);
+    else if (partition.log.config.tier === undefined || partition.log.offline) this.onPartitionRemoved(partition);
     else if (tiered !== undefined) tiered.followLeadership();
     else if (!this.context.signal.aborted) this.#attach(partition);
   }
@@ -103,7 +103,7 @@ export class Tier implements ReplicaObserver {
     partition.remote = new RemoteLog(source, this.downloads, partition);
   }
 
-  onRemoved(partition: Partition): void {
+  onPartitionRemoved(partition: Partition): void {
     partition.remote = undefined;
     this.#attached.remove(partition);
     this.#partitions.get(partition)?.close();
@@ -135,7 +135,7 @@ export class Tier implements ReplicaObserver {
   async close(): Promise<void> {
     this.#stopped.abort();
     for (const timer of this.#timers) timer.cancel();
-    for (const partition of [...this.#partitions.keys()]) this.onRemoved(partition);
+    for (const partition of [...this.#partitions.keys()]) this.onPartitionRemoved(partition);
     this.#attached.close();
     this.downloads.close();
     this.context.uploadThreads?.close();

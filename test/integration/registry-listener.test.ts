@@ -71,7 +71,7 @@ test('web pages and foreign host names are refused, and other machines get no UR
   assert.equal(await status({ host: 'page.example:8081' }), 403);
   assert.equal(await status({ 'sec-fetch-site': 'none' }), 200, 'a URL that the user has typed');
   assert.equal(await status(basic('anybody')), 200, 'an open registry ignores a login');
-  assert.equal(services.registryEndpoint.urlFor('PLAINTEXT', '203.0.113.7'), undefined);
+  assert.equal(services.registry.endpoint.urlFor('PLAINTEXT', '203.0.113.7'), undefined);
   services.servingGate.shut('it cannot reach the controller');
   assert.equal(await status({}), 503);
   services.servingGate.open();

@@ -50,7 +50,7 @@ async function startBrokers(t: TestContext, ...options: Readonly<Record<string, 
       ...options[id - 1],
     };
     const onServices = (each: BrokerServices): void => {
-      each.schemaCoordinator.prepare = testCommands();
+      each.registry.coordinator.prepare = testCommands();
       services.set(id, each);
     };
     brokers.set(id, await startTestBroker({ config, dataDirectory: join(root, String(id)), onServices }));
@@ -70,7 +70,7 @@ async function startBrokers(t: TestContext, ...options: Readonly<Record<string, 
     admin: client.admin(),
     broker: (id = 1) => brokers.get(id)!,
     services: (id = 1) => services.get(id)!,
-    store: (id = 1) => services.get(id)!.schemas,
+    store: (id = 1) => services.get(id)!.registry.store,
     /** As another registry would. */
     async produce(subject: string, id: number): Promise<void> {
       const key = JSON.stringify({ subject, version: 1, magic: 1, keytype: 'SCHEMA' });
@@ -106,7 +106,7 @@ test('the first write creates the topic, and every broker reads each write at on
 test('no broker knows an id after its permanent deletion, however late the news reach it', async (t) => {
   const { admin, store, services, untilTopic } = await startBrokers(t, ON, ON, ON);
   for (const id of [1, 2, 3]) {
-    const { leader } = services(id).schemaCoordinator as SchemaCoordinator;
+    const { leader } = services(id).registry.coordinator as SchemaCoordinator;
     const read = leader.read.bind(leader);
     leader.read = async (term, request) => {
       if (request.maxWaitMs > 0 && !term.ended.aborted) await once(term.ended, 'abort');
@@ -130,7 +130,7 @@ test('a look-up by id does not find a deleted schema in a copy that is half load
   await register(store(1), 'a', '"a"');
   await register(store(1), 'more than one response', 'x'.repeat(300_000));
   await change(store(1), { type: 'removeVersion', subject: 'a', version: 1 });
-  const { leader } = services(2).schemaCoordinator as SchemaCoordinator;
+  const { leader } = services(2).registry.coordinator as SchemaCoordinator;
   const read = leader.read.bind(leader);
   const lookUp = new Promise((resolve) => {
     leader.read = (term, request) => {

@@ -123,7 +123,7 @@ test('the metrics of old clients make room for new ones', async (context) => {
 
 test('a full registry refuses new subjects, then new versions, and deleting makes room', async (context) => {
   const { setLimit, limit, services } = await start(context, 'schemas');
-  const send = (command: Command) => sendCommand(services.schemas, command);
+  const send = (command: Command) => sendCommand(services.registry.store, command);
   const register = (subject: string, letter: string) => {
     const schema = JSON.stringify({ type: 'record', name: 'Order', doc: letter.repeat(9000), fields: [] });
     return send({
@@ -146,7 +146,7 @@ test('a full registry refuses new subjects, then new versions, and deleting make
   await send({ type: 'setMode', subject: 'first', mode: 'READWRITE', force: false });
   await send({ type: 'deleteVersion', subject: 'first', version: 1, permanent: false });
   for (const permanent of [false, true]) await send({ type: 'deleteSubject', subject: 'first', permanent });
-  await services.schemas.catchUp();
+  await services.registry.store.catchUp();
   assert.ok(limit.usedBytes > 0 && limit.usedBytes < 1000, 'only the context is left');
   assert.equal(limit.shortages, 4);
   setLimit(24_000);

@@ -92,7 +92,7 @@ test('a value must name a version of its subject, by prefix or header, with ever
     ]);
   }
   await registry.send('DELETE', '/subjects/orders-value');
-  await services.schemas.catchUp();
+  await services.registry.store.catchUp();
   assert.equal((await refusals('orders', good)).length, 2);
   assert.equal(services.topicSchemas.refusedBatches.get('orders'), 6);
 });

@@ -72,7 +72,7 @@ class SchemaRaces {
         runner: RUNNER,
       });
       // The pause stands for the process that checks schemas.
-      services.schemaCoordinator.prepare = async (command, state) => {
+      services.registry.coordinator.prepare = async (command, state) => {
         const decide = await prepare(command, state);
         await sleep(services.clock, this.#random.below(10));
         return decide;
@@ -89,7 +89,7 @@ class SchemaRaces {
     const { afterEvent } = world;
     world.afterEvent = () => {
       afterEvent();
-      for (const host of world.brokers) if (host.hasStarted) this.#checkCopy(host.services!.schemas.state);
+      for (const host of world.brokers) if (host.hasStarted) this.#checkCopy(host.services!.registry.store.state);
     };
     const clients = Array.from({ length: CLIENTS }, () =>
       this.#runClient().catch((error) => world.unhandled.push(error)),
@@ -165,7 +165,7 @@ class SchemaRaces {
     const { world } = this.#run;
     const host = world.brokers[this.#random.below(world.brokers.length)]!;
     if (!host.hasStarted) return undefined;
-    const { schemas } = host.services!;
+    const schemas = host.services!.registry.store;
     const response = host.sleep(0).then(() => request(schemas));
     return withTimeout(world.clock, CLIENT_TIMEOUT_MS, response).catch((error: unknown) => {
       const isExpected =
@@ -189,7 +189,7 @@ class SchemaRaces {
 
   async #checkEnd(): Promise<void> {
     for (const { name, services } of this.#run.world.brokers) {
-      const { schemas } = services!;
+      const schemas = services!.registry.store;
       const last = this.#newSchema();
       this.#see({ subject: 'last', schema: last, ...(await register(schemas, 'last', last)) });
       await schemas.catchUp();

@@ -162,9 +162,9 @@ export class TestBroker {
 
   async start(): Promise<void> {
     await this.logs.open();
+    this.replication.replicas.addListener(this.delayedDelivery);
     this.replication.hostAll(this.image);
     this.replication.start();
-    this.delayedDelivery.start(this.replication.replicas);
   }
 
   follow(delta: MetadataDelta, image: MetadataImage): void {

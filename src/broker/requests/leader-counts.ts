@@ -5,7 +5,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts';
 import type { BrokerServices } from '../services.ts';
 
 export async function readLeaderCounts(
-  { replicas, quorum, sharePartitions, delayedDelivery, clock }: BrokerServices,
+  { replicas, quorum, queues, clock }: BrokerServices,
   { groupId, topic, partition }: NamedSharePartition,
   timeoutMs: number,
 ): Promise<LeaderCounts | ErrorCode> {
@@ -16,11 +16,11 @@ export async function readLeaderCounts(
   const counts = await withTimeout(
     clock,
     timeoutMs,
-    sharePartitions.describe(groupId, topicId, partition),
+    queues.partitions.describe(groupId, topicId, partition),
     () => ErrorCode.COORDINATOR_NOT_AVAILABLE,
   );
   if (typeof counts === 'number') return counts;
-  const { count: delayed, nextDueMs = -1, problem: delayProblem = null } = delayedDelivery.waiting(source);
+  const { count: delayed, nextDueMs = -1, problem: delayProblem = null } = queues.delays.waiting(source);
   const deadLetterProblem = counts.deadLetterProblem?.message ?? null;
   return { ...counts, failures: [...counts.failures], delayed, nextDueMs, delayProblem, deadLetterProblem };
 }

@@ -96,13 +96,13 @@ export class ShareRequest {
 
   /** Returns the share partition if the member may read it here. `known` saves the search. */
   find(topicId: Uuid, partition: number, known: SharePartition | undefined): SharePartition | ShareError {
-    const { topics, sharePartitions } = this.#services;
+    const { topics, queues } = this.#services;
     const topic = topics.topicName(topicId);
     if (topic === undefined) return shareError(ErrorCode.UNKNOWN_TOPIC_ID);
     if (!this.#context.access.allows(Operation.read, ResourceType.topic, topic)) {
       return shareError(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
     }
-    return known?.isClosed === false ? known : sharePartitions.open(this.#session.groupId, topicId, partition);
+    return known?.isClosed === false ? known : queues.partitions.open(this.#session.groupId, topicId, partition);
   }
 
   /** Adds the partition to the response. */
@@ -151,7 +151,7 @@ export class ShareRequest {
       partitions: [...results.values()].map((result) => encode(result, this.#leaderFor(topicId, result))),
     }));
     const nodeEndpoints: NodeEndpoint[] = this.#hints?.endpoints() ?? [];
-    const { recordLockDurationMs } = this.#services.sharePartitions.settingsOf(this.#session.groupId);
+    const { recordLockDurationMs } = this.#services.queues.partitions.settingsOf(this.#session.groupId);
     return { throttleTimeMs: 0, acquisitionLockTimeoutMs: recordLockDurationMs, responses, nodeEndpoints };
   }
 

@@ -20,6 +20,7 @@ import {
   checkVersions,
 } from './cluster-checks.ts';
 import { checkAdvertisedListeners, checkBootstrapServers, Prober } from './connection-checks.ts';
+import { checkFeatures } from './feature-checks.ts';
 import type { Findings } from './findings.ts';
 import { checkGroups } from './group-checks.ts';
 import { checkQueues } from './queue-checks.ts';
@@ -123,6 +124,7 @@ export async function checkCluster(
     checks.push(['dead-letters', () => checkQueues(cluster, brokers, findings)]);
     checks.push(['schemas', () => checkSchemasTopic(admin, { state, brokers }, findings)]);
     checks.push(['tier-uploads', () => checkTier(cluster, brokers, findings)]);
+    for (const id of brokers) checks.push(['features', () => checkFeatures(cluster, id, findings)]);
   }
   // Only the controller lists reassignments, and a throttle can only be removed while all brokers respond.
   if (hasController && silent.size === 0 && reachable.has(state.controllerId)) {

@@ -26,7 +26,12 @@ export async function openRegistryListener(
 ): Promise<void> {
   const { staticConfig, clock, logger, fileSystem, lifecycle } = node;
   const endpoint = registrySecurityListener(staticConfig)!;
-  const registry = new Registry({ store: services.schemas, clock, logger, clusterId: () => node.logs.clusterId });
+  const registry = new Registry({
+    store: services.registry.store,
+    clock,
+    logger,
+    clusterId: () => node.logs.clusterId,
+  });
   lifecycle.onStop(() => registry.close());
   const requests = new RegistryRequests(registry, endpoint, node, services);
   // Clients already trust the certificate of their listener.
@@ -36,12 +41,12 @@ export async function openRegistryListener(
   const options = { ...address, ...httpSettings(staticConfig, fileSystem), readTls, remedy: REMEDY };
   const server = await openHttpServer(options, (exchange) => requests.handle(exchange), node);
   lifecycle.onStop(() => {
-    services.registryEndpoint.open = undefined;
+    services.registry.endpoint.open = undefined;
     return server.close();
   });
   const { url, port, certificateExpiry } = server;
   const scheme = url.slice(0, url.indexOf(':'));
-  services.registryEndpoint.open = {
+  services.registry.endpoint.open = {
     scheme,
     host: address.host,
     port,

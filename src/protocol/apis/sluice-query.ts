@@ -16,7 +16,7 @@ import {
 } from '../schema.ts';
 
 /** Each field that does not have its default asks for one field of the response. */
-const request = message('SluiceQueryRequest', '0-3', '0+', {
+const request = message('SluiceQueryRequest', '0-4', '0+', {
   wantsConsoleSample: bool('0+', { default: false }),
   /** Asks for `clients`, with the last values of these metrics. */
   clientMetrics: array('0+', string('0+'), { nullable: '0+', default: null }),
@@ -39,6 +39,7 @@ const request = message('SluiceQueryRequest', '0-3', '0+', {
   tierTopics: array('3+', string('3+'), { nullable: '3+', default: null }),
   /** Asks for `catalogChunk`: the broker's file about this partition of `__remote_log_metadata`, from `position` on. */
   catalogFile: struct('3+', { partition: int32('3+'), position: int64('3+') }, { nullable: '3+', default: null }),
+  wantsProblems: bool('4+', { default: false }),
 });
 
 /** An online log directory. The counters of a replica start at 0 when the broker opens it. */
@@ -123,6 +124,18 @@ const TIER = {
   }),
 };
 
+/** What a feature cannot do, for `count` partitions or the like. src/base/problem.ts explains the fields. */
+const PROBLEM = {
+  check: string('4+'),
+  isError: bool('4+'),
+  summary: string('4+'),
+  count: int32('4+'),
+  affects: string('4+'),
+  reason: string('4+'),
+  remedy: string('4+'),
+  commands: array('4+', { words: array('4+', string('4+')), name: string('4+') }),
+};
+
 /** A client that sends its metrics to the broker (KIP-714). */
 export const MEASURED_CLIENT = {
   instanceId: string('0+'),
@@ -136,7 +149,7 @@ export const MEASURED_CLIENT = {
   values: array('0+', float64('0+')),
 };
 
-const response = message('SluiceQueryResponse', '0-3', '0+', {
+const response = message('SluiceQueryResponse', '0-4', '0+', {
   throttleTimeMs: int32('0+'),
   errorCode: int16('0+'),
   /** A frame as in src/console/history/frames.ts; null if this broker takes no samples. */
@@ -152,6 +165,7 @@ const response = message('SluiceQueryResponse', '0-3', '0+', {
   tier: struct('3+', TIER, { nullable: '3+', default: null }),
   /** Empty at the end of the file. Null if the broker has no tiered storage. */
   catalogChunk: bytes('3+', { nullable: '3+', default: null }),
+  problems: array('4+', PROBLEM, { nullable: '4+', default: null }),
 });
 
 /** The key is "SL" in ASCII, far from those of Kafka and of other brokers. */
@@ -159,5 +173,6 @@ export const sluiceQuery = api({ key: 0x534c, name: 'SluiceQuery', request, resp
 
 export type DiskLoad = DecodedFields<typeof DISK>;
 export type BalancerReport = DecodedFields<typeof BALANCER>;
+export type ReportedProblem = DecodedFields<typeof PROBLEM>;
 export type TierReport = DecodedFields<typeof TIER>;
 export type SluiceQueryResponse = Encodable<typeof response>;

@@ -1,4 +1,3 @@
-import type { Timer } from '../../base/clock.ts';
 import { suppressRepeats } from '../../base/logging/limited-logger.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
@@ -9,31 +8,27 @@ import {
   type WaitingRecords,
 } from './partition-schedule.ts';
 
-const CHECK_INTERVAL_MS = 500;
 const NOTHING_WAITS: WaitingRecords = { count: 0, nextDueMs: undefined, problem: undefined };
 
 /** The schedules of this broker's replicas of topics with `sluice.delayed.delivery.enable`. */
 export class DelayedDelivery {
   readonly #dependencies: ScheduleDependencies;
   readonly #schedules = new Map<ServedPartition, PartitionSchedule>();
-  #timer: Timer | undefined;
+  #isClosed = false;
 
   constructor({ clock, logger }: ScheduleDependencies) {
     this.#dependencies = { clock, logger: suppressRepeats(logger, clock) };
   }
 
-  start(replicas: { partitions(): Iterable<Partition> }): void {
-    this.#timer = this.#dependencies.clock.every(CHECK_INTERVAL_MS, () => {
-      for (const partition of replicas.partitions()) this.#check(partition);
-    });
-  }
-
   /** Starts the schedule of a partition that needs one and has none. */
-  #check(partition: Partition): void {
-    if (!needsSchedule(partition) || this.#schedules.has(partition)) return;
+  onPartitionChanged(partition: Partition): void {
+    if (this.#isClosed || !needsSchedule(partition) || this.#schedules.has(partition)) return;
     const schedule = new PartitionSchedule(partition, this.#dependencies);
     this.#schedules.set(partition, schedule);
-    void schedule.run().then(() => this.#schedules.delete(partition));
+    void schedule.run().then(() => {
+      this.#schedules.delete(partition);
+      this.onPartitionChanged(partition);
+    });
   }
 
   /** Exact at the leader, once it has read its log. */
@@ -42,7 +37,7 @@ export class DelayedDelivery {
   }
 
   close(): void {
-    this.#timer?.cancel();
+    this.#isClosed = true;
     for (const schedule of this.#schedules.values()) schedule.close();
   }
 }

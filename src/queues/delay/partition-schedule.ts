@@ -70,6 +70,8 @@ export class PartitionSchedule {
     const stopListening = partition.onReadable(() => {
       if (partition.isLeader) this.#sleeper.wake();
     });
+    // The start of the broker does not wait for the first read.
+    await sleep(clock, MIN_PAUSE_MS, IN_BACKGROUND);
     while (this.#isRunning) {
       const { pauseMs, sleepMs } = await this.#work();
       await sleep(clock, pauseMs, IN_BACKGROUND);

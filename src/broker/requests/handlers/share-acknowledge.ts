@@ -15,11 +15,11 @@ export const handleShareAcknowledge = (services: BrokerServices) =>
     if (epoch === OPENING_EPOCH) {
       return refusal(shareError(ErrorCode.INVALID_SHARE_SESSION_EPOCH, 'Only ShareFetch can open a share session.'));
     }
-    const session = services.shareSessions.resume(member.groupId, member.memberId, epoch);
+    const session = services.queues.sessions.resume(member.groupId, member.memberId, epoch);
     if (isError(session)) return refusal(session);
     const served = new ShareRequest(services, session, context);
     const writes = served.acknowledge(request);
-    if (epoch === CLOSING_EPOCH) services.shareSessions.close(session, 'closed');
+    if (epoch === CLOSING_EPOCH) services.queues.sessions.close(session, 'closed');
     const respond = () =>
       served.response(({ partitionIndex, acknowledgeError }, currentLeader) => ({
         partitionIndex,

@@ -55,44 +55,40 @@ function checkRequest(request: ShareFetchRequest): ShareError | undefined {
 
 /** Each partition that the request names joins the session, even if it only carries acknowledgements. */
 function sessionOf(
-  { shareSessions }: BrokerServices,
+  { queues }: BrokerServices,
   { groupId, memberId }: ShareMember,
   { shareSessionEpoch: epoch, topics, forgottenTopicsData }: ShareFetchRequest,
   { connection }: RequestContext,
 ): ShareSession | ShareError {
   const session =
     epoch === OPENING_EPOCH
-      ? shareSessions.open(groupId, memberId, connection)
-      : shareSessions.resume(groupId, memberId, epoch);
+      ? queues.sessions.open(groupId, memberId, connection)
+      : queues.sessions.resume(groupId, memberId, epoch);
   if (isError(session) || epoch === CLOSING_EPOCH) return session;
   for (const { topicId, partitions } of topics) {
     for (const { partitionIndex } of partitions) {
-      const error = shareSessions.add(session, topicId, partitionIndex);
+      const error = queues.sessions.add(session, topicId, partitionIndex);
       if (error === undefined) continue;
-      shareSessions.close(session, 'closed');
+      queues.sessions.close(session, 'closed');
       return error;
     }
   }
   for (const { topicId, partitions } of epoch === OPENING_EPOCH ? [] : forgottenTopicsData) {
-    for (const partition of partitions) shareSessions.forget(session, topicId, partition);
+    for (const partition of partitions) queues.sessions.forget(session, topicId, partition);
   }
   return session;
 }
 
-function waitIdly(
-  { shareSessions }: BrokerServices,
-  request: ShareFetchRequest,
-  context: RequestContext,
-): Promise<void> {
+function waitIdly({ queues }: BrokerServices, request: ShareFetchRequest, context: RequestContext): Promise<void> {
   return new Promise((resolve) => {
     const expire = (): void => {
       stopListening();
-      shareSessions.deadlines.remove(wait);
+      queues.sessions.deadlines.remove(wait);
       resolve();
     };
     const wait = { deadlineIndex: NO_DEADLINE, expire };
     const stopListening = context.cancellation.onCancel(expire);
-    shareSessions.deadlines.addAfter(wait, request.maxWaitMs);
+    queues.sessions.deadlines.addAfter(wait, request.maxWaitMs);
   });
 }
 
@@ -105,7 +101,7 @@ function serve(
   const served = new ShareRequest(services, session, context);
   const waits = served.acknowledge(request);
   const isClosing = request.shareSessionEpoch === CLOSING_EPOCH;
-  if (isClosing) services.shareSessions.close(session, 'closed');
+  if (isClosing) services.queues.sessions.close(session, 'closed');
   const targets = isClosing || request.isRenewAck ? [] : targetsOf(served, session);
   if (targets.length > 0 && request.maxRecords > 0 && request.maxBytes > 0) {
     const fetch = createFetch(services, targets, { request, context, memberId: session.memberId });
@@ -138,7 +134,7 @@ function targetsOf(served: ShareRequest, session: ShareSession): Target[] {
 }
 
 function createFetch(
-  { config, shareSessions }: BrokerServices,
+  { config, queues }: BrokerServices,
   targets: readonly Target[],
   { request, context, memberId }: { request: ShareFetchRequest; context: RequestContext; memberId: string },
 ): ShareFetch {
@@ -153,7 +149,7 @@ function createFetch(
       minBytes: Math.min(request.minBytes, maxBytes),
       maxWaitMs,
       cancellation: context.cancellation,
-      deadlines: shareSessions.deadlines,
+      deadlines: queues.sessions.deadlines,
     },
   );
 }

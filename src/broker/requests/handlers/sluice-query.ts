@@ -1,9 +1,8 @@
-/** SluiceQuery (21324), versions 0-3: what the web console, the command line and the balancer need from a broker and Kafka's APIs do not have. */
+/** SluiceQuery (21324), versions 0-4: what the web console, the command line and the balancer need from a broker and Kafka's APIs do not have. */
 
 import { type SluiceQueryResponse, sluiceQuery } from '../../../protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../../protocol/error-codes.ts';
 import { Operation } from '../../../security/operations.ts';
-import { figuresWithoutStore } from '../../../tier/tier-figures.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onCluster } from '../rights.ts';
@@ -21,6 +20,7 @@ const RIGHTS = [
   // Like DescribeLogDirs and ListPartitionReassignments, it names partitions of all topics.
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsBalancer'] === true }),
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsTier'] === true }),
+  onCluster(Operation.describe, { appliesTo: (request) => request['wantsProblems'] === true }),
   onCluster(Operation.clusterAction, { appliesTo: (request) => request['catalogFile'] !== null }),
 ];
 
@@ -30,11 +30,11 @@ export const handleSluiceQuery = (services: BrokerServices) =>
     RIGHTS,
     async (request, { connection }): Promise<SluiceQueryResponse> => {
       const { wantsConsoleSample, clientMetrics, addressTicket, wantsLoad, wantsBalancer, wantsPreview } = request;
-      const { catalogFile } = request;
+      const { catalogFile, wantsProblems } = request;
       const isAboutTier = request.wantsTier || catalogFile !== null;
       // Only tickets are handled while the broker serves no clients, because its ACLs may be out of date.
       if (
-        (wantsConsoleSample || clientMetrics !== null || wantsLoad || wantsBalancer || isAboutTier) &&
+        (wantsConsoleSample || clientMetrics !== null || wantsLoad || wantsBalancer || isAboutTier || wantsProblems) &&
         !services.servingGate.isOpen
       ) {
         return { errorCode: ErrorCode.BROKER_NOT_AVAILABLE };
@@ -46,17 +46,14 @@ export const handleSluiceQuery = (services: BrokerServices) =>
         disks: wantsLoad ? await services.balancer.ownLoad() : null,
         balancer: wantsBalancer ? await services.balancer.report({ wantsPreview }) : null,
         schemaRegistryUrl: request.wantsSchemaRegistry
-          ? (services.registryEndpoint.urlFor(connection.listenerName, connection.remoteAddress) ?? null)
+          ? (services.registry.endpoint.urlFor(connection.listenerName, connection.remoteAddress) ?? null)
           : null,
         tier: request.wantsTier
-          ? tierReport(
-              services.tier?.figures() ?? figuresWithoutStore(services.replicas.partitions()),
-              request.tierTopics,
-              services.clock.wallMs(),
-            )
+          ? tierReport(services.tierFigures(), request.tierTopics, services.clock.wallMs())
           : null,
         catalogChunk:
           catalogFile && (services.tier?.context.catalog.readFile(catalogFile.partition, catalogFile.position) ?? null),
+        problems: wantsProblems ? await services.problems.inspect() : null,
         ticketAddress:
           addressTicket &&
           (addressTicket.isFromBroker

@@ -9,10 +9,15 @@ import { onCluster } from '../rights.ts';
 /** The broker that a user asks has checked that user's rights. */
 const RIGHTS = [onCluster(Operation.clusterAction)];
 
-export const handleSluiceReadSchemas = ({ schemaCoordinator }: BrokerServices) =>
-  handler(sluiceReadSchemas, RIGHTS, (request, { cancellation }) => schemaCoordinator.readLog(request, cancellation), {
-    onlyForSluice: true,
-  });
+export const handleSluiceReadSchemas = ({ registry }: BrokerServices) =>
+  handler(
+    sluiceReadSchemas,
+    RIGHTS,
+    (request, { cancellation }) => registry.coordinator.readLog(request, cancellation),
+    {
+      onlyForSluice: true,
+    },
+  );
 
-export const handleSluiceWriteSchemas = ({ schemaCoordinator }: BrokerServices) =>
-  handler(sluiceWriteSchemas, RIGHTS, (request) => schemaCoordinator.run(request), { onlyForSluice: true });
+export const handleSluiceWriteSchemas = ({ registry }: BrokerServices) =>
+  handler(sluiceWriteSchemas, RIGHTS, (request) => registry.coordinator.run(request), { onlyForSluice: true });

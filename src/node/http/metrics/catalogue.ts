@@ -197,6 +197,11 @@ export const METRICS = {
     'Times that the share made the broker refuse, evict or pause.',
     ['kind'],
   ),
+  featureProblems: gauge(
+    'sluice_feature_problems',
+    'Partitions, queues and the like for which a feature cannot do its work. `sluice doctor` names them.',
+    ['level'],
+  ),
   failedLogins: counter(
     'kafka_server_socket_server_metrics_failed_authentication_total',
     'Failed SASL logins and TLS handshakes. Logins to the web console have the listener console.',

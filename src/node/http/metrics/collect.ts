@@ -23,16 +23,12 @@ import { changedPartitions } from '../../../metadata/delta.ts';
 import { LEADER_RECOVERY, NO_LEADER, type TopicImage } from '../../../metadata/image.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import type { TopicStatistics } from '../../../replication/statistics.ts';
-import { figuresWithoutStore } from '../../../tier/tier-figures.ts';
 import type { BrokerStatus } from '../broker-status.ts';
 import { METRICS } from './catalogue.ts';
 import { clusterFamilies } from './cluster-metrics.ts';
 import { type GroupLag, GroupLags } from './group-lag.ts';
-import { QueueMetrics } from './queue-metrics.ts';
 import { quorumFamilies } from './quorum-metrics.ts';
-import { schemaFamilies } from './schema-metrics.ts';
 import { StorageMetrics } from './storage-metrics.ts';
-import { tierFamilies } from './tier-metrics.ts';
 
 const QUANTILES = [0.5, 0.95, 0.99, 0.999];
 
@@ -54,7 +50,6 @@ class MetricsCollector {
   readonly #services: BrokerServices;
   readonly #status: BrokerStatus;
   readonly #lags: GroupLags;
-  readonly #queues: QueueMetrics;
   readonly #storage: StorageMetrics;
   readonly #eventLoopLoad = eventLoopLoad();
   readonly #unsubscribe: () => void;
@@ -64,7 +59,6 @@ class MetricsCollector {
     this.#services = services;
     this.#status = status;
     this.#lags = new GroupLags(services);
-    this.#queues = new QueueMetrics(services);
     this.#storage = new StorageMetrics(services);
     const { quorum } = services;
     this.#unsubscribe = quorum.subscribe(({ changedTopics }) => {
@@ -84,7 +78,8 @@ class MetricsCollector {
 
   /** Most samples are lazy: their values are read while the response is written. */
   async collect(): Promise<Iterable<Family>> {
-    const [lags, queues, storage] = await Promise.all([this.#lags.read(), this.#queues.read(), this.#storage.read()]);
+    const ofFeatures = Promise.all(this.#services.features.map((feature) => feature.metrics?.() ?? []));
+    const [lags, features, storage] = await Promise.all([this.#lags.read(), ofFeatures, this.#storage.read()]);
     return [
       ...processFamilies(),
       ...this.#brokerFamilies(),
@@ -98,13 +93,15 @@ class MetricsCollector {
       ...this.#partitionFamilies(),
       this.#clientFamily(),
       ...groupFamilies(lags),
-      ...schemaFamilies(this.#services),
-      ...tierFamilies(
-        this.#services.tier?.figures() ?? figuresWithoutStore(this.#services.replicas.partitions()),
-        this.#services.clock.wallMs(),
-      ),
-      ...queues,
+      this.#problemFamily(),
+      ...features.flat(),
     ];
+  }
+
+  #problemFamily(): Family {
+    const counts = { warning: 0, error: 0 };
+    for (const { isError, count } of this.#services.problems.current()) counts[isError ? 'error' : 'warning'] += count;
+    return family(METRICS.featureProblems, Object.entries(counts), ([level, count]) => [[level], count]);
   }
 
   #brokerFamilies(): Family[] {

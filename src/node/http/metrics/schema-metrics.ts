@@ -3,7 +3,13 @@ import type { BrokerServices } from '../../../broker/services.ts';
 import { type Family, family, single } from '../../../http/metrics/exposition.ts';
 import { METRICS } from './catalogue.ts';
 
-export function schemaFamilies({ registryEndpoint: { open }, topicSchemas, schemas }: BrokerServices): Family[] {
+export function schemaFamilies({
+  registry: {
+    endpoint: { open },
+    store,
+  },
+  topicSchemas,
+}: BrokerServices): Family[] {
   const refused = family(METRICS.schemaRefusedBatches, topicSchemas.refusedBatches, ([topic, count]) => [
     [topic],
     count,
@@ -12,8 +18,8 @@ export function schemaFamilies({ registryEndpoint: { open }, topicSchemas, schem
   if (open === undefined) return [refused];
   return [
     family(METRICS.registryResponses, open.responses, ([status, count]) => [[status], count]),
-    single(METRICS.registrySubjects, schemas.state.subjectCount),
-    single(METRICS.registryVersions, schemas.state.versionCount),
+    single(METRICS.registrySubjects, store.state.subjectCount),
+    single(METRICS.registryVersions, store.state.versionCount),
     refused,
   ];
 }

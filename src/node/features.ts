@@ -1,0 +1,156 @@
+/** The features of a broker. The broker calls them in the order of the list, and closes them in the opposite order. */
+import { Balancer } from '../balancer/balancer.ts';
+import { localLoad } from '../balancer/local-load.ts';
+import type { RunningCoordinator } from '../broker/coordinators.ts';
+import type { Feature } from '../broker/features/feature.ts';
+import { ProblemMonitor } from '../broker/features/problem-monitor.ts';
+import { ShareSessions } from '../broker/requests/share-sessions.ts';
+import type { BrokerServices, FeatureServices } from '../broker/services.ts';
+import { registryAddress } from '../config/schema-registry.ts';
+import { cachedShareGroupSettings } from '../config/share-group-settings.ts';
+import type { CreateTopics } from '../controller/internal-topics.ts';
+import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
+import { sluiceMove } from '../protocol/apis/sluice-move.ts';
+import { BrokerDeadLetters } from '../queues/dead-letters/broker-dead-letters.ts';
+import { DelayedDelivery } from '../queues/delay/delayed-delivery.ts';
+import { SharePartitions } from '../queues/share/share-partitions.ts';
+import { RegistryEndpoint } from '../registry/validation/registry-endpoint.ts';
+import { TopicSchemas } from '../registry/validation/topic-schemas.ts';
+import type { AlterPartition } from '../replication/isr-proposals.ts';
+import type { Replicas } from '../replication/replicas.ts';
+import { MissingStore } from '../tier/missing-store.ts';
+import { createTier } from './create-tier.ts';
+import type { QueueMetrics } from './http/metrics/queue-metrics.ts';
+import type { NodeContext } from './node-context.ts';
+import { PayloadWorkers } from './payload-workers.ts';
+import { createSchemas } from './schemas.ts';
+import { createCatalog } from './tier-catalog.ts';
+
+/** What features are built on. */
+export interface Core extends Omit<BrokerServices, keyof FeatureServices> {
+  readonly replicas: Replicas;
+  readonly image: () => MetadataImage;
+  readonly createTopics: CreateTopics;
+  readonly alterPartition: AlterPartition;
+  /** Not available before `createFeatures` has returned. */
+  readonly services: () => BrokerServices;
+}
+
+export function createFeatures(node: NodeContext, core: Core): FeatureServices {
+  const tier = createTiering(node, core);
+  const queues = createQueues(node, core);
+  const registry = createRegistry(node, core);
+  const balancer = createBalancer(node, core);
+  const features: Feature[] = [
+    ...tier.features,
+    ...queues.features,
+    ...core.coordinators.map(({ coordinator }) => featureOf(coordinator)),
+    ...registry.features,
+    balancer,
+  ];
+  for (const feature of features) {
+    core.replicas.addListener(feature);
+    node.lifecycle.onStop(() => feature.close?.());
+  }
+  const problems = new ProblemMonitor(features, node);
+  return { features, problems, balancer, ...tier.services, ...queues.services, ...registry.services };
+}
+
+function featureOf(coordinator: RunningCoordinator): Feature {
+  return {
+    start: () => coordinator.start(),
+    onMetadataUpdate: (delta, image) => coordinator.onMetadataUpdate(delta, image),
+    onLogsCreated: () => coordinator.loadPartitions(),
+    stopServing: () => coordinator.close(),
+  };
+}
+
+function createTiering(node: NodeContext, core: Core) {
+  const tier = createTier(node, { ...core, createCatalog: () => createCatalog(node, core) });
+  const feature = tier ?? new MissingStore(node.nodeId, node.staticConfig);
+  const tierFigures = () => feature.figures();
+  const metrics = async () =>
+    (await import('./http/metrics/tier-metrics.ts')).tierFamilies(tierFigures(), node.clock.wallMs());
+  return { services: { tier, tierFigures }, features: [feature, { metrics }] };
+}
+
+function createQueues(node: NodeContext, core: Core) {
+  const { clock, config, random, logger } = node;
+  const { replicas, image, stateLimits, shareStates } = core;
+  const deadLetters = new BrokerDeadLetters({ ...core, random, logger, brokers: node.nodes.brokers });
+  const delays = new DelayedDelivery(node);
+  const sessions = new ShareSessions({
+    clock,
+    maxSessions: () => config().get('group.share.max.share.sessions'),
+    memory: stateLimits.shareSessions,
+  });
+  const partitions = new SharePartitions({
+    clock,
+    replicas,
+    memory: stateLimits.sharePartitions,
+    windowLimit: stateLimits.shareWindows,
+    states: shareStates,
+    deadLetters,
+    settingsOf: (groupId) => cachedShareGroupSettings(config(), configsOf(image(), RESOURCE_TYPE.GROUP, groupId)),
+  });
+  let metrics: QueueMetrics | undefined;
+  const feature: Feature = {
+    metrics: async () => {
+      const { QueueMetrics } = await import('./http/metrics/queue-metrics.ts');
+      metrics ??= new QueueMetrics(core.services());
+      return metrics.read();
+    },
+    stopServing: () => {
+      partitions.close();
+      shareStates.stopRetries();
+    },
+    close: () => deadLetters.close(),
+  };
+  return { services: { queues: { sessions, partitions, delays } }, features: [delays, feature] };
+}
+
+function createRegistry(node: NodeContext, core: Core) {
+  const { nodeId, staticConfig, config, clock, logger } = node;
+  const { image } = core;
+  const workers = new PayloadWorkers(clock, logger);
+  const { store, coordinator } = createSchemas(node, core);
+  const topics = new TopicSchemas({ clock, logger, config, image, store: () => store, checkInWorker: workers.check });
+  const endpoint = new RegistryEndpoint(nodeId, staticConfig, { image });
+  const feature: Feature = {
+    // A broker without a registry loads none of its code.
+    open: async () => {
+      const address = registryAddress(staticConfig);
+      if (address === undefined) return;
+      await (await import('./registry/registry-listener.ts')).openRegistryListener(address, node, core.services());
+    },
+    metrics: async () => (await import('./http/metrics/schema-metrics.ts')).schemaFamilies(core.services()),
+    close: () => workers.close(),
+  };
+  return {
+    services: { registry: { store, coordinator, endpoint }, topicSchemas: topics },
+    features: [featureOf(coordinator), feature],
+  };
+}
+
+function createBalancer(
+  { nodeId: brokerId, brokerEpoch, config, clock, logger, auditLog, logs, nodes }: NodeContext,
+  { image, replicas, controllerGateway }: Core,
+): Balancer {
+  const actor = { user: null, host: 'itself', listener: 'itself', clientId: 'balancer' };
+  return new Balancer(
+    { brokerId },
+    {
+      clock,
+      logger,
+      config,
+      image,
+      brokers: nodes.brokers,
+      ownLoad: () => localLoad(logs, replicas, config()),
+      sendMoves: (moves) => controllerGateway.request(sluiceMove, { brokerId, brokerEpoch: brokerEpoch(), moves }),
+      audit: (resourceName, details) => {
+        const event = { action: 'Balance', outcome: 'done', resourceType: 'topic', resourceName } as const;
+        auditLog.record(actor, { ...event, details: () => details });
+      },
+    },
+  );
+}
