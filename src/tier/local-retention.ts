@@ -20,7 +20,7 @@ export async function applyLocalRetention(
   const { log } = partition;
   const { truncations } = log;
   const isUnchanged = () => !signal.aborted && partition.log === log && log.truncations === truncations;
-  if (log.offline || log.isStalled) return;
+  if (log.offline || log.isHanging) return;
   log.applyRetention(clock.wallMs());
   const expiredTo = log.locallyExpiredTo(clock.wallMs());
   // If the catalog cannot load, this rejects with the reason.
@@ -43,7 +43,7 @@ export async function applyLocalRetention(
     const tieredTo = Math.min(copy.nextOffset, expiredTo);
     // Recovery cannot rebuild leader epochs and producers from segments that are gone.
     if (isUnchanged() && log.recoveryPoint < tieredTo) await log.flush();
-    if (!isUnchanged() || log.isStalled) return;
+    if (!isUnchanged() || log.isHanging) return;
     log.markTiered(tieredTo);
     log.applyRetention(clock.wallMs());
   }

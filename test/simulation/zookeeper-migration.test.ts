@@ -6,7 +6,7 @@ import { ClusterWorld } from './cluster-world.ts';
 import type { SimulatedHost } from './host.ts';
 
 /** Lets a controller vote for a candidate in a future epoch. Returns whether it does. */
-function votesFor(host: SimulatedHost, candidate: number, epoch: number): boolean {
+async function votesFor(world: ClusterWorld, host: SimulatedHost, candidate: number, epoch: number): Promise<boolean> {
   const partition = {
     partitionIndex: 0,
     replicaEpoch: epoch,
@@ -23,7 +23,8 @@ function votesFor(host: SimulatedHost, candidate: number, epoch: number): boolea
     topics: [{ topicName: '__cluster_metadata', partitions: [partition] }],
   };
   const response = host.services!.quorum.peers!()!.vote(request, 'CONTROLLER');
-  return response.topics![0]!.partitions![0]!.voteGranted === true;
+  await world.runFor(100);
+  return (await response).topics![0]!.partitions![0]!.voteGranted === true;
 }
 
 test('a controller that loses its disk before the move does not vote twice in an epoch, but can vote again later', async () => {
@@ -34,7 +35,7 @@ test('a controller that loses its disk before the move does not vote twice in an
     await world.runFor(5000);
     const [host, ...others] = world.hosts as [SimulatedHost, SimulatedHost, SimulatedHost];
     const epoch = 50;
-    assert.equal(votesFor(host, 2, epoch), true);
+    assert.equal(await votesFor(world, host, 2, epoch), true);
     host.loseDisk();
     for (const other of others) world.network.block(host.name, other.name);
     host.start();
@@ -43,7 +44,7 @@ test('a controller that loses its disk before the move does not vote twice in an
     world.network.heal();
     assert.ok(await world.runUntil(() => host.hasStarted, 60_000));
     await world.runFor(10_000);
-    assert.equal(votesFor(host, 3, epoch + 50), true);
+    assert.equal(await votesFor(world, host, 3, epoch + 50), true);
   } finally {
     world.close();
   }

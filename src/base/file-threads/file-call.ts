@@ -57,9 +57,11 @@ export function performCall(call: FileCall, fileSystem: FileSystem): unknown {
     case 'setModified':
       return fileSystem.setModifiedMs(call.path, call.timeMs);
     case 'replace':
-      return fileSystem.replaceFile(call.path, call.bytes, call.mode);
+      return removeIfFailed(`${call.path}.tmp`, fileSystem, () =>
+        fileSystem.replaceFile(call.path, call.bytes, call.mode),
+      );
     case 'store':
-      return store(call.path, call.bytes, fileSystem);
+      return removeIfFailed(call.path, fileSystem, () => store(call.path, call.bytes, fileSystem));
     case 'fill':
       return fillFile(call, fileSystem);
     case 'write':
@@ -76,6 +78,16 @@ export function performCall(call: FileCall, fileSystem: FileSystem): unknown {
     }
     default:
       return fileSystem[call.kind](call.path);
+  }
+}
+
+/** An incomplete file would keep the space that a full disk has released. */
+function removeIfFailed(path: string, fileSystem: FileSystem, write: () => void): void {
+  try {
+    write();
+  } catch (error) {
+    fileSystem.remove(path);
+    throw error;
   }
 }
 

@@ -7,6 +7,10 @@ export function diskRemedy(error: unknown, path: string): string | undefined {
       return `Make room on the volume of ${path}. df -h ${path} shows its free bytes, and df -i ${path} its free inodes.`;
     case 'EDQUOT':
       return `Make room on the volume of ${path} by deleting files of this user, or raise the user's quota.`;
+    case 'EMFILE':
+      return 'Raise the limit of open files of this process: ulimit -n, or LimitNOFILE with systemd.';
+    case 'ENFILE':
+      return 'Raise the limit of open files of the system: sysctl fs.file-max.';
     case 'EROFS':
       return `The volume of ${path} is mounted read-only. Find the reason in the system log, then mount it read-write.`;
     case 'EACCES':

@@ -100,8 +100,8 @@ export interface FileSystem {
   lock(directory: string): DirectoryLock;
   /**
    * In a log directory whose disk is slow, a synchronous change may still be pending when its call returns. Later calls for
-   * that directory do not notice. Ask before another disk, thread or node relies on the changes to `path`: this blocks for up
-   * to `waitMs`, and returns undefined if they are done. Otherwise ask again when the result resolves. Throws if they failed.
+   * that directory do not notice. Ask before another disk, thread or node relies on the changes to `path`: this
+   * returns undefined if they are done. Otherwise ask again when the result resolves. Throws if they failed.
    */
-  pendingChanges?(path: string, waitMs?: number): Promise<void> | undefined;
+  pendingChanges?(path: string): Promise<void> | undefined;
 }

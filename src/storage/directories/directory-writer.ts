@@ -126,6 +126,11 @@ export class DirectoryWriter {
     return this.#silentChecks >= STALLED_CHECKS;
   }
 
+  /** Stalled, and not for lack of space, which retention could free. */
+  get isHanging(): boolean {
+    return this.isStalled && this.#options.files?.changes.lacksSpace !== true;
+  }
+
   get isFull(): boolean {
     return this.backlog.bytes >= MAX_QUEUED_BYTES && this.isBusy;
   }
@@ -299,7 +304,7 @@ export class DirectoryWriter {
   }
 
   /** Blocks the event loop until a job has finished, or for `timeoutMs`. Returns false in the second case. */
-  tryWaitForJob(timeoutMs: number): boolean {
+  #tryWaitForJob(timeoutMs: number): boolean {
     const { length } = this.#queue;
     this.#beginRound();
     if (this.#round.length === 0) {
@@ -315,7 +320,7 @@ export class DirectoryWriter {
 
   /** Blocks the event loop until a job has finished, or the directory has failed because it hangs. */
   waitForJob(): void {
-    while (!this.tryWaitForJob(CHECK_MS)) if (this.#noteSilence()) return;
+    while (!this.#tryWaitForJob(CHECK_MS)) if (this.#noteSilence()) return;
   }
 
   /** Resolves when `job` has finished, or the directory has failed. In that case the job may still be running. */

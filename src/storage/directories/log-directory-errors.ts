@@ -34,6 +34,13 @@ export function noLogDirectory(
   });
 }
 
+export function tooManyOpenFiles(doing: string, cause: unknown): SluiceError {
+  return new SluiceError('STORAGE_FAILED', `cannot ${doing}: too many open files`, {
+    remedy: diskRemedy(cause, ''),
+    cause,
+  });
+}
+
 const SEGMENT_MISSING = 'SEGMENT_MISSING';
 
 /**

@@ -13,6 +13,7 @@ import { type Offset, partitionName, type TopicPartition } from '../../base/unit
 import type { Uuid } from '../../base/uuid.ts';
 import { DirectoryFiles } from '../files/directory-files.ts';
 import { routeFiles } from '../files/route-files.ts';
+import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 import { Log } from '../log/log.ts';
 import { parsePartitionDirectory } from '../log/log-files.ts';
 import { makeDurable } from '../log/open-log.ts';
@@ -50,13 +51,17 @@ export interface DirectoryContent {
 }
 
 const MAX_FORMER_IDS = 32;
-const METADATA_LOG = '__cluster_metadata-0';
+export const METADATA_LOG = '__cluster_metadata-0';
 const NO_OFFSETS: ReadonlyMap<string, Offset> = new Map();
 
 export class LogDirectory {
   readonly path: string;
   /** By partition name. */
   readonly logs = new Map<string, Log>();
+  /** Of moves that are about to end. The checkpoints have them too. */
+  readonly copies = new Set<Log>();
+  /** Of the metadata log, if it is in this directory. */
+  metadataFiles: DirectoryFiles | undefined;
   properties: MetaProperties | undefined;
   /** Why the directory is offline. */
   failure: Error | undefined;
@@ -271,14 +276,15 @@ export class LogDirectory {
     return this.#checkpoint(CLEANER_FILE, (log) => Log.partsOf(log).compaction.cleanedTo);
   }
 
-  /** Writes the checkpoint synchronously if there is one already. Throws the system's error. */
-  checkpointCleanedNow(): void {
-    if (this.#fileSystem.exists(`${this.path}/${CLEANER_FILE}`))
-      this.#writeNow(CLEANER_FILE, (log) => Log.partsOf(log).compaction.cleanedTo);
+  /** Also overwrites the entries that an earlier log of the same partition may have left. */
+  async checkpointCopy(future: Log): Promise<boolean> {
+    this.copies.add(future);
+    const writes = [this.checkpointRecoveryPoints(), this.checkpointStartOffsets(), this.checkpointCleaned()];
+    return !(await Promise.all(writes)).includes(false);
   }
 
   checkpointHighWatermarks(offsetOf: (log: Log) => Offset | undefined): Promise<boolean> {
-    return this.#checkpoint(HIGH_WATERMARK_FILE, offsetOf);
+    return this.#checkpoint(HIGH_WATERMARK_FILE, (log) => (this.copies.has(log) ? undefined : offsetOf(log)));
   }
 
   /**
@@ -319,7 +325,7 @@ export class LogDirectory {
 
   #encode(offsetOf: (log: Log) => Offset | undefined): Buffer {
     const entries: PartitionOffset[] = [];
-    for (const log of this.logs.values()) {
+    for (const log of [...this.logs.values(), ...this.copies]) {
       const offset = offsetOf(log);
       if (offset !== undefined) entries.push({ topic: log.topic, partition: log.partition, offset });
     }
@@ -331,7 +337,7 @@ export class LogDirectory {
     await this.syncInBulk({ closing: false });
     if (!this.online) return;
     await inParallel([...this.logs.values()], logsAtOnce, makeDurable).catch((error: unknown) =>
-      this.fail(error instanceof Error ? error : new Error(messageOf(error)), 'make the logs durable'),
+      this.fail(error, 'make the logs durable'),
     );
   }
 
@@ -352,18 +358,18 @@ export class LogDirectory {
 
   /** Takes the directory out of service, unless the error is transient. Then the next checkpoint tries again. */
   noteError(error: unknown, doing: string): void {
-    const code = error instanceof Error && 'code' in error ? error.code : undefined;
-    if (code === 'ENOSPC' || code === 'EDQUOT' || code === 'EMFILE' || code === 'ENFILE') {
+    if (isFullDisk(error) || isOutOfDescriptors(error)) {
       if (isFullDisk(error)) this.reserve.noteFull();
       this.#logger.warn(`Cannot ${doing}`, { error: messageOf(error) });
     } else {
-      this.fail(error instanceof Error ? error : new Error(messageOf(error)), doing);
+      this.fail(error, doing);
     }
   }
 
   /** Takes the directory and its logs out of service. */
-  fail(error: Error, doing: string): void {
+  fail(cause: unknown, doing: string): void {
     if (this.failure !== undefined) return;
+    const error = cause instanceof Error ? cause : new Error(messageOf(cause));
     this.failure = error;
     this.#logger.error(`Cannot ${doing}; the log directory is offline`, { error: error.message });
     for (const log of this.logs.values()) Log.partsOf(log).health.fail(error, 'use the log directory');
@@ -371,7 +377,6 @@ export class LogDirectory {
     this.#onFailure(this, error);
   }
 
-  /** After other failures, the metadata log in the same directory may still work. */
   #giveUp(error: Error): void {
     this.files?.stop(error);
     this.fail(error, 'write to the disk');
@@ -410,7 +415,9 @@ export class LogDirectory {
       this.#lock?.release();
       this.#lock = undefined;
     };
-    this.writer.afterRound(() => (this.files === undefined ? unlock() : this.files.changes.afterLast(unlock)));
+    const after = (files: DirectoryFiles | undefined, call: () => void): void =>
+      files === undefined ? call() : files.changes.afterLast(call);
+    this.writer.afterRound(() => after(this.files, () => after(this.metadataFiles, unlock)));
   }
 }
 

@@ -18,6 +18,7 @@ import { defaultCleanerSettings, LogCleaner } from '../cleaner/log-cleaner.ts';
 import type { ReplicaProgress } from '../cleaner/removal-limits.ts';
 import { DirectoryFiles } from '../files/directory-files.ts';
 import { routeFiles } from '../files/route-files.ts';
+import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 import { Log } from '../log/log.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import { renamedDirectoryName } from '../log/log-files.ts';
@@ -31,9 +32,10 @@ import { OpenFiles } from '../segment/open-files.ts';
 import { TailMemory } from '../segment/tail-memory.ts';
 import { DelayedRemovals } from './delayed-removals.ts';
 import { DirectoryWriter, HANG_MS } from './directory-writer.ts';
+import { isFullDisk } from './disk-reserve.ts';
 import { inParallel } from './in-parallel.ts';
-import { type DirectoryContent, emptiest, LogDirectory } from './log-directory.ts';
-import { duplicatePartition, noLogDirectory, storageFailed } from './log-directory-errors.ts';
+import { type DirectoryContent, emptiest, LogDirectory, METADATA_LOG } from './log-directory.ts';
+import { duplicatePartition, noLogDirectory, storageFailed, tooManyOpenFiles } from './log-directory-errors.ts';
 import type { LogDirectoryState, LogManagerDependencies, LogManagerOptions } from './log-manager-options.ts';
 import { isMovable, LogMoves } from './log-moves.ts';
 import { startLogTasks } from './log-tasks.ts';
@@ -73,7 +75,7 @@ export class LogManager {
   readonly #unidentified = new Set<string>();
   #clusterId: string | undefined;
   #stopTasks: (() => void) | undefined;
-  /** Notices if a separate metadata directory hangs. */
+  /** Notices if the disk of the metadata log hangs. */
   #metadataWriter: DirectoryWriter | undefined;
   #isLoadCancelled = false;
   #cleaner: LogCleaner | undefined;
@@ -117,7 +119,6 @@ export class LogManager {
       {
         host: {
           createCopy: (log, path, startOffset) => this.#createCopy(log, path, startOffset),
-          writeCheckpoints: (future, destination) => this.#writeCheckpoints(future, destination),
           replace: (current, future, destination) => this.#replace(current, future, destination),
           removeLater: (path, delayMs) => this.#removals.remove(path, delayMs),
         },
@@ -127,20 +128,31 @@ export class LogManager {
     );
   }
 
-  /** If a change fails there, the next append or flush tells the quorum. */
+  /**
+   * The metadata log never waits behind a change to another log: on a full disk, its records delete topics and shorten retention.
+   * If one of its own changes fails, the next append or flush tells the quorum.
+   */
   #metadataFiles(dependencies: LogManagerDependencies): DirectoryFiles | undefined {
     const { fileThreads, fileSystem, clock, startWriteThread } = dependencies;
-    const { metadataDirectory: path, directories, writerThread } = this.#options;
-    if (path === undefined || directories.includes(path) || fileThreads === undefined || writerThread === 'never')
-      return undefined;
+    const { metadataDirectory: path, writerThread } = this.#options;
+    if (path === undefined || fileThreads === undefined || writerThread === 'never') return undefined;
     if (startWriteThread === undefined) return undefined;
-    const ignore = (): void => undefined;
-    const listener = { onActivity: () => this.#metadataWriter?.watch(), onTransientError: ignore, onFailure: ignore };
-    const wantsThreads = (): boolean => this.#stopTasks !== undefined;
+    const host = this.#directories.find((directory) => directory.path === path);
     const files = new DirectoryFiles(
-      { path, wantsThreads, isDiskFull: () => false, ...listener },
+      {
+        path,
+        subdirectory: host && METADATA_LOG,
+        wantsThreads: () => this.#stopTasks !== undefined && (host?.writer.isActive ?? true),
+        isDiskFull: () => host?.reserve.isFull === true,
+        onActivity: () => this.#metadataWriter?.watch(),
+        onTransientError: (error) => {
+          if (isFullDisk(error)) host?.reserve.noteFull();
+        },
+        onFailure: (error) => host?.fail(error, 'write the metadata log'),
+      },
       { fileThreads, fileSystem, clock },
     );
+    if (host !== undefined) host.metadataFiles = files;
     const onHang = (error: Error): void => {
       files.stop(error);
       this.#metadataWriter?.stop();
@@ -259,13 +271,13 @@ export class LogManager {
         },
         { fileSystem: this.#fileSystem, logger: this.#logger },
       );
-      await Promise.all([...contents].map(([directory, content]) => this.#load(directory, content)));
+      await inParallel([...contents], contents.size, ([directory, content]) => this.#load(directory, content));
       this.#assertSomeOnline();
       if (this.#isLoadCancelled) throw new SluiceError('START_CANCELLED', 'loading the logs was cancelled');
     } catch (error) {
       if (this.#isLoadCancelled) for (const directory of this.#directories) directory.keepCleanShutdown();
       this.#abandon();
-      throw error;
+      throw isOutOfDescriptors(error) ? tooManyOpenFiles('load the logs', error) : error;
     }
     this.#stopTasks = startLogTasks(
       {
@@ -293,7 +305,8 @@ export class LogManager {
         settings: cleaner ?? (() => defaultCleanerSettings),
         busyShare: this.#options.busyShare,
         engine: cleaningEngine ?? (() => new InlineEngine(dependencies)),
-        logs: () => [...this.all()].filter((log) => !log.isStalled),
+        // The directory of a held log is about to be renamed.
+        logs: () => [...this.all()].filter((log) => !log.isStalled && Log.partsOf(log).writes.hold === undefined),
         otherReplicas: async (log) => [
           ...(await this.askOtherReplicas(log)),
           { cleanedTo: this.cleanedTo(log), reason: 'the log is moving to another directory' },
@@ -325,7 +338,8 @@ export class LogManager {
       run();
     } catch (error) {
       if (systemErrorCode(error) === undefined || error instanceof SluiceError) throw error;
-      directory.fail(error instanceof Error ? error : new Error(messageOf(error)), doing);
+      if (isOutOfDescriptors(error)) throw tooManyOpenFiles(`${doing} (${directory.path})`, error);
+      directory.fail(error, doing);
     }
   }
 
@@ -393,7 +407,8 @@ export class LogManager {
         this.#unidentified.add(name);
         return;
       }
-      directory.fail(error instanceof Error ? error : new Error(messageOf(error)), `load ${path}`);
+      if (isOutOfDescriptors(error)) throw error;
+      directory.fail(error, `load ${path}`);
     }
   }
 
@@ -610,19 +625,6 @@ export class LogManager {
     return createLog(options, this.#logDependencies(destination));
   }
 
-  /** Overwrites the entries that an earlier log of the same partition may have left in the checkpoints. */
-  #writeCheckpoints(future: Log, destination: LogDirectory): void {
-    const name = partitionName(future.topic, future.partition);
-    destination.logs.set(name, future);
-    try {
-      destination.checkpointRecoveryPointsNow();
-      destination.checkpointStartOffsetsNow();
-      destination.checkpointCleanedNow();
-    } finally {
-      destination.logs.delete(name);
-    }
-  }
-
   #replace(current: Log, future: Log, destination: LogDirectory): void {
     const name = partitionName(current.topic, current.partition);
     const source = this.#logs.get(name)!.directory;
@@ -674,11 +676,11 @@ export class LogManager {
   async close({ brokerEpoch = NO_BROKER_EPOCH }: { brokerEpoch?: number } = {}): Promise<void> {
     this.#stopTasks?.();
     for (const { writer } of this.#directories) writer.beginClose();
+    this.#metadataWriter?.beginClose();
     await this.#cleaner?.close();
     await this.#moves.stop();
     this.#removals.stop();
     await Promise.all(this.#directories.map((directory) => this.#closeDirectory(directory, brokerEpoch)));
-    this.#metadataWriter?.beginClose();
     await this.#metadataWriter?.drain();
     this.#metadataWriter?.stop();
     this.#logs.clear();

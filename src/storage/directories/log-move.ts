@@ -1,27 +1,21 @@
 /**
  * Copies one partition's log to another log directory while it is appended to and read (KIP-113). The copy catches up
- * in slices and is made durable. Then the rest is copied synchronously, and in the same synchronous operation
- * `LogMoves` puts the copy in the log's place.
+ * in slices and is made durable. For the rest, the log's writes are held back. When the copy has all written records
+ * durably, `LogMoves` puts it in the log's place, and it writes the held ones. The event loop waits for none of this.
  */
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { FileRegion } from '../../base/files/file-region.ts';
 import type { Logger } from '../../base/logging/logger.ts';
+import { type Backoff, backoffMs, withTimeout } from '../../base/scheduling/waiting.ts';
 import type { Offset } from '../../base/units.ts';
 import { Log } from '../log/log.ts';
-import type { WriteTime } from '../log/log-writes.ts';
 import { tierStartOf } from '../log/tier-start.ts';
 
 const SLICE_BYTES = 2 ** 20;
 /** Flush the copy after so many bytes, so that the last flush is short. */
 const FLUSH_INTERVAL_BYTES = 64 * 2 ** 20;
-/** How much may be copied and how much synced synchronously at the end. */
-const MAX_SYNC_COPY_BYTES = 2 * 2 ** 20;
-const MAX_SYNC_FLUSH_BYTES = 8 * 2 ** 20;
-/** How long the last step blocks for each disk. It doubles after each miss, so that a move to a slow disk ends too. */
-const FIRST_WAIT_MS = 50;
-const MAX_WAIT_MS = 800;
-/** Between further attempts, so that they take a small part of the event loop's time. */
-const RETRY_MS = 10_000;
+/** The longest time that the last step holds writes back. It doubles after each miss, so that a move to a slow disk ends too. */
+const HOLD: Backoff = { firstMs: 2000, maxMs: 16_000 };
 
 export interface LogMoveParts {
   readonly current: Log;
@@ -29,6 +23,8 @@ export interface LogMoveParts {
   readonly future: Log;
   /** Called after `bytes` were copied. Resolves when more may be copied; undefined if more may be copied now. */
   readonly throttle: (bytes: number) => Promise<void> | undefined;
+  /** Resolves with whether the checkpoints of the other directory have the offsets of `future` durably. */
+  readonly writeCheckpoints: () => Promise<boolean>;
   readonly logger: Logger;
 }
 
@@ -44,12 +40,11 @@ export class LogMove {
   readonly current: Log;
   readonly future: Log;
   readonly #throttle: LogMoveParts['throttle'];
+  readonly #writeCheckpoints: LogMoveParts['writeCheckpoints'];
   readonly #logger: Logger;
   readonly #buffer = Buffer.allocUnsafe(SLICE_BYTES);
   #truncations: number;
   #unflushedBytes = 0;
-  /** The copy at the last attempt. If the next one repeated the syncs, a slow disk would be late again. */
-  #synced: { readonly endOffset: Offset; readonly truncations: number } | undefined;
   #cancelled = false;
   #wake: () => void = () => undefined;
   readonly #cancellation = new Promise<void>((resolve) => {
@@ -60,6 +55,7 @@ export class LogMove {
     this.current = parts.current;
     this.future = parts.future;
     this.#throttle = parts.throttle;
+    this.#writeCheckpoints = parts.writeCheckpoints;
     this.#logger = parts.logger;
     this.#truncations = Log.partsOf(parts.current).offsets.truncations;
   }
@@ -73,59 +69,95 @@ export class LogMove {
     return this.#cancelled;
   }
 
-  /** Stops the copying. `run` then resolves with false. */
+  /** Stops the copying. `run` then resolves. */
   cancel(): void {
     this.#cancelled = true;
     this.#wake();
   }
 
-  /**
-   * Copies until nothing is left, and then calls `onCaughtUp` synchronously, and again later if that returns false.
-   * Resolves with false if it was cancelled. Rejects if one of the logs fails.
-   */
-  async run(onCaughtUp: (waitMs: number) => unknown): Promise<boolean> {
-    let waitMs = FIRST_WAIT_MS;
+  /** Calls `onComplete` in a moment in which the copy is complete and durable. Rejects if one of the logs fails. */
+  async run(onComplete: () => void): Promise<void> {
+    const { writes, clock } = Log.partsOf(this.current);
+    for (let attempt = 1; !this.#cancelled; attempt++) {
+      await this.#catchUp();
+      await this.#flush();
+      await this.#catchUp();
+      await writes.hold;
+      if (this.#cancelled) return;
+      const completed = this.#complete(onComplete);
+      const ended = Promise.race([Promise.allSettled([completed]), this.#cancellation]);
+      writes.holdUntil(withTimeout(clock, backoffMs(HOLD, attempt), ended));
+      if (await completed) return;
+    }
+  }
+
+  /** Under load there is always another batch, so half a slice is close enough to the end. */
+  async #catchUp(): Promise<void> {
+    const { segments } = Log.partsOf(this.current);
     while (!this.#cancelled) {
-      // Under load there is always another batch. A slice that is less than half full is close enough to the end.
-      while (!this.#cancelled && (await this.#copySlice()) >= SLICE_BYTES / 2);
-      if (this.#cancelled) return false;
-      await Promise.race([this.#untilWritten(), this.#cancellation]);
-      // A roll or flush.messages may have begun a flush, which would fail if the copy's directory were renamed meanwhile.
-      await Log.partsOf(this.future).durability.pendingFlushes();
-      if (this.#cancelled) return false;
-      if (this.#unflushedBytes > MAX_SYNC_FLUSH_BYTES) await this.#flush();
-      else if (this.#copyRest(waitMs) && onCaughtUp(waitMs) !== false) return true;
-      else if (waitMs < MAX_WAIT_MS) waitMs *= 2;
-      else if (this.#isDiskLate) await this.#pause();
+      const bytes = await this.#copySlice();
+      if (bytes === 0) return;
+      const pause = this.#throttle(bytes);
+      if (pause !== undefined) await Promise.race([pause, this.#cancellation]);
+      const later = segments.all.filter(({ baseOffset }) => baseOffset >= this.#nextOffset);
+      if (later.reduce((sum, { size }) => sum + size, bytes) < SLICE_BYTES / 2) return;
     }
-    return false;
   }
 
-  get #isDiskLate(): boolean {
-    return [this.current, this.future].some(
-      (log) => log.isWriting || Log.partsOf(log).fileSystem.pendingChanges?.(log.directory) !== undefined,
-    );
+  /** The last step. Resolves with false if the log has changed meanwhile. */
+  async #complete(onComplete: () => void): Promise<boolean> {
+    const { current, future } = this;
+    const { writes } = Log.partsOf(current);
+    const { durability } = Log.partsOf(future);
+    await this.#untilIdle(current);
+    while (!this.#cancelled && (await this.#copySlice()) > 0 && writes.hold !== undefined);
+    await this.#untilIdle(future);
+    if (this.#cancelled || this.#restartIfNeeded()) return false;
+    if (this.lag > 0 && !future.isWriting) this.#copyLastGap();
+    if (this.lag > 0) return false;
+    const { startOffset, config } = current;
+    future.setConfig(config);
+    future.advanceStartOffset(startOffset);
+    // Records may have been acknowledged as durable, so the copy must be durable before it replaces the log.
+    const [isWritten] = await Promise.all([this.#writeCheckpoints(), this.#flush()]);
+    if (!isWritten) throw new SluiceError('STORAGE_FAILED', 'the checkpoints cannot be written');
+    // A flush would fail if the copy's directory were renamed meanwhile.
+    await durability.pendingFlushes();
+    if (this.#cancelled || this.#restartIfNeeded()) return false;
+    if (this.lag > 0 || writes.hasJob || current.startOffset !== startOffset) return false;
+    onComplete();
+    return true;
   }
 
-  #pause(): Promise<void> {
-    const { clock } = Log.partsOf(this.current);
-    const over = new Promise<void>((resolve) => clock.after(RETRY_MS, resolve, { keepsProcessAlive: false }));
-    return Promise.race([over, this.#cancellation]);
+  /** Waits for the job and the changes that the log's disk is working on. */
+  async #untilIdle(log: Log): Promise<void> {
+    const { writes, fileSystem } = Log.partsOf(log);
+    await Promise.race([
+      Promise.all([writes.afterJob(), fileSystem.pendingChanges?.(log.directory)]),
+      this.#cancellation,
+    ]);
   }
 
-  /** The last step is not repeated while a disk hangs. */
-  async #untilWritten(): Promise<void> {
-    for (const log of [this.current, this.future]) {
-      const { writer, fileSystem } = Log.partsOf(log);
-      await log.pendingWrite();
-      await fileSystem.pendingChanges?.(log.directory);
-      if (writer?.isBusy === true) await writer.perform({ begin: () => undefined, finish: () => undefined });
-    }
+  /** Gives the complete copy all that its batches do not say, and closes the log. Pending flushes of the log succeed. */
+  handOver(): void {
+    const [from, to] = [Log.partsOf(this.current), Log.partsOf(this.future)];
+    this.future.setConfig(from.config);
+    to.producers.takeOver(from.producers);
+    to.verifications.takeOver(from.verifications);
+    to.missedBatches.takeOver(from.missedBatches);
+    to.writes.takeOver(from.writes);
+    to.durability.takeOver(from.durability);
+    if (from.offsets.replicatedTo !== undefined) this.future.updateHighWatermark(from.offsets.replicatedTo);
+    // The batches do not show where an epoch began whose first records are compacted.
+    to.epochs.clear();
+    for (const { epoch, startOffset } of from.epochs.entries) to.epochs.assign(epoch, startOffset);
+    from.health.supersede();
+    void Promise.resolve(from.durability.pendingFlushes()).then(() => this.current.abandon());
   }
 
   async #flush(): Promise<void> {
     this.#unflushedBytes = 0;
-    await this.future.flush();
+    if (!this.#cancelled) await this.future.flush();
   }
 
   /** Copies up to SLICE_BYTES. Resolves with the number of bytes. */
@@ -146,42 +178,11 @@ export class LogMove {
     await this.future.pressure.untilRoom(bytes.length);
     if (this.#cancelled) return 0;
     // If the log was truncated during the read, these bytes may be no longer in it.
-    const written = this.#restartIfNeeded() ? undefined : this.#append(bytes, 'soon');
+    const written = this.#restartIfNeeded() ? undefined : this.#append(bytes);
     if (this.future.nextOffset > this.future.endOffset) await Promise.race([written, this.#cancellation]);
     if (this.#cancelled) return 0;
     if (this.#unflushedBytes >= FLUSH_INTERVAL_BYTES) await this.#flush();
-    const pause = this.#throttle(bytes.length);
-    if (pause !== undefined) await Promise.race([pause, this.#cancellation]);
     return bytes.length;
-  }
-
-  /** Copies the rest synchronously. Returns false if that is too much, or a disk takes longer than `waitMs`. */
-  #copyRest(waitMs: number): boolean {
-    let left = MAX_SYNC_COPY_BYTES;
-    if (![this.future, this.current].every((log) => Log.partsOf(log).writes.tryWriteNow(waitMs))) return false;
-    while (!this.#restartIfNeeded() && this.lag > 0) {
-      const region = this.#next();
-      if (region === undefined) {
-        this.#copyLastGap();
-        break;
-      }
-      if (region.length > left) {
-        region.release();
-        return false;
-      }
-      const bytes = this.#bufferFor(region);
-      region.file.readSync(bytes, region.position);
-      region.release();
-      left -= bytes.length;
-      void this.#append(bytes, 'now');
-    }
-    if (this.lag > 0) return false;
-    // Records may have been acknowledged as durable, so the copy must be durable before it replaces the log.
-    const { endOffset, recoveryPoint, truncations } = this.future;
-    const isSynced = this.#synced?.endOffset === endOffset && this.#synced.truncations === truncations;
-    if (endOffset > recoveryPoint && !isSynced) this.future.flushNow();
-    this.#synced = { endOffset, truncations };
-    return true;
   }
 
   #bufferFor(region: FileRegion): Buffer {
@@ -193,10 +194,12 @@ export class LogMove {
     return Math.max(this.future.endOffset, this.current.localStartOffset);
   }
 
-  /** No batch is left, but the log ends later than its last one. */
+  /** For a log that ends later than its last batch. */
   #copyLastGap(): void {
     const { writes, offsets } = Log.partsOf(this.future);
-    this.future.writeNow();
+    const region = this.#next();
+    region?.release();
+    if (region !== undefined) return;
     writes.roll(this.current.endOffset);
     offsets.appendedTo(this.current.endOffset);
   }
@@ -214,8 +217,8 @@ export class LogMove {
   }
 
   /** If the write is pending, the result waits for it. */
-  #append(bytes: Buffer, time: WriteTime): Promise<void> | undefined {
-    const outcome = this.future.appendAsFollower(bytes, {}, time);
+  #append(bytes: Buffer): Promise<void> | undefined {
+    const outcome = this.future.appendAsFollower(bytes, {}, 'soon');
     if (!outcome.ok) throw new SluiceError('STORAGE_FAILED', `the copy was refused: ${outcome.message}`);
     this.#unflushedBytes += bytes.length;
     return outcome.durable;

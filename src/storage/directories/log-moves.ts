@@ -22,8 +22,6 @@ import { firstOffsetToCopy, LogMove, messageWithCause } from './log-move.ts';
 export interface MoveHost {
   /** Creates an empty log of the same partition and configuration at `path`. Throws the system's error. */
   createCopy(log: Log, path: string, startOffset: Offset): Log;
-  /** Writes the checkpoints of the new directory with the offsets of `future`. Throws the system's error. */
-  writeCheckpoints(future: Log, destination: LogDirectory): void;
   /** `future` is the partition's log from now on. */
   replace(current: Log, future: Log, destination: LogDirectory): void;
   /** Removes a directory after a delay. */
@@ -47,8 +45,6 @@ export interface MovingLog {
 const ID_BYTES = 16;
 const WAITS_PER_SECOND = 10;
 
-const RENAME_WAIT_MS = 250;
-
 export class LogMoves {
   readonly #host: MoveHost;
   readonly #bytesPerSecond: () => number | undefined;
@@ -58,6 +54,8 @@ export class LogMoves {
   readonly #throttle: Throttle;
   /** By partition name. */
   readonly #entries = new Map<string, Entry>();
+  /** Of copies that are in use, but do not have the log's name yet. */
+  readonly #renames = new Set<Promise<void>>();
   #isStopped = false;
 
   constructor(
@@ -106,16 +104,14 @@ export class LogMoves {
       current: log,
       future,
       throttle: (bytes) => (this.#bytesPerSecond() === undefined ? undefined : this.#wait(bytes)),
+      writeCheckpoints: () => destination.checkpointCopy(future),
       logger: this.#logger,
     });
     this.#logger.info('Moving a log to another directory', { log: log.directory, to: destination.path });
     const entry = { move, id, source, destination };
     const done = move
-      .run((waitMs) => this.#switch(name, entry, waitMs))
-      .then(
-        () => undefined,
-        (error: unknown) => (move.isCancelled ? undefined : this.#failed(name, entry, error)),
-      );
+      .run(() => this.#switch(name, entry))
+      .catch((error: unknown) => (move.isCancelled ? undefined : this.#failed(name, entry, error)));
     this.#entries.set(name, { ...entry, done });
   }
 
@@ -130,49 +126,66 @@ export class LogMoves {
     }
   }
 
-  /** Puts the copy in the log's place. Synchronous, directly after the copy has caught up. False if it is not durable in time. */
-  #switch(name: string, { move, id, source, destination }: Omit<Entry, 'done'>, waitMs: number): boolean {
+  /** Puts the complete copy in the log's place. */
+  #switch(name: string, { move, id, source, destination }: Omit<Entry, 'done'>): void {
     const { current, future } = move;
-    future.setConfig(current.config);
-    future.advanceStartOffset(current.startOffset);
-    const live = `${destination.path}/${name}`;
     const old = `${source.path}/${renamedDirectoryName(current, { kind: 'deleted', id })}`;
-    const [currentPath, futurePath] = [current.directory, future.directory];
-    this.#host.writeCheckpoints(future, destination);
-    const isPending = (path: string): boolean => this.#fileSystem.pendingChanges?.(path, waitMs) !== undefined;
-    if (isPending(futurePath) || isPending(currentPath)) return false;
-    future.takeOver(current);
-    this.#fileSystem.rename(currentPath, old);
+    let pending: Promise<void> | undefined;
+    this.#fileSystem.rename(current.directory, old);
     try {
       this.#fileSystem.syncDirectory(source.path);
-      // Until the old log has lost its name, a crash leaves two logs. They must have the same records.
-      const renamed = this.#fileSystem.pendingChanges?.(old, RENAME_WAIT_MS);
-      if (renamed !== undefined) void Log.partsOf(future).writes.holdUntil(renamed);
-      this.#fileSystem.rename(futurePath, live);
+      pending = this.#fileSystem.pendingChanges?.(old);
+      if (pending === undefined) this.#renameCopy(future, destination);
     } catch (error) {
       this.#restoreName(name, old);
       throw error;
     }
+    if (pending !== undefined) {
+      const renamed = this.#renameCopyAfter(pending, future, destination).then(() => {
+        this.#renames.delete(renamed);
+        this.#removeOld(current, destination);
+      });
+      this.#renames.add(renamed);
+      // Until the old log has lost its name on the disk, a start would remove the copy.
+      Log.partsOf(future).writes.holdUntil(renamed);
+    }
     Log.partsOf(current).partitionDirectory.path = old;
-    Log.partsOf(future).partitionDirectory.path = live;
     this.#entries.delete(name);
+    destination.copies.delete(future);
+    move.handOver();
     this.#host.replace(current, future, destination);
-    this.#logger.info('Moved a log to another directory', { log: live, from: source.path });
+    this.#logger.info('Moved a log to another directory', { log: `${destination.path}/${name}`, from: source.path });
+    if (pending === undefined) this.#removeOld(current, destination);
+  }
+
+  #renameCopy(future: Log, destination: LogDirectory): void {
+    const { name, partitionDirectory } = Log.partsOf(future);
+    this.#fileSystem.rename(future.directory, `${destination.path}/${name}`);
+    partitionDirectory.path = `${destination.path}/${name}`;
+  }
+
+  async #renameCopyAfter(pending: Promise<void>, future: Log, destination: LogDirectory): Promise<void> {
+    const { durability, health, name } = Log.partsOf(future);
+    await pending;
+    while (durability.pendingFlushes() !== undefined) await durability.pendingFlushes();
+    try {
+      if (health.isUsable) this.#renameCopy(future, destination);
+    } catch (error) {
+      destination.fail(error as Error, `complete the move of ${name}`);
+    }
+  }
+
+  /** Until the copy has its new name on the disk, only the old directory tells a start that the copy is complete. */
+  #removeOld(old: Log, destination: LogDirectory): void {
     try {
       this.#fileSystem.syncDirectory(destination.path);
     } catch (error) {
-      destination.noteError(error, `make the move of ${name} durable`);
+      destination.noteError(error, `make the move of ${old.directory} durable`);
     }
-    current.supersede();
-    // Until the copy has its new name on the disk, only the old directory tells a start that the copy is complete.
-    const remove = (): void => {
+    void Promise.resolve(destination.files?.changes.after(destination.files.path)).then(() => {
       if (destination.online && destination.files?.changes.failure === undefined && !this.#isStopped)
-        this.#host.removeLater(old, current.config.fileDeleteDelayMs);
-    };
-    const named = destination.files?.changes.after(destination.files.path);
-    if (named === undefined) remove();
-    else void named.then(remove);
-    return true;
+        this.#host.removeLater(old.directory, old.config.fileDeleteDelayMs);
+    });
   }
 
   /** If the log cannot get its name back, the next start deletes it. Then the copy must stay. */
@@ -211,6 +224,8 @@ export class LogMoves {
     const { move, destination } = entry;
     move.cancel();
     move.future.abandon();
+    destination.copies.delete(move.future);
+    destination.updateCheckpointsOf(move.future);
     const remove = (): void => {
       if (destination.online) this.#host.removeLater(move.future.directory, 0);
     };
@@ -227,8 +242,11 @@ export class LogMoves {
     const entries = [...this.#entries.values()];
     this.#entries.clear();
     for (const { move } of entries) move.cancel();
-    await Promise.all(entries.map(({ done }) => done));
-    for (const { move } of entries) move.future.abandon();
+    await Promise.all([...entries.map(({ done }) => done), ...this.#renames]);
+    for (const { move, destination } of entries) {
+      move.future.abandon();
+      destination.copies.delete(move.future);
+    }
   }
 }
 

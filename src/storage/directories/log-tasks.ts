@@ -84,8 +84,9 @@ export function startLogTasks(
     const periodMs = periods[name as keyof TaskPeriods] ?? DEFAULTS[name as keyof TaskPeriods];
     const runOnce = (): void => {
       for (const directory of directories) {
+        const isStalled = name === 'retentionCheckMs' ? directory.writer.isHanging : directory.writer.isStalled;
         // On a slow disk a run can take longer than the period.
-        if (running.has(directory) || !directory.online || directory.writer.isStalled) continue;
+        if (running.has(directory) || !directory.online || isStalled) continue;
         running.add(directory);
         run(directory)
           .catch((error: unknown) => logger.error('A log task failed', { task: name, error: messageOf(error) }))

@@ -6,8 +6,9 @@ import { simulatedWriteThreads } from '../../base/file-threads/simulated-write-t
 import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
 import { silentLogger } from '../../base/logging/logger.ts';
 import { seededRandom } from '../../base/random.ts';
+import { atDepth } from '../../base/random-tests.test-support.ts';
 import { SimulatedClock } from '../../base/simulated-clock.test-support.ts';
-import { appendEach } from '../log/log.test-support.ts';
+import { appendEach, buildRecords } from '../log/log.test-support.ts';
 import { defaultLogConfig } from '../log/log-config.ts';
 import { HANG_MS } from './directory-writer.ts';
 import { LogManager } from './log-manager.ts';
@@ -16,18 +17,25 @@ const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
 const T0 = { topic: 't', partition: 0 };
 const CONFIG = { ...defaultLogConfig, retentionMs: -1, fileDeleteDelayMs: 1000 };
 
-async function start(disk = new SimulatedDisk({ random: seededRandom(1) })) {
+async function start(disk = new SimulatedDisk({ random: seededRandom(1) }), metadataDirectory = '/m') {
   const clock = new SimulatedClock();
   const fileSystem = disk.boot();
-  const calls = { durationMs: (_call: FileCall): number => 0 };
+  const calls = { durationMs: (_call: FileCall): number => 0, longestWaitMs: 0 };
   const threadsFor = (call: FileCall) => simulatedFileThreads({ clock, fileSystem }, () => calls.durationMs(call));
   const fileThreads: FileThreads = {
-    start: (call, onDone) => threadsFor(call).start(call, onDone),
+    start: (call, onDone) => {
+      const running = threadsFor(call).start(call, onDone);
+      const wait = (timeoutMs: number): void => {
+        calls.longestWaitMs = Math.max(calls.longestWaitMs, timeoutMs);
+        running.wait(timeoutMs);
+      };
+      return { wait };
+    },
     run: (call) => threadsFor(call).run(call),
   };
   const startWriteThread = simulatedWriteThreads(clock, { durationMs: () => 1 });
   const manager = new LogManager(
-    { directories: ['/a', '/b'], metadataDirectory: '/m', nodeId: 1, configOf: () => CONFIG },
+    { directories: ['/a', '/b'], metadataDirectory, nodeId: 1, configOf: () => CONFIG },
     { fileSystem, clock, logger: silentLogger, random: seededRandom(2), startWriteThread, fileThreads },
   );
   const pass = async (ms: number): Promise<void> => {
@@ -38,7 +46,7 @@ async function start(disk = new SimulatedDisk({ random: seededRandom(1) })) {
     }
   };
   await Promise.all([manager.open(), pass(0)]);
-  return { manager, disk, calls, pass };
+  return { manager, disk, calls, pass, clock };
 }
 
 async function startWithLog() {
@@ -194,3 +202,76 @@ for (const [remedy, stuckPath] of [
     assert.equal((await start(disk)).manager.get(T0)?.endOffset, next === log ? 14 : 1);
   });
 }
+
+/** Each sync takes 600 ms, and a producer appends every 50 ms. */
+async function startBusyMove(seed: number) {
+  const world = await start(new SimulatedDisk({ random: seededRandom(seed), mode: 'any' }));
+  const { manager, calls, clock } = world;
+  manager.getOrCreate(T0, TOPIC_ID, { ...CONFIG, flushMessages: 1 });
+  calls.durationMs = ({ kind }) => (['sync', 'syncDirectory', 'replace', 'store'].includes(kind) ? 600 : 0);
+  const counts = { sent: 0, durable: 0 };
+  const producer = clock.every(50, () => {
+    const bytes = buildRecords({ values: ['v'], producerId: 7, producerEpoch: 0, baseSequence: counts.sent });
+    const outcome = manager.get(T0)!.appendAsLeader(bytes, { leaderEpoch: 0, origin: 'client' }, 'wake-up');
+    assert.ok(outcome.ok && outcome.firstOffset === counts.sent++);
+    void outcome.durable!.then(() => counts.durable++);
+  });
+  manager.move(T0, '/b');
+  return { ...world, counts, producer };
+}
+
+test('a move between slow disks ends under constant appends, refuses none, and does not block', async () => {
+  const { manager, calls, pass, counts, producer } = await startBusyMove(1);
+  await pass(20_000);
+  assert.equal(manager.get(T0)!.directory, '/b/t-0');
+  producer.cancel();
+  await pass(5000);
+  assert.deepEqual([counts.durable, manager.get(T0)!.committableOffset], [counts.sent, counts.sent]);
+  assert.ok(calls.longestWaitMs <= 10);
+});
+
+test('a power loss at any time of such a move leaves one log with all acknowledged records', async () => {
+  const outcomes = new Set<string | undefined>();
+  for (let atMs = 4000; atMs < 16_000; atMs += atDepth({ quick: 1100, thorough: 50 })) {
+    const { disk, pass, counts } = await startBusyMove(atMs);
+    await pass(atMs);
+    disk.losePower();
+    outcomes.add(disk.find('/a/t-0') === undefined ? '/b' : '/a');
+    assert.ok((await start(disk)).manager.get(T0)!.endOffset >= counts.durable, `after ${atMs} ms`);
+  }
+  assert.equal(outcomes.size, 2);
+});
+
+test('appends continue if the new disk hangs in the last step of a move', async () => {
+  const { manager, calls, pass, counts } = await startBusyMove(1);
+  calls.durationMs = (call) =>
+    call.kind === 'store' && call.path.startsWith('/b/recovery') ? Number.POSITIVE_INFINITY : 0;
+  await pass(5000);
+  assert.equal(manager.directoryOf(T0), '/a');
+  assert.ok(counts.durable > counts.sent - 5);
+});
+
+test('the metadata log and retention pass a change that waits for space', async () => {
+  const { manager, disk, calls, pass } = await start(undefined, '/a');
+  const { fileSystem } = manager;
+  const log = manager.getOrCreate(T0, TOPIC_ID, CONFIG);
+  for (let segment = 0; segment < 4; segment++) {
+    appendEach(log, new Array(2).fill('x'.repeat(900_000)));
+    log.roll();
+  }
+  fileSystem.makeDirectory('/a/__cluster_metadata-0');
+  await pass(1000);
+  calls.durationMs = ({ kind }) => (kind === 'replace' ? 50 : 0);
+  disk.capacityBytes = disk.usedBytes;
+  fileSystem.replaceFile('/a/state', Buffer.alloc(3 * 2 ** 20));
+  await pass(10_000);
+  assert.ok(log.isStalled);
+  fileSystem.open('/a/__cluster_metadata-0/file').close();
+  assert.ok(disk.find('/a/__cluster_metadata-0/file'));
+  log.advanceStartOffset(6);
+  await pass(40_000);
+  assert.deepEqual([fileSystem.pendingChanges?.('/a'), log.offline], [undefined, false]);
+  disk.kill();
+  const { startOffset, endOffset } = (await start(disk)).manager.get(T0)!;
+  assert.deepEqual([startOffset, endOffset], [6, 8]);
+});

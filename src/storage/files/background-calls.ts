@@ -2,8 +2,8 @@
 import type { FileCall, FileThreads } from '../../base/file-threads/file-call.ts';
 import type { ChangeQueue } from './change-queue.ts';
 
-/** Threads for each kind of work, so that slow syncs of segments delay neither reads nor the quorum. */
-const MAX_THREADS = { sync: 4, read: 3, metadata: 1, removal: 1, space: 1 } as const;
+/** Threads for each kind of work, so that slow syncs of segments do not delay reads. */
+const MAX_THREADS = { sync: 4, read: 3, removal: 1, space: 1 } as const;
 export type Lane = keyof typeof MAX_THREADS;
 
 export class BackgroundCalls {
@@ -25,9 +25,8 @@ export class BackgroundCalls {
 
   /** Makes the call after the changes that hold `path` back. Rejects with the system's error. */
   run(lane: Lane, path: string | undefined, callOf: () => FileCall): Promise<unknown> {
-    const isMetadata = lane === 'sync' && path?.includes('__cluster_metadata') === true;
     return this.after(path, () =>
-      this.#inLane(isMetadata ? 'metadata' : lane, () => {
+      this.#inLane(lane, () => {
         if (this.#changes.failure !== undefined) throw this.#changes.failure;
         return this.#threads.run(callOf());
       }),

@@ -5,10 +5,11 @@
  */
 import { dirname } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
-import { systemErrorCode } from '../../base/errors.ts';
 import type { FileCall, FileThreads, HandleCall, PathCall, RunningCall } from '../../base/file-threads/file-call.ts';
 import type { FileHandle } from '../../base/files/file-system.ts';
+import { isFullDisk } from '../directories/disk-reserve.ts';
 import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
+import { isTransient } from '../log/log-health.ts';
 import { changesToTree } from './pending-names.ts';
 
 export interface Change {
@@ -47,8 +48,6 @@ const OVERFLOW_WAIT_MS = 1000;
 /** One change for each turn of a busy event loop would never catch up. */
 const CATCH_UP_MS = 2;
 const RETRY_MS = 100;
-const SPACE_ERRORS = new Set(['ENOSPC', 'EDQUOT']);
-const RETRIED_ERRORS = new Set([...SPACE_ERRORS, 'EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN', 'EINTR']);
 const SKIPPED = { call: { kind: 'close' }, file: () => undefined, paths: [] } as const;
 
 export class ChangeQueue {
@@ -56,6 +55,8 @@ export class ChangeQueue {
   endedCount = 0;
   /** How often a pending change has lacked descriptors or space. */
   shortageCount = 0;
+  /** Whether the oldest change waits for space. */
+  lacksSpace = false;
   failure: Error | undefined;
   readonly #root: string;
   readonly #listener: ChangeListener;
@@ -65,8 +66,8 @@ export class ChangeQueue {
   /** By path: the number of the last change that work on it waits for. */
   readonly #lastNumbers = new Map<string, number>();
   #waits: { readonly number: number; readonly resolve: () => void }[] = [];
-  /** By directory: ends the wait of `beforeRemoval`. */
-  readonly #removals = new Map<string, () => void>();
+  /** By path: the waits of `beforeRemoval`. */
+  readonly #removals = new Map<string, { resolve(): void; mayOvertake(storedPath: string): boolean }>();
   #bytes = 0;
   #running: RunningCall | undefined;
   /** How long the event loop has waited for the running call. */
@@ -170,7 +171,7 @@ export class ChangeQueue {
     const entry = this.#entries[0]!;
     const error = callError ?? errorOf(entry.complete);
     if (error !== undefined && entry.settle === undefined && this.failure === undefined) {
-      if (RETRIED_ERRORS.has(systemErrorCode(error) ?? '') && isRepeatable(entry)) {
+      if (isTransient(error) && isRepeatable(entry)) {
         this.#retryLater(error);
         return;
       }
@@ -185,8 +186,8 @@ export class ChangeQueue {
   }
 
   #retryLater(error: Error): void {
-    const lacksSpace = SPACE_ERRORS.has(systemErrorCode(error) ?? '');
-    if (lacksSpace || isOutOfDescriptors(error)) {
+    this.lacksSpace = isFullDisk(error);
+    if (this.lacksSpace || isOutOfDescriptors(error)) {
       this.shortageCount++;
       for (const { closeEarly } of this.#entries) {
         const failure = errorOf(closeEarly);
@@ -197,16 +198,16 @@ export class ChangeQueue {
     this.#listener.onTransientError(error);
     this.#clock.after(RETRY_MS, () => {
       this.#running = undefined;
-      if (lacksSpace && this.failure === undefined) this.#advanceRemoval();
+      if (this.lacksSpace && this.failure === undefined) this.#advanceRemoval();
       this.#startNext();
     });
   }
 
   /** Lets one removal overtake the change that needs its space. Its rename comes first, so that a crash leaves no part of a log. */
   #advanceRemoval(): void {
-    for (const [path, resolve] of this.#removals) {
+    for (const [path, { resolve, mayOvertake }] of this.#removals) {
       const tree = changesToTree(path, this.#entries);
-      if (tree === undefined) continue;
+      if (tree === undefined || !mayOvertake(tree.storedPath)) continue;
       const release = (): void => {
         for (const change of tree.changes) {
           this.#bytes -= bytesOf(change);
@@ -227,17 +228,18 @@ export class ChangeQueue {
     }
   }
 
-  /** Resolves when the directory `path` may be removed: after all pending changes, or before one that lacks space. */
-  beforeRemoval(path: string): Promise<void> | undefined {
+  /** Resolves when `path` may be removed: after all pending changes, or before one that lacks space. */
+  beforeRemoval(path: string, mayOvertake = (_storedPath: string) => true): Promise<void> | undefined {
     const ended = this.after(this.#root);
     if (ended === undefined) return undefined;
-    const advanced = new Promise<void>((resolve) => this.#removals.set(path, resolve));
+    const advanced = new Promise<void>((resolve) => this.#removals.set(path, { resolve, mayOvertake }));
     return Promise.race([ended, advanced]).finally(() => this.#removals.delete(path));
   }
 
   #end(error: Error | undefined): void {
     const entry = this.#entries.shift()!;
     this.endedCount++;
+    this.lacksSpace = false;
     this.#bytes -= bytesOf(entry);
     if (this.#entries.length === 0) this.#lastNumbers.clear();
     entry.onEnd?.();

@@ -19,9 +19,11 @@ export class DirectoryFile implements FileHandle {
   /** Undefined while the creation of the file is pending. */
   direct: FileHandle | undefined;
   readonly #owner: FileOwner;
+  readonly #isReadOnly: boolean;
   #pendingCalls = 0;
 
-  constructor(path: string, direct: FileHandle | undefined, owner: FileOwner) {
+  constructor(path: string, direct: FileHandle | undefined, owner: FileOwner, { isReadOnly = false } = {}) {
+    this.#isReadOnly = isReadOnly;
     this.path = path;
     this.direct = direct;
     this.#owner = owner;
@@ -113,13 +115,15 @@ export class DirectoryFile implements FileHandle {
     const { direct, known } = this;
     const { usesThreads, background } = this.#owner;
     const release = (): void => this.#owner.known.release(known);
-    if (this.#pendingCalls > 0 || (usesThreads && direct !== undefined && !known.isRemoved)) {
+    // Only the last close of a file has work to do, and a spare descriptor must be free at once.
+    const isDeferred = usesThreads && !(this.#isReadOnly && known.users > 1 && known.edits.length === 0);
+    if (this.#pendingCalls > 0 || (isDeferred && direct !== undefined && !known.isRemoved)) {
       this.#change({ kind: 'close' }, release);
       return;
     }
     release();
     if (direct === undefined) known.unopened.delete(this);
-    else if (usesThreads) background.closeRemoved({ kind: 'close', file: direct });
+    else if (isDeferred) background.closeRemoved({ kind: 'close', file: direct });
     else direct.close();
   }
 }

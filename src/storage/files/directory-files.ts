@@ -3,11 +3,12 @@
  * all calls that write or wait: synchronous ones through the `ChangeQueue`, asynchronous ones as `BackgroundCalls`. Reads see
  * pending changes as if they were done. While the directory uses no threads, all calls go directly to the disk.
  */
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { systemErrorCode } from '../../base/errors.ts';
 import { type FileThreads, type PathCall, performCall } from '../../base/file-threads/file-call.ts';
 import type { DirectoryLock, FileEntry, FileHandle, FileSystem, Volume } from '../../base/files/file-system.ts';
+import { CLEANED_SUFFIX, LOG_SUFFIX, SWAP_SUFFIX } from '../log/log-files.ts';
 import { BackgroundCalls } from './background-calls.ts';
 import { type Change, type ChangeListener, ChangeQueue } from './change-queue.ts';
 import { DirectoryFile, type FileOwner } from './directory-file.ts';
@@ -16,6 +17,8 @@ import { isWithin, locate } from './pending-names.ts';
 
 export interface DirectoryFilesOptions extends ChangeListener {
   readonly path: string;
+  /** Set if the rest of `path` belongs to another `DirectoryFiles`. */
+  readonly subdirectory?: string | undefined;
   wantsThreads(): boolean;
   isDiskFull(): boolean;
 }
@@ -42,6 +45,8 @@ interface Replacements {
 
 export class DirectoryFiles implements FileSystem, FileOwner {
   readonly path: string;
+  /** `path` with the subdirectory. */
+  readonly scope: string;
   readonly changes: ChangeQueue;
   readonly background: BackgroundCalls;
   readonly known = new KnownFiles();
@@ -55,6 +60,7 @@ export class DirectoryFiles implements FileSystem, FileOwner {
 
   constructor(options: DirectoryFilesOptions, dependencies: DirectoryFilesDependencies) {
     this.path = resolve(options.path);
+    this.scope = join(this.path, options.subdirectory ?? '');
     this.#options = options;
     this.#disk = dependencies.fileSystem;
     this.#threads = dependencies.fileThreads;
@@ -79,8 +85,7 @@ export class DirectoryFiles implements FileSystem, FileOwner {
     this.changes.add(change, this.#options.isDiskFull() ? FULL_DISK_WAIT_MS : CHANGE_WAIT_MS);
   }
 
-  pendingChanges(path: string, waitMs = 0): Promise<void> | undefined {
-    if (this.changes.holdsBack(path)) this.changes.wait(waitMs);
+  pendingChanges(path: string): Promise<void> | undefined {
     if (this.changes.failure !== undefined) throw this.changes.failure;
     return this.changes.after(path);
   }
@@ -185,6 +190,7 @@ export class DirectoryFiles implements FileSystem, FileOwner {
       path,
       this.#read(path, (stored) => this.#disk.openReadOnly(stored)),
       this,
+      { isReadOnly: true },
     );
   }
 
@@ -299,8 +305,23 @@ export class DirectoryFiles implements FileSystem, FileOwner {
 
   async removeAsync(path: string): Promise<void> {
     this.known.remove(path);
-    if (this.usesThreads) await this.background.run('removal', path, () => ({ kind: 'remove', path }));
+    if (this.changes.holdsBack(path)) {
+      await this.changes.beforeRemoval(path, (stored) => stored === path || this.#isOldestSegment(stored));
+    }
+    if (this.usesThreads) await this.background.run('removal', undefined, () => ({ kind: 'remove', path }));
     else await this.#disk.removeAsync(path);
+  }
+
+  /** Whether the log on the disk only starts later without this file. */
+  #isOldestSegment(path: string): boolean {
+    try {
+      const names = this.#disk.list(dirname(path)).map(({ name }) => name);
+      const [oldest, next] = names.filter((name) => name.endsWith(LOG_SUFFIX)).sort();
+      const isCompacted = names.includes(oldest + CLEANED_SUFFIX) || names.some((name) => name.endsWith(SWAP_SUFFIX));
+      return oldest === basename(path) && next !== undefined && !isCompacted;
+    } catch {
+      return false;
+    }
   }
 
   async removeTree(path: string): Promise<void> {

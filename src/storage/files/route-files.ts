@@ -6,10 +6,10 @@ import { isWithin } from './pending-names.ts';
 /** A file system that passes each call to the innermost directory that has its path, or else to `disk`. */
 export function routeFiles(directories: readonly DirectoryFiles[], disk: FileSystem): FileSystem {
   if (directories.length === 0) return disk;
-  const innermostFirst = directories.toSorted((a, b) => b.path.length - a.path.length);
+  const innermostFirst = directories.toSorted((a, b) => b.scope.length - a.scope.length);
   const route = <Value>(given: string, call: (files: FileSystem, path: string) => Value): Value => {
     const path = resolve(given);
-    const files = innermostFirst.find((each) => isWithin(path, each.path));
+    const files = innermostFirst.find((each) => isWithin(path, each.scope));
     return files === undefined ? call(disk, given) : call(files, path);
   };
   return {
@@ -36,6 +36,6 @@ export function routeFiles(directories: readonly DirectoryFiles[], disk: FileSys
     volume: (path) => route(path, (files, at) => files.volume(at)),
     usableBytes: (path) => route(path, (files, at) => files.usableBytes(at)),
     lock: (directory) => route(directory, (files, at) => files.lock(at)),
-    pendingChanges: (path, waitMs) => route(path, (files, at) => files.pendingChanges?.(at, waitMs)),
+    pendingChanges: (path) => route(path, (files, at) => files.pendingChanges?.(at)),
   };
 }

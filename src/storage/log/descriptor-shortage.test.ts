@@ -1,26 +1,30 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { SluiceError } from '../../base/errors.ts';
 import { SimulatedDisk } from '../../base/files/simulated-disk.test-support.ts';
 import { seededRandom } from '../../base/random.ts';
 import { buildBatch } from '../../records/builder.ts';
 import { InlineEngine } from '../cleaner/cleaning-engine.ts';
 import { readEntries } from '../cleaner/compaction.test-support.ts';
 import { defaultCleanerSettings, LogCleaner } from '../cleaner/log-cleaner.ts';
+import { LogManager } from '../directories/log-manager.ts';
 import { FIRST_TIMESTAMP, ManualClock, newLog, testDependencies } from './log.test-support.ts';
+import type { Log } from './log.ts';
+import { defaultLogConfig } from './log-config.ts';
 
 const NEEDS_DESCRIPTOR = /^(open|readFile|replaceFile|list|syncDirectory)/;
 
 /** Descriptors run out at the call with the number `firstFailure`, and are free again after the time has advanced. */
-function shortage(firstFailure: number) {
+function shortage(firstFailure: number, disk = new SimulatedDisk({ random: seededRandom(1) })) {
   const clock = new ManualClock();
-  const state = { calls: 0, isShort: false };
-  const fileSystem = new Proxy(new SimulatedDisk({ random: seededRandom(1) }).boot(), {
+  const state = { calls: 0, isShort: false, firstFailure };
+  const fileSystem = new Proxy(disk.boot(), {
     get(target, name: string) {
       const member = Reflect.get(target, name);
       if (typeof member !== 'function') return member;
       return (...parameters: unknown[]) => {
         if (!NEEDS_DESCRIPTOR.test(name)) return member.apply(target, parameters);
-        if (state.calls++ === firstFailure) state.isShort = true;
+        if (state.calls++ === state.firstFailure) state.isShort = true;
         if (!state.isShort) return member.apply(target, parameters);
         const error = Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' });
         if (name.endsWith('Async')) return Promise.reject(error);
@@ -84,4 +88,74 @@ test('without descriptors, a truncation is refused before it changes anything', 
   assert.deepEqual([log.failure, log.endOffset, log.latestEpoch], [undefined, 2, 1]);
   await finish(() => log.flush());
   assert.ok(log.truncateTo(1));
+});
+
+for (const [name, truncate, endOffset] of [
+  ['a truncation', (log: Log) => log.truncateTo(1), 1],
+  ['a full truncation', (log: Log) => log.truncateFullyAndStartAt(1), 1],
+  [
+    'a start from the tier',
+    (log: Log) => log.startFromTier({ startOffset: 0, offset: 9, epochs: [], producers: [] }),
+    9,
+  ],
+] as const) {
+  test(`${name} ends although others take all free descriptors in its middle`, async () => {
+    for (let failure = 0, calls = 1; failure < calls; failure++) {
+      const { state, repeat, dependencies } = shortage(-1);
+      const { fileSystem } = dependencies;
+      const openReadOnly = (path: string) => {
+        const file = fileSystem.openReadOnly(path);
+        const close = file.close.bind(file);
+        file.close = () => {
+          state.isShort = false;
+          close();
+        };
+        return file;
+      };
+      const log = newLog(
+        '/t-0',
+        {},
+        { ...dependencies, fileSystem: Object.create(fileSystem, { openReadOnly: { value: openReadOnly } }) },
+      );
+      for (let offset = 0; offset < 4; offset++) {
+        assert.ok(log.appendAsLeader(batchOf('a'), { leaderEpoch: offset, origin: 'client' }).ok);
+        if (offset > 0) log.roll();
+      }
+      Object.assign(state, { calls: 0, firstFailure: failure });
+      await repeat(() => truncate(log));
+      assert.deepEqual([log.failure, log.endOffset], [undefined, endOffset]);
+      calls = state.calls;
+    }
+  });
+}
+
+test('without descriptors, a start names the limit, and neither it nor a stop fails a directory', async () => {
+  const id = { topic: 't', partition: 0 };
+  for (let firstFailure = 0, calls = 1; firstFailure < calls; firstFailure++) {
+    const disk = new SimulatedDisk({ random: seededRandom(1) });
+    const failures: Error[] = [];
+    let count = 0;
+    for (const each of [-1, firstFailure, -1]) {
+      const { state, finish, dependencies } = shortage(each, disk);
+      const manager = new LogManager(
+        {
+          directories: ['/a', '/b'],
+          nodeId: 1,
+          configOf: () => defaultLogConfig,
+          onDirectoryFailure: (_, error) => failures.push(error),
+        },
+        dependencies,
+      );
+      const refusal = await finish(() => manager.open()).catch((error: SluiceError) => error);
+      if (refusal === undefined) {
+        const log = manager.getOrCreate(id, 'ckhF3xLEQsqTd6aJf9KTaQ', defaultLogConfig);
+        assert.equal(log.endOffset, count);
+        if (log.appendAsLeader(batchOf('a'), { leaderEpoch: 0, origin: 'client' }).ok) count++;
+        await finish(() => manager.close());
+      } else assert.match(refusal.remedy ?? refusal.stack!, /ulimit -n/);
+      calls = Math.max(calls, state.calls);
+      disk.kill();
+    }
+    assert.deepEqual(failures, []);
+  }
 });

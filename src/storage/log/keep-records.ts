@@ -4,6 +4,7 @@
  * its own beside the log, with a name that ends with `-stray`. Only an operator reads it.
  */
 import type { Offset } from '../../base/units.ts';
+import { isOutOfDescriptors } from './descriptor-shortage.ts';
 import { offsetFileName, parsePartitionDirectory, renamedDirectoryName } from './log-files.ts';
 import { isTransient } from './log-health.ts';
 import type { LogState } from './log-state.ts';
@@ -42,7 +43,7 @@ export function keepRecords(log: LogState, offset: Offset): void {
       remedy: 'Look at them with: sluice log dump. The copy may be the only one of these records.',
     });
   } catch (error) {
-    if (!isTransient(error)) throw error;
+    if (!isTransient(error) || isOutOfDescriptors(error)) throw error;
     logger.error('Dropping committed records that the leader does not have: there is no space for a copy', range);
   }
 }

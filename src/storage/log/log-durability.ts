@@ -68,6 +68,8 @@ export class LogDurability {
   /** No append follows, so the indexes of the active segment become durable as well. */
   #isClosing = false;
   #isSnapshotDue = false;
+  /** Of the copy that has taken this log's place, and writes its staged batches. */
+  #successor: LogDurability | undefined;
 
   constructor(
     parts: DurableParts,
@@ -92,6 +94,7 @@ export class LogDurability {
 
   /** Resolves when everything written until now is durable. Rejects with SluiceError STORAGE_FAILED. */
   flush(): Promise<void> {
+    if (this.#successor !== undefined) return this.#successor.flush();
     if (this.#waiting !== undefined) return this.#waiting;
     const begin = async (): Promise<void> => {
       this.#waiting = undefined;
@@ -137,6 +140,13 @@ export class LogDurability {
     if (end - Math.max(recoveryPoint, this.#requestedTo) < flushMessages) return undefined;
     this.#requestedTo = end;
     return this.#flushRequested();
+  }
+
+  /** Makes the flushes that the staged batches of `other` wait for. */
+  takeOver(other: LogDurability): void {
+    other.#successor = this;
+    this.#requestedTo = other.#requestedTo;
+    if (this.#requestedTo > this.#parts.offsets.recoveryPoint) void this.#flushRequested();
   }
 
   /** The end of the log, without the records that wait for a flush that flush.messages requires. */
@@ -188,7 +198,7 @@ export class LogDurability {
       if (health.isSuperseded) return;
       // The log was deleted or closed during the sync: not a disk error.
       if (health.isClosed) throw health.unusableError();
-      if (error instanceof NotWritten) throw this.#notDurable(error);
+      if (error instanceof NotWritten || isOutOfDescriptors(error)) throw this.#notDurable(error as Error);
       health.fail(error, 'make the log durable');
       throw health.unusableError();
     }
@@ -207,7 +217,7 @@ export class LogDurability {
   }
 
   /** The recovery point stays, and the next flush tries again. */
-  #notDurable(cause: NotWritten): SluiceError {
+  #notDurable(cause: Error): SluiceError {
     this.#logger.warn('Cannot make the log durable', { error: cause.message });
     const message = `${this.#parts.name} cannot be made durable: ${cause.message}`;
     return new SluiceError('STORAGE_FAILED', message, { retriable: true, cause });

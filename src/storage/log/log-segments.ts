@@ -16,7 +16,7 @@ import type { OpenFiles } from '../segment/open-files.ts';
 import { Segment } from '../segment/segment.ts';
 import { TailPositions } from '../segment/tail-positions.ts';
 import type { LogConfig } from './log-config.ts';
-import { offsetFileName, SEGMENT_SUFFIXES, TRANSACTION_INDEX_SUFFIX } from './log-files.ts';
+import { LOG_SUFFIX, offsetFileName, SEGMENT_SUFFIXES, TRANSACTION_INDEX_SUFFIX } from './log-files.ts';
 import type { LogHealth } from './log-health.ts';
 import type { PartitionDirectory } from './partition-directory.ts';
 
@@ -195,7 +195,8 @@ export class LogSegments {
   async #remove(names: readonly string[]): Promise<void> {
     const { partitionDirectory, health } = this.#parts;
     try {
-      for (const name of names) {
+      // On a full disk, only the files with the records can overtake a change that waits for space.
+      for (const name of new Set([...names.filter((each) => each.includes(LOG_SUFFIX)), ...names])) {
         if (health.isClosed) return;
         await this.#dependencies.fileSystem.removeAsync(`${partitionDirectory.path}/${name}`);
       }

@@ -77,7 +77,7 @@ const MIN_UNCOPIED_BYTES = 12 * 1024;
 const MAX_STAGED_BYTES = 256 * 1024;
 /** Followers and coordinators get this much more of a saturated disk than producers, so that replicas keep up with leaders. */
 const REPLICATION_WEIGHT = 4;
-const MAX_HELD_BYTES = 8 * 2 ** 20;
+const MAX_HELD_BYTES = 32 * 2 ** 20;
 
 export class LogWrites implements WritePressure {
   listener: WriteListener | undefined;
@@ -93,7 +93,9 @@ export class LogWrites implements WritePressure {
   #isTaskWaiting = false;
   /** The writer thread has a job of this log. Nothing else may write to its files or truncate them. */
   #hasJob = false;
-  #isHeld = false;
+  #onJobEnd: (() => void) | undefined;
+  /** Set while batches are staged but not written. Resolves at the end of that. */
+  hold: Promise<void> | undefined;
   #hasUpkeepFailed = false;
   #waits: WriteWait[] = [];
   /** What the listener has not heard yet. */
@@ -115,8 +117,16 @@ export class LogWrites implements WritePressure {
     return this.#hasJob;
   }
 
+  /** Resolves when the running job has ended. For one caller at a time. */
+  afterJob(): Promise<void> | undefined {
+    if (!this.#hasJob) return undefined;
+    return new Promise((resolve) => {
+      this.#onJobEnd = resolve;
+    });
+  }
+
   get #usesThread(): boolean {
-    return this.#hasJob || this.#log.writer?.isActive === true;
+    return this.#hasJob || this.hold !== undefined || this.#log.writer?.isActive === true;
   }
 
   /** Then staged batches are dropped too: the space that a full disk has released is not for records. */
@@ -161,7 +171,7 @@ export class LogWrites implements WritePressure {
     const mayWait = (diskSpace?.take(bytes.length) ?? true) && time === 'wake-up';
     let refused: AppendRefused | undefined;
     if (time !== 'now' && this.#usesThread) {
-      if ((writer!.isFull && writer!.isStalled) || (this.#isHeld && this.#staged.length > MAX_HELD_BYTES)) {
+      if ((writer!.isFull && writer!.isStalled) || (this.hold !== undefined && this.#staged.length > MAX_HELD_BYTES)) {
         return refuseAppend(ErrorCode.REQUEST_TIMED_OUT, 'too many records wait for the disk');
       }
       this.#weight = time === 'soon' ? REPLICATION_WEIGHT : 1;
@@ -214,24 +224,24 @@ export class LogWrites implements WritePressure {
     this.report();
   }
 
-  /** The writer thread gets no records until `end` resolves. */
-  async holdUntil(end: Promise<void>): Promise<void> {
-    this.#isHeld = true;
-    await end;
-    this.#isHeld = false;
-    this.start();
+  /** No write begins until `end` resolves, except by `writeNow`. */
+  holdUntil(end: Promise<unknown>): void {
+    assert(this.hold === undefined, 'a log has one hold at a time');
+    this.hold = end.then(() => {
+      this.hold = undefined;
+      this.start();
+    });
   }
 
-  /** Like `writeNow`, but gives up after `timeoutMs` and returns false. */
-  tryWriteNow(timeoutMs: number): boolean {
-    const { clock, writer, health } = this.#log;
-    const endMs = clock.monotonicMs() + timeoutMs;
-    this.start();
-    while (this.#hasJob && health.isUsable) {
-      const leftMs = endMs - clock.monotonicMs();
-      if (leftMs <= 0 || !writer!.tryWaitForJob(leftMs)) return false;
-    }
-    return !this.isPending;
+  /** Takes the staged batches of a log with the same records, and those who wait for them. */
+  takeOver(other: LogWrites): void {
+    this.#begunEpoch = other.#begunEpoch;
+    if (!other.isPending) return;
+    assert(!other.#hasJob && this.end === other.#log.offsets.end, 'held batches continue the copy of their log');
+    this.#stage(other.#staged.view(), other.#lastOffset, other.#maxTimestamp);
+    this.#waits = other.#waits.splice(0);
+    other.#unstage(other.#staged.length);
+    other.#log.writer?.backlog.wake({ all: false });
   }
 
   /** Nothing is staged afterwards. Blocks the event loop, even if the directory has a writer thread. */
@@ -308,7 +318,7 @@ export class LogWrites implements WritePressure {
 
   /** Gives the writer thread the next job of this log, if there is one. */
   #submitNext(): void {
-    if (this.#hasJob || this.#isHeld) return;
+    if (this.#hasJob || this.hold !== undefined) return;
     try {
       const job = this.#log.health.isUsable ? this.#nextJob() : undefined;
       if (job === undefined) this.drop();
@@ -337,6 +347,8 @@ export class LogWrites implements WritePressure {
         this.#hasUpkeepFailed ||= result === undefined || result.error !== undefined;
         job.finish(result);
         this.#hasJob = false;
+        this.#onJobEnd?.();
+        this.#onJobEnd = undefined;
         this.start();
       },
     });

@@ -14,13 +14,13 @@ import * as batch from '../../records/batch.ts';
 import { CorruptRecords } from '../../records/corrupt-records.ts';
 import { validateBatches } from '../../records/validate.ts';
 import type { EpochStart } from '../directories/checkpoint-file.ts';
-import { isSegmentMissing } from '../directories/log-directory-errors.ts';
+import { isSegmentMissing, tooManyOpenFiles } from '../directories/log-directory-errors.ts';
 import { isInTransaction } from '../producers/producer-entry.ts';
 import { rebuildProducers } from '../producers/producer-replay.ts';
 import type { ActiveProducer } from '../producers/producer-state.ts';
 import type { AbortedTransaction } from '../producers/transaction-index.ts';
 import type { VerificationGuard, VerificationRequest } from '../producers/transaction-verification.ts';
-import { requireDescriptors } from './descriptor-shortage.ts';
+import { isOutOfDescriptors, type Repeat, withSpareDescriptors } from './descriptor-shortage.ts';
 import { keepRecords } from './keep-records.ts';
 import { ATTACHED_EPOCH, type EpochEnd } from './leader-epochs.ts';
 import type { LogConfig } from './log-config.ts';
@@ -158,6 +158,11 @@ export class Log {
   /** Whether the writer thread of the log's directory has made no progress for some seconds. */
   get isStalled(): boolean {
     return this.#parts.writer?.isStalled === true;
+  }
+
+  /** Whether the directory is stalled for another reason than a lack of space. */
+  get isHanging(): boolean {
+    return this.#parts.writer?.isHanging === true;
   }
 
   /** Whether so many records wait for the log's disk that followers should fetch no more. */
@@ -330,8 +335,7 @@ export class Log {
 
   /** Begins a new segment at the log's end. Throws SluiceError STORAGE_FAILED, or the system's error of a full disk. */
   roll(): void {
-    this.writeNow();
-    if (!this.#parts.health.isUsable) throw this.#parts.health.unusableError();
+    this.#requireWritten();
     try {
       this.#parts.writes.roll(this.endOffset);
     } catch (error) {
@@ -438,15 +442,18 @@ export class Log {
    * there or lower.
    */
   truncateTo(offset: Offset): boolean {
-    const isTruncated = this.#change('truncate the log', () => this.#truncateTo(offset));
-    if (isTruncated) this.#flushTruncation();
+    assert(offset >= 0, 'a log is not truncated to a negative offset');
+    this.#requireWritten();
+    const isTruncated = offset < this.endOffset;
+    if (isTruncated) this.#truncate((repeat) => this.#truncateTo(offset, repeat));
+    // A leader that appended nothing may have left an epoch at the log's end that the next leader does not know.
+    else this.#parts.epochs.truncateFromEnd(this.endOffset);
     return isTruncated;
   }
 
   /** Deletes every record. The local files begin again at `offset`, and the partition starts at `startOffset`. */
   truncateFullyAndStartAt(offset: Offset, startOffset: Offset = offset): void {
-    this.#change('truncate the log', () => this.#truncateFullyAndStartAt(offset, startOffset));
-    this.#flushTruncation();
+    this.#truncate((repeat) => this.#truncateFullyAndStartAt(offset, startOffset, repeat));
   }
 
   /**
@@ -454,70 +461,65 @@ export class Log {
    * `start`, or ends no later than before or at `start.startOffset`. No flush may be running.
    */
   startFromTier(start: TierStart): void {
-    this.#change('truncate the log', () => this.#truncateFullyAndStartAt(start.startOffset, start.startOffset));
-    this.#change('start the log from the tier', () => {
-      skipTieredRecords(this.#parts, start);
+    this.truncateFullyAndStartAt(start.startOffset);
+    this.#truncate((repeat) => {
+      skipTieredRecords(this.#parts, start, repeat);
       this.#afterTruncation();
       this.#parts.listeners.onTruncated?.();
     });
-    this.#flushTruncation();
   }
 
-  /** An append must wait until the truncation is durable, so begin with that now. */
-  #flushTruncation(): void {
-    this.#parts.durability.flush().catch(() => undefined);
-  }
-
-  #change<Result>(doing: string, change: () => Result): Result {
-    const { health, segments } = this.#parts;
+  #requireWritten(): void {
     this.writeNow();
-    if (!health.isUsable) throw health.unusableError();
+    if (!this.#parts.health.isUsable) throw this.#parts.health.unusableError();
+  }
+
+  #truncate(change: (repeat: Repeat) => void): void {
+    const { health, segments } = this.#parts;
+    this.#requireWritten();
     const { all, active } = segments;
     try {
-      return change();
+      withSpareDescriptors(this.#parts.fileSystem, active.file.path, change);
     } catch (error) {
       const isUnchanged = segments.all === all && !active.file.isRetired;
       if (isUnchanged && isTransient(error)) throw error;
       // Files and memory may disagree.
-      health.fail(error, doing);
+      health.fail(error, 'truncate the log');
       throw health.unusableError();
     }
+    // An append must wait until the truncation is durable, so begin with that now.
+    void this.#parts.durability.flush();
   }
 
-  #truncateTo(offset: Offset): boolean {
-    assert(offset >= 0, 'a log is not truncated to a negative offset');
+  #truncateTo(offset: Offset, repeat: Repeat): void {
     const { segments, offsets, producers } = this.#parts;
-    if (offset < offsets.end) requireDescriptors(this.#parts.fileSystem, segments.active.file.path);
-    // A leader that appended nothing may have left an epoch at the log's end that the next leader does not know.
-    this.#parts.epochs.truncateFromEnd(Math.min(offset, offsets.end));
-    if (offset >= offsets.end) return false;
     this.#parts.compaction.settleSwap?.();
     if (offset < offsets.highWatermark) keepRecords(this.#parts, offset);
     if (segments.firstOffset > offset) {
       // The producers at `offset` are unknown. From its start, a tiered replica gets them from tiered storage.
       const start = this.config.tier === undefined ? offset : Math.min(offset, offsets.start);
-      this.#truncateFullyAndStartAt(start, start);
-      return true;
+      this.#truncateFullyAndStartAt(start, start, repeat);
+      return;
     }
     const kept = segments.indexOf(offset) + 1;
+    const end = repeat(() => segments.all[kept - 1]!.batchStartAt(offset));
+    this.#parts.epochs.truncateFromEnd(offset);
     const removed = segments.all.slice(kept);
     segments.set(segments.all.slice(0, kept));
     // Delete the newest segment first: a crash in between leaves a log that is too long, but never one with a gap.
     segments.delete(removed.reverse());
     // If a later segment came back after a crash, recovery could begin there and miss that this one was truncated.
-    if (removed.length > 0) this.#parts.fileSystem.syncDirectory(this.#parts.partitionDirectory.path);
-    const end = segments.active.truncateTo(offset, this.#parts.clock.monotonicMs());
+    if (removed.length > 0) repeat(() => this.#parts.fileSystem.syncDirectory(this.directory));
+    repeat(() => segments.active.truncateTo(end, this.#parts.clock.monotonicMs()));
     offsets.truncateTo(end);
     this.#afterTruncation();
-    rebuildProducers(this.#parts, end);
+    repeat(() => rebuildProducers(this.#parts, end));
     producers.replicatedUpTo(offsets.highWatermark);
     this.#parts.listeners.onTruncated?.();
-    return true;
   }
 
-  #truncateFullyAndStartAt(offset: Offset, startOffset: Offset): void {
+  #truncateFullyAndStartAt(offset: Offset, startOffset: Offset, repeat: Repeat): void {
     const { segments, offsets, durability } = this.#parts;
-    requireDescriptors(this.#parts.fileSystem, segments.active.file.path);
     this.#parts.compaction.settleSwap?.();
     const old = segments.all;
     const reused = old.find((segment) => segment.baseOffset === offset);
@@ -532,11 +534,11 @@ export class Log {
     if (reused !== undefined) {
       // The last one first, for the same reason as in `#truncateTo`.
       segments.delete(old.filter((segment) => segment.baseOffset > offset).reverse());
-      this.#parts.fileSystem.syncDirectory(this.#parts.partitionDirectory.path);
-      reused.truncateTo(offset, this.#parts.clock.monotonicMs());
+      repeat(() => this.#parts.fileSystem.syncDirectory(this.directory));
+      repeat(() => reused.truncateTo(offset, this.#parts.clock.monotonicMs()));
     }
     this.#parts.snapshots.removeWhere(() => true);
-    segments.set([reused ?? created ?? segments.create(offset)]);
+    segments.set([reused ?? created ?? repeat(() => segments.create(offset))]);
     offsets.startAgain(offset, startOffset);
     this.#afterTruncation();
     this.#parts.epochs.clear();
@@ -670,11 +672,6 @@ export class Log {
     return this.#parts.durability.flushAfterWrites();
   }
 
-  /** Makes the batches durable before it returns. The recovery point stays. Throws SluiceError STORAGE_FAILED. */
-  flushNow(): void {
-    this.#change('make the log durable', () => this.#parts.durability.flushNow());
-  }
-
   /**
    * Call before a producer begins a transaction (KIP-890): verify it with its transaction coordinator and append with
    * the guard. The guard is undefined if the transaction is open here already. Returns INVALID_PRODUCER_EPOCH if the
@@ -727,26 +724,6 @@ export class Log {
     this.#parts.verifications.expire(nowMs, expirationMs);
   }
 
-  /** Takes over everything but the batches from `other`, of which this log is a complete copy. */
-  takeOver(other: Log): void {
-    this.setConfig(other.config);
-    this.#parts.producers.takeOver(other.#parts.producers);
-    this.#parts.verifications.takeOver(other.#parts.verifications);
-    this.#parts.missedBatches.takeOver(other.#parts.missedBatches);
-    const { replicatedTo } = other.#parts.offsets;
-    if (replicatedTo !== undefined) this.updateHighWatermark(replicatedTo);
-    // The batches do not show where an epoch began whose first records are compacted.
-    this.#parts.epochs.clear();
-    for (const { epoch, startOffset } of other.epochStarts) this.#parts.epochs.assign(epoch, startOffset);
-    this.advanceStartOffset(other.#parts.offsets.start);
-  }
-
-  /** Closes the log because another one holds a durable copy. Pending flushes succeed. */
-  supersede(): void {
-    this.#parts.health.supersede();
-    this.#parts.durability.flush().finally(() => this.abandon());
-  }
-
   /**
    * Makes everything durable, writes a producer snapshot and closes the files. Rejects with SluiceError STORAGE_FAILED;
    * the files are closed then too, but the next start must recover the log.
@@ -760,6 +737,8 @@ export class Log {
       durability.beginClose();
       await durability.flush();
     } catch (error) {
+      const shortage = [error, (error as Error).cause].find(isOutOfDescriptors);
+      if (shortage !== undefined) throw tooManyOpenFiles(`close ${this.directory}`, shortage);
       health.fail(error, 'close the log');
       throw health.unusableError();
     } finally {

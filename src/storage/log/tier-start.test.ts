@@ -88,8 +88,14 @@ test('a copy in another directory knows the start, the epochs and the producers 
   current.startFromTier(tierStart());
   assert.ok(current.appendAsFollower(buildRecords({ values: ['a'], baseOffset: 100, leaderEpoch: 3 })).ok);
   const future = newLog('/t-0.future', { tier }, dependencies);
-  const move = new LogMove({ current, future, throttle: () => undefined, logger: silentLogger });
-  assert.ok(await move.run(() => undefined));
+  const move = new LogMove({
+    current,
+    future,
+    throttle: () => undefined,
+    writeCheckpoints: async () => true,
+    logger: silentLogger,
+  });
+  await move.run(() => undefined);
   assertStarted(future);
   assert.equal(future.endOffset, 101);
 });

@@ -116,6 +116,7 @@ export class TransactionVerifications {
   /** Continues the verifications of a log that this one is a copy of, so that their guards stay valid. */
   takeOver(other: TransactionVerifications): void {
     for (const [producerId, verification] of other.#running) this.#running.set(producerId, verification);
+    for (const ended of other.#ended) this.#ended.push(ended);
   }
 
   /** Forgets verifications that never ended. */

@@ -9,6 +9,8 @@ import type { Logger } from '../../base/logging/logger.ts';
 import type { Random } from '../../base/random.ts';
 import { newUuid, type Uuid } from '../../base/uuid.ts';
 import type { LogDirectory } from '../directories/log-directory.ts';
+import { tooManyOpenFiles } from '../directories/log-directory-errors.ts';
+import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 import { cleanEpochSince, type LastRegistration, NO_BROKER_EPOCH } from './clean-shutdown.ts';
 
 export const INCARNATIONS_FILE = 'sluice-incarnations';
@@ -89,6 +91,7 @@ export function beginIncarnation(
       const ids = [incarnationId, ...(known?.ids ?? [])].slice(0, MAX_INCARNATIONS);
       writeIncarnations(path, { ids, knownEpoch: last?.epoch ?? NO_BROKER_EPOCH }, fileSystem);
     } catch (error) {
+      if (isOutOfDescriptors(error)) throw tooManyOpenFiles(`write ${INCARNATIONS_FILE}`, error);
       directory.noteError(error, `write ${INCARNATIONS_FILE}`);
     }
   }

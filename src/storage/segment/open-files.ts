@@ -7,6 +7,7 @@ import { assert } from '../../base/assert.ts';
 import { systemErrorCode } from '../../base/errors.ts';
 import type { FileHandle, FileSystem } from '../../base/files/file-system.ts';
 import { segmentMissing } from '../directories/log-directory-errors.ts';
+import { isOutOfDescriptors } from '../log/descriptor-shortage.ts';
 
 /** The directory of a log. All its files share one object, so that a rename of the directory applies to all of them. */
 export interface DirectoryPath {
@@ -15,6 +16,7 @@ export interface DirectoryPath {
 
 /** With a lower limit, opening a file could close another one that the same synchronous operation still uses. */
 const MIN_LIMIT = 16;
+const CLOSED_IN_SHORTAGE = 8;
 /** The descriptors that stay with the logs, however many clients connect. */
 const NEVER_LENT = { share: 0.25, min: 128 };
 
@@ -56,10 +58,16 @@ export class OpenFiles {
 
   /** For `FileSlot`. */
   openFor(slot: FileSlot): FileHandle {
-    if (this.#open.size >= this.#limit) this.#closeUnused();
-    const handle = slot.mustExist ? this.#openExisting(slot.path) : this.#fileSystem.open(slot.path);
-    this.#open.add(slot);
-    return handle;
+    if (this.#open.size >= this.#limit) this.#closeUnused(this.#limit);
+    try {
+      const handle = slot.mustExist ? this.#openExisting(slot.path) : this.#fileSystem.open(slot.path);
+      this.#open.add(slot);
+      return handle;
+    } catch (error) {
+      // For the next attempt.
+      if (isOutOfDescriptors(error)) this.#closeUnused(Math.max(MIN_LIMIT, this.#open.size - CLOSED_IN_SHORTAGE));
+      throw error;
+    }
   }
 
   /** A new empty file would hide that records are lost. */
@@ -76,12 +84,12 @@ export class OpenFiles {
     this.#open.delete(slot);
   }
 
-  #closeUnused(): void {
+  #closeUnused(limit: number): void {
     // Two rounds, because the first may only clear the marks of used files. If all files are borrowed, exceed the
     // limit.
     let candidates = 2 * this.#open.size;
     for (const slot of this.#open) {
-      if (candidates-- <= 0 || this.#open.size < this.#limit) return;
+      if (candidates-- <= 0 || this.#open.size < limit) return;
       if (slot.mayClose()) {
         slot.close();
       } else {

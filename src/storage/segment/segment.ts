@@ -418,10 +418,15 @@ export class Segment {
     this.transactionIndex.file.seal();
   }
 
-  /** Removes every batch that holds `offset` or a later one. Returns the end offset of what stays. */
-  truncateTo(offset: Offset, nowMs: number): Offset {
+  /** The base offset of the batch that holds `offset`, or `offset` if none does. */
+  batchStartAt(offset: Offset): Offset {
     const result = this.search(offset);
-    const end = result.outcome === 'found' ? Math.min(offset, result.baseOffset) : offset;
+    return result.outcome === 'found' ? Math.min(offset, result.baseOffset) : offset;
+  }
+
+  /** Removes the batches from `end` on, which is not inside a batch. May be repeated after an error. */
+  truncateTo(end: Offset, nowMs: number): void {
+    const result = this.search(end);
     if (result.outcome === 'found') {
       const { position } = result;
       this.file.use().truncateSync(position);
@@ -439,7 +444,6 @@ export class Segment {
       this.#firstTimestamp = undefined;
     }
     this.#largest = this.#scanLargest();
-    return end;
   }
 
   /** Uses the time index, and reads only the headers of the batches after its last entry. */

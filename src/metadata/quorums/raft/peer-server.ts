@@ -23,6 +23,8 @@ import type { Endpoint, ReplicaKey } from './voters.ts';
 export interface PeerServerDependencies {
   readonly clock: Clock;
   readonly node: RaftNode;
+  /** Resolves with whether the node's epoch, vote and leader are durable. */
+  readonly isElectionStored: () => Promise<boolean>;
   /** Returns whole batches, at least one if there is any. */
   readonly readLog: (offset: number, maxBytes: number) => Promise<Buffer>;
   /** Undefined if the snapshot does not exist. */
@@ -79,11 +81,11 @@ export class PeerServer {
     });
   }
 
-  vote(request: VoteRequest, listener: string): VoteResponse {
+  async vote(request: VoteRequest, listener: string): Promise<VoteResponse> {
     const { partition, errorCode } = this.#find(request);
     if (partition === undefined) return { errorCode, topics: [] };
     const { replicaEpoch: epoch, replicaId, replicaDirectoryId, voterDirectoryId, preVote } = partition;
-    const reply = this.#answer({
+    const reply = await this.#answer({
       kind: 'vote',
       epoch,
       candidate: { id: replicaId, directoryId: replicaDirectoryId },
@@ -96,7 +98,7 @@ export class PeerServer {
     return { errorCode: ErrorCode.NONE, topics: onMetadata(answer), nodeEndpoints: nodesOf(reply.leader, listener) };
   }
 
-  beginQuorumEpoch(request: BeginQuorumEpochRequest, listener: string): BeginQuorumEpochResponse {
+  async beginQuorumEpoch(request: BeginQuorumEpochRequest, listener: string): Promise<BeginQuorumEpochResponse> {
     const { partition, errorCode } = this.#find(request);
     if (partition === undefined) return { errorCode, topics: [] };
     const { leaderId, leaderEpoch: epoch, voterDirectoryId } = partition;
@@ -108,7 +110,7 @@ export class PeerServer {
     });
   }
 
-  endQuorumEpoch(request: EndQuorumEpochRequest, listener: string): EndQuorumEpochResponse {
+  async endQuorumEpoch(request: EndQuorumEpochRequest, listener: string): Promise<EndQuorumEpochResponse> {
     const { partition, errorCode } = this.#find(request);
     if (partition === undefined) return { errorCode, topics: [] };
     const { leaderId, leaderEpoch: epoch, preferredCandidates, preferredSuccessors } = partition;
@@ -120,11 +122,11 @@ export class PeerServer {
     return this.#answerEpoch(listener, { kind: 'endEpoch', epoch, leader, successors });
   }
 
-  #answerEpoch(
+  async #answerEpoch(
     listener: string,
     request: Extract<PeerRequest, { kind: 'beginEpoch' | 'endEpoch' }>,
-  ): BeginQuorumEpochResponse {
-    const reply = this.#answer(request);
+  ): Promise<BeginQuorumEpochResponse> {
+    const reply = await this.#answer(request);
     if (reply === undefined || !('leader' in reply)) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, topics: [] };
     const topics = onMetadata({ partitionIndex: 0, ...headerOf(reply) });
     return { errorCode: ErrorCode.NONE, topics, nodeEndpoints: nodesOf(reply.leader, listener) };
@@ -157,6 +159,7 @@ export class PeerServer {
     const { position, errorCode, highWatermark, startOffset, leader } = reply;
     const hasRecords = errorCode === ErrorCode.NONE && position.kind === 'records';
     const records = hasRecords ? await readLog(partition.fetchOffset, request.maxBytes) : Buffer.alloc(0);
+    if (!(await this.#dependencies.isElectionStored())) return fetchError(ErrorCode.KAFKA_STORAGE_ERROR);
     const answer = {
       partitionIndex: 0,
       errorCode,
@@ -183,7 +186,7 @@ export class PeerServer {
     const { snapshotId, position, currentLeaderEpoch: epoch, replicaDirectoryId } = partition;
     const id = { offset: snapshotId.endOffset, epoch: snapshotId.epoch };
     const replica = { id: request.replicaId, directoryId: replicaDirectoryId };
-    const reply = this.#answer({ kind: 'fetchSnapshot', epoch, replica, id, position });
+    const reply = await this.#answer({ kind: 'fetchSnapshot', epoch, replica, id, position });
     if (reply?.kind !== 'fetchSnapshot') return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, topics: [] };
     const maxBytes = Math.max(1, Math.min(request.maxBytes, MAX_PART_BYTES));
     const isKnown = topic.name === METADATA_TOPIC && partition.partition === 0;
@@ -222,10 +225,10 @@ export class PeerServer {
     return describeQuorum(request, node.state, now);
   }
 
-  updateRaftVoter(request: UpdateRaftVoterRequest, listener: string): UpdateRaftVoterResponse {
+  async updateRaftVoter(request: UpdateRaftVoterRequest, listener: string): Promise<UpdateRaftVoterResponse> {
     if (!this.#isOwnCluster(request.clusterId)) return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID };
     const { minSupportedVersion: min, maxSupportedVersion: max } = request.kRaftVersionFeature;
-    const reply = this.#answer({
+    const reply = await this.#answer({
       kind: 'updateVoter',
       epoch: request.currentLeaderEpoch,
       voter: {
@@ -274,8 +277,9 @@ export class PeerServer {
     });
   }
 
-  #answer(request: Parameters<RaftNode['answer']>[0]): PeerReply | undefined {
-    return this.#dependencies.node.answer(request);
+  async #answer(request: Parameters<RaftNode['answer']>[0]): Promise<PeerReply | undefined> {
+    const reply = this.#dependencies.node.answer(request);
+    return (await this.#dependencies.isElectionStored()) ? reply : undefined;
   }
 
   #isOwnCluster(clusterId: string | null): boolean {

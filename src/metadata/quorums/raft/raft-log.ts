@@ -6,6 +6,7 @@
 import { dirname, join } from 'node:path';
 import { messageOf, SluiceError } from '../../../base/errors.ts';
 import { makeDurableDirectory } from '../../../base/files/durable-directory.ts';
+import { withTimeout } from '../../../base/scheduling/waiting.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../base/units.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import { ControlType, readQuorumControl } from '../../../records/control.ts';
@@ -46,8 +47,8 @@ import type { Election, RaftEvent } from './raft-state.ts';
 import { JOINING_FILE, RESTORING_FILE, setMarker } from './stored-log.ts';
 import { decodeVoters, type VoterSet } from './voters.ts';
 
-/** How long the event loop waits for the disk when it stores a vote. */
-const ELECTION_WAIT_MS = 500;
+/** How long a message waits for the disk to store the election. Its receiver has given up by then. */
+const ELECTION_WAIT_MS = 5000;
 
 export interface RaftLogOptions {
   /** The directory of the log, see `metadataLogDirectory`. */
@@ -78,8 +79,8 @@ export class RaftLog implements RaftStorage {
   readonly #options: RaftLogOptions;
   readonly #dependencies: RaftLogDependencies;
   #history: QuorumHistory;
-  /** An election that was not yet durable when `storeElection` gave up. */
-  #lateElection: string | undefined;
+  /** Set while the last election is not durable. Resolves with whether it has become so. */
+  #pendingElection: Promise<boolean> | undefined;
   /** The marker of `asksToVote` found no free descriptor, and is written with the next event. */
   #isJoiningUnstored = false;
   #parts: Buffer[] = [];
@@ -209,22 +210,28 @@ export class RaftLog implements RaftStorage {
     return latestKraftVersion(this.#history) > 0 ? undefined : latestVoters(this.#history).map(({ id }) => id);
   }
 
-  /** Throws if the disk takes too long. The node then acts as before, and finds the election stored when it tries again. */
   storeElection(election: Election): void {
-    const content = JSON.stringify([election.epoch, election.vote, election.leader?.id, this.#votersToStore()]);
-    if (content !== this.#lateElection) {
-      this.#requireWritten();
-      this.#lateElection = undefined;
-      this.#writeElection(election);
-      this.#lateElection = content;
-    }
-    this.#requireWritten();
-    this.#lateElection = undefined;
+    const { fileSystem, onFailure } = this.#dependencies;
+    const pendingChanges = (): Promise<void> | undefined => fileSystem.pendingChanges?.(this.#options.directory);
+    this.#writeElection(election);
+    const pending: Promise<boolean> | undefined = pendingChanges()?.then(() => {
+      try {
+        // Throws if they have failed.
+        void pendingChanges();
+      } catch (error) {
+        onFailure(error as Error);
+        return false;
+      }
+      if (this.#pendingElection === pending) this.#pendingElection = undefined;
+      return true;
+    });
+    this.#pendingElection = pending;
   }
 
-  #requireWritten(): void {
-    if (this.#dependencies.fileSystem.pendingChanges?.(this.#options.directory, ELECTION_WAIT_MS) === undefined) return;
-    throw new Error(`the disk has not finished a write within ${ELECTION_WAIT_MS} ms`);
+  /** Every request and response of the node waits for this, and is not sent if it resolves with false. */
+  async isElectionStored(): Promise<boolean> {
+    const pending = this.#pendingElection;
+    return pending === undefined || withTimeout(this.#dependencies.clock, ELECTION_WAIT_MS, pending, () => false);
   }
 
   #writeElection({ epoch, vote, leader }: Election): void {

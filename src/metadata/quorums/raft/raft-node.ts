@@ -24,7 +24,7 @@ import { advance, initialState, type StoredState } from './raft-core.ts';
 import type { Election, RaftEvent, RaftOptions, RaftOutput, RaftState, RaftStep } from './raft-state.ts';
 
 export interface RaftStorage {
-  /** Durable when it returns. Throws the system's error. */
+  /** Durable before a later flush ends, and before a message leaves the node. Throws the system's error. */
   storeElection(election: Election): void;
   /** Throws if nothing was written. The batches are durable only after a flush. */
   append(batches: readonly LogBatch[]): void;

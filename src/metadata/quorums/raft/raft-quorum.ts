@@ -183,6 +183,7 @@ export class RaftQuorum implements MetadataQuorum {
       {
         clock,
         node,
+        isElectionStored: () => log.isElectionStored(),
         readLog: (offset, maxBytes) => log.read(offset, maxBytes),
         readSnapshot: (id, position, maxBytes) => log.readSnapshot(id, position, maxBytes),
       },
@@ -230,10 +231,13 @@ export class RaftQuorum implements MetadataQuorum {
   }
 
   #send(intended: Peer, request: PeerRequest, done: (outcome: Outcome) => void): void {
-    const { client, addresses, contact, comparison } = this.#running!;
+    const { client, addresses, contact, comparison, log } = this.#running!;
     // A new voter must respond at the address that the log is going to have.
     const to = request.kind === 'versions' ? intended : addresses.choose(intended);
-    const send = (each: PeerRequest): Promise<Outcome> => client.send(to, each);
+    const send = async (each: PeerRequest): Promise<Outcome> =>
+      (await log.isElectionStored())
+        ? client.send(to, each)
+        : { kind: 'failure', refused: false, error: this.#writeFailed('the disk has not stored the election') };
     void (request.kind === 'fetch' ? comparison.fetch(request, send) : send(request)).then((outcome) => {
       addresses.recordOutcome(to, outcome);
       done(withLeaderAddress(outcome, { name: this.#options.raft.listener, host: to.host, port: to.port }));

@@ -7,7 +7,7 @@ import { disk } from '../../../base/files/disk.ts';
 import type { FileHandle, FileSystem } from '../../../base/files/file-system.ts';
 import { makeTemporaryDirectory } from '../../../base/files/temporary-directory.ts';
 import { seededRandom } from '../../../base/random.ts';
-import { newUuid } from '../../../base/uuid.ts';
+import { newUuid, ZERO_UUID } from '../../../base/uuid.ts';
 import { type MetadataRecord, newRecord } from '../../records.ts';
 import type { RaftQuorum } from './raft-quorum.ts';
 import { startSingleVoter as open } from './single-voter.test-support.ts';
@@ -327,5 +327,23 @@ test('an unreadable quorum-state file is reported and not overwritten', async ()
     await (await open(directory)).close();
     writeFileSync(join(logDirectory(directory), 'quorum-state'), '{');
     await assert.rejects(open(directory), { code: 'CORRUPT_METADATA' });
+  });
+});
+
+test('a node responds to a vote only when its election is durable, and does not block for that', async () => {
+  await withDirectory(async (directory) => {
+    let pending: Promise<void> | undefined;
+    let finish = (): void => undefined;
+    const quorum = await open(directory, {}, { ...disk, pendingChanges: () => pending });
+    pending = new Promise((resolve) => (finish = resolve));
+    const candidate = { replicaEpoch: 5, replicaId: 2, replicaDirectoryId: ZERO_UUID, voterDirectoryId: ZERO_UUID };
+    const partitions = [{ ...candidate, partitionIndex: 0, lastOffsetEpoch: 4, lastOffset: 99, preVote: false }];
+    const topics = [{ topicName: '__cluster_metadata', partitions }];
+    const response = quorum.peers()!.vote({ clusterId: 'cluster', voterId: 1, topics }, 'CONTROLLER');
+    assert.equal(await Promise.race([response, new Promise((resolve) => setImmediate(resolve, 'waits'))]), 'waits');
+    pending = undefined;
+    finish();
+    assert.equal((await response).topics[0]?.partitions[0]?.voteGranted, true);
+    await quorum.close();
   });
 });
